@@ -1,5 +1,5 @@
 /**
- * The public API of the package, which the command line uses too. See docs/library.md.
+ * The public API of the package, which the command line uses too. See docs/reference/library.md.
  */
 export { FormatError } from "../formats/errors.ts";
 export { compare } from "./api/compare.ts";

@@ -1,5 +1,5 @@
 /**
- * The flags, settings and log messages in docs/controller.md match the program's.
+ * The flags, settings and log messages in docs/operating/controller.md match the program's.
  */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
@@ -10,9 +10,9 @@ import { cdiConfigDefinition } from "../controller/crds/cdi-config.ts";
 import { runCommand } from "./support/process/command-io.ts";
 
 const ROOT = path.join(import.meta.dirname, "..");
-const page = readFileSync(path.join(ROOT, "docs/controller.md"), "utf8");
+const page = readFileSync(path.join(ROOT, "docs/operating/controller.md"), "utf8");
 
-describe("docs/controller.md", () => {
+describe("docs/operating/controller.md", () => {
   it("lists exactly the controller's flags", async () => {
     const { stdout } = await runCommand(controller, ["--help"]);
     const flags = [...stdout.matchAll(/^ {2}(?:-\w, )?(--[a-z-]+)/gm)].map((found) => found[1] ?? "");

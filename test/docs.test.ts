@@ -2,15 +2,14 @@
  * The docs are compared with the program: tables with the registries, commands and links with the tree.
  */
 import assert from "node:assert/strict";
-import { existsSync, globSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import * as bench from "../cmd/bench/bench.ts";
-import * as convert from "../cmd/convert.ts";
-import * as upload from "../cmd/upload/upload.ts";
+import { CHART_FILE, speedChart } from "../bench/speed-chart.ts";
 import { archives } from "../formats/archives/registry.ts";
 import { codecs } from "../formats/codecs/registry.ts";
 import { diskFormats } from "../formats/registry.ts";
+import { WARNING_CODES } from "../formats/warning-codes.ts";
 import { CONVERT_RULES } from "../importer/api/check-options.ts";
 import { consequences, exitMeanings, workerExit } from "../importer/contract/outcome.ts";
 import type { ErrorCode } from "../importer/contract/outcome.ts";
@@ -18,12 +17,11 @@ import { settings } from "../importer/contract/settings.ts";
 import { UsageError } from "../importer/errors.ts";
 import { defaultHttpOptions } from "../importer/http/http-options.ts";
 import { openSource, URL_KINDS } from "../importer/sources/registry.ts";
-import { runCommand } from "./support/process/command-io.ts";
+import { PAGES, readPage as read } from "./support/manual.ts";
+import { ROOT, runDecant } from "./support/process/run-decant.ts";
 
-const ROOT = path.join(import.meta.dirname, "..");
-const read = (file: string) => readFileSync(path.join(ROOT, file), "utf8");
 const readme = read("README.md");
-const manual = read("docs/command-line.md") + read("docs/sources.md");
+const manual = read("docs/tasks/scripts.md") + read("docs/tasks/download.md");
 
 describe("the documentation", () => {
   it("README.md opens with the two commands to convert a sample and to run the tests", () => {
@@ -35,8 +33,8 @@ describe("the documentation", () => {
     assert.equal(commands[1], "npm ci && npm test");
   });
 
-  it("docs/formats.md has a row for every format and wrapper", () => {
-    const page = readFileSync(path.join(ROOT, "docs", "formats.md"), "utf8");
+  it("docs/reference/formats.md has a row for every format and wrapper", () => {
+    const page = read("docs/reference/formats.md");
     const rows = [...page.matchAll(/^\| ([^|]+) \|/gm)].map((found) => found[1]?.toLowerCase() ?? "").join("\n");
     const names = [...diskFormats, ...codecs, ...archives].map((part) => part.name);
     assert.deepEqual(
@@ -50,25 +48,33 @@ describe("the documentation", () => {
     assert.deepEqual(rows, exitMeanings);
   });
 
-  const [, benchmarks = ""] = /^## bench\n(.*?)^## /ms.exec(manual) ?? [];
-  for (const { name, command, text } of [
-    { name: "convert", command: convert, text: manual.replace(benchmarks, "") },
-    { name: "bench", command: bench, text: benchmarks },
-    { name: "upload", command: upload, text: read("docs/upload.md") },
-  ]) {
-    it(`has every option of ${name}, and none that it does not have`, async () => {
-      const { stdout } = await runCommand(command, ["--help"]);
-      const options = new Set([...stdout.matchAll(/^ {2}(?:-\w, )?(--[a-z-]+)/gm)].map((found) => found[1] ?? ""));
-      const lines = text.split("\n").filter((line) => /^(\|.*`--|decant (?:convert|bench) )/.test(line));
-      const named = new Set(lines.flatMap((line) => line.match(/(?<=[ `])--[a-z-]+/g) ?? []));
-      const unexplained = [...options].filter((option) => option !== "--help" && !named.has(option));
-      assert.deepEqual(unexplained, []);
-      assert.deepEqual(
-        [...named].filter((option) => !options.has(option)),
-        [],
-      );
-    });
-  }
+  it("has the current help texts; otherwise run npm run golden", async () => {
+    const page = "docs/reference/commands.md";
+    let expected = "# Commands\n\n<!-- Generated from the help texts by npm run golden. -->\n";
+    for (const command of [[], ["convert"], ["inspect"], ["map"], ["compare"], ["upload"], ["bench"], ["doctor"]]) {
+      const { stdout } = await runDecant([...command, "--help"], { env: { COLUMNS: "110" } });
+      expected += `\n## ${["decant", ...command].join(" ")}\n\n\`\`\`text\n${stdout.trim()}\n\`\`\`\n`;
+    }
+    if (process.env["UPDATE_GOLDEN"] !== undefined) writeFileSync(path.join(ROOT, page), expected);
+    assert.equal(read(page), expected);
+  });
+
+  it("has the chart of the newest results; otherwise run npm run bench:chart", () => {
+    assert.equal(readFileSync(CHART_FILE, "utf8"), speedChart());
+  });
+
+  it("lists every page in the index", () => {
+    const index = read("docs/README.md");
+    const unlisted = PAGES.filter((page) => !index.includes(`(${path.relative("docs", page)})`));
+    assert.deepEqual(unlisted, ["README.md", "docs/README.md"]);
+  });
+
+  it("has every page that the code and the manifests name", () => {
+    for (const file of globSync("{cmd,controller,importer,deploy}/**/*.{ts,yaml}", { cwd: ROOT })) {
+      for (const page of read(file).match(/(?<!\/)docs\/[\w/-]+\.md/g) ?? [])
+        assert.ok(PAGES.includes(page), `${file}: ${page}`);
+    }
+  });
 
   it("has a row for every kind of source", async () => {
     const options = { env: {}, http: defaultHttpOptions, signal: new AbortController().signal };
@@ -84,7 +90,7 @@ describe("the documentation", () => {
   });
 
   it("links only to files and headings that exist", () => {
-    for (const page of globSync(["*.md", "docs/*.md"], { cwd: ROOT })) {
+    for (const page of globSync(["*.md", "docs/**/*.md"], { cwd: ROOT })) {
       for (const [link, file, anchor] of read(page).matchAll(/\]\(([^)#:]*)(?:#([^)]+))?\)/g)) {
         const target = file ? path.join(path.dirname(page), file) : page;
         assert.ok(existsSync(path.join(ROOT, target)), `${page}: ${link}`);
@@ -117,9 +123,9 @@ describe("CONTRIBUTING.md", () => {
   });
 });
 
-describe("docs/library.md", () => {
+describe("docs/reference/library.md", () => {
   it("names every export, option and error code", async () => {
-    const page = readFileSync(path.join(ROOT, "docs", "library.md"), "utf8");
+    const page = read("docs/reference/library.md");
     const names = Object.keys({ ...(await import("../importer/index.ts")), ...CONVERT_RULES, ...consequences });
     assert.deepEqual(
       names.filter((name) => !new RegExp(`\`${name}[\`(]`).test(page)),
@@ -128,18 +134,10 @@ describe("docs/library.md", () => {
   });
 });
 
-describe("docs/warnings.md", () => {
+describe("docs/reference/warnings.md", () => {
   it("has every warning and note code, and no other", () => {
-    const codes = globSync("{cmd,formats,importer}/**/*.ts", { cwd: ROOT })
-      .map(read)
-      .filter((text) => /\bWarning\b|\b(?:warnings|notes)\b|onNote/.test(text))
-      .flatMap((text) =>
-        [...text.matchAll(/(?:\bcode(?::| =) |^ +\[(?="\w+_))"([A-Z][A-Z\d_]+)"/gm)].map((found) => found[1]),
-      )
-      .filter((code) => !(code in consequences) && !code.startsWith("ERR_"));
-    const rows = [...read("docs/warnings.md").matchAll(/^\| `(\w+)`/gm)].map((found) => found[1]);
-    // SOURCE_IN_USE is an error code too.
-    assert.deepEqual(new Set(rows), new Set([...codes, "SOURCE_IN_USE"]));
+    const rows = [...read("docs/reference/warnings.md").matchAll(/^\| `(\w+)`/gm)].map((found) => found[1]);
+    assert.deepEqual(new Set(rows), new Set(WARNING_CODES));
   });
 });
 

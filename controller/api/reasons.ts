@@ -1,5 +1,5 @@
 /**
- * The reasons of a DataVolume's conditions. A test compares them with docs/data-volume-status.md.
+ * The reasons of a DataVolume's conditions. A test compares them with docs/reference/data-volume-status.md.
  */
 
 export const REASONS = [

@@ -1,7 +1,7 @@
 /**
  * The checkpoint of an unfinished disk: a small JSON file that records which jobs are on stable storage.
  *
- * A checkpoint that fails any check is ignored. docs/sources.md describes the format.
+ * A checkpoint that fails any check is ignored. docs/design/downloads.md describes the format.
  */
 import fs from "node:fs";
 import path from "node:path";

@@ -222,7 +222,7 @@ describe("the chart", { skip }, () => {
   async function runDocumented(heading: string): Promise<void> {
     const [, commands = "false"] =
       new RegExp(`^#+ ${heading}\n.*?^\`\`\`sh\n(.*?)^\`\`\``, "ms").exec(
-        read("docs/controller.md") + read("docs/helm.md"),
+        read("docs/operating/controller.md") + read("docs/operating/helm.md"),
       ) ?? [];
     const PATH = [path.dirname(controlPlane.kubectl), path.dirname(program.path), process.env["PATH"]].join(":");
     await withTemporaryFolder(async (HOME) => {

@@ -1,5 +1,5 @@
 /**
- * The commands of docs/controller.md on a real API server with a garbage collector: CDI's CRDs are adopted, and
+ * The commands of docs/operating/controller.md on a real API server with a garbage collector: CDI's CRDs are adopted, and
  * uninstalling keeps the PVCs.
  */
 import assert from "node:assert/strict";
@@ -25,7 +25,7 @@ import { startBinder } from "./load/stub-nodes.ts";
 const reason = await requireControlPlane();
 const { skip } = reason === false ? await clusterProgram("kube-controller-manager") : { skip: reason };
 
-const page = ["controller", "switching-from-cdi"]
+const page = ["operating/controller", "switching-from-cdi"]
   .map((name) => readFileSync(path.join(ROOT, `docs/${name}.md`), "utf8"))
   .join("\n");
 const CLAIMS = "/api/v1/namespaces/default/persistentvolumeclaims";

@@ -6,11 +6,13 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { loadAll } from "js-yaml";
 import * as doctor from "../../cmd/doctor.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import { allCrds } from "../../controller/crds/all-crds.ts";
 import { proxyConfigMapName } from "../../controller/plan/common/pod/proxy-certificates.ts";
 import { isolatedEnv } from "../support/isolation.ts";
+import { manifests, PAGES } from "../support/manual.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { runKubectl, provideApiServer } from "./api-server.ts";
@@ -262,6 +264,20 @@ describe("deploy/", { skip }, () => {
     assert.match(kubectl("create", "--dry-run=server", "--validate=strict", "-f", policy), /decant-workers created/);
   });
 
+  it("accepts the manual's manifests, and the disk templates of its VMs", () => {
+    const dataVolume = { apiVersion: "cdi.kubevirt.io/v1beta1", kind: "DataVolume" };
+    const items = PAGES.flatMap(manifests)
+      .flatMap((text) => loadAll(text))
+      .flatMap((object) => {
+        if (object.kind !== "VirtualMachine") return [object];
+        return (object.spec.dataVolumeTemplates ?? []).map((template) => ({ ...dataVolume, ...template }));
+      });
+    const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
+    const output = runKubectl(controlPlane, ["create", "--dry-run=server", "--validate=strict", "-f", "-"], list);
+    assert.equal(output.match(/ created/g)?.length, items.length);
+    assert.match(output, /debian-root created/);
+  });
+
   it("is reported by decant doctor as unfinished while a rollout's old pods are still ready", async () => {
     const report = async (status: object): Promise<string> => {
       await api.request("PATCH", "/apis/apps/v1/namespaces/decant/deployments/decant-controller/status", { status });
@@ -284,7 +300,7 @@ describe("deploy/", { skip }, () => {
     await api.request("DELETE", `${CRDS}/cdis.cdi.kubevirt.io`);
     assert.match(await doctorReport(), /^! terminating CRD +cdis\.cdi\.kubevirt\.io, held by finalizers on cdi$/m);
 
-    const page = readFileSync(path.join(DEPLOY, "../docs/controller.md"), "utf8");
+    const page = readFileSync(path.join(DEPLOY, "../docs/operating/controller.md"), "utf8");
     const [commands = ""] = /^kubectl delete dataimportcron[^`]+/m.exec(page) ?? [];
     const PATH = `${path.dirname(controlPlane.kubectl)}:${process.env["PATH"]}`;
     await withTemporaryFolder(async (HOME) => {

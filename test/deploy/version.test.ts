@@ -17,7 +17,7 @@ describe("the version of package.json", () => {
   });
 
   it("has a section in CHANGELOG.md", () => {
-    assert.ok(read("CHANGELOG.md").includes(`\n## ${VERSION}\n`));
+    assert.ok(read("CHANGELOG.md").includes(`\n## ${VERSION} - `));
   });
 
   it("gives a number that grows with each release", () => {

@@ -1,5 +1,5 @@
 /**
- * The README's other ways to install the package. Each unpacks all dependencies again, which takes a minute or more.
+ * The manual's other ways to install the package. Each unpacks all dependencies again, which takes a minute or more.
  */
 import { describe, it } from "node:test";
 import { packedCheckout } from "../package/packed-checkout.ts";

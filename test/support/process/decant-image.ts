@@ -1,5 +1,5 @@
 /**
- * The container image of the Dockerfile, built as README.md says it is, on a bare Debian that debootstrap made.
+ * The container image of the Dockerfile, built as the manual says, on a bare Debian that debootstrap made.
  *
  * Base and layers are kept in a store outside the checkout, which is none of the machine's own: the first build takes minutes,
  * one after a change of the sources less than one. buildah works without a daemon; `--isolation chroot`

@@ -1,5 +1,5 @@
 /**
- * docs/data-volume-status.md lists exactly the reasons and phases that the planner can report.
+ * docs/reference/data-volume-status.md lists exactly the reasons and phases that the planner can report.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -9,9 +9,9 @@ import { REASONS } from "../../../../../controller/api/reasons.ts";
 import { PHASES } from "../../../../../controller/plan/data-volume/status/phase.ts";
 
 const ROOT = path.join(import.meta.dirname, "../../../../..");
-const page = readFileSync(path.join(ROOT, "docs/data-volume-status.md"), "utf8");
+const page = readFileSync(path.join(ROOT, "docs/reference/data-volume-status.md"), "utf8");
 
-describe("docs/data-volume-status.md", () => {
+describe("docs/reference/data-volume-status.md", () => {
   it("documents exactly the reasons that exist, each with what comes next", () => {
     const [, running = "", bound = ""] = page.split(/^## /m).slice(1);
     const rows = [...`${running}${bound}`.matchAll(/^\| (`[^|]+)\|[^|]+\|([^|]+)/gm)];

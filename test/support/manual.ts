@@ -1,0 +1,25 @@
+/**
+ * The pages of the manual, and their examples.
+ */
+import { globSync, readFileSync } from "node:fs";
+import path from "node:path";
+import { ROOT } from "./process/run-decant.ts";
+
+export const PAGES = globSync(["README.md", "docs/**/*.md"], { cwd: ROOT }).sort();
+
+export const readPage = (page: string) => readFileSync(path.join(ROOT, page), "utf8");
+
+/** The commands of the console blocks that follow `<!-- tested -->`, each with the output that is shown. */
+export function testedCommands(page: string) {
+  const blocks = readPage(page).match(/(?<=^<!-- tested -->\n\n```console\n).*?(?=^```)/gms) ?? [];
+  return [...blocks.join("").matchAll(/^\$ (.*\n(?:> .*\n)*)((?:(?!\$ ).*\n)*)/gm)].map(([, command, output]) => ({
+    command: command.replaceAll(/^> /gm, ""),
+    output,
+  }));
+}
+
+/** The YAML blocks and here-documents that hold whole objects. */
+export function manifests(page: string): string[] {
+  const blocks = readPage(page).match(/(?<=(?:```yaml|<<EOF)\n).*?(?=^(?:```|EOF))/gms) ?? [];
+  return blocks.filter((block) => /^apiVersion:/m.test(block));
+}
