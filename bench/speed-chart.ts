@@ -52,7 +52,7 @@ export function speedChart(): string {
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" font-family="sans-serif" font-size="13" fill="#1f2328">
 <rect width="100%" height="100%" rx="6" fill="#fff"/>
 <text x="16" y="28" font-size="16" font-weight="bold">Time to a raw disk (shorter is better)</text>
-<text x="16" y="48">decant and the fastest other tools. Medians on ${machine.cores} cores of ${machine.cpu}.</text>
+<text x="16" y="48">decant and the fastest other tools. Medians on ${machine["cores"]} cores of ${machine["cpu"]}.</text>
 ${groups.join("\n")}
 </svg>
 `;
