@@ -30,7 +30,7 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
   it("holds only launchers, built code, declarations and documents", async () => {
     const packed = (await run(".", "tar", "-tf", tarball())).trim().split("\n");
     const expected =
-      /^package\/(bin\/(decant|node24)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/)?[\w-]+\.(md|svg)|LICENSE|NOTICE|package\.json)$/;
+      /^package\/(bin\/(decant|node24)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/(\w+\/)?)?[\w-]+\.(md|svg)|LICENSE|NOTICE|package\.json)$/;
     assert.deepEqual(
       packed.filter((file) => !expected.test(file)),
       [],
