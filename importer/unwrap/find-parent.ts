@@ -23,34 +23,39 @@ interface FoundParent {
 }
 
 /**
- * Opens a parent that is known by its path alone. If nothing is there, as in a copied tree, only a directory that the user has
- * named is searched for it.
+ * Opens a parent that is known by its path alone. In a copied tree an absolute path leads nowhere, or to the original, which may
+ * have changed. Only a directory that the user has named is searched for the copy.
  * @throws FormatError, SourceError
  */
 export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
   const recorded = pathOf(name, child.path);
-  if (!fs.existsSync(recorded)) {
-    const isOpen = (file: string): boolean => directory.parts.some((part) => isSameStorage(part.path, file));
-    const namesakes = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && !isOpen(file));
-    const found = onlyOne(namesakes, child);
-    if (found !== undefined) {
-      const message = `${quoted(found)} was chosen as the parent of ${nameOf(child)} by its name alone: ${quoted(name)} does not exist`;
-      return {
-        parent: directory.open(`./${path.basename(found)}`, found),
-        warnings: [{ code: "PARENT_NOT_VERIFIED", message }],
-      };
-    }
-    const moved = likelyPaths([name], child).find((file) => !isOpen(file));
-    if (moved !== undefined) {
-      const message = `the parent of ${nameOf(child)} is not at ${quoted(name)}, but may be ${quoted(path.normalize(moved))}`;
-      const details = allowing(folderOf(moved));
-      // The codes with which `open` refuses a name inside and outside the directory.
-      throw directory.covers(recorded)
-        ? new SourceError("SOURCE_NOT_FOUND", message, details)
-        : new FormatError("FORMAT_UNSUPPORTED", message, details);
-    }
+  const exists = fs.existsSync(recorded);
+  if (exists && !path.isAbsolute(name)) return { parent: directory.open(name, child.path), warnings: [] };
+  const known = [recorded, ...directory.parts.map((part) => part.path)];
+  const isNew = (file: string): boolean => !known.some((one) => isSameStorage(one, file));
+  const nearby = likelyPaths([name], child).find(isNew);
+  const chosen = (file: string, why: string): Warning[] => [
+    { code: "PARENT_NOT_VERIFIED", message: `${quoted(file)} was chosen as the parent of ${nameOf(child)} ${why}` },
+  ];
+  if (directory.has(recorded)) {
+    const doubt = nearby && `by its recorded path; in a copied folder, it should be ${quoted(path.normalize(nearby))}`;
+    return { parent: directory.open(name, child.path), warnings: doubt ? chosen(name, doubt) : [] };
   }
-  return { parent: directory.open(name, child.path), warnings: [] };
+  const namesakes = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && isNew(file));
+  // A template often has the same name as the layer above it.
+  const found =
+    nearby === undefined ? onlyOne(namesakes, child) : namesakes.find((file) => isSameStorage(file, nearby));
+  if (found !== undefined) {
+    const warnings = chosen(found, `by its name alone, in place of ${quoted(name)}`);
+    return { parent: directory.open(`./${path.basename(found)}`, found), warnings };
+  }
+  if (nearby === undefined) return { parent: directory.open(name, child.path), warnings: [] };
+  const message = `the parent of ${nameOf(child)} is recorded as ${quoted(name)}, but may now be ${quoted(path.normalize(nearby))}`;
+  const details = allowing(folderOf(nearby));
+  // The codes with which `open` refuses a name inside and outside the directory.
+  throw !exists && directory.covers(recorded)
+    ? new SourceError("SOURCE_NOT_FOUND", message, details)
+    : new FormatError("FORMAT_UNSUPPORTED", message, details);
 }
 
 /** @throws FormatError if the parent has changed or is ambiguous; SourceError if it is missing */

@@ -23,9 +23,11 @@ export function snapshotFormat(file: string, disk: string): DiskFormat | undefin
   const [name, own, format] = [path.basename(file), path.basename(disk), formatByName(disk)];
   if (name === own) return undefined;
   if (format?.snapshots?.snapshotName.test(name) === true) return format;
-  // libvirt replaces the extension by the snapshot's name or time; people write web-snap1.qcow2.
-  const stemOf = (one: string): string => one.replace(/(?:\.|[-_]snap).*/is, "");
-  return stemOf(name) === stemOf(own) ? diskFormats.find((one) => one.openOverlay !== undefined) : undefined;
+  // libvirt replaces the extension by the snapshot's name or time; people write snap1.qcow2.
+  const stemOf = (one: string): string => one.replace(/\..*/s, "");
+  return stemOf(name) === stemOf(own) || /snap/i.test(name)
+    ? diskFormats.find((one) => one.openOverlay !== undefined)
+    : undefined;
 }
 
 export function snapshotWarning(snapshot: string, isInArchive = false): Warning {

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { execFileSync } from "node:child_process";
-import { convert } from "../../importer/index.ts";
+import { convert, inspect } from "../../importer/index.ts";
 import { ROOT, runDecant } from "../support/process/run-decant.ts";
 import { inputBuilder, partitionedDisk, skip } from "./input-builder.ts";
 
@@ -35,6 +35,27 @@ describe("a parent in another directory", { skip }, () => {
     });
   }
 
+  for (const place of ["vm", "_base"]) {
+    it(`is the copy in ${place} of a backup whose original has changed`, async () => {
+      const out = make(`mkdir -p live/vm live/${place}; mv disk.img live/${place}
+        ${overlay("live/vm/top", `$PWD/live/${place}/disk.img`)}; cp -r live out; echo changed > live/${place}/disk.img`);
+      const [top, root] = [`${out}/vm/top`, path.dirname(out)];
+      await assert.rejects(convert(top, "null:", { follow: true }), { context: { followDir: `${out}/${place}` } });
+      await convert(top, `${root}/result`, { followDir: out });
+      assert.ok(fs.readFileSync(`${root}/result`).equals(DISK));
+      assert.deepEqual(codesOf(await convert(top, "null:", { followDir: root })), ["PARENT_NOT_VERIFIED"]);
+      assert.deepEqual(codesOf(await convert(`${root}/live/vm/top`, "null:", { followDir: root })), []);
+    });
+  }
+
+  it("is not skipped for a template of the same name", async () => {
+    const out = make(`mkdir vm out; mv disk.img out; qemu-img create -f qcow2 -F raw -b $PWD/out/disk.img vm/disk.img
+      qemu-img create -f qcow2 -u -F qcow2 -b $PWD/gone/disk.img vm/top 256k`);
+    const vm = path.join(out, "../vm");
+    await assert.rejects(convert(`${vm}/top`, "null:", { followDir: out }), { context: { followDir: vm } });
+    assert.equal((await inspect(`${vm}/top`, { followDir: [out, vm] })).chain.length, 3);
+  });
+
   it("is refused behind a link out of the allowed directory, or if two files have its name", async () => {
     const out = make(`mkdir -p vm out/a out/b; ln -s ../disk.img out/link; touch out/a/base out/b/base
       ${overlay("vm/one", "../out/link")}; ${overlay("vm/two", "$PWD/gone/base")}`);
@@ -48,6 +69,7 @@ describe("libvirt's external snapshot", { skip }, () => {
   for (const [name, backing, warnings] of [
     ["disk.1700000000", "$PWD/disk.img", ["SOURCE_HAS_SNAPSHOT"]],
     ["disk-snap1.qcow2", "$PWD/gone/disk.img", ["SOURCE_HAS_SNAPSHOT"]],
+    ["snap1.qcow2", "disk.img", ["SOURCE_HAS_SNAPSHOT"]],
     ["clone.qcow2", "disk.img", []],
     ["disk.snapshot1", "other.img", []],
   ] as const) {
