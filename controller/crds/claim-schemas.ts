@@ -43,7 +43,7 @@ export const growthRules: readonly Rule[] = ["pvc", "storage"].map((field) => {
   const isTakenBack = `${present(applied)} && (${applied} == '0' || ${isAtLeast(applied)})`;
   return {
     rule: `!(${hasSize(before)}) || (${isAtLeast(sizeOf(before))}) || (${isTakenBack})`,
-    message: `${field}.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, or use another name`,
+    message: `${field}.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, use another name, or recreate the DataVolume, which destroys any data on its PVC`,
   };
 });
 

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-b4d95cddeb17
+    decant.dev/schema: 4000-a6159cafa623
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -822,6 +822,6 @@ spec:
                   x-kubernetes-list-type: atomic
           x-kubernetes-validations:
             - rule: "!(has(oldSelf.spec) && has(oldSelf.spec.pvc) && has(oldSelf.spec.pvc.resources) && has(oldSelf.spec.pvc.resources.requests) && 'storage' in oldSelf.spec.pvc.resources.requests) || (has(self.spec) && has(self.spec.pvc) && has(self.spec.pvc.resources) && has(self.spec.pvc.resources.requests) && 'storage' in self.spec.pvc.resources.requests && !quantity(string(self.spec.pvc.resources.requests['storage'])).isLessThan(quantity(string(oldSelf.spec.pvc.resources.requests['storage'])))) || (has(oldSelf.status) && has(oldSelf.status.appliedSize) && (oldSelf.status.appliedSize == '0' || has(self.spec) && has(self.spec.pvc) && has(self.spec.pvc.resources) && has(self.spec.pvc.resources.requests) && 'storage' in self.spec.pvc.resources.requests && !quantity(string(self.spec.pvc.resources.requests['storage'])).isLessThan(quantity(oldSelf.status.appliedSize))))"
-              message: pvc.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, or use another name
+              message: pvc.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, use another name, or recreate the DataVolume, which destroys any data on its PVC
             - rule: "!(has(oldSelf.spec) && has(oldSelf.spec.storage) && has(oldSelf.spec.storage.resources) && has(oldSelf.spec.storage.resources.requests) && 'storage' in oldSelf.spec.storage.resources.requests) || (has(self.spec) && has(self.spec.storage) && has(self.spec.storage.resources) && has(self.spec.storage.resources.requests) && 'storage' in self.spec.storage.resources.requests && !quantity(string(self.spec.storage.resources.requests['storage'])).isLessThan(quantity(string(oldSelf.spec.storage.resources.requests['storage'])))) || (has(oldSelf.status) && has(oldSelf.status.appliedSize) && (oldSelf.status.appliedSize == '0' || has(self.spec) && has(self.spec.storage) && has(self.spec.storage.resources) && has(self.spec.storage.resources.requests) && 'storage' in self.spec.storage.resources.requests && !quantity(string(self.spec.storage.resources.requests['storage'])).isLessThan(quantity(oldSelf.status.appliedSize))))"
-              message: storage.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, or use another name
+              message: storage.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, use another name, or recreate the DataVolume, which destroys any data on its PVC

@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { findCondition } from "../../../controller/plan/common/condition-times.ts";
 import { requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { CRASH_LOOP } from "../../support/cluster/cluster-model.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
 import {
@@ -184,6 +185,24 @@ describe("a raised size", () => {
       assert.match(messages(cluster), /TARGET_TOO_SMALL/);
       await edit(cluster, "2Gi");
       assert.deepEqual([await outcome(cluster), cluster.all("PersistentVolume").length], [done("large"), 1]);
+    });
+
+    it(`cures a size below the provisioner's minimum on ${storageClassName}`, async () => {
+      const cluster = new SimulatedCluster();
+      cluster.model.minVolumeSize = 10 * GIB;
+      await create(cluster, fromUrl("os"), { storageClassName });
+      assert.deepEqual(cluster.all("PersistentVolume"), []);
+      await edit(cluster, "10Gi");
+      assert.deepEqual(await outcome(cluster), done("os"));
+    });
+
+    it(`cures TARGET_NO_SPACE on ${storageClassName}`, async () => {
+      const cluster = await importing("typo", { storageClassName });
+      const lastState = { terminated: { exitCode: 1, reason: "Error", message: "full [TARGET_NO_SPACE]" } };
+      await cluster.patch(cluster.all("Pod")[0], { status: { containerStatuses: [{ ...CRASH_LOOP, lastState }] } });
+      await cluster.settle(1);
+      await edit(cluster, "2Gi");
+      assert.equal(size(cluster), 2 * GIB);
     });
   }
 

@@ -72,6 +72,7 @@ export class ClusterModel {
   nodeName = "node-1";
   /** The driver clones and restores only within the class that the data is in. */
   isDriverStrict = false;
+  minVolumeSize = 0;
 
   /** The UIDs of receivers whose source had a writer while they ran. */
   readonly #torn = new Set<string>();
@@ -236,7 +237,7 @@ export class ClusterModel {
       const node = metadata.annotations?.[ANNOTATIONS.selectedNode];
       if (status?.phase !== "Pending" || metadata.deletionTimestamp !== undefined || spec.volumeName) continue;
       const content = provisioner === CSI_PROVISIONER ? this.#contentFor(claim) : "empty";
-      if (content === undefined) continue;
+      if (content === undefined || requestedBytes(spec) < this.minVolumeSize) continue;
       if (volumeBindingMode === "WaitForFirstConsumer" && node === undefined) continue;
       const name = `pvc-${metadata.uid}`;
       if (this.find("PersistentVolume", name) !== undefined) continue;

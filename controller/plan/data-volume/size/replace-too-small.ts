@@ -18,6 +18,7 @@ import { SIZE_REMEDY, isMeasured } from "./measure.ts";
 import { sizeEditOf } from "./size-edit.ts";
 
 const TOO_SMALL = "[TARGET_TOO_SMALL]";
+const NO_SPACE = "[TARGET_NO_SPACE]";
 
 /** @returns whether the PVC is deleted */
 export function replaceTooSmall(draft: DataVolumeDraft): boolean {
@@ -36,7 +37,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   const target = sizeEditOf(observed)?.target;
   if (target === undefined)
     return isMeasured(dataVolume) && advise(`The image may have grown since it was measured. ${SIZE_REMEDY}`);
-  if (!isTooSmall && !hasNotStarted(observed, target)) return false;
+  if (!isTooSmall && !mayRestart(observed, target, cause)) return false;
   const isNew = wasProvisionedFor(target, volume) && annotationsOf(target)[ANNOTATIONS.takenOver] === undefined;
   if (target.spec.volumeName && !isNew)
     return advise("Its volume existed before, so it is not replaced: create another DataVolume on a larger one");
@@ -48,10 +49,15 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   return true;
 }
 
-function hasNotStarted({ dataVolume, prime, worker, cloneObjects, grant }: ObservedDataVolume, target: Claim): boolean {
+function mayRestart(
+  { dataVolume, prime, cloneObjects, grant }: ObservedDataVolume,
+  target: Claim,
+  cause: string,
+): boolean {
   // Only an upload's client knows whether it has started, or did not fit.
   if (operationOf(target) === "upload") return true;
   if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true) return true;
   // A grant does not cover another PVC.
-  return !target.spec.volumeName && (prime ?? worker ?? cloneObjects[0] ?? grant) === undefined;
+  if (grant !== undefined) return false;
+  return cause.endsWith(NO_SPACE) || (!target.spec.volumeName && !prime?.spec.volumeName && cloneObjects.length === 0);
 }
