@@ -10,7 +10,7 @@ import { readDiskHead } from "../engine/disk-head.ts";
 import { StreamCopier } from "../engine/stream/copy-stream.ts";
 import { Slab } from "../engine/jobs/slab.ts";
 import { spillInto } from "../engine/stream/spill-file.ts";
-import { SourceError } from "../errors.ts";
+import { Interrupted, SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
@@ -24,6 +24,9 @@ import type { ImageOptions, ImageSource, Inspection } from "./types.ts";
 
 /** Length of the first request: the headers and first tables of most formats. */
 const START_LENGTH = 256 * 1024;
+
+/** The firmware is only a hint, and not worth waiting out a server's request limit. */
+const FIRMWARE_WAIT_MS = 5000;
 
 // The headers of a stream fit in a few slots, even a region table behind a megabyte of log.
 const SLOTS = 12;
@@ -48,7 +51,7 @@ async function inspectSource(call: Call, source: Source): Promise<Inspection> {
   let unwrapped: Unwrapped | undefined;
   try {
     unwrapped = await unwrapImage(call, source);
-    return describe(source, unwrapped, await readHeaders(unwrapped, call), null, call.warnings);
+    return describe(source, unwrapped, await readHeaders(unwrapped, call, source), null, call.warnings);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
     return describe(source, unwrapped, {}, { code: error.code, message: errorText(error) }, call.warnings);
@@ -60,15 +63,18 @@ interface Headers {
   readonly firmware: Firmware;
 }
 
-async function readHeaders({ file, stream, format }: Unwrapped, { decoding }: Call): Promise<Headers> {
+async function readHeaders({ file, stream, format }: Unwrapped, { decoding }: Call, source: Source): Promise<Headers> {
   const from = file === undefined ? new StreamCopier(stream, new Slab(SLOTS), async () => spillInto(undefined)) : file;
   const opening = format.open(file?.size);
   const image = await (from instanceof StreamCopier ? from.drive(opening) : driveParser(opening, from));
   try {
-    return { image, firmware: firmwareOf(await readDiskHead(image, from, TABLE_LENGTH, decoding.decoders)) };
+    let head = readDiskHead(image, from, TABLE_LENGTH, decoding.decoders);
+    if (source.download !== undefined) head = orInterrupted(head, AbortSignal.timeout(FIRMWARE_WAIT_MS));
+    return { image, firmware: firmwareOf(await head) };
   } catch (error) {
     // The headers alone decide whether an image is refused.
-    if (error instanceof FormatError || error instanceof SourceError) return { image, firmware: "unknown" };
+    if (error instanceof FormatError || error instanceof SourceError || error instanceof Interrupted)
+      return { image, firmware: "unknown" };
     throw error;
   }
 }

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { convert, inspect } from "../../importer/index.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
@@ -41,6 +42,18 @@ describe("the firmware hint", { skip: requireTools("fdisk", "qemu-img") }, () =>
       });
     });
   }
+
+  it("is not waited for behind a request limit", async () => {
+    await withDisk("gpt", ["type=uefi"], async (raw) => {
+      execSync(`qemu-img convert -f raw -O qcow2 ${raw} ${raw}.qcow2`);
+      let requests = 0;
+      const fault = () => (++requests === 1 ? {} : { status: 429, headers: { "retry-after": "60" } });
+      await withServer({ bytes: fs.readFileSync(`${raw}.qcow2`), etag: '"1"', fault }, async ({ origin }) => {
+        const { virtualSize, firmware } = await inspect(origin);
+        assert.deepEqual([virtualSize, firmware, requests], [16 << 20, "unknown", 2]);
+      });
+    });
+  });
 
   it("is found by inspect in every format, also in a stream", async () => {
     await withDisk("gpt", ["type=uefi"], async (raw, cwd) => {
