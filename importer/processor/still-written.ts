@@ -12,17 +12,16 @@ import type { Context, Input } from "./state.ts";
 /** An older file counts as complete. */
 const RECENT_MS = 60_000;
 
-/** How long a raw disk must have been left alone if nothing suggests that it is short. Dates have whole seconds. */
-const RAW_QUIET_MS = 2000;
+/** How long a file must have been left alone if nothing suggests that it is short. Dates have whole seconds. */
+const QUIET_MS = 2000;
 
 /** Called before the commit. @throws SourceError SOURCE_CHANGED */
 export async function confirmComplete(context: Context, { unwrapped }: Input): Promise<void> {
-  const { wrappers, format, warnings } = unwrapped;
+  const { wrappers, warnings } = unwrapped;
   if (context.options.checksum !== undefined) return;
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) return await lookAgain(context, STABLE_MS);
-  // A wrapper notices by itself that its end is missing, and so do an image's tables.
-  if (wrappers.length === 0 && context.source.download?.ageMs !== undefined)
-    await lookAgain(context, format.name === "raw" ? RAW_QUIET_MS : 0);
+  // A wrapper notices by itself that data is missing. An image's tables do not, if the copy has set the length first.
+  if (wrappers.length === 0 && context.source.download?.ageMs !== undefined) await lookAgain(context, QUIET_MS);
 }
 
 /** Called before an error ends the import for good. @throws SourceError SOURCE_CHANGED in its place */
