@@ -50,8 +50,7 @@ export function connectionFailure(error: unknown, location: SourceLocation, prox
   if (TLS_CODES.test(code) && !isDamagedRecord) {
     const isOfProxy = proxy !== undefined && (location.current.protocol === "http:" || reason.startsWith(PROXY_REASON));
     const message = `the TLS handshake with ${isOfProxy ? `the proxy ${proxy.host}` : location.current.host} failed: ${reason}`;
-    const remedy =
-      code === UNKNOWN_THUMBPRINT ? THUMBPRINT_REMEDY : CLIENT_REFUSED.test(code) ? CLIENT_REMEDY : TLS_REMEDY;
+    const remedy = tlsRemedy(code, reason, isOfProxy);
     return failureOf(location, false, "SOURCE_TLS", message, { remedy, context: { reason: code } });
   }
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
@@ -71,6 +70,13 @@ export function connectionFailure(error: unknown, location: SourceLocation, prox
 export function causeOf(error: unknown): Error {
   const code = codeOf(error);
   return Object.assign(new Error(reasonOf(error)), code === undefined ? {} : { code });
+}
+
+function tlsRemedy(code: string, reason: string, isOfProxy: boolean): string {
+  if (code === UNKNOWN_THUMBPRINT) return THUMBPRINT_REMEDY;
+  if (isOfProxy && /wrong.version.number|packet.length.too.long/i.test(`${code} ${reason}`))
+    return "The proxy does not use TLS: begin its URL with http://.";
+  return CLIENT_REFUSED.test(code) ? CLIENT_REMEDY : TLS_REMEDY;
 }
 
 const TLS_REMEDY =

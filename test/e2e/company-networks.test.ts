@@ -85,6 +85,13 @@ describe("TLS", { skip: requireTools("openssl") }, () => {
       ),
     ));
 
+  it("corrects an https URL for a plain proxy", () =>
+    withServer({ bytes }, ({ origin }) =>
+      assert.rejects(imported("https://images.test/disk", { env: { https_proxy: origin.replace("http", "https") } }), {
+        remedy: /begin its URL with http:/,
+      }),
+    ));
+
   it("lets a registry redirect blobs to http, without credentials, but not manifests", () =>
     withAuthority(({ tls, cacert }) =>
       withStubRegistry({ images }, (storage) => {
