@@ -15,6 +15,7 @@ function summary(report: Partial<Report>, target = "disk.raw"): string {
     format: "raw",
     virtualSize: 512,
     size: report.virtualSize ?? 512,
+    firmware: "unknown",
     notes: [],
     bytesRead: 0,
     bytesWritten: 0,

@@ -36,7 +36,7 @@ describe("parseList", () => {
     const parse = async (page: object) => await parseList(chunksOf(JSON.stringify(page), 7), () => undefined, 50);
     const [short, long] = [{ a: "x".repeat(40) }, { a: "x".repeat(50) }];
     assert.deepEqual(await parse({ items: [short, short, short] }), { items: [0, 0, 0] });
-    await assert.rejects(parse({ items: [long] }), /longer than 50 bytes/);
-    await assert.rejects(parse({ items: [], metadata: long }), /longer than 50 bytes/);
+    await assert.rejects(parse({ items: [long] }), /exceeds 50 bytes/);
+    await assert.rejects(parse({ items: [], metadata: long }), /exceeds 50 bytes/);
   });
 });

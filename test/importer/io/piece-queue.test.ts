@@ -70,6 +70,6 @@ describe("PieceQueue", () => {
     const waiting = Promise.resolve(queue.take(new Uint8Array(1), 0));
     queue.close();
     await assert.rejects(waiting, Interrupted);
-    assert.throws(() => queue.take(new Uint8Array(1), 0), /no piece was sent for/);
+    assert.throws(() => queue.take(new Uint8Array(1), 0), /no piece was requested/);
   });
 });
