@@ -1,7 +1,7 @@
 /**
  * The partition table of a raw disk: MBR or GPT.
  *
- * The bytes are the guest's, so nothing here throws: what is not a valid table is no table.
+ * The bytes are the guest's, so nothing here throws: what is not a valid table is not a table.
  * @see UEFI Specification, chapter 5, "GUID Partition Table (GPT) Disk Layout"
  */
 import { crc32 } from "node:zlib";
@@ -59,7 +59,7 @@ const FIRST_START_OF_4096 = 256;
 /** @param head the disk's first bytes; 64 KiB hold every usual table */
 export function readPartitionTable(head: Uint8Array): PartitionTable | undefined {
   const entries = mbrEntries(head).filter(({ type }) => type !== 0);
-  // As in Linux, a GPT behind an ordinary MBR is a leftover.
+  // As in Linux, a GPT after an ordinary MBR is a leftover.
   if (entries.length > 0 && entries.every(({ type }) => type !== PROTECTIVE))
     return tableOf(MBR.length, entries, undefined);
   for (const sectorSize of SECTOR_SIZES) {

@@ -25,7 +25,7 @@ export interface MemberClass {
   readonly kind: "image" | "raw" | "wrapped" | "document" | "unknown";
   /** For an uncompressed raw disk, the size that its partition table or filesystem requires. */
   readonly minSize?: number | undefined;
-  /** It has a disk format's signature, a partition table, or the signature of a type that is no disk. */
+  /** It has a disk format's signature, a partition table, or the signature of a type that is not a disk. */
   readonly isCertain?: boolean | undefined;
   /** It is the disk only if no other file may be: a cloud-init volume, firmware state, or a document in a zip container. */
   readonly isCompanion?: true | undefined;

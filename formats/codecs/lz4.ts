@@ -16,7 +16,7 @@ const LEGACY_MAGIC = "\x02\x21\x4c\x18";
 /** The low four bits are free. zstd uses the same numbers. */
 const SKIPPABLE_MAGIC = 0x184d_2a50;
 
-/** A bit of the byte behind the magic. */
+/** A bit of the byte after the magic. */
 const CONTENT_CHECKSUM = 0x04;
 
 const LEGACY_BLOCK = 8 * MIB;

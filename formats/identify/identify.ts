@@ -94,7 +94,7 @@ function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.subarray(0, MATCH_LENGTH)).toString("latin1");
 }
 
-/** A raw disk has no magic number at its start, so it is looked for behind each line and byte order mark. */
+/** A raw disk has no magic number at its start, so it is looked for after each line and byte order mark. */
 function isDiskBehindText(head: Uint8Array): boolean {
   const [text = ""] = STRAY_TEXT.exec(latin1(head)) ?? [];
   return [...text.matchAll(/[\n\xbf]/g)].some(({ index }) => isCertainlyDisk(head.subarray(index + 1)));

@@ -7,7 +7,7 @@ import { diskLayout } from "./disk-layout.ts";
 import type { DiskLayout } from "./disk-layout.ts";
 
 /**
- * A GPT's backup copy is not required: image builders often cut a disk behind its last partition.
+ * A GPT's backup copy is not required: image builders often cut a disk after its last partition.
  * @param head the first 64 KiB of the file, or all of it
  */
 export function requiredSize(head: Uint8Array): DiskLayout | undefined {

@@ -52,7 +52,7 @@ const framed = (name: string, pattern: RegExp, remedy: string): Signature => ({
   mayHoldDisk: true,
 });
 
-/** The magic numbers of wrappers are short, so they count only behind text. */
+/** The magic numbers of wrappers are short, so they count only after text. */
 export const SHIFTED_IMAGE: Signature = framed(
   "an image preceded by extra bytes",
   new RegExp(

@@ -94,9 +94,9 @@ export class SparseImage implements DiskImage {
   #addCompressed(list: ExtentList, table: Uint32Array, slot: number, at: number, part: number): void {
     const sector = table[slot] ?? GRAIN_FREE;
     // Writers store grains in order, so the next grain bounds this one's length and no byte is read twice.
-    let behind = slot + 1;
-    while (behind < table.length && (table[behind] ?? GRAIN_FREE) <= GRAIN_ZERO) behind++;
-    const next = table[behind] ?? GRAIN_FREE;
+    let after = slot + 1;
+    while (after < table.length && (table[after] ?? GRAIN_FREE) <= GRAIN_ZERO) after++;
+    const next = table[after] ?? GRAIN_FREE;
     const skip = at % this.#header.grainSize;
     const grain = this.#compressedGrain(at - skip, sector, next > sector ? (next - sector) * SECTOR : Infinity);
     if (grain.kind !== "data" || grain.stored.encoding === "plain" || grain.stored.encoding === "inline") return;

@@ -28,7 +28,7 @@ const START_LENGTH = 256 * 1024;
 /** The firmware is only a hint, and not worth waiting out a server's request limit. */
 const FIRMWARE_WAIT_MS = 5000;
 
-// The headers of a stream fit in a few slots, even a region table behind a megabyte of log.
+// The headers of a stream fit in a few slots, even a region table after a megabyte of log.
 const SLOTS = 12;
 
 /**

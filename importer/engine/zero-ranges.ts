@@ -44,7 +44,7 @@ export class ZeroRanges {
   readonly #pending: RangeSet;
   /** The part of those that jobs have found since the last checkpoint. */
   readonly #unsaved = new RangeSet();
-  /** Of an overlay on a device: its zeros over the data of lower layers, which is no sign of old content. */
+  /** Of an overlay on a device: its zeros over the data of lower layers, which is not a sign of old content. */
   #covering: RangeSet | undefined;
   /** The disk reads as zeros up to here, but for what was written. */
   #zeroUntil: number;

@@ -20,7 +20,7 @@ export class StreamWindow {
   }
 
   /**
-   * Skips to `offset`, which is not behind `position`, and looks at the next `length` bytes.
+   * Skips to `offset`, which is not before `position`, and looks at the next `length` bytes.
    * @returns fewer only at the end of the stream; valid until the next call
    */
   async peek(offset: number, length: number): Promise<Uint8Array> {

@@ -47,7 +47,7 @@ const VERDICTS = {
   completeImage: row(WHOLE, WHOLE, WHOLE, WHOLE, WHOLE),
   // A filesystem may happen to end where a piece does.
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
-  // Data may lie behind the last partition.
+  // Data may lie after the last partition.
   completeRawBesideData: row(WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE, WHOLE),
   // Disks have round sizes, so those of a VM may add up to it by chance.
   totalIsStated: row(JOIN, JOIN, JOIN, JOIN_WARN, WHOLE_WARN),

@@ -34,7 +34,7 @@ export type PieceStyle = "split" | "padded" | "dotted" | "fromZero" | "other";
 export interface PieceNames {
   /** Those that exist without a gap, from the first on. */
   readonly names: readonly string[];
-  /** The first name of a gap, and the first that exists behind it. */
+  /** The first name of a gap, and the first that exists after it. */
   readonly gap: { readonly missing: string; readonly next: string } | undefined;
   readonly style: PieceStyle;
 }
@@ -89,7 +89,7 @@ function digitsOf(start: string, has: (counter: string) => boolean): string {
 
 function styleOf(stem: string, start: string, suffix: string): PieceStyle {
   if (/part[._-]?$/i.test(stem) || start.startsWith("aa")) return "split";
-  // A counter behind an extension, except for the `.1` of a second download.
+  // A counter after an extension, except for the `.1` of a second download.
   if (/\.[a-z][a-z\d]*\.$/i.test(stem) && start !== "1") return "split";
   const isBare = suffix === "";
   if (isBare && start.length > 1 && /[._-]$|^x$/.test(stem))

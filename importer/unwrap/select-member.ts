@@ -95,7 +95,7 @@ async function choose(
     const { name, size } = entry.member;
     // The chunks of an OVA's disk are joined only in a single pass.
     if (size === undefined) return undefined;
-    // Decoding the disk twice, to see the small files behind it, would double the time.
+    // Decoding the disk twice, to see the small files after it, would double the time.
     if (entry.isDeep === true && isPassEnough === true) return undefined;
     const { verdict, head } = await walker.consider(entry);
     const mayBeDescriptor = SplitDisk.mayBeDescriptor(size);

@@ -2,7 +2,7 @@
  * Resolves the paths in DECANT_OVERLAYS against the source's URL.
  *
  * They are untrusted, and are requested with the source's credentials. So they are never parsed as URLs: each is split into
- * segments, which are encoded again behind the source's own server and bucket.
+ * segments, which are encoded again after the source's own server and bucket.
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { unpacksArchive } from "../contract/config.ts";

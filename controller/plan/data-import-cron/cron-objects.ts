@@ -61,7 +61,7 @@ export function importDataVolume(observed: ObservedCron, name: string, digest: s
     [ANNOTATIONS.requestHash]: templateHash(observed),
     [ANNOTATIONS.lastUseTime]: formatTime(observed.now),
   };
-  // A new import is no restore.
+  // A new import is not a restore.
   const { [LABELS.restoreName]: _, ...labels } = inheritableLabels(template.metadata?.labels);
   return {
     apiVersion: API_VERSION,

@@ -1,5 +1,5 @@
 /**
- * liblzma's raw decoder: LZMA or LZMA2 without a container, behind optional filters, as in .lzma, zip and 7z files.
+ * liblzma's raw decoder: LZMA or LZMA2 without a container, after optional filters, as in .lzma, zip and 7z files.
  * @see lzma/filter.h, lzma/lzma12.h
  */
 import { viewOf } from "../../bytes.ts";

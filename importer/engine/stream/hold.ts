@@ -111,7 +111,7 @@ export class Hold {
     this.#spill = undefined;
   }
 
-  /** Drops tails that lie far behind `position`. */
+  /** Drops tails that lie far before `position`. */
   forgetTails(position: number): void {
     const keep = firstEndingAfter(this.#tails, position - TAIL_WINDOW);
     if (keep > 0) this.#tails = this.#tails.slice(keep);

@@ -33,7 +33,7 @@ export interface LayerOptions {
 
 const NOT_A_TAR = "not a tar archive";
 
-/** True for the error of `Layer.open` about a blob that is no layer. */
+/** True for the error of `Layer.open` about a blob that is not a layer. */
 export function isNotALayer(error: unknown): boolean {
   return error instanceof FormatError && error.code === "FORMAT_UNRECOGNISED" && error.message.endsWith(NOT_A_TAR);
 }

@@ -20,7 +20,7 @@ export function settingsAnnotation({ config, cdi, settings }: ClusterFacts): Str
     defaultPodResourceRequirements,
     imagePullSecrets,
     global,
-    // Every class has an entry, and a new class is no change.
+    // Every class has an entry, and a new class is not a change.
     filterKeys(storageClass, (name) => storageClass[name] !== global),
   ]);
   return { [ANNOTATIONS.settingsHash]: hash };

@@ -44,7 +44,7 @@ export function onlyHost(volume: Volume | undefined): string | undefined {
   return another === undefined && match?.values?.length === 1 ? match.values[0] : undefined;
 }
 
-/** Whether the placement has changed since the pod was created. That its own scheduling has fixed the node is no change. */
+/** Whether the placement has changed since the pod was created. That its own scheduling has fixed the node is not a change. */
 export function hasOutdatedPlacement(observed: ObservedDataVolume, claim: Claim, pod: Pod): boolean {
   const { placementHash } = ANNOTATIONS;
   const differs = (parsed: ParsedPlacement): boolean =>
