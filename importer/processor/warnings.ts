@@ -4,6 +4,7 @@
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { Totals } from "../engine/threads/counters.ts";
+import { LOCKED_NOTE } from "../targets/target-locks.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
 
@@ -50,7 +51,7 @@ export function checkStrict(warnings: readonly Warning[], { strict }: RunOptions
 
 function isAboutOptions({ code, message }: Warning): boolean {
   // A lock on the target shares its code with the options that a target cannot honour.
-  return ABOUT_OPTIONS.has(code) && !message.includes("another process");
+  return ABOUT_OPTIONS.has(code) && !message.includes(LOCKED_NOTE);
 }
 
 export function imageWarnings({ unwrapped, image }: ImageInput): Warning[] {

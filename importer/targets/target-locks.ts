@@ -9,13 +9,16 @@ import { osPath } from "../system/os-path.ts";
 
 const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = fs.constants;
 
+/** Begins the note about a lock that is not QEMU's. */
+export const LOCKED_NOTE = "another process has locked";
+
 /**
  * The lock lasts until `fd` is closed.
  * @throws TargetError TARGET_BUSY
  */
 export function lockTarget(fd: number, name: string, kernel: Kernel | undefined, notes: string[]): void {
   const holder = lockImage(fd, "write", kernel);
-  const note = `another process has locked ${name}, and may still be using its old content`;
+  const note = `${LOCKED_NOTE} ${name}, and may still be using its old content`;
   if (holder === "other" && !notes.includes(note)) notes.push(note);
   if (holder !== "qemu") return;
   throw new TargetError("TARGET_BUSY", `${name} is in use: another process holds QEMU's image lock on it`, {
