@@ -11,51 +11,15 @@ import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { isSameStorage } from "../system/same-storage.ts";
-import { accessTo, allowing, entriesOf, folderOf, nameOf, pathOf } from "./image-directory.ts";
+import { accessTo, allowing, entriesOf, folderOf, nameOf } from "./image-directory.ts";
 import type { ImageDirectory, ImageFilePart } from "./image-directory.ts";
 
 /** Bounds the files that are opened to find one parent. */
 const MAX_CANDIDATES = 1024;
 
-interface FoundParent {
+export interface FoundParent {
   readonly parent: ImageFilePart;
   readonly warnings: Warning[];
-}
-
-/**
- * Opens a parent that is known by its path alone. In a copied tree an absolute path leads nowhere, or to the original, which may
- * have changed. Only a directory that the user has named is searched for the copy.
- * @throws FormatError, SourceError
- */
-export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
-  const recorded = pathOf(name, child.path);
-  const exists = fs.existsSync(recorded);
-  if (exists && !path.isAbsolute(name)) return { parent: directory.open(name, child.path), warnings: [] };
-  const known = [recorded, ...directory.parts.map((part) => part.path)];
-  const isNew = (file: string): boolean => !known.some((one) => isSameStorage(one, file));
-  const nearby = likelyPaths([name], child).find(isNew);
-  const chosen = (file: string, why: string): Warning[] => [
-    { code: "PARENT_NOT_VERIFIED", message: `${quoted(file)} was chosen as the parent of ${nameOf(child)} ${why}` },
-  ];
-  if (directory.has(recorded)) {
-    const doubt = nearby && `by its recorded path; in a copied folder, it should be ${quoted(path.normalize(nearby))}`;
-    return { parent: directory.open(name, child.path), warnings: doubt ? chosen(name, doubt) : [] };
-  }
-  const namesakes = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && isNew(file));
-  // A template often has the same name as the layer above it.
-  const found =
-    nearby === undefined ? onlyOne(namesakes, child) : namesakes.find((file) => isSameStorage(file, nearby));
-  if (found !== undefined) {
-    const warnings = chosen(found, `by its name alone, in place of ${quoted(name)}`);
-    return { parent: directory.open(`./${path.basename(found)}`, found), warnings };
-  }
-  if (nearby === undefined) return { parent: directory.open(name, child.path), warnings: [] };
-  const message = `the parent of ${nameOf(child)} is recorded as ${quoted(name)}, but may now be ${quoted(path.normalize(nearby))}`;
-  const details = allowing(folderOf(nearby));
-  // The codes with which `open` refuses a name inside and outside the directory.
-  throw !exists && directory.covers(recorded)
-    ? new SourceError("SOURCE_NOT_FOUND", message, details)
-    : new FormatError("FORMAT_UNSUPPORTED", message, details);
 }
 
 /** @throws FormatError if the parent has changed or is ambiguous; SourceError if it is missing */
@@ -124,7 +88,7 @@ function bounded(files: readonly string[], child: ImageFilePart): readonly strin
 }
 
 /** None is preferred: a backup has the same name and identity, but may be older. */
-function onlyOne(files: readonly string[], child: ImageFilePart): string | undefined {
+export function onlyOne(files: readonly string[], child: ImageFilePart): string | undefined {
   const [first] = files;
   if (first === undefined || files.every((file) => file === first || isSameStorage(file, first))) return first;
   throw new FormatError("FORMAT_INVALID", `several files could be the parent of ${nameOf(child)}: ${listed(files)}`, {
@@ -138,7 +102,7 @@ function machineFolder(file: string): string {
 }
 
 /** Existing files that are probably meant: at the recorded path, in a neighbouring directory of that name, or nearby. */
-function likelyPaths(names: readonly string[], child: ImageFilePart): string[] {
+export function likelyPaths(names: readonly string[], child: ImageFilePart): string[] {
   const machine = machineFolder(child.path);
   const moved = names.flatMap((name) =>
     [`${machine}/../${folderName(name)}`, machine].map((folder) => `${folder}/${baseName(name)}`),
@@ -170,7 +134,7 @@ export function isNamedBy(names: readonly string[], file: string): boolean {
 }
 
 /** Of a POSIX or Windows path, or a datastore path such as `[datastore1] vm.vmdk`. */
-function baseName(name: string): string {
+export function baseName(name: string): string {
   return path.win32.basename(name.replace(/^\[[^\]]*\] /, ""));
 }
 

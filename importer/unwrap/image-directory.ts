@@ -92,6 +92,11 @@ export class ImageDirectory {
     return fs.existsSync(file) && this.#contains(fs.realpathSync.native(file));
   }
 
+  /** True for one of the further directories itself. */
+  isGiven(folder: string): boolean {
+    return this.#roots.includes(fs.realpathSync.native(folder), 1);
+  }
+
   /** Like `has`, by the name alone. */
   covers(file: string): boolean {
     const given = [path.dirname(this.#image), ...this.#folders].map((folder) => path.resolve(folder));

@@ -25,7 +25,7 @@ export function snapshotFormat(file: string, disk: string): DiskFormat | undefin
   if (format?.snapshots?.snapshotName.test(name) === true) return format;
   // libvirt replaces the extension by the snapshot's name or time; people write snap1.qcow2.
   const stemOf = (one: string): string => one.replace(/\..*/s, "");
-  return stemOf(name) === stemOf(own) || /snap/i.test(name)
+  return stemOf(name) === stemOf(own) || /snap(?:shot)?(?![a-z])/i.test(name)
     ? diskFormats.find((one) => one.openOverlay !== undefined)
     : undefined;
 }

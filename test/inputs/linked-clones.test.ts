@@ -40,19 +40,29 @@ describe("a parent in another directory", { skip }, () => {
       const out = make(`mkdir -p live/vm live/${place}; mv disk.img live/${place}
         ${overlay("live/vm/top", `$PWD/live/${place}/disk.img`)}; cp -r live out; echo changed > live/${place}/disk.img`);
       const [top, root] = [`${out}/vm/top`, path.dirname(out)];
-      await assert.rejects(convert(top, "null:", { follow: true }), { context: { followDir: `${out}/${place}` } });
-      await convert(top, `${root}/result`, { followDir: out });
+      const both = { context: {}, remedy: new RegExp(`live/${place}".* backup .*out/${place}"`) };
+      for (const options of [{ follow: true }, { followDir: out }])
+        await assert.rejects(convert(top, "null:", options), both);
+      await convert(top, `${root}/result`, { followDir: `${out}/${place}` });
       assert.ok(fs.readFileSync(`${root}/result`).equals(DISK));
       assert.deepEqual(codesOf(await convert(top, "null:", { followDir: root })), ["PARENT_NOT_VERIFIED"]);
       assert.deepEqual(codesOf(await convert(`${root}/live/vm/top`, "null:", { followDir: root })), []);
     });
   }
 
+  it("is not taken from another generation of backups", async () => {
+    const out = make(`mkdir out images; mv disk.img out; touch images/disk.img
+      ${overlay("out/top", "$PWD/gone/images/disk.img")}`);
+    await assert.rejects(convert(`${out}/top`, "null:", { follow: true }), { context: { followDir: out } });
+    await convert(`${out}/top`, `${out}.raw`, { followDir: path.dirname(out) });
+    assert.ok(fs.readFileSync(`${out}.raw`).equals(DISK));
+  });
+
   it("is not skipped for a template of the same name", async () => {
     const out = make(`mkdir vm out; mv disk.img out; qemu-img create -f qcow2 -F raw -b $PWD/out/disk.img vm/disk.img
       qemu-img create -f qcow2 -u -F qcow2 -b $PWD/gone/disk.img vm/top 256k`);
     const vm = path.join(out, "../vm");
-    await assert.rejects(convert(`${vm}/top`, "null:", { followDir: out }), { context: { followDir: vm } });
+    await assert.rejects(convert(`${vm}/top`, "null:", { followDir: out }), /several files/);
     assert.equal((await inspect(`${vm}/top`, { followDir: [out, vm] })).chain.length, 3);
   });
 
@@ -71,6 +81,7 @@ describe("libvirt's external snapshot", { skip }, () => {
     ["disk-snap1.qcow2", "$PWD/gone/disk.img", ["SOURCE_HAS_SNAPSHOT"]],
     ["snap1.qcow2", "disk.img", ["SOURCE_HAS_SNAPSHOT"]],
     ["clone.qcow2", "disk.img", []],
+    ["snapcraft.qcow2", "disk.img", []],
     ["disk.snapshot1", "other.img", []],
   ] as const) {
     it(`${name} on ${backing} gives [${warnings.join()}], in a folder and in archives`, async () => {

@@ -1,0 +1,68 @@
+/**
+ * Finds a parent that is known by its path alone. In a copied tree an absolute path leads nowhere, or to the original, which may
+ * have changed since. Only the user knows whether a tree is a copy, and says so by naming its directory.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { quoted } from "../../formats/archives/shown-names.ts";
+import type { Warning } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { SourceError } from "../errors.ts";
+import { isSameStorage } from "../system/same-storage.ts";
+import { baseName, likelyPaths, onlyOne } from "./find-parent.ts";
+import type { FoundParent } from "./find-parent.ts";
+import { allowing, folderOf, nameOf, pathOf } from "./image-directory.ts";
+import type { ImageDirectory, ImageFilePart } from "./image-directory.ts";
+
+/** @throws FormatError, SourceError */
+export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
+  const recorded = pathOf(name, child.path);
+  const exists = fs.existsSync(recorded);
+  if (exists && !path.isAbsolute(name)) return { parent: directory.open(name, child.path), warnings: [] };
+  const known = [recorded, ...directory.parts.map((part) => part.path)];
+  const isNew = (file: string): boolean => fs.existsSync(file) && !known.some((one) => isSameStorage(one, file));
+  const beside = [path.join(path.dirname(child.path), baseName(name))].find(isNew);
+  const nearby = beside ?? likelyPaths([name], child).find(isNew);
+  if (directory.has(recorded)) {
+    const doubt = nearby && `by its recorded path; in a copied folder, it should be ${quoted(path.normalize(nearby))}`;
+    return { parent: directory.open(name, child.path), warnings: doubt ? [unverified(name, child, doubt)] : [] };
+  }
+  // An existing parent is replaced only by a file whose own directory was named.
+  const given = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && isNew(file));
+  const found = choose(exists ? given.filter((file) => directory.isGiven(path.dirname(file))) : given, beside, child);
+  if (found !== undefined) {
+    const warning = unverified(found, child, `by its name alone, in place of ${quoted(name)}`);
+    return { parent: directory.open(`./${path.basename(found)}`, found), warnings: [warning] };
+  }
+  if (exists) throw outside(name, child, nearby ?? given[0]);
+  if (nearby === undefined) return { parent: directory.open(name, child.path), warnings: [] };
+  const message = `the parent of ${nameOf(child)} is not at ${quoted(name)}, but may be ${quoted(path.normalize(nearby))}`;
+  // The codes with which `open` refuses a name inside and outside the directory.
+  throw directory.covers(recorded)
+    ? new SourceError("SOURCE_NOT_FOUND", message, allowing(folderOf(nearby)))
+    : new FormatError("FORMAT_UNSUPPORTED", message, allowing(folderOf(nearby)));
+}
+
+/** A file beside the child is never passed over, since a template often has the same name as the layer above it. */
+function choose(files: readonly string[], beside: string | undefined, child: ImageFilePart): string | undefined {
+  if (beside === undefined || files.length === 0) return onlyOne(files, child);
+  return files.find((file) => isSameStorage(file, beside)) ?? onlyOne([beside, ...files], child);
+}
+
+function unverified(file: string, child: ImageFilePart, how: string): Warning {
+  return {
+    code: "PARENT_NOT_VERIFIED",
+    message: `${quoted(file)} was chosen as the parent of ${nameOf(child)} ${how}`,
+  };
+}
+
+/** Suggests no command if a possible copy is in sight. */
+function outside(name: string, child: ImageFilePart, copy: string | undefined): FormatError {
+  const original = allowing(folderOf(name));
+  const other = copy === undefined ? "" : `, perhaps ${quoted(folderOf(copy))}`;
+  const caveat = `If ${nameOf(child)} is a backup or copy, that file may have changed: allow the directory of its copy instead${other}.`;
+  return new FormatError("FORMAT_UNSUPPORTED", `${quoted(name)} is outside the image's directory`, {
+    ...(copy === undefined && original),
+    remedy: `${original.remedy} ${caveat}`,
+  });
+}
