@@ -4,6 +4,9 @@
 import { FormatError } from "../../formats/errors.ts";
 import { changed, RANGE_STATUSES, showsChange } from "../download/continuation.ts";
 import { SourceError } from "../errors.ts";
+import { HttpClient } from "../http/http-client.ts";
+import type { HttpResponse } from "../http/http-client.ts";
+import { SourceLocation } from "../http/request/source-location.ts";
 import { pause } from "../http/timing/clock.ts";
 import { trace } from "../system/trace.ts";
 import { STABLE_MS } from "./reopen-when-stable.ts";
@@ -19,9 +22,11 @@ const QUIET_MS = 2000;
 export async function confirmComplete(context: Context, { unwrapped }: Input): Promise<void> {
   const { wrappers, warnings } = unwrapped;
   if (context.options.checksum !== undefined) return;
+  context.source.locks?.warnOfChanges();
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) return await lookAgain(context, STABLE_MS);
-  // A wrapper notices by itself that data is missing. An image's tables do not, if the copy has set the length first.
-  if (wrappers.length === 0 && context.source.download?.ageMs !== undefined) await lookAgain(context, QUIET_MS);
+  // A wrapper's checksum shows that data is missing. A tar or an image's tables do not, if the copy has set the length first.
+  if (wrappers.every((wrapper) => wrapper === "tar") && context.source.download?.ageMs !== undefined)
+    await lookAgain(context, QUIET_MS);
 }
 
 /** Called before an error ends the import for good. @throws SourceError SOURCE_CHANGED in its place */
@@ -44,16 +49,31 @@ async function lookAgain({ source, signal }: Context, quietMs: number): Promise<
   const waitMs = quietMs - Math.max(0, ageMs) - (client.clock.now() - openedMs);
   if (waitMs > 0) await pause(waitMs, client.clock, signal);
   const location = file.location.copy();
-  const request = { headers: { Range: "bytes=0-0" }, statuses: RANGE_STATUSES, isBulk: true, signal };
-  const response = await client.get(location, { ...request, policy: "optional" }).catch((error: unknown) => {
-    // A link may be good for one request only.
-    if (error instanceof SourceError) return undefined;
-    throw error;
-  });
-  response?.body.close();
+  const response = await requestFirstByte(client, location, signal);
   if (response === undefined || location.resource !== file.location.resource) return;
   // A copy may set the length first. Validators count only where ranges rely on them: scripts make up new ones.
   if (!showsChange(response, representation, file.startedMs, !usesRanges)) return;
   file.wasSeenChanged = true;
   throw changed(location, "it is still being written");
+}
+
+/** @returns undefined if it fails: a link may be good for one request only. A request limit is waited out. */
+async function requestFirstByte(
+  client: HttpClient,
+  location: SourceLocation,
+  signal: AbortSignal,
+  repeats = false,
+): Promise<HttpResponse | undefined> {
+  const request = { headers: { Range: "bytes=0-0" }, statuses: RANGE_STATUSES, isBulk: true, signal, repeats };
+  try {
+    const response = await client.get(location, { ...request, policy: "optional" });
+    response.body.close();
+    return response;
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error;
+    const { status, retryAfterMs } = error.context;
+    if (repeats || (status !== 429 && status !== 503)) return undefined;
+    await client.wait(1, retryAfterMs, signal);
+    return await requestFirstByte(client, location, signal, true);
+  }
 }

@@ -1,6 +1,7 @@
 /**
- * Keeps a local source from being read while QEMU writes to it.
+ * Keeps a local source from being read while QEMU writes to it, and notices other writers.
  */
+import fs from "node:fs";
 import type { Warning } from "../../formats/disk-format.ts";
 import { SourceError } from "../errors.ts";
 import { lockHolder, lockImage } from "../system/image-locks.ts";
@@ -13,6 +14,7 @@ export class SourceLocks {
   readonly warnings: Warning[] = [];
   readonly #locking: Locking;
   readonly #remedy: string;
+  readonly #files: { readonly fd: number; readonly name: string; readonly version: string }[] = [];
 
   constructor(locking: Locking, remedy = "Shut down the virtual machine, or use --force-share to read it anyway.") {
     this.#locking = locking;
@@ -26,11 +28,29 @@ export class SourceLocks {
   add(fd: number, name: string): void {
     const isShared = this.#locking === "share";
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
-    if (holder === undefined) return;
+    if (holder === undefined) {
+      this.#files.push({ fd, name, version: versionOf(fd) });
+      return;
+    }
     const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
     if (holder === "qemu" && !isShared) throw new SourceError("SOURCE_UNAVAILABLE", use, { remedy: this.#remedy });
+    this.#warn(use);
+  }
+
+  /** Call while the files are still open. A program that copies a file takes no lock. */
+  warnOfChanges(): void {
+    const changed = this.#files.find(({ fd, version }) => versionOf(fd) !== version);
+    if (changed !== undefined) this.#warn(`${changed.name} was written during the conversion`);
+  }
+
+  #warn(use: string): void {
     const message = `${use}, so what is read may be inconsistent`;
     if (this.warnings.every((known) => known.message !== message))
       this.warnings.push({ code: "SOURCE_IN_USE", message });
   }
+}
+
+function versionOf(fd: number): string {
+  const stat = fs.fstatSync(fd);
+  return stat.isFile() ? `${stat.size} ${stat.mtimeMs}` : "";
 }

@@ -148,6 +148,13 @@ describe("a file that is still being copied to its server", () => {
     assert.ok(disk.equals(OLD));
   });
 
+  it("is noticed behind a request limit", async () => {
+    const { disk } = await importFrom((_, number) =>
+      number === 1 ? justWritten(whole.subarray(0, 4096), 1) : number < 5 ? { status: 429 } : justWritten(whole, 2),
+    );
+    assert.ok(disk.equals(whole));
+  });
+
   it("is not assumed if every date is that of the request, under one ETag", async () => {
     const scripted = (_, number) => {
       const date = new Date(Date.now() + 5000 * number).toUTCString();

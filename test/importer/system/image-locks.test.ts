@@ -94,6 +94,16 @@ describe("a source that QEMU has open for writing", { skip }, () => {
     });
   });
 
+  it("gives a warning if its writer takes no lock", async () => {
+    await withImage(async (image) => {
+      const { warnings } = await convert(image, "null:", { onProgress: () => fs.appendFileSync(image, "more") });
+      assert.deepEqual(
+        warnings.map(({ code }) => code),
+        ["SOURCE_IN_USE"],
+      );
+    });
+  });
+
   it("is described by inspect with a warning, and refused by an upload and by a clone's sender", async () => {
     await withImage(async (image, folder) => {
       await whileQemuHolds([image], async () => {
