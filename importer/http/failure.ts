@@ -80,7 +80,7 @@ function tlsRemedy(code: string, reason: string, isOfProxy: boolean): string {
 }
 
 const TLS_REMEDY =
-  "Pass its CA certificate with --cacert (in a cluster: certConfigMap), or disable TLS certificate verification.";
+  "Pass the certificate of its issuing CA with --cacert (in a cluster: certConfigMap), or disable TLS certificate verification.";
 
 /** Alerts come from the server. TLS 1.2 has none of its own for a missing certificate. */
 const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;
@@ -105,7 +105,7 @@ function proxyFailure(status: number, location: SourceLocation): Failure {
   return failureOf(location, isTransientStatus(status), "SOURCE_UNAVAILABLE", message, { context });
 }
 
-const PROXY_REMEDY = "Add the user name and password to the proxy URL.";
+const PROXY_REMEDY = "Give the right user name and password in the proxy URL.";
 
 /**
  * Describes a response with an unexpected status.
@@ -177,6 +177,9 @@ function remedyFor(
   asRegistry: boolean,
 ): string | undefined {
   if (status === 407) return PROXY_REMEDY;
+  // nginx reports a missing certificate only after the handshake.
+  if (status === 400 && location.current.protocol === "https:" && headers.get("server")?.startsWith("nginx"))
+    return CLIENT_REMEDY;
   if (codeFor(status) === "SOURCE_UNAVAILABLE") return undefined;
   const challenge = headers.get("www-authenticate") ?? "";
   const isRegistry = /^\s*bearer\b.*\bservice=/i.test(challenge) || /^\/v2(\/|$)/.test(location.first.pathname);

@@ -85,6 +85,13 @@ describe("TLS", { skip: requireTools("openssl") }, () => {
       ),
     ));
 
+  it("suggests a client certificate for nginx's 400", () =>
+    withAuthority(({ tls, cacert }) =>
+      withServer({ bytes, tls, fault: () => ({ status: 400, headers: { server: "nginx/1.22.1" } }) }, ({ origin }) =>
+        assert.rejects(imported(origin, { cacert }), { remedy: /--cert and --key/ }),
+      ),
+    ));
+
   it("corrects an https URL for a plain proxy", () =>
     withServer({ bytes }, ({ origin }) =>
       assert.rejects(imported("https://images.test/disk", { env: { https_proxy: origin.replace("http", "https") } }), {

@@ -115,7 +115,7 @@ describe("decant convert through squid", { skip: requireTools("squid", "openssl"
       () => ({ auth: AUTH }),
       async ({ squid, servers, convertFrom, accessLog }) => {
         const words =
-          /returned 407 Proxy Authentication Required\. Add the user name and password to the proxy URL\. \[SOURCE_DENIED\]\n$/;
+          /returned 407 Proxy Authentication Required\. Give the right user name and password in the proxy URL\. \[SOURCE_DENIED\]\n$/;
         for (const server of servers) {
           assertRefused(await convertFrom(server, proxyEnv(`http://${squid.host}`)), words);
           assertRefused(await convertFrom(server, proxyEnv(`http://me:hunter9@${squid.host}`)), words);
