@@ -141,7 +141,7 @@ describe("a target filesystem that fills up", { skip: requireRoot() || requireTo
                 assertFailed(
                   result,
                   4,
-                  /no space left\. Free up space, or choose a target on a larger filesystem\. \[TARGET_NO_SPACE\]$/m,
+                  /no space left\. Free up space in its filesystem or pool, or choose another target\. \[TARGET_NO_SPACE\]$/m,
                 );
                 assert.deepEqual(
                   readdirSync(folder).filter((file) => file !== "lost+found"),

@@ -141,6 +141,7 @@ describe("--json", { skip: requireTools("qemu-img") }, () => {
         format: "qcow2",
         virtualSize: 8 * MIB,
         size: 8 * MIB,
+        firmware: "unknown",
         notes: [],
         bytesRead: statSync(path.join(folder, "image.gz")).size,
         spilled: false,

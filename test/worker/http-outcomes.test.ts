@@ -359,8 +359,18 @@ function checkOutcome(row: Row, own: boolean, { status, message, log }: WorkerRe
   const shown = String(fields["message"]);
   assert.ok(shown.endsWith(` [${code}]`), shown);
   const sentence = shown.slice(0, -` [${code}]`.length);
-  if (typeof text === "string") assert.equal(sentence, text);
-  else assert.match(sentence, text);
+  const forms = own && sentence.includes("Unable to") ? inCdiOrder(sentence) : [sentence];
+  assert.ok(
+    forms.some((form) => (typeof text === "string" ? form === text : text.test(form))),
+    `${sentence} is not ${text}`,
+  );
+}
+
+/** Turns `cause (CDI: text)` around. CDI's text replaces the cause or precedes it, and may repeat its first words. */
+function inCdiOrder(sentence: string): string[] {
+  const [, cause, cdi] =
+    /^(?!Unable to)(.*?)(?:\. A DataVolume's size .*)? \(CDI: (.*)\)$/.exec(sentence) ?? assert.fail(sentence);
+  return [cdi, [...cdi.split(": ").filter((part) => !cause.startsWith(part)), cause].join(": ")];
 }
 
 /** An L1 table of 2^32 - 1 entries. */

@@ -19,7 +19,7 @@ type Env = Record<string, string>;
 
 const bytes = sampleBytes("qcow2/zlib.qcow2");
 const ALLOWED = { DECANT_ALLOW_NODE_IDENTITY: "1" };
-const NAMES_FLAG = /--allow-node-identity\. \[SOURCE_DENIED\]$/;
+const NAMES_FLAG = /--allow-node-identity\. (?:\(CDI: .*\) )?\[SOURCE_DENIED\]$/;
 const EXPIRY = "2099-01-01T00:00:00Z";
 const WEB_IDENTITY = `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
   <AccessKeyId>pod-key</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>

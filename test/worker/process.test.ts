@@ -386,7 +386,7 @@ describe("the worker as an HTTP client", { concurrency: 2 }, () => {
         assert.equal(status, 1);
         assert.match(
           message ?? "",
-          /^Unable to connect to http data source: HTTP request errored: Get "http:\/\/decant\.invalid\/disk\.img": dial tcp: lookup decant\.invalid: no such host: .* \[SOURCE_UNAVAILABLE\]$/,
+          /^cannot read .* \(CDI: Unable to connect to http data source: HTTP request errored: Get "http:\/\/decant\.invalid\/disk\.img": dial tcp: lookup decant\.invalid: no such host\) \[SOURCE_UNAVAILABLE\]$/,
         );
         assert.doesNotMatch(log, /hunter2/);
       },

@@ -178,7 +178,10 @@ describe("IMPORTER_ENDPOINT", { concurrency: 2 }, () => {
       /http:\/\/images\.test\/disk through the proxy 127\.0\.0\.1:\d+: connect ECONNREFUSED/,
     );
     const unknown = { https_proxy: "http://proxy.invalid:3128", IMPORTER_ENDPOINT: "https://images.test/disk" };
-    await fails({ env: () => unknown }, /through the proxy proxy\.invalid:3128: getaddrinfo ENOTFOUND proxy\.invalid/);
+    await fails(
+      { env: () => unknown },
+      /through the proxy proxy\.invalid:3128: cannot open a tunnel: getaddrinfo ENOTFOUND proxy\.invalid/,
+    );
   });
 });
 

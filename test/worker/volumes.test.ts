@@ -155,7 +155,8 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
             return await runWorker(place, { env: { ...source, ...(own ? { DECANT_CONTROLLER: "1" } : {}) } });
           });
           assert.equal(status, 1, log);
-          assert.match(message ?? "", /^Unable to process data: .*no space left on device: .* \[TARGET_NO_SPACE\]$/);
+          assert.match(message ?? "", /Unable to process data: .*no space left on device.* \[TARGET_NO_SPACE\]$/);
+          assert.equal(message.startsWith("cannot write"), own, message);
           assert.deepEqual(volumeFiles(place), ["filler"]);
         });
       });

@@ -16,7 +16,7 @@ import { startWorker, workerPlace } from "./worker.ts";
 import type { StartedWorker, WorkerPlace, WorkerResult, WorkerStart } from "./worker.ts";
 
 export const TARGET_UID = "0b1c2d3e-0000-4000-8000-000000000001";
-export const UPLOAD_COMPLETE = '{"preallocationApplied":false,"message":"Upload Complete"}';
+export const UPLOAD_COMPLETE = '{"preallocationApplied":false,"firmware":"unknown","message":"Upload Complete"}';
 export const CLONE_COMPLETE = '{"preallocationApplied":false,"message":"Clone Complete"}';
 
 export interface Identity extends TlsCredentials {
