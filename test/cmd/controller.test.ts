@@ -50,7 +50,7 @@ describe("decant controller", () => {
   }
 
   for (const [what, pods, message] of [
-    ["its own pod does not exist", [], /cannot read pod decant\/decant-controller-1 for the image of workers/],
+    ["its own pod does not exist", [], /cannot read pod decant\/decant-controller-1 to find the worker image/],
     [
       "its own pod has no controller container",
       [ownPod([{ name: "mesh", image: "mesh:1" }])],

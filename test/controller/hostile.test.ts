@@ -122,7 +122,7 @@ const SIZES: readonly (readonly [string, unknown, RegExp])[] = [
   ["of 9e99", "9e99", /larger than any volume/],
   ["of 1,000 digits", "9".repeat(1000), /is not a quantity/],
   ["that is a word", "much", /is not a quantity/],
-  ["that is an object", { much: true }, /storage request is missing/],
+  ["that is an object", { much: true }, /Give the DataVolume a size/],
 ];
 
 const ROWS: readonly Row[] = [
@@ -151,7 +151,8 @@ const ROWS: readonly Row[] = [
   ...SIZES.map(([what, storage, says], index) => ({
     what: `a size ${what}`,
     object: dataVolume(`size-${index}`, {}, { storage: { ...CLAIM, resources: { requests: { storage } } } }),
-    phase: undefined,
+    // The cache drops an object, so the image is measured.
+    phase: typeof storage === "string" ? undefined : "Pending",
     says,
   })),
   {

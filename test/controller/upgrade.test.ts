@@ -49,9 +49,9 @@ describe("an upgrade from 0.1.0", () => {
           ])
           .sort((a, b) => String(a).localeCompare(String(b))),
         [
-          ["finished", ANNOTATIONS.sizedFor],
           ["finished-in-place", "decant.dev/Populated"],
           ["finished-in-place", ANNOTATIONS.sizedFor],
+          ["finished", ANNOTATIONS.sizedFor],
         ],
       );
       assert.equal(

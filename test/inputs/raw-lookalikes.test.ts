@@ -25,9 +25,9 @@ describe("an image preceded by stray bytes", () => {
     ['--a1\r\nContent-Disposition: form-data; name="file"\r\n\r\n', /multipart/],
     ["20000\r\n", /aws-chunked/],
     [`10000;chunk-signature=${"0".repeat(64)}\r\n`, /aws-chunked/],
-    ["\n", /stray bytes/],
-    ["\xef\xbb\xbf", /stray bytes/],
-    ["Warning: headers already sent\n", /stray bytes/],
+    ["\n", /extra bytes/],
+    ["\xef\xbb\xbf", /extra bytes/],
+    ["Warning: headers already sent\n", /extra bytes/],
   ] as const) {
     it(`is refused when it starts with ${JSON.stringify(start.slice(0, 24))}`, async () => {
       for (const image of [QCOW2, DISK, zlib.gzipSync(DISK)])

@@ -112,7 +112,8 @@ describe("CDIConfig", { skip, concurrency: true }, () => {
       await withServedImages(
         cluster,
         async ({ imports, urlOf, write, gets }) => {
-          write("disk.qcow2", image);
+          // A new file would be requested once more, to see whether it still grows.
+          fs.utimesSync(write("disk.qcow2", image), 1e9, 1e9);
           await imports.start("disk", { http: { url: urlOf("disk.qcow2") } }, { volumeMode: "Block" });
           const scratchName = `${await imports.primeName("disk")}-scratch`;
           const scratch = await imports.untilClaim(scratchName);

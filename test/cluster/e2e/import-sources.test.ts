@@ -73,7 +73,7 @@ describe("an import", { skip, concurrency: 4 }, () => {
           await imports.start("anybody", { s3: { url } });
           await imports.untilSucceeded("disk");
           await imports.holds("disk", sampleBytes("raw/patterned.raw"));
-          await imports.untilStopped("anybody", "Error", /could not get s3 object: .*\[SOURCE_DENIED\]$/);
+          await imports.untilStopped("anybody", "Error", /could not get s3 object\) \[SOURCE_DENIED\]$/);
         });
       });
     });

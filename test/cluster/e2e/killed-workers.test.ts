@@ -22,17 +22,17 @@ describe("a killed worker", { skip, concurrency: true }, () => {
     const disk = baseDisk(4 * MIB);
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       write("disk", disk);
-      // The limit applies to all workers in the cluster, so it is set only briefly.
+      // Lifting the limit replaces a failing worker, so it stays until the kill has been reported.
       const podResourceRequirements = { limits: { memory: TOO_LITTLE }, requests: { memory: "1M" } };
-      const worker = await withSettings(cluster, { podResourceRequirements }, async () => {
+      await withSettings(cluster, { podResourceRequirements }, async () => {
         await imports.start("disk", { http: { url: urlOf("disk") } });
-        return await imports.untilWorker("disk");
+        const worker = await imports.untilWorker("disk");
+        assert.deepEqual(environmentOf(worker, "CACHE_MODE"), [""]);
+        await imports.untilStopped("disk", "OOMKilled", /./);
+        await imports.untilEvent("disk", "Warning OOMKilled: ");
+        const next = await imports.untilWorker("disk", ({ metadata }) => metadata.uid !== worker.metadata.uid);
+        assert.deepEqual(environmentOf(next, "CACHE_MODE"), ["TRYNONE"]);
       });
-      assert.deepEqual(environmentOf(worker, "CACHE_MODE"), [""]);
-      await imports.untilStopped("disk", "OOMKilled", /./);
-      await imports.untilEvent("disk", "Warning OOMKilled: ");
-      const next = await imports.untilWorker("disk", ({ metadata }) => metadata.uid !== worker.metadata.uid);
-      assert.deepEqual(environmentOf(next, "CACHE_MODE"), ["TRYNONE"]);
       await imports.untilSucceeded("disk");
       await imports.holds("disk", disk);
     });

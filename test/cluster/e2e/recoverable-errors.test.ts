@@ -100,7 +100,11 @@ describe("an import with a recoverable error", { skip, concurrency: 4 }, () => {
         await imports.start("node", { registry: node });
         await imports.start("pod", { registry: pod });
         await imports.untilStopped("node", "ImagePullFailed", /^failed to pull image: .*\/guests\/disk:late$/);
-        await imports.untilStopped("pod", "ImagePullFailed", /failed to pull image: .*late.*\[SOURCE_NOT_FOUND\]$/);
+        await imports.untilStopped(
+          "pod",
+          "ImagePullFailed",
+          /^reading manifest late .*failed to pull image\) \[SOURCE_NOT_FOUND\]$/,
+        );
         for (const name of ["node", "pod"]) {
           await imports.untilEvent(name, "Warning ImagePullFailed: ", /failed to pull image/);
         }

@@ -149,7 +149,7 @@ describe("ApiClient against a misbehaving server", () => {
   it("aborts a list with an item over the size limit", async () => {
     await withServer(
       (response) => response.write(`{"items":[{"a":"${"x".repeat(9 * 1024 * 1024)}`),
-      async (client) => await assert.rejects(client.list(CLAIM), /longer than/),
+      async (client) => await assert.rejects(client.list(CLAIM), /exceeds 8388608 bytes/),
     );
   });
 
@@ -158,7 +158,7 @@ describe("ApiClient against a misbehaving server", () => {
       (response) => response.write(Buffer.alloc(9 * 1024 * 1024, "x")),
       async (client) => {
         const watch = client.watch(CLAIM, "1", new AbortController().signal);
-        await assert.rejects(watch.next(), /longer than/);
+        await assert.rejects(watch.next(), /exceeds 8388608 bytes/);
       },
     );
   });

@@ -20,7 +20,7 @@ const FIRST_LENGTH = 512 * KIB;
 
 async function collect(image: DiskImage, file: RandomAccess): Promise<Extent[]> {
   const all: Extent[] = [];
-  for await (const extents of extentsAhead(image, file, FIRST_LENGTH)) {
+  for await (const extents of extentsAhead(image, file, FIRST_LENGTH, "map")) {
     assert.ok(extents.length > 0);
     all.push(...extents);
   }
