@@ -4,9 +4,8 @@
 import { FormatError } from "../../formats/errors.ts";
 import { changed, RANGE_STATUSES, showsChange } from "../download/continuation.ts";
 import { SourceError } from "../errors.ts";
-import { HttpClient } from "../http/http-client.ts";
-import type { HttpResponse } from "../http/http-client.ts";
-import { SourceLocation } from "../http/request/source-location.ts";
+import type { HttpClient, HttpResponse } from "../http/http-client.ts";
+import type { SourceLocation } from "../http/request/source-location.ts";
 import { pause } from "../http/timing/clock.ts";
 import { trace } from "../system/trace.ts";
 import { STABLE_MS } from "./reopen-when-stable.ts";
