@@ -1,7 +1,6 @@
 /**
  * Reads the options `cert` and `key`.
  */
-import { createPrivateKey, X509Certificate } from "node:crypto";
 import { MIB } from "../../formats/bytes.ts";
 import { UsageError } from "../errors.ts";
 import type { ClientCertificate } from "../http/connection/tls-trust.ts";
@@ -16,6 +15,8 @@ export function readClientCertificate(paths: CommonOptions): ClientCertificate |
   if (paths.cert === undefined) throw new UsageError("--key needs --cert");
   const cert = readPem("--cert", paths.cert);
   const key = paths.key === undefined ? cert : readPem("--key", paths.key);
+  // Loaded here, since most conversions do without it.
+  const { createPrivateKey, X509Certificate } = process.getBuiltinModule("node:crypto");
   const certificate = parsed(() => new X509Certificate(cert), "--cert has no certificate in PEM format");
   // Without a passphrase OpenSSL may prompt for one.
   const privateKey = parsed(
