@@ -147,6 +147,8 @@ interface Translation {
 }
 
 const NO_SPACE = "Free up space in its filesystem or pool, or choose another target.";
+/** A buffered write to a full thin pool can fail with EIO instead of ENOSPC. */
+const IO_ERROR = "Check the kernel log, and whether the volume's pool is full.";
 const PERMISSION = "Run as a user with write permission, or change the owner or group.";
 
 const TRANSLATIONS: Readonly<Record<string, Translation>> = {
@@ -180,6 +182,7 @@ export function toTargetError(error: unknown, doing: string, path: string): Targ
   const known = errno === undefined ? undefined : TRANSLATIONS[errno];
   if (known === undefined) {
     return new TargetError("TARGET_IO", `cannot ${doing} ${path}${errno === undefined ? "" : ` (${errno})`}`, {
+      ...(errno === "EIO" && { remedy: IO_ERROR }),
       context,
       cause: error,
     });

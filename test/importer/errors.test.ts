@@ -23,7 +23,7 @@ describe("toTargetError", () => {
       assert.match(error.message, /^cannot write 512 bytes to \/data\/disk\.raw/);
       assert.equal(error.cause, cause);
       assert.deepEqual(error.context, { path: "/data/disk.raw", errno });
-      assert.equal(error.remedy === undefined, code === "TARGET_IO");
+      assert.equal(error.remedy === undefined, code === "TARGET_IO" && errno !== "EIO");
     });
   }
 

@@ -85,6 +85,9 @@ describe("dm-thin", () => {
   });
 
   it("reports a full pool", () => {
-    assert.throws(() => convert(`${QCOW2} ${thinVolume("full", 32, 2)}`), /TARGET_NO_SPACE/);
+    const volume = thinVolume("full", 32, 2);
+    assert.throws(() => convert(`--direct ${QCOW2} ${volume}`), /TARGET_NO_SPACE/);
+    // Through the page cache, the kernel reports ENOSPC or EIO.
+    assert.throws(() => convert(`--force ${QCOW2} ${volume}`), /TARGET_NO_SPACE|pool is full/);
   });
 });
