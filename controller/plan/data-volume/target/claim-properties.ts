@@ -39,7 +39,7 @@ export function chooseProperties(
   if (set?.accessModes === undefined || set.accessModes.length === 0) {
     const mode = volumeMode === undefined ? "" : ` with volumeMode ${volumeMode}`;
     return {
-      refused: `no accessMode specified in StorageProfile ${className}${mode}: set accessModes in spec.storage or in the profile's claimPropertySets`,
+      refused: `no accessMode specified in StorageProfile ${className}${mode}: set the profile's claimPropertySets, or use a new DataVolume with accessModes in spec.storage`,
     };
   }
   return { accessModes: set.accessModes, volumeMode: volumeMode ?? set.volumeMode };

@@ -21,9 +21,9 @@ export function reportDiskFit(draft: DataVolumeDraft, claim: Claim, fit: DiskFit
   }
   if (diskSize === undefined) return;
   const expected = usableSpace(Number(overheadOf(cluster, claim.spec)), requestedBytes(claim.spec));
-  if (diskSize >= expected) return;
-  // A higher overhead would not help: it enlarges the PVC and is then taken from the free space again.
   const requested = requestedBytes(dataVolume?.spec.storage ?? claim.spec);
+  if (diskSize >= expected || requested === 0) return;
+  // A higher overhead would not help: it enlarges the PVC and is then taken from the free space again.
   const enough = Math.ceil((requested * expected) / diskSize / MIB) + 1;
   const sizes = `The disk has ${diskSize} bytes instead of ${expected}`;
   const message = sharedFilesystem

@@ -396,6 +396,13 @@ describe("a disk that is smaller than requested", () => {
     );
     assert.match(event.message, /has 10425991168 bytes instead of 10737418240.* request 10547Mi/);
   });
+
+  it("is not reported if no size was requested", () => {
+    const filled = inPlaceTarget({ annotations: RUNS });
+    const worker = workerIn(filled, "Running", exitedWith({ message: "Import Complete", diskSize: 2 ** 20 }));
+    const { actions } = planWith({ dataVolume: dataVolume({ spec: { storage: {} } }), target: filled, worker });
+    assert.ok(!actions.some(({ reason }) => reason === "DiskSmallerThanRequested"));
+  });
 });
 
 describe("a filesystem with too little room", () => {
