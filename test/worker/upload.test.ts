@@ -176,7 +176,7 @@ describe("a POST to the upload worker", options, () => {
       ]);
       assert.match((await send(post, broken)).text, /outside/);
       assert.equal((await send(post, zlib.gzipSync(buildTar([{ name: "second", content: image }])))).text, "");
-      assertEnding(await worker.ended, UPLOAD_COMPLETE);
+      assertEnding(await worker.ended, '{"preallocationApplied":false,"message":"Upload Complete"}');
       assert.deepEqual(volumeFiles(worker.place), ["second"]);
       assert.ok(fs.readFileSync(path.join(worker.place.data, "second")).equals(image));
     });

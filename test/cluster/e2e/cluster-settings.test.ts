@@ -112,8 +112,7 @@ describe("CDIConfig", { skip, concurrency: true }, () => {
       await withServedImages(
         cluster,
         async ({ imports, urlOf, write, gets }) => {
-          // A new file would be requested once more, to see whether it still grows.
-          fs.utimesSync(write("disk.qcow2", image), 1e9, 1e9);
+          write("disk.qcow2", image);
           await imports.start("disk", { http: { url: urlOf("disk.qcow2") } }, { volumeMode: "Block" });
           const scratchName = `${await imports.primeName("disk")}-scratch`;
           const scratch = await imports.untilClaim(scratchName);

@@ -49,7 +49,9 @@ export async function withServedImages(
               fs.writeFileSync(file, content);
               return file;
             },
-            gets: (name) => log().filter((line) => line.startsWith(`GET /${name} `)).length,
+            // A new file is also asked for its first byte, to see whether it still grows.
+            gets: (name) =>
+              log().filter((line) => !line.endsWith(" bytes=0-0") && line.startsWith(`GET /${name} `)).length,
           });
         });
       });
