@@ -54,7 +54,6 @@ export class CachedAccess implements RandomAccess, ReadCache {
     return this.#readAt(into, offset, isCached ? Infinity : MAX_CACHED_LENGTH);
   }
 
-  /** Like `readAt`, but keeps the bytes whatever their length. @returns 0 if they might push out earlier ones */
   readInAdvance(into: Uint8Array, offset: number): number | Promise<number> {
     const fits = this.#blocks.size + into.length / BLOCK_LENGTH <= MAX_BLOCKS_IN_ADVANCE;
     return fits ? this.#readAt(into, offset, Infinity) : 0;

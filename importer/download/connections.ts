@@ -15,6 +15,7 @@ import { ChangeSignal } from "../system/change-signal.ts";
 import { RateMeter } from "./rate-meter.ts";
 import type { RemoteFile } from "./remote-file.ts";
 import { ResponseCursor } from "./response-cursor.ts";
+import type { NextRead } from "./response-cursor.ts";
 import { ResumingReader } from "./resuming-reader.ts";
 
 /** How long a lowered limit holds. It doubles each time. */
@@ -28,8 +29,7 @@ const MAX_RESERVE_MS = 15_000;
 const SKIP_LENGTH = 4 * MIB;
 const MAX_GAP_IF_REFUSED = 8 * MIB;
 
-/** @param nextOffset where the next piece begins, if that is known */
-export type Fill = (into: Uint8Array, offset: number, nextOffset?: number) => Promise<void>;
+export type Fill = (into: Uint8Array, offset: number, next?: NextRead) => Promise<void>;
 
 interface Connection {
   readonly reader: ResumingReader;
@@ -78,7 +78,7 @@ export class Connections {
     const run: Run = { end: endOf(span) };
     this.#runs.add(run);
     try {
-      await use((into, offset, nextOffset) => this.meter.whileReading(() => this.#fill(run, into, offset, nextOffset)));
+      await use((into, offset, next) => this.meter.whileReading(() => this.#fill(run, into, offset, next)));
     } finally {
       this.#runs.delete(run);
       this.#release(run);
@@ -136,9 +136,9 @@ export class Connections {
     return this.#refusal !== undefined && this.#nowMs < this.#refusal.untilMs ? this.#refusal.limit : Infinity;
   }
 
-  async #fill(run: Run, into: Uint8Array, offset: number, nextOffset: number | undefined): Promise<void> {
+  async #fill(run: Run, into: Uint8Array, offset: number, next: NextRead | undefined): Promise<void> {
     const piece = { offset, length: into.length };
-    const fill = ({ cursor }: Connection): Promise<void> => cursor.fill(into, offset, nextOffset);
+    const fill = ({ cursor }: Connection): Promise<void> => cursor.fill(into, offset, next);
     while (into.length > 0) {
       const isOldest = this.#runs.values().next().value === run;
       if (isOldest && this.#main.cursor.covers(piece)) {

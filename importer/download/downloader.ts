@@ -77,7 +77,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
   }
 
   async readNext(into: Uint8Array, offset: number): Promise<number> {
-    await this.#server.readRun({ offset, length: into.length }, (fill) => fill(into, offset, 0));
+    await this.#server.readRun({ offset, length: into.length }, (fill) => fill(into, offset, "earlier"));
     return into.length;
   }
 
@@ -129,7 +129,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
         if (isAlone && this.connections > 1) return;
         this.#position = endOf(piece);
         this.#furthest = Math.max(this.#furthest, this.#position);
-        await sink.take(piece, (into, offset = piece.offset) => fill(into, offset, pieces[done + 1]?.offset));
+        const next = pieces[done + 1]?.offset ?? Infinity;
+        await sink.take(piece, (into, offset = piece.offset) => fill(into, offset, next < offset ? "earlier" : next));
         done += 1;
       }
     });

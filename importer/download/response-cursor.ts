@@ -9,6 +9,9 @@ import type { RateMeter } from "./rate-meter.ts";
 /** Compressed clusters share their last sector, also with a piece that is not known yet. */
 const MIN_KEPT = 512;
 
+/** The offset of the read that follows, or `earlier` if it may begin in the gap before this one. */
+export type NextRead = number | "earlier";
+
 export class ResponseCursor {
   readonly #body: ByteStream;
   readonly #end: number;
@@ -17,8 +20,8 @@ export class ResponseCursor {
   /** The bytes just before the position. */
   #kept: Uint8Array = new Uint8Array(0);
   #skipped: Uint8Array | undefined;
-  /** The last piece was a table, so nothing is to be kept for one that follows at once. */
-  #wasTable = false;
+  /** The last read kept its gap, so one that follows at once has nothing to keep. */
+  #keptGap = false;
 
   constructor(body: ByteStream, span: Span, meter: RateMeter) {
     this.#body = body;
@@ -42,10 +45,9 @@ export class ResponseCursor {
     }
   }
 
-  /** @param nextOffset where the next piece begins, if that is known; before `offset` if it may lie in the gap */
-  async fill(into: Uint8Array, offset: number, nextOffset = Infinity): Promise<void> {
-    await (nextOffset < offset ? this.#fillKeepingGap(into, offset) : this.#fill(into, offset, nextOffset));
-    this.#wasTable = nextOffset < offset;
+  async fill(into: Uint8Array, offset: number, next: NextRead = Infinity): Promise<void> {
+    await (next === "earlier" ? this.#fillKeepingGap(into, offset) : this.#fill(into, offset, next));
+    this.#keptGap = next === "earlier";
   }
 
   async #fill(into: Uint8Array, offset: number, nextOffset: number): Promise<void> {
@@ -61,7 +63,7 @@ export class ResponseCursor {
 
   /** QEMU packs the first compressed clusters of a table into the space that is left before it. */
   async #fillKeepingGap(into: Uint8Array, offset: number): Promise<void> {
-    if (offset === this.#position && this.#wasTable) return await this.#fill(into, offset, Infinity);
+    if (offset === this.#position && this.#keptGap) return await this.#fill(into, offset, Infinity);
     const reached = this.#position - Math.min(MIN_KEPT, this.#kept.length);
     const start = Math.min(offset, Math.max(reached, offset - MAX_GAP));
     const bytes = new Uint8Array(offset - start + into.length);

@@ -48,4 +48,6 @@ export interface ReadCache {
   has(span: Span): Promise<boolean>;
   /** Fetches them if the server allows a further connection. @throws SourceError, Interrupted */
   prefetch(span: Span): Promise<void>;
+  /** Reads and caches bytes whatever their length. @returns 0 if they might push out earlier ones */
+  readInAdvance(into: Uint8Array, offset: number): number | Promise<number>;
 }

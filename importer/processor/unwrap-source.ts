@@ -16,7 +16,7 @@ import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
 import type { Unwrapped, UnwrapOptions, OpenIndex } from "../unwrap/unwrap.ts";
-import { cacheTables } from "./cache-tables.ts";
+import { cacheTables } from "../engine/remote/table-prefetch.ts";
 
 /** Usually holds the first tables, each of which would cost a round trip. */
 const REMOTE_HEAD_LENGTH = MIB / 2;

@@ -1,31 +1,16 @@
 /**
  * Copies a remote image to a target in file order.
- *
- * Tables that lie between the data, as those of a qcow2 do, are read from the response that brings the data. They are requested
- * separately only where that response does not lead to them.
  */
 import type { DiskImage, DiskTables, Extent } from "../../../formats/disk-format.ts";
 import { driveParser } from "../../io/drive-parser.ts";
 import { extentsAhead, extentsOf } from "../../io/extents-ahead.ts";
-import type { PieceDownloader, ReadCache } from "../../io/pieces.ts";
-import { FEW_TABLES, prefetchTables } from "../../io/prefetch-tables.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
-import { SourceError } from "../../errors.ts";
 import { routeExtent } from "../disk-outlet.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
 import { JobDownload } from "./download-jobs.ts";
 import { FileSweep } from "./file-sweep.ts";
-
-/**
- * How many gaps between known extents may be skipped to reach the next table on the open response. That saves a request,
- * but a gap that turns out to hold data costs one. No gap is skipped if all tables are prefetched anyway.
- */
-const GAPS_PER_TABLE = 3;
-
-interface Network {
-  readonly downloader: PieceDownloader;
-  readonly cache: ReadCache;
-}
+import { approachTable } from "./table-prefetch.ts";
+import type { Network } from "./table-prefetch.ts";
 
 export class RemoteCopier {
   readonly #file: RandomAccess;
@@ -71,38 +56,14 @@ export class RemoteCopier {
   }
 
   async *#inTableOrder(image: DiskImage, tables: DiskTables): AsyncGenerator<readonly Extent[]> {
+    const copy = { ...this.#network, sweep: this.#sweep, ledger: this.#outlet.ledger };
     for (const hole of tables.holes()) yield [hole];
     for (let index = 0; index < tables.count; index++) {
       const [table, file, { downloader }] = [tables.at(index), this.#file, this.#network];
-      const isNext = await this.#approach(tables, index);
+      const isNext = await approachTable(tables, index, copy);
       const readAt: RandomAccess["readAt"] = (into, offset) =>
         isNext && offset === table.offset ? downloader.readNext(into, offset) : file.readAt(into, offset);
       yield* extentsOf(image, table.maps, { readAt });
     }
-  }
-
-  /** Downloads the data before a table, or prefetches the table. @returns whether the download has to read it next */
-  async #approach(tables: DiskTables, index: number): Promise<boolean> {
-    const [table, sweep, { ledger }] = [tables.at(index), this.#sweep, this.#outlet];
-    const { cache, downloader } = this.#network;
-    const isReached = await sweep.planTowards(table, tables.count > FEW_TABLES ? GAPS_PER_TABLE : 0);
-    const isFlowing = ledger?.isReadingBack !== true && downloader.isAt(sweep.nextInput ?? table);
-    if (isFlowing) await sweep.run();
-    if (await cache.has(table)) return false;
-    if (isFlowing && isReached) return true;
-    try {
-      await prefetchTables(cache, tables, index);
-      return false;
-    } catch (error) {
-      if (!(error instanceof SourceError)) throw error;
-      // Reading on to the table would change the job order. A resumed import fails instead, which keeps its checkpoint.
-      const isResumed = ledger !== undefined && (ledger.isReadingBack || ledger.skippedBytes > 0);
-      const keepsPlan = isResumed && (ledger.isReadingBack || error.context.transient === true);
-      if (keepsPlan || (await cache.has(table))) return false;
-    }
-    // The link may have expired, so the open response must not be given up.
-    await sweep.planBefore(table.offset);
-    await sweep.run();
-    return true;
   }
 }
