@@ -2,6 +2,7 @@
  * Reasons not to trust the one member of an archive that looks like a disk.
  */
 import { FormatError } from "../errors.ts";
+import { differInCounter } from "../identify/piece-names.ts";
 import { isDiskName, mayBeDisk } from "./classify-member.ts";
 import type { MemberClass } from "./classify-member.ts";
 import { quoted } from "./shown-names.ts";
@@ -11,9 +12,6 @@ export interface ClassifiedMember extends MemberClass {
   readonly size: number;
 }
 
-/** The counter that `split`, 7-Zip and others put in the names of pieces. */
-const PIECE_COUNTER = /\d+|(?<=^x|\/x|[._-]|part)[a-z]{2}$/g;
-
 /** Returns a reason to doubt that `disk` is the whole disk, or undefined. */
 export function doubtAbout(disk: ClassifiedMember, others: readonly ClassifiedMember[]): string | undefined {
   if (isRootFilesystem([disk, ...others])) return "the archive is a root filesystem, not a disk image";
@@ -21,8 +19,7 @@ export function doubtAbout(disk: ClassifiedMember, others: readonly ClassifiedMe
   if (misnamed !== undefined) return `${quoted(misnamed.name)} is named like a disk, but does not look like one`;
   // An image needs no such check: its tables reveal missing parts.
   if (disk.kind !== "image") {
-    const stem = disk.name.replace(PIECE_COUNTER, "#");
-    const hasSibling = others.some((other) => other.name.replace(PIECE_COUNTER, "#") === stem);
+    const hasSibling = others.some((other) => differInCounter(disk.name, other.name));
     const isShort = (disk.minSize ?? 0) > disk.size && others.some(({ kind, size }) => kind === "unknown" && size > 0);
     if (hasSibling || isShort) return `${quoted(disk.name)} may be only one piece of a disk`;
   }

@@ -14,7 +14,7 @@ import { importOf } from "../processor/overlays/chain-import.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
-import { piecesAround } from "../sources/piece-names.ts";
+import { piecesAround } from "../sources/pieces-around.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";

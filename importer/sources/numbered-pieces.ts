@@ -13,7 +13,7 @@ import { readHead } from "../unwrap/detect-image.ts";
 import { ImageDirectory, nameOf } from "../unwrap/image-directory.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { judgePieces } from "./piece-evidence.ts";
-import { piecesAround } from "./piece-names.ts";
+import { piecesAround } from "./pieces-around.ts";
 import type { Source } from "./source.ts";
 
 /**

@@ -19,7 +19,7 @@ import { extentsAhead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { readHead } from "../unwrap/detect-image.ts";
 import { openFile } from "./file.ts";
-import type { PieceNames, PieceStyle } from "./piece-names.ts";
+import type { PieceNames, PieceStyle } from "../../formats/identify/piece-names.ts";
 
 /** `may-be-whole` is read alone and `may-be-pieces` is joined, both with a warning. */
 export type Verdict = "whole" | "may-be-whole" | "unclear" | "may-be-pieces" | "pieces";

@@ -158,6 +158,11 @@ export const VARIANTS: readonly Case[] = [
   ["two disks", "cp disk.img other.img; sevenzip disk.img other.img", /2 disks.*--member/],
   ["numbered pieces", "split -b 1536k -d disk.img part; infozip part*", /one piece.*--member/],
   [
+    "pieces named 1of2 and 2of2, whose boot sector gives no size",
+    String.raw`{ head -c 510 /dev/zero; printf '\125\252'; cat noise; } > d.1of2; cp noise d.2of2; tar -cf out d.?of2`,
+    /one piece/,
+  ],
+  [
     "pieces with unrelated names",
     "head -c 1536k disk.img > a; tail -c 512k disk.img > b; tar -cf out a b",
     /one piece/,

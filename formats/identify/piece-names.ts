@@ -1,8 +1,6 @@
 /**
  * Finds the numbered files that a file belongs to, as `split`, 7-Zip and people name them: `disk.001`, `disk.part1`, `xaa`.
  */
-import fs from "node:fs";
-import path from "node:path";
 
 const DECIMAL = "0123456789";
 const HEXADECIMAL = "0123456789abcdef";
@@ -17,6 +15,8 @@ const FIRST_PIECE = [
 ];
 
 const LATER_PIECE = /^(.*(?:[._-]|part)|x)(\d[\da-f]*|[a-z]{2})$/s;
+
+const ANY_COUNTER = /\d+|(?<=^x|\/x|[._-]|part)[a-z]{2}$/g;
 
 /** How many names beyond the last piece are tried, to notice a gap. */
 const MAX_GAP = 16;
@@ -39,10 +39,16 @@ export interface PieceNames {
   readonly style: PieceStyle;
 }
 
-/** Undefined unless `file` is a regular file that is named like one of several pieces. */
-export function piecesAround(file: string): PieceNames | undefined {
-  const own = path.basename(file);
-  const exists = (name: string): boolean => isFile(`${path.dirname(file)}/${name}`);
+/**
+ * Whether two names differ only in their counters. Unlike `piecesAmong` it needs no order, so it also accepts `disk.1of2`.
+ * That is enough to doubt a file, but not to join it.
+ */
+export function differInCounter(one: string, other: string): boolean {
+  return one.replace(ANY_COUNTER, "#") === other.replace(ANY_COUNTER, "#");
+}
+
+/** Undefined unless `own` exists and is named like one of several pieces. */
+export function piecesAmong(own: string, exists: (name: string) => boolean): PieceNames | undefined {
   const [, stem = "", counter = ""] = LATER_PIECE.exec(own) ?? [];
   const starts = /^\d/.test(counter) ? ["0", "1"] : ["a"];
   const firsts = starts.flatMap((start) =>
@@ -110,12 +116,4 @@ function widened(counter: string, digits: string): string | undefined {
   if (!new RegExp(`^${top}*${before}${top}+$`).test(counter)) return undefined;
   const half = counter.length / 2;
   return top.repeat(half) + digits.charAt(0).repeat(half + 2);
-}
-
-function isFile(file: string): boolean {
-  try {
-    return fs.statSync(file).isFile();
-  } catch {
-    return false;
-  }
 }

@@ -1,0 +1,19 @@
+/**
+ * Looks for a local file's other pieces in its directory.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { piecesAmong } from "../../formats/identify/piece-names.ts";
+import type { PieceNames } from "../../formats/identify/piece-names.ts";
+
+export function piecesAround(file: string): PieceNames | undefined {
+  return piecesAmong(path.basename(file), (name) => isFile(`${path.dirname(file)}/${name}`));
+}
+
+function isFile(file: string): boolean {
+  try {
+    return fs.statSync(file).isFile();
+  } catch {
+    return false;
+  }
+}
