@@ -18,7 +18,9 @@ import type { ImageDirectory, ImageFilePart } from "./image-directory.ts";
 export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
   const recorded = pathOf(name, child.path);
   const exists = fs.existsSync(recorded);
-  if (exists && !path.isAbsolute(name)) return { parent: directory.open(name, child.path), warnings: [] };
+  // A copied tree has no absolute path into itself.
+  if (exists && (!path.isAbsolute(name) || directory.isOwn(recorded)))
+    return { parent: directory.open(name, child.path), warnings: [] };
   const known = [recorded, ...directory.parts.map((part) => part.path)];
   const isNew = (file: string): boolean => fs.existsSync(file) && !known.some((one) => isSameStorage(one, file));
   const beside = [path.join(path.dirname(child.path), baseName(name))].find(isNew);

@@ -92,6 +92,11 @@ export class ImageDirectory {
     return fs.existsSync(file) && this.#contains(fs.realpathSync.native(file));
   }
 
+  /** True if an existing file is in or below the image's own directory. */
+  isOwn(file: string): boolean {
+    return this.#contains(fs.realpathSync.native(file), [this.#root]);
+  }
+
   /** True for one of the further directories itself. */
   isGiven(folder: string): boolean {
     return this.#roots.includes(fs.realpathSync.native(folder), 1);

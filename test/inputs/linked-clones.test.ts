@@ -50,6 +50,13 @@ describe("a parent in another directory", { skip }, () => {
     });
   }
 
+  it("is trusted below the image's own directory, even with a namesake nearby", async () => {
+    const out = make(`mkdir -p out/base; mv disk.img out/base; touch out/disk.img
+      ${overlay("out/top", "$PWD/out/base/disk.img")}`);
+    await convert(`${out}/top`, `${out}.raw`, { follow: true, strict: true });
+    assert.ok(fs.readFileSync(`${out}.raw`).equals(DISK));
+  });
+
   it("is not taken from another generation of backups", async () => {
     const out = make(`mkdir out images; mv disk.img out; touch images/disk.img
       ${overlay("out/top", "$PWD/gone/images/disk.img")}`);
