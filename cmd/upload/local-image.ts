@@ -14,7 +14,8 @@ import { openFile } from "../../importer/sources/file.ts";
 import { SourceLocks } from "../../importer/sources/source-locks.ts";
 import { absolutePath } from "../../importer/system/os-path.ts";
 import type { Source } from "../../importer/sources/source.ts";
-import { fileVersion, sparseChunks } from "../../importer/sources/sparse-chunks.ts";
+import { fileVersion } from "../../importer/system/file-version.ts";
+import { sparseChunks } from "../../importer/sources/sparse-chunks.ts";
 
 export interface ImageFlags extends Pick<ImageOptions, "format" | "member" | "forceShare"> {
   readonly checksum?: string;
@@ -56,7 +57,7 @@ export class LocalImage implements Disposable {
       throw new UsageError(`${file} is not a file or block device`);
     }
     this.metadata = { checksum, format, member, encoding: "sparse", size: String(this.size) };
-    const identity = [fileVersion(this.#source) ?? randomUUID(), this.metadata];
+    const identity = [fileVersion(this.#source.file?.spec.fd) ?? randomUUID(), this.metadata];
     this.id = createHash("sha256").update(JSON.stringify(identity)).digest("hex");
   }
 

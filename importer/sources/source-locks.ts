@@ -1,9 +1,9 @@
 /**
  * Keeps a local source from being read while QEMU writes to it, and notices other writers.
  */
-import fs from "node:fs";
 import type { Warning } from "../../formats/disk-format.ts";
 import { SourceError } from "../errors.ts";
+import { fileVersion } from "../system/file-version.ts";
 import { lockHolder, lockImage } from "../system/image-locks.ts";
 import { loadKernel } from "../system/kernel.ts";
 
@@ -14,7 +14,7 @@ export class SourceLocks {
   readonly warnings: Warning[] = [];
   readonly #locking: Locking;
   readonly #remedy: string;
-  readonly #files: { readonly fd: number; readonly name: string; readonly version: string }[] = [];
+  readonly #files: { readonly fd: number; readonly name: string; readonly version: string | undefined }[] = [];
 
   constructor(locking: Locking, remedy = "Shut down the virtual machine, or use --force-share to read it anyway.") {
     this.#locking = locking;
@@ -29,7 +29,7 @@ export class SourceLocks {
     const isShared = this.#locking === "share";
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
     if (holder === undefined) {
-      this.#files.push({ fd, name, version: versionOf(fd) });
+      this.#files.push({ fd, name, version: fileVersion(fd) });
       return;
     }
     const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
@@ -39,7 +39,7 @@ export class SourceLocks {
 
   /** Call while the files are still open. A program that copies a file takes no lock. */
   warnOfChanges(): void {
-    const changed = this.#files.find(({ fd, version }) => versionOf(fd) !== version);
+    const changed = this.#files.find(({ fd, version }) => fileVersion(fd) !== version);
     if (changed !== undefined) this.#warn(`${changed.name} was written during the conversion`);
   }
 
@@ -48,9 +48,4 @@ export class SourceLocks {
     if (this.warnings.every((known) => known.message !== message))
       this.warnings.push({ code: "SOURCE_IN_USE", message });
   }
-}
-
-function versionOf(fd: number): string {
-  const stat = fs.fstatSync(fd);
-  return stat.isFile() ? `${stat.size} ${stat.mtimeMs}` : "";
 }

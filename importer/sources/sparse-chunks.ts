@@ -6,7 +6,7 @@ import type { Source } from "./source.ts";
 import type { SparseChunk } from "../io/sparse-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
-import fs from "node:fs";
+import { fileVersion } from "../system/file-version.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Extent } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";
@@ -25,7 +25,7 @@ export async function* sparseChunks(source: Source): AsyncGenerator<SparseChunk>
     return;
   }
 
-  const version = fileVersion(source);
+  const version = fileVersion(file.spec.fd);
   const yielder = new EventLoopYielder();
   for (const { kind, offset, length } of extentsOf(file)) {
     if (kind !== "data") {
@@ -40,13 +40,7 @@ export async function* sparseChunks(source: Source): AsyncGenerator<SparseChunk>
       await yielder.due();
     }
   }
-  if (fileVersion(source) !== version) throw changed(source);
-}
-
-/** Changes with the content of a regular file; undefined for anything else. */
-export function fileVersion({ file }: Source): string | undefined {
-  const stat = file?.spec.fd === undefined ? undefined : fs.fstatSync(file.spec.fd, { bigint: true });
-  return stat?.isFile() === true ? `${stat.ino}-${stat.size}-${stat.mtimeNs}` : undefined;
+  if (fileVersion(file.spec.fd) !== version) throw changed(source);
 }
 
 function* extentsOf(file: RandomAccess): Generator<Extent> {
