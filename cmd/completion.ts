@@ -67,12 +67,18 @@ function bash(commands: readonly Completable[]): string {
       .map(([pattern, words]) => `    ${name},${pattern}) choices='${words.join(" ")}' ;;`);
   });
   return `_decant() {
-  local word=\${COMP_WORDS[COMP_CWORD]} choices=
+  local word=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD-1]} prefix= choices=
+  # bash splits --option=value into three words, and zsh keeps it whole.
+  case $previous,$word in
+    *,=) word= ;;
+    =,*) previous=\${COMP_WORDS[COMP_CWORD-2]} ;;
+    *,--*=*) previous=\${word%%=*}; prefix=$previous=; word=\${word#*=} ;;
+  esac
   [ "$COMP_CWORD" = 1 ] && choices='${commands.map(({ name }) => name).join(" ")} --help --version'
-  case \${COMP_WORDS[1]},\${COMP_WORDS[COMP_CWORD-1]},$word in
+  case \${COMP_WORDS[1]},$previous,$word in
 ${cases.join("\n")}
   esac
-  COMPREPLY=($(compgen -W "$choices" -- "$word"))
+  COMPREPLY=($(compgen -P "$prefix" -W "$choices" -- "$word"))
 }
 complete -o default -F _decant decant
 `;

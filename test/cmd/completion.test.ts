@@ -10,6 +10,8 @@ it("completes commands, options and their choices in bash, and leaves files to t
     "convert disk.qcow2 --follow": "--follow --follow-dir",
     "convert --preallocate f": "falloc full",
     "info -f q": "qcow2",
+    "convert --format = qc": "qcow2",
+    "convert --format=qc": "--format=qcow2",
     "completion z": "zsh",
     "convert con": "",
   })) {
