@@ -131,7 +131,7 @@ export function claimToFill(diskSize: number, volume: Volume): number | undefine
 function figures(volume: Volume): string {
   if (volume.kind === "block") return `the volume has ${volume.capacity} bytes, all usable`;
   const { free, requested, overhead } = volume;
-  const claim = requested === undefined ? "" : ` of ${requested} requested`;
+  const claim = requested === undefined ? "" : ` and its PVC requests ${requested}`;
   const usable = usableSpace(overhead, availableSpace(volume));
-  return `the volume has ${free} bytes free${claim}, ${usable} usable at an overhead of ${overhead}`;
+  return `the volume has ${free} bytes free${claim}, so ${usable} are usable at an overhead of ${overhead}`;
 }

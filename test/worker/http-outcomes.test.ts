@@ -159,7 +159,7 @@ const ROWS: readonly Row[] = [
     serve: buildQcow2({ size: 2 ** 44 }),
     text: new RegExp(
       `^${CONVERT}virtual image size 17592186044416 is larger than the reported available storage 104857600\\. A larger PVC is required: ` +
-        "the volume has \\d+ bytes free of 104857600 requested, 98566144 usable at an overhead of 0\\.06, " +
+        "the volume has \\d+ bytes free and its PVC requests 104857600, so 98566144 are usable at an overhead of 0\\.06, " +
         "17592081186816 more are needed, and a PVC of 17783849Mi would work$",
     ),
     code: "TARGET_TOO_SMALL",

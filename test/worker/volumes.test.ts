@@ -187,7 +187,7 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
         );
         assert.match(
           message ?? "",
-          /\d+ bytes free of 33554432 requested, 31457280 usable .* more are needed, and a PVC of .*\dMi would work/,
+          /\d+ bytes free and its PVC requests 33554432, so 31457280 are usable .* more are needed, and a PVC of .*\dMi would work/,
         );
         assert.deepEqual(volumeFiles(place), []);
       }

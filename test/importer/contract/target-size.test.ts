@@ -162,7 +162,7 @@ describe("requireRoom", () => {
         17592186044416,
         filesystem(500 * MIB, 100 * MIB),
         "virtual image size 17592186044416 is larger than the reported available storage 104857600. A larger PVC is required: " +
-          "the volume has 524288000 bytes free of 104857600 requested, 98566144 usable at an overhead of 0.06, " +
+          "the volume has 524288000 bytes free and its PVC requests 104857600, so 98566144 are usable at an overhead of 0.06, " +
           "17592081186816 more are needed, and a PVC of 17783849Mi would work",
       ],
       [
@@ -176,14 +176,14 @@ describe("requireRoom", () => {
         64 * MIB,
         filesystem(28385280, 35567698),
         "virtual image size 67108864 is larger than the reported available storage 28385280. A larger PVC is required: " +
-          "the volume has 28385280 bytes free of 35567698 requested, 26214400 usable at an overhead of 0.06, " +
+          "the volume has 28385280 bytes free and its PVC requests 35567698, so 26214400 are usable at an overhead of 0.06, " +
           "38723584 more are needed, and a PVC of 81Mi would work",
       ],
       [
         MIB,
         filesystem(1000, undefined, 0),
         "virtual image size 1048576 is larger than the reported available storage 1000. A larger PVC is required: " +
-          "the volume has 1000 bytes free, 0 usable at an overhead of 0, 1047576 more are needed, and a PVC of 1Mi would work",
+          "the volume has 1000 bytes free, so 0 are usable at an overhead of 0, 1047576 more are needed, and a PVC of 1Mi would work",
       ],
     ];
     for (const [size, volume, text] of rows) {
