@@ -27,7 +27,12 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   const nearby = beside ?? likelyPaths([name], child).find(isNew);
   if (directory.has(recorded)) {
     const doubt = nearby && `by its recorded path; in a copied folder, it should be ${quoted(path.normalize(nearby))}`;
-    return { parent: directory.open(name, child.path), warnings: doubt ? [unverified(name, child, doubt)] : [] };
+    const parent = directory.open(name, child.path);
+    const warnings = [
+      ...modifiedAfter(directory.parts[0] ?? child, parent),
+      ...(doubt ? [unverified(name, child, doubt)] : []),
+    ];
+    return { parent, warnings };
   }
   // An existing parent is replaced only by a file whose own directory was named.
   const given = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && isNew(file));
@@ -49,6 +54,13 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
 function choose(files: readonly string[], beside: string | undefined, child: ImageFilePart): string | undefined {
   if (beside === undefined || files.length === 0) return onlyOne(files, child);
   return files.find((file) => isSameStorage(file, beside)) ?? onlyOne([beside, ...files], child);
+}
+
+/** A running VM writes only its top image. A date is no proof, since OpenStack touches the base images that are in use. */
+function modifiedAfter(top: ImageFilePart, parent: ImageFilePart): Warning[] {
+  if (fs.fstatSync(parent.fd).mtimeMs <= fs.fstatSync(top.fd).mtimeMs) return [];
+  const message = `the parent ${quoted(parent.path)} is newer than ${nameOf(top)}; if that is a backup, the disk may be wrong, so allow only the directory of the parent's copy`;
+  return [{ code: "PARENT_MODIFIED", message }];
 }
 
 function unverified(file: string, child: ImageFilePart, how: string): Warning {

@@ -38,17 +38,30 @@ describe("a parent in another directory", { skip }, () => {
   for (const place of ["vm", "_base"]) {
     it(`is the copy in ${place} of a backup whose original has changed`, async () => {
       const out = make(`mkdir -p live/vm live/${place}; mv disk.img live/${place}
-        ${overlay("live/vm/top", `$PWD/live/${place}/disk.img`)}; cp -r live out; echo changed > live/${place}/disk.img`);
+        ${overlay("live/vm/top", `$PWD/live/${place}/disk.img`)}; cp -r live out; echo changed > live/${place}/disk.img
+        touch -d yesterday out/vm/top; touch live/vm/top`);
       const [top, root] = [`${out}/vm/top`, path.dirname(out)];
       const both = { context: {}, remedy: new RegExp(`live/${place}".* backup .*out/${place}"`) };
       for (const options of [{ follow: true }, { followDir: out }])
         await assert.rejects(convert(top, "null:", options), both);
       await convert(top, `${root}/result`, { followDir: `${out}/${place}` });
       assert.ok(fs.readFileSync(`${root}/result`).equals(DISK));
-      assert.deepEqual(codesOf(await convert(top, "null:", { followDir: root })), ["PARENT_NOT_VERIFIED"]);
+      assert.deepEqual(codesOf(await convert(top, "null:", { followDir: root })), [
+        "PARENT_MODIFIED",
+        "PARENT_NOT_VERIFIED",
+      ]);
       assert.deepEqual(codesOf(await convert(`${root}/live/vm/top`, "null:", { followDir: root })), []);
     });
   }
+
+  it("gives a warning if it changed after a backup that has no copy of it", async () => {
+    const out = make(
+      `mkdir live out; mv disk.img live; ${overlay("out/top", "$PWD/live/disk.img")}; touch -d yesterday out/top`,
+    );
+    const options = { followDir: `${out}/../live` };
+    assert.deepEqual(codesOf(await convert(`${out}/top`, "null:", options)), ["PARENT_MODIFIED"]);
+    await assert.rejects(convert(`${out}/top`, "null:", { ...options, strict: true }), /PARENT_MODIFIED/);
+  });
 
   it("is trusted below the image's own directory, even with a namesake nearby", async () => {
     const out = make(`mkdir -p out/base; mv disk.img out/base; touch out/disk.img
