@@ -23,7 +23,7 @@ export function refuseVersion(version: number): FormatError {
 export function refuseBackingFile(name: Uint8Array): FormatError {
   return unsupported(
     `the image is an overlay that needs the backing file ${describeBackingName(name)}`,
-    `${REMEDY.follow}, or merge the chain with qemu-img convert -O qcow2, which reads the recorded paths even for a backup copy.`,
+    `${REMEDY.follow}, or merge the chain with qemu-img convert -O qcow2. For a backup, qemu-img may read the original's parent instead of its copy.`,
   );
 }
 

@@ -203,7 +203,7 @@ function toRunOptions(
   const size = typeof options.size === "string" ? parseQuantity(options.size, warnings) : options.size;
   return {
     ...decoding,
-    finalSize: (virtualSize) => grownSize(virtualSize, size && alignUp(size, SECTOR)),
+    finalSize: (virtualSize) => grownSize(virtualSize, size),
     format: options.format,
     member: options.member,
     archives: true,
@@ -224,6 +224,7 @@ function toRunOptions(
 
 /** @throws UsageError if --size is smaller than the disk */
 function grownSize(virtualSize: number, size: number | undefined): number {
-  if (size === undefined || size >= virtualSize) return size ?? virtualSize;
+  const wanted = size === undefined ? virtualSize : alignUp(size, SECTOR);
+  if (wanted >= virtualSize) return wanted;
   throw new UsageError(`--size ${size} is smaller than the disk (${virtualSize} bytes); shrinking is not supported`);
 }

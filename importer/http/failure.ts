@@ -74,10 +74,13 @@ export function causeOf(error: unknown): Error {
 
 function tlsRemedy(code: string, reason: string, isOfProxy: boolean): string {
   if (code === UNKNOWN_THUMBPRINT) return THUMBPRINT_REMEDY;
-  if (isOfProxy && /wrong.version.number|packet.length.too.long/i.test(`${code} ${reason}`))
-    return "The proxy does not use TLS: begin its URL with http://.";
+  if (/wrong.version.number|packet.length.too.long/i.test(`${code} ${reason}`))
+    return isOfProxy ? "The proxy does not use TLS: begin its URL with http://." : NO_TLS_REMEDY;
   return CLIENT_REFUSED.test(code) ? CLIENT_REMEDY : TLS_REMEDY;
 }
+
+const NO_TLS_REMEDY =
+  "That port does not use TLS. Correct it, or connect unencrypted with http://, or to a registry with --insecure (in a cluster: insecureRegistries).";
 
 const TLS_REMEDY =
   "Pass the certificate of its issuing CA with --cacert (in a cluster: certConfigMap), or disable TLS certificate verification.";

@@ -112,9 +112,9 @@ describe("decant convert refuses, and changes no file, for", { skip: requireTool
     },
     {
       name: "a --size smaller than the disk",
-      args: ["--size", "7Mi", "image", "disk.raw"],
+      args: ["--size", "20", "image", "disk.raw"],
       exit: 2,
-      message: /--size .*smaller than the disk.*shrinking is not supported/,
+      message: /--size 20 is smaller than the disk.*shrinking is not supported/,
     },
     {
       name: "a malformed --size",

@@ -30,6 +30,11 @@ describe("connectionFailure", () => {
     });
   }
 
+  it("suggests http, and no certificate, for a port without TLS", () => {
+    const { error } = connectionFailure(systemError("ERR_SSL_WRONG_VERSION_NUMBER"), PLACE);
+    assert.match(error.remedy, /does not use TLS.* http:/);
+  });
+
   it("names the proxy without its password", () => {
     const { error } = connectionFailure(systemError("ECONNREFUSED"), PLACE, new URL("http://me:secret@proxy:3128/"));
     assert.equal(error.message, "cannot read http://host/disk through the proxy proxy:3128");
