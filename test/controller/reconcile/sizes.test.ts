@@ -90,6 +90,12 @@ describe("a DataVolume without a size", () => {
     });
   }
 
+  it("counts the restarts of its measuring pod", async () => {
+    const cluster = await importing("typo", NO_SIZE);
+    assert.deepEqual(cluster.all(PVC), []);
+    assert.ok(vm(cluster).status.restartCount > 0);
+  });
+
   it("is measured again after a terminal error only on a retry", async () => {
     const cluster = await importing("bad", NO_SIZE);
     cluster.model.imageFor = () => "repaired";

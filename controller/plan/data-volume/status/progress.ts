@@ -2,6 +2,8 @@
  * A DataVolume's progress and restart count. Both come from untrusted annotations or metrics, so their format is validated.
  */
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { workerStatus } from "../../common/pod/running-state.ts";
+import { findMeasuringPod } from "../size/measuring-pod.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
 
@@ -24,8 +26,11 @@ export function progressOf(view: StatusView, phase: DataVolumePhase): string | u
 }
 
 /** Undefined for zero, which the status omits. */
-export function restartsOf({ annotations, claim, before }: StatusView): number | undefined {
-  if (claim === undefined) return before.restartCount;
+export function restartsOf({ annotations, claim, before, observed }: StatusView): number | undefined {
+  if (claim === undefined) {
+    const pod = findMeasuringPod(observed);
+    return pod === undefined ? before.restartCount : workerStatus(pod)?.restartCount || undefined;
+  }
   const text = annotations[ANNOTATIONS.podRestarts] ?? "";
   const restarts = RESTARTS.test(text) ? Number(text) : 0;
   return restarts === 0 ? undefined : restarts;
