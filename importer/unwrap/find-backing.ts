@@ -28,10 +28,7 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   if (directory.has(recorded)) {
     const doubt = nearby && `by its recorded path; in a copied folder, it should be ${quoted(path.normalize(nearby))}`;
     const parent = directory.open(name, child.path);
-    const warnings = [
-      ...modifiedAfter(directory.parts[0] ?? child, parent),
-      ...(doubt ? [unverified(name, child, doubt)] : []),
-    ];
+    const warnings = [...modifiedAfter(directory.parts, parent), ...(doubt ? [unverified(name, child, doubt)] : [])];
     return { parent, warnings };
   }
   // An existing parent is replaced only by a file whose own directory was named.
@@ -57,9 +54,11 @@ function choose(files: readonly string[], beside: string | undefined, child: Ima
 }
 
 /** A running VM writes only its top image. A date is no proof, since OpenStack touches the base images that are in use. */
-function modifiedAfter(top: ImageFilePart, parent: ImageFilePart): Warning[] {
-  if (fs.fstatSync(parent.fd).mtimeMs <= fs.fstatSync(top.fd).mtimeMs) return [];
-  const message = `the parent ${quoted(parent.path)} is newer than ${nameOf(top)}; if that is a backup, the disk may be wrong, so allow only the directory of the parent's copy`;
+function modifiedAfter(chain: readonly ImageFilePart[], parent: ImageFilePart): Warning[] {
+  const { mtimeMs } = fs.fstatSync(parent.fd);
+  const older = chain.find(({ fd }) => fs.fstatSync(fd).mtimeMs < mtimeMs);
+  if (older === undefined) return [];
+  const message = `the parent ${quoted(parent.path)} is newer than ${nameOf(older)}; if the source is a backup, the disk may be wrong, so allow only the directory of the parent's copy`;
   return [{ code: "PARENT_MODIFIED", message }];
 }
 

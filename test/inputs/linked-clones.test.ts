@@ -63,6 +63,15 @@ describe("a parent in another directory", { skip }, () => {
     await assert.rejects(convert(`${out}/top`, "null:", { ...options, strict: true }), /PARENT_MODIFIED/);
   });
 
+  it("gives a warning if it is newer than a layer below a freshly copied backup", async () => {
+    const out =
+      make(`mkdir live out; mv disk.img live; ${overlay("live/mid", "$PWD/live/disk.img")}; touch -d yesterday live/mid
+      qemu-img create -f qcow2 -F qcow2 -b "$PWD/live/mid" out/top`);
+    assert.deepEqual(codesOf(await convert(`${out}/top`, "null:", { followDir: `${out}/../live` })), [
+      "PARENT_MODIFIED",
+    ]);
+  });
+
   it("is trusted below the image's own directory, even with a namesake nearby", async () => {
     const out = make(`mkdir -p out/base; mv disk.img out/base; touch out/disk.img
       ${overlay("out/top", "$PWD/out/base/disk.img")}`);
