@@ -141,7 +141,7 @@ export const dataVolumeDefinition = define({
   ],
   spec: withChangeAdvice(
     dataVolumeSpecSchema,
-    "only its size can be raised, so use another name. Deleting a DataVolume destroys its PVC and all data on it",
+    "only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it",
   ),
   status: dataVolumeStatusSchema,
 });

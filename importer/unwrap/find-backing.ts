@@ -73,9 +73,9 @@ function unverified(file: string, child: ImageFilePart, how: string): Warning {
 function outside(name: string, child: ImageFilePart, copy: string | undefined): FormatError {
   const original = allowing(folderOf(name));
   const other = copy === undefined ? "" : `, perhaps ${quoted(folderOf(copy))}`;
-  const caveat = `If ${nameOf(child)} is a backup or copy, that file may have changed: allow the directory of its copy instead${other}.`;
+  const caveat = `If ${nameOf(child)} is a backup or copy, that file may have changed: pass the exact directory of its copy to --follow-dir${other}.`;
   return new FormatError("FORMAT_UNSUPPORTED", `${quoted(name)} is outside the image's directory`, {
     ...(copy === undefined && original),
-    remedy: `${original.remedy} ${caveat}`,
+    remedy: `${caveat} ${original.remedy}`,
   });
 }

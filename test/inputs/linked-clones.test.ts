@@ -41,7 +41,7 @@ describe("a parent in another directory", { skip }, () => {
         ${overlay("live/vm/top", `$PWD/live/${place}/disk.img`)}; cp -r live out; echo changed > live/${place}/disk.img
         touch -d yesterday out/vm/top; touch live/vm/top`);
       const [top, root] = [`${out}/vm/top`, path.dirname(out)];
-      const both = { context: {}, remedy: new RegExp(`live/${place}".* backup .*out/${place}"`) };
+      const both = { context: {}, remedy: new RegExp(` backup .*out/${place}".*live/${place}"`) };
       for (const options of [{ follow: true }, { followDir: out }])
         await assert.rejects(convert(top, "null:", options), both);
       await convert(top, `${root}/result`, { followDir: `${out}/${place}` });

@@ -152,7 +152,8 @@ export class RegistryStore implements ImageStore {
     }
     if (status === 400) return new SourceError("SOURCE_UNAVAILABLE", message, { context });
     return new SourceError("SOURCE_DENIED", message, {
-      remedy: "Check the credentials and the image name: registries also deny access to images that do not exist.",
+      remedy:
+        "Check the credentials (docker login; in a cluster: secretRef) and the image name: registries also deny access to images that do not exist.",
       context,
     });
   }

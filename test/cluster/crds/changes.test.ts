@@ -21,7 +21,7 @@ interface Case {
 
 const ADVICE = {
   DataVolume:
-    "only its size can be raised, so use another name. Deleting a DataVolume destroys its PVC and all data on it",
+    "only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it",
   DataImportCron:
     "delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again",
 };
