@@ -112,6 +112,12 @@ describe("decant convert refuses, and changes no file, for", { skip: requireTool
     },
     {
       name: "a --size smaller than the disk",
+      args: ["--size", "7Mi", "image", "disk.raw"],
+      exit: 2,
+      message: /--size .*smaller than the disk.*shrinking is not supported/,
+    },
+    {
+      name: "a --size without its unit, which the message does not round",
       args: ["--size", "20", "image", "disk.raw"],
       exit: 2,
       message: /--size 20 is smaller than the disk.*shrinking is not supported/,
