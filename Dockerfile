@@ -50,7 +50,7 @@ RUN npm run -s build && \
 FROM ${BASE}
 LABEL org.opencontainers.image.title="decant" \
       org.opencontainers.image.description="Converts virtual-machine images to raw disks" \
-      org.opencontainers.image.version="0.4.0" \
+      org.opencontainers.image.version="0.5.0" \
       org.opencontainers.image.licenses="Apache-2.0"
 # The decoders of the system are faster than the portable ones, and give the same bytes. 107 is qemu's user and group.
 RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-7b70f2bc4d06
+    decant.dev/schema: 5000-7b70f2bc4d06
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-31c1e70ee40f
+    decant.dev/schema: 5000-31c1e70ee40f
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-f6d7a4846bb1
+    decant.dev/schema: 5000-f6d7a4846bb1
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-ae2b9e8ab8a6
+    decant.dev/schema: 5000-ae2b9e8ab8a6
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

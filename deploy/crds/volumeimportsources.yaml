@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-a852ce74f984
+    decant.dev/schema: 5000-a852ce74f984
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
