@@ -88,6 +88,8 @@ export const ANNOTATIONS = {
   migratedTo: "pv.kubernetes.io/migrated-to",
   defaultClass: "storageclass.kubernetes.io/is-default-class",
   defaultVirtClass: "storageclass.kubevirt.io/is-default-virt-class",
+  /** On a PVC. Kubernetes prefers it to `spec.storageClassName`. */
+  legacyStorageClass: "volume.beta.kubernetes.io/storage-class",
 
   uploadTarget: storage("upload.target"),
   uploadPodName: storage("uploadPodName"),
@@ -160,6 +162,8 @@ export const ANNOTATIONS = {
   sizedFor: "decant.dev/sized-for",
   /** On a PVC: the firmware that its disk seemed to need when it was filled. Nothing acts on it. */
   firmware: "decant.dev/firmware",
+  /** On a StorageClass or StorageProfile: unwritten ranges of its block volumes stay zero. */
+  unwrittenIsZero: "decant.dev/unwritten-is-zero",
   /** On a pod: the node that it would be tied to, had that not been cordoned. */
   cordonedNode: "decant.dev/cordoned-node",
   /** On a DataImportCron: why the last poll failed. */

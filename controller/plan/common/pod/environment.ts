@@ -7,6 +7,7 @@ import { OVERLAYS_SUFFIX } from "../../../../importer/contract/overlay-list.ts";
 import type { Claim, EnvironmentVariable } from "../../../api/kube.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
 import { overheadOf } from "../config-values.ts";
+import { unwrittenIsZero } from "../unwritten-is-zero.ts";
 import { PROXY_CERT_DIR, proxyCertificatesFor } from "./proxy-certificates.ts";
 import type { WorkerRequest } from "./worker-request.ts";
 
@@ -47,6 +48,7 @@ export function targetEnvironment(
     envVar("PREALLOCATION", String(request.preallocation)),
     envVar("CACHE_MODE", request.directIo ? "TRYNONE" : ""),
     envVar("DECANT_CONTROLLER", "1"),
+    ...(unwrittenIsZero(claim, facts) ? [envVar("DECANT_UNWRITTEN_IS_ZERO", "true")] : []),
     ...(facts.settings.restartsTerminalErrors === true ? [envVar("DECANT_RESTART_ERRORS", "1")] : []),
     ...overrideEnvironment(request),
   ];

@@ -7,9 +7,11 @@ import { annotationsOf, filterKeys, isTerminating } from "../../../api/metadata.
 import { ANNOTATIONS } from "../../../api/names.ts";
 import type { ActionList } from "../action-list.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
+import { declarationOf } from "../unwritten-is-zero.ts";
 import { isUnschedulable, runningState } from "./running-state.ts";
 
-export function settingsAnnotation({ config, cdi, settings }: ClusterFacts): StringMap {
+export function settingsAnnotation(facts: ClusterFacts): StringMap {
+  const { config, cdi, settings, storageClasses } = facts;
   const { importProxy, defaultPodResourceRequirements, imagePullSecrets, filesystemOverhead } = config?.status ?? {};
   const { global, storageClass = {} } = filesystemOverhead ?? {};
   const hash = fingerprint([
@@ -22,6 +24,7 @@ export function settingsAnnotation({ config, cdi, settings }: ClusterFacts): Str
     global,
     // Every class has an entry, and a new class is not a change.
     filterKeys(storageClass, (name) => storageClass[name] !== global),
+    ...storageClasses.flatMap((one) => (declarationOf(one, facts) === true ? [one.metadata.name] : [])).sort(),
   ]);
   return { [ANNOTATIONS.settingsHash]: hash };
 }
