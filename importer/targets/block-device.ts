@@ -18,7 +18,7 @@ import { osPath } from "../system/os-path.ts";
 import { CheckpointStore } from "./checkpoint-store.ts";
 import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
 import { deviceUse } from "./device-use.ts";
-import { DeviceZeroing } from "./device-zeroing.ts";
+import { ZeroCommands } from "./zero-commands.ts";
 import { OldContent } from "./old-content.ts";
 import { dropCache } from "./page-cache.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
@@ -104,7 +104,7 @@ class BlockDeviceTarget implements Target {
   readonly #writer: PositionedWriter;
   /** Writes past the held head, directly to the device. */
   readonly #unheld: PositionedWriter;
-  readonly #zeroing: DeviceZeroing;
+  readonly #zeroing: ZeroCommands;
   /** The disk's end as far as it is known, in whole sectors; 0 before `begin`. */
   #end = 0;
   /** The last sector, if it held a backup GPT that was zeroed. */
@@ -146,7 +146,7 @@ class BlockDeviceTarget implements Target {
       locks: allocateLocks(),
       writeBehind: undefined,
     });
-    this.#zeroing = new DeviceZeroing({
+    this.#zeroing = new ZeroCommands({
       fd,
       sectorSize: this.sectorSize,
       capacity: this.capacity,

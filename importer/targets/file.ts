@@ -15,7 +15,7 @@ import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import { CheckpointStore, removeCheckpoint } from "./checkpoint-store.ts";
-import { DeviceZeroing } from "./device-zeroing.ts";
+import { ZeroCommands } from "./zero-commands.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
 import { dropCache } from "./page-cache.ts";
 import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
@@ -114,7 +114,7 @@ class FileTarget implements Target {
   #startsZeroed: boolean;
   #isOverlaid = false;
   /** Punches holes for an overlay, unless the file is preallocated. */
-  #zeroing: DeviceZeroing | undefined;
+  #zeroing: ZeroCommands | undefined;
   #reserved = 0;
   #size: number | undefined;
   #open = true;
@@ -174,7 +174,7 @@ class FileTarget implements Target {
   beginOverlay(): void {
     this.#isOverlaid = true;
     if (this.#options.preallocate !== "off") return;
-    this.#zeroing ??= new DeviceZeroing({
+    this.#zeroing ??= new ZeroCommands({
       fd: this.#fd,
       sectorSize: this.writer.sectorSize,
       capacity: Infinity,

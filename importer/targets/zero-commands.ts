@@ -16,7 +16,7 @@ const PAGE = 4096;
 /** The kernel's error if a SCSI disk rejects a command that it advertised. */
 const REFUSED_BY_DISK = "EREMOTEIO";
 
-export interface DeviceZeroingOptions {
+export interface ZeroCommandsOptions {
   readonly fd: number;
   readonly sectorSize: number;
   readonly capacity: number;
@@ -27,11 +27,11 @@ export interface DeviceZeroingOptions {
   writeZeros(offset: number, length: number): void;
 }
 
-export class DeviceZeroing {
-  readonly #options: DeviceZeroingOptions;
+export class ZeroCommands {
+  readonly #options: ZeroCommandsOptions;
   #methods: Method[];
 
-  constructor(options: DeviceZeroingOptions) {
+  constructor(options: ZeroCommandsOptions) {
     this.#options = options;
     if (options.kernel === undefined) this.#methods = [];
     else if (options.preallocate) this.#methods = ["zero-range", "zero-out"];

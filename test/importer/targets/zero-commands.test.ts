@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { loadKernel } from "../../../importer/system/kernel.ts";
 import type { Kernel } from "../../../importer/system/kernel.ts";
-import { DeviceZeroing } from "../../../importer/targets/device-zeroing.ts";
+import { ZeroCommands } from "../../../importer/targets/zero-commands.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { writeFully } from "../../../importer/targets/positioned-writer.ts";
 import { assertSame, DISK_SIZE, writeDisk } from "../../suites/target.ts";
@@ -59,7 +59,7 @@ async function zeroRange(kernelFor: (calls: Calls) => Kernel | undefined, option
     const fd = fs.openSync(device, fs.constants.O_RDWR | fs.constants.O_EXCL);
     try {
       const calls: Calls = [];
-      const zeroing = new DeviceZeroing({
+      const zeroing = new ZeroCommands({
         fd,
         sectorSize,
         capacity: DISK_SIZE,
@@ -86,7 +86,7 @@ async function zeroRange(kernelFor: (calls: Calls) => Kernel | undefined, option
   });
 }
 
-describe("device zeroing", { skip }, () => {
+describe("ZeroCommands", { skip }, () => {
   for (const sectorSize of [512, 4096] as const) {
     it(`punches whole pages and writes the edges (${sectorSize}-byte sectors)`, async () => {
       const { calls, answer, after, expected } = await zeroRange((log) => loggingKernel(log, {}), { sectorSize });
