@@ -91,7 +91,9 @@ class RawImage implements DiskImage {
       throw new FormatError("FORMAT_UNRECOGNISED", "the image is not vpc: it looks like raw");
     }
     if (end > announced) yield [plainExtent(announced, end - announced)];
-    return { virtualSize: alignUp(end, SECTOR) };
+    const virtualSize = alignUp(end, SECTOR);
+    if (virtualSize > end) yield [{ kind: "zero", offset: end, length: virtualSize - end, hostOffset: end }];
+    return { virtualSize };
   }
 }
 
