@@ -93,7 +93,11 @@ export function define(io: CommandIo): Command {
     .option("--resume", "keep a checkpoint, and continue an interrupted import of the same remote image")
     .option("--direct", "bypass the page cache (O_DIRECT)")
     .option("--reflink", "share blocks with a local image instead of copying them, on XFS and Btrfs")
-    .option("--assume-zero", "trust that a device already reads as zeros")
+    .option(
+      "--unwritten-is-zero",
+      "keep a device thin; only if its unwritten blocks always stay zero, as in a thin pool with zeroing on",
+    )
+    .option("--assume-zero", "trust that all of a device is zero and stays so, without reading it")
     .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]).argParser(outputFormat))
     .optionsGroup("Verification options:")
     .option(

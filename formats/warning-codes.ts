@@ -58,6 +58,7 @@ export const WARNING_CODES = [
   "VPC_SIZED_BY_GEOMETRY",
   "VPC_SIZE_DIFFERS",
   "VSPHERE_SESSION_LEFT",
+  "ZEROS_WRITTEN",
 ] as const;
 
 export type WarningCode = (typeof WARNING_CODES)[number];

@@ -81,6 +81,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   direct: FLAG,
   reflink: FLAG,
   assumeZero: FLAG,
+  unwrittenIsZero: FLAG,
   strict: FLAG,
   force: FLAG,
   resume: FLAG,

@@ -6,6 +6,7 @@ import path from "node:path";
 import { performance } from "node:perf_hooks";
 import { alignUp, SECTOR } from "../../formats/bytes.ts";
 import { FormatError } from "../../formats/errors.ts";
+import { THIN_ADVICE } from "../contract/thin-advice.ts";
 import { asError, UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import type { Progress } from "../phases.ts";
@@ -133,12 +134,21 @@ function openEndpoints(source: Source, targetName: string, options: ConvertOptio
   if (shared !== undefined) throw new UsageError(`the target ${targetName} is the same as ${shared}, which is read`);
   const { force = false, preallocate = "off", direct = false, assumeZero = false, resume = false } = options;
   const stateFolder = env["DECANT_STATE_DIR"] || undefined;
-  const settings = { force, preallocate, direct, resume, stateFolder };
+  const unwrittenIsZero = options.unwrittenIsZero === true;
+  const settings = {
+    force,
+    preallocate,
+    direct,
+    resume,
+    stateFolder,
+    unwrittenIsZero,
+    thinAdvice: THIN_ADVICE.command,
+  };
   return {
     source,
     target: openTarget(targetName, { ...settings, assumeZero }),
-    // After a failed attempt the device no longer reads as zeros.
-    reopenTarget: () => openTarget(targetName, settings),
+    // After a failed attempt only what it has not written is still zero.
+    reopenTarget: () => openTarget(targetName, { ...settings, unwrittenIsZero: unwrittenIsZero || assumeZero }),
   };
 }
 

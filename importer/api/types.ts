@@ -99,6 +99,8 @@ export type ConvertOptions = ImageOptions &
     reflink: boolean;
     /** Trusts that a target device already reads as zeros. */
     assumeZero: boolean;
+    /** Declares that a device's unwritten blocks always stay zero, so that holes are read instead of written. */
+    unwrittenIsZero: boolean;
     /** Treats warnings as errors. */
     strict: boolean;
     /** Replaces an existing file once the new one is complete. */

@@ -40,6 +40,7 @@ export interface WorkerConfig {
   readonly preallocation: boolean;
   /** Bypass the page cache if the target supports it. */
   readonly directIo: boolean;
+  readonly unwrittenIsZero: boolean;
   readonly accessKey: string | undefined;
   readonly secretKey: string | undefined;
   /** Accompanies temporary credentials, such as those of AWS. */
@@ -134,6 +135,7 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
     insecureTls: readTruth(text("INSECURE_TLS")) ?? false,
     preallocation: readPreallocation(env["PREALLOCATION" satisfies SettingName]),
     directIo: text("CACHE_MODE") === "TRYNONE",
+    unwrittenIsZero: readTruth(text("DECANT_UNWRITTEN_IS_ZERO")) ?? false,
     accessKey: credential("IMPORTER_ACCESS_KEY_ID"),
     secretKey: credential("IMPORTER_SECRET_KEY"),
     sessionToken: credential("IMPORTER_SESSION_TOKEN"),

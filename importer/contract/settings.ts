@@ -93,6 +93,10 @@ export const settings = {
     meaning: "directory for the checkpoint of a block volume",
     default: "no resume on a block volume",
   },
+  DECANT_UNWRITTEN_IS_ZERO: {
+    meaning: "true: unwritten blocks of the block volume always stay zero",
+    default: "false, also if malformed",
+  },
   DECANT_NBDKIT_SOCKET: { meaning: "vddk: Unix socket of your nbdkit", default: "none" },
   DECANT_DATA_DIR: { meaning: "for other runtimes: directory of the filesystem volume", default: "/data" },
   DECANT_BLOCK_DEVICE: { meaning: "for other runtimes: the block volume", default: "/dev/cdi-block-volume" },

@@ -29,6 +29,8 @@ export interface DiskFit {
   readonly requiredSize?: number | undefined;
   /** With either: other files have taken the room. */
   readonly sharedFilesystem?: true | undefined;
+  /** Many holes of a block volume were filled, because its class is not declared to keep them zero. */
+  readonly zerosWritten?: true | undefined;
 }
 
 /** CDI's keys in CDI's order, then decant's. */
@@ -136,6 +138,7 @@ function serialise(fields: TerminationMessage, message: string): string {
     diskSize: fields.diskSize,
     requiredSize: fields.requiredSize,
     sharedFilesystem: fields.sharedFilesystem,
+    zerosWritten: fields.zerosWritten,
     firmware: fields.firmware,
     labels,
     message: message === "" ? undefined : message,

@@ -9,7 +9,6 @@ import type { JobLedger } from "./jobs/job-ledger.ts";
 import type { JobPool } from "./threads/job-pool.ts";
 import type { JobResult } from "./jobs/job.ts";
 import type { DataExtent } from "./jobs/planner.ts";
-import type { ZeroRanges } from "./zero-ranges.ts";
 
 export interface DiskOutlet {
   readonly pool: JobPool;
@@ -32,6 +31,8 @@ export interface DiskOutlet {
   jobDone(result: JobResult): void;
   /** Called between batches, to bound the memory of the collected ranges. */
   settle(): Promise<void>;
+  /** Only for a raw stream, whose size is unknown: the target's function of this name, for as long as it has one. */
+  zeroAhead?(): Target["zeroAhead"];
   /** Estimates the bytes of data on the whole disk, for the progress while tables are unread. */
   expect?(dataBytes: number): void;
 }
@@ -56,20 +57,23 @@ export function checkFits({ capacity, name }: Target, end: number): void {
   });
 }
 
-export function diskOutlet(target: Target, pool: JobPool, zeros: ZeroRanges, sums?: DiskSums): DiskOutlet {
+export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, sums?: DiskSums): DiskOutlet {
+  const { zeros } = target;
   return {
     pool,
     checkFits: (end) => checkFits(target, end),
     data: (offset, length) => zeros.remove(offset, length),
     zero: (offset, length) => zeros.add(offset, length),
     hole: (offset, length) => zeros.add(offset, length),
-    settle: () => zeros.settle(),
+    settle: () => zeros.settle(signal),
     inline(bytes, offset) {
       sums?.add(bytes, offset);
       target.writeAt(bytes, offset);
     },
     jobDone: ({ zeroRanges }) => {
-      for (let i = 0; i < zeroRanges.length; i += 2) zeros.addFound(zeroRanges[i] ?? 0, zeroRanges[i + 1] ?? 0);
+      // A resumed import reads the jobs of its checkpoint back, with their zeros.
+      const isDue = target.checkpoints?.isInUse === true;
+      for (let i = 0; i < zeroRanges.length; i += 2) zeros.add(zeroRanges[i] ?? 0, zeroRanges[i + 1] ?? 0, isDue);
     },
   };
 }

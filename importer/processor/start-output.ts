@@ -8,7 +8,6 @@ import { DiskSums } from "../engine/disk-sums.ts";
 import { JobLedger } from "../engine/jobs/job-ledger.ts";
 import type { JobPool } from "../engine/threads/job-pool.ts";
 import { openJobPool } from "../engine/threads/open-job-pool.ts";
-import { ZeroRanges } from "../engine/zero-ranges.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { EarlyFlush } from "../targets/early-flush.ts";
 import { oldSignatureWarnings } from "../targets/old-signatures.ts";
@@ -37,7 +36,6 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   const earlyFlush = store !== undefined ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
   // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
-  const zeros = activities.use(new ZeroRanges(target, signal));
   const sums = options.verify && state.input.secondReading === undefined ? new DiskSums() : undefined;
   const ledger =
     store &&
@@ -46,19 +44,17 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
       restored,
       target,
       virtualSize: virtualSize ?? 0,
-      zeros,
       sums,
       fail: context.fail,
     });
   const isOverlay = options.overlay !== undefined;
-  if (isOverlay) zeros.beginOverlay();
-  else await zeros.begin(finalSize);
+  if (finalSize !== undefined) await target.zeroAhead?.([0, finalSize], signal);
   // A scan does not report holes, so all is a hole until its data is announced. Raw streams have neither holes nor a known size.
-  if (!isOverlay && state.outcome === "stream") zeros.add(0, virtualSize ?? 0);
+  if (!isOverlay && state.outcome === "stream") target.zeros.add(0, virtualSize ?? 0);
   throwIfInterrupted(signal);
   const pool = startPool(context, state, sums);
-  const outlet = { ...diskOutlet(target, activities.use(pool), zeros, sums), ledger };
-  return { outlet: isOverlay ? { ...outlet, hole: () => undefined } : outlet, zeros, earlyFlush, sums };
+  const outlet = { ...diskOutlet(target, activities.use(pool), signal, sums), ledger };
+  return { outlet: isOverlay ? { ...outlet, hole: () => undefined } : outlet, earlyFlush, sums };
 }
 
 function startPool(

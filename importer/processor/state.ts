@@ -6,7 +6,6 @@ import type { DiskImage } from "../../formats/disk-format.ts";
 import type { StreamCopier } from "../engine/stream/copy-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
 import type { DiskSums } from "../engine/disk-sums.ts";
-import type { ZeroRanges } from "../engine/zero-ranges.ts";
 import type { Unpacked } from "../extract/extract-archive.ts";
 import type { ChecksummedStream } from "../io/checksum.ts";
 import type { RandomAccess } from "../io/random-access.ts";
@@ -54,7 +53,6 @@ export interface ImageInput extends Input {
 /** The running engine in front of the target. */
 export interface Output {
   readonly outlet: DiskOutlet;
-  readonly zeros: ZeroRanges;
   readonly earlyFlush: EarlyFlush | undefined;
   /** For verification without a second reading. */
   readonly sums: DiskSums | undefined;

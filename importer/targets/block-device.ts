@@ -8,32 +8,36 @@
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { alignUp, hex } from "../../formats/bytes.ts";
+import { alignUp, hex, MIB } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { canUseDirectIo } from "../system/direct-io.ts";
-import { errnoName, TargetError, toTargetError } from "../errors.ts";
+import { TargetError, toTargetError } from "../errors.ts";
 import { deviceGeometry } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
-import { osPath } from "../system/os-path.ts";
+import { trace } from "../system/trace.ts";
 import { CheckpointStore } from "./checkpoint-store.ts";
 import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
-import { deviceUse } from "./device-use.ts";
-import { ZeroCommands } from "./zero-commands.ts";
-import { OldContent } from "./old-content.ts";
+import { DeviceZeroing } from "./device-zeroing.ts";
+import { dataFinder } from "./old-content.ts";
 import { dropCache } from "./page-cache.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+import type { Range } from "./range-set.ts";
 import { allocateLocks } from "./shared-locks.ts";
-import { lockTarget } from "./target-locks.ts";
 import { BOOT_AREA } from "./target.ts";
 import type { Preallocation, Target } from "./target.ts";
 import { writeBehindSpec } from "./write-behind.ts";
 import { WriteQueue } from "./write-queue.ts";
+import { ZeroCommands } from "./zero-commands.ts";
+import { ZeroRanges } from "./zero-ranges.ts";
 
 export interface BlockDeviceOptions {
   readonly preallocate: Preallocation;
   readonly direct: boolean;
   readonly assumeZero: boolean;
+  /** The storage keeps unwritten ranges zero. */
+  readonly unwrittenIsZero: boolean;
+  /** A sentence on how to declare that. */
+  readonly thinAdvice: string | undefined;
   /** Keep a checkpoint in this directory, and continue from one. */
   readonly stateFolder?: string | undefined;
   /** Not for the worker: a node's kernel must not parse a tenant's partition table. */
@@ -42,53 +46,19 @@ export interface BlockDeviceOptions {
   readonly kernel: Kernel | undefined;
 }
 
+/** Fewer zeros are not worth a note. */
+const MANY_ZEROS = 16 * MIB;
+
 /** Until the commit a resumable disk starts with a random mark. It ties the checkpoint to this device. */
 function newMark(): string {
   return `decant-partial ${randomBytes(16).toString("hex")}`;
 }
 
-const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
-
-/** @throws TargetError TARGET_BUSY (mounted, held by another device, or open in QEMU), TARGET_DENIED, TARGET_IO */
-export function openBlockDevice(name: string, options: BlockDeviceOptions): Target {
-  const notes: string[] = [];
-  const { rdev } = fs.statSync(osPath(name));
-  const use = deviceUse(rdev);
-  if (use !== undefined) throw busy(name, use, undefined);
-  const { fd, direct } = openDescriptor(name, options.direct, notes);
-  try {
-    // QEMU does not open a device exclusively.
-    lockTarget(fd, name, options.kernel, notes);
-    // The path may have been reassigned between the stat and the open.
-    return new BlockDeviceTarget(name, fd, fs.fstatSync(fd).rdev, { ...options, direct }, notes);
-  } catch (error) {
-    fs.closeSync(fd);
-    throw toTargetError(error, "get the size of", name);
-  }
-}
-
-function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { fd: number; direct: boolean } {
-  const direct = wantsDirect && canUseDirectIo(notes);
-  try {
-    // On a device, O_EXCL fails if it is mounted or another device is stacked on it.
-    return { fd: fs.openSync(osPath(name), O_RDWR | O_EXCL | (direct ? O_DIRECT : 0)), direct };
-  } catch (error) {
-    const errno = errnoName(error);
-    if (errno === "EBUSY") throw busy(name, "in use by the system or another process", error);
-    if (errno === "EINVAL" && direct) {
-      notes.push(`${name} does not support O_DIRECT; writing through the page cache`);
-      return openDescriptor(name, false, notes);
-    }
-    if (errno === "EACCES" || errno === "EPERM") throw denied(name, error);
-    throw toTargetError(error, "open", name);
-  }
-}
-
-class BlockDeviceTarget implements Target {
+export class BlockDeviceTarget implements Target {
   readonly kind = "block-device";
   readonly name: string;
   startsZeroed: boolean;
-  readonly oldContent: OldContent;
+  readonly zeros: ZeroRanges;
   readonly sectorSize: number;
   readonly capacity: number;
   readonly writer: WriterSpec;
@@ -104,7 +74,7 @@ class BlockDeviceTarget implements Target {
   readonly #writer: PositionedWriter;
   /** Writes past the held head, directly to the device. */
   readonly #unheld: PositionedWriter;
-  readonly #zeroing: ZeroCommands;
+  readonly #zeroing: DeviceZeroing;
   /** The disk's end as far as it is known, in whole sectors; 0 before `begin`. */
   #end = 0;
   /** The last sector, if it held a backup GPT that was zeroed. */
@@ -119,7 +89,6 @@ class BlockDeviceTarget implements Target {
     this.sectorSize = geometry.logicalSectorSize;
     this.capacity = geometry.size;
     this.startsZeroed = options.assumeZero && !preallocate;
-    this.oldContent = new OldContent(fd, this.sectorSize, preallocate);
     this.notes = notes;
     this.#fd = fd;
     this.#rdev = rdev;
@@ -146,13 +115,11 @@ class BlockDeviceTarget implements Target {
       locks: allocateLocks(),
       writeBehind: undefined,
     });
-    this.#zeroing = new ZeroCommands({
-      fd,
-      sectorSize: this.sectorSize,
-      capacity: this.capacity,
-      preallocate,
-      kernel: options.kernel,
-      writeZeros: (offset, length) => this.#writer.zeroes(offset, length),
+    this.#zeroing = this.#openZeroing(preallocate);
+    this.zeros = new ZeroRanges({
+      startsZeroed: () => this.startsZeroed,
+      clear: (ranges) => this.#clear(ranges),
+      drain: () => this.#writer.drain(),
     });
     if (options.stateFolder === undefined) return;
     this.#mark = Buffer.from(this.#readBefore(0, newMark().length)).toString("latin1");
@@ -183,6 +150,12 @@ class BlockDeviceTarget implements Target {
 
   beginOverlay(): void {
     this.startsZeroed = false;
+    this.zeros.beginOverlay();
+  }
+
+  get zeroAhead(): Target["zeroAhead"] {
+    if (this.startsZeroed || this.checkpoints?.isRestored === true || !this.#zeroing.canZeroAhead) return undefined;
+    return (range, signal) => this.zeros.runAhead(this.#zeroing.ahead(range), signal);
   }
 
   reach(size: number): void {
@@ -203,7 +176,7 @@ class BlockDeviceTarget implements Target {
   }
 
   readAt(into: Uint8Array, offset: number): number {
-    this.drain();
+    this.#writer.drain();
     const wanted = into.subarray(0, Math.max(0, Math.min(into.length, this.capacity - offset)));
     const held = Math.max(0, Math.min(wanted.length, this.#head.length - offset));
     if (held > 0) wanted.set(this.#head.subarray(offset, offset + held));
@@ -219,30 +192,14 @@ class BlockDeviceTarget implements Target {
     return offset;
   }
 
-  zeroAt(offset: number, length: number, mayAllocate = true): boolean {
-    if (this.startsZeroed) return true;
-    const held = Math.max(0, Math.min(length, this.#head.length - offset));
-    this.#head.fill(0, offset, offset + held);
-    if (held === length) return true;
-    try {
-      return this.#zeroing.zero(offset + held, length - held, mayAllocate);
-    } catch (error) {
-      throw toTargetError(error, `zero ${length} bytes at ${offset} of`, this.name);
-    }
-  }
-
   resize(size: number): void {
-    this.drain();
+    this.#writer.drain();
     this.#fits(size);
     this.#end = alignUp(size, this.sectorSize);
   }
 
-  drain(): void {
-    this.#writer.drain();
-  }
-
   flush(): void {
-    this.drain();
+    this.#writer.drain();
     try {
       fs.fsyncSync(this.#fd);
     } catch (error) {
@@ -264,6 +221,7 @@ class BlockDeviceTarget implements Target {
     this.#unheld.write(head, 0);
     this.flush();
     if (this.#isVerifying) this.#verifyHead(head);
+    this.#noteZeros();
     const { rereadsPartitions, kernel } = this.#options;
     if (rereadsPartitions === true)
       this.warnings.push(...rereadPartitions({ fd: this.#fd, name: this.name, rdev: this.#rdev, head }, kernel));
@@ -278,6 +236,7 @@ class BlockDeviceTarget implements Target {
   abort(): void {
     if (!this.#open) return;
     this.#open = false;
+    this.zeros.close();
     this.#writer.close();
     try {
       if (this.#end > 0) {
@@ -293,6 +252,55 @@ class BlockDeviceTarget implements Target {
     } catch {
       // nothing more can be done
     }
+  }
+
+  #openZeroing(preallocate: boolean): DeviceZeroing {
+    const { kernel, unwrittenIsZero } = this.#options;
+    const { sectorSize, capacity } = this;
+    const writeZeros = (offset: number, length: number): void => this.#writer.zeroes(offset, length);
+    const commands = new ZeroCommands({ fd: this.#fd, sectorSize, capacity, preallocate, kernel, writeZeros });
+    const find = dataFinder(this.#fd, sectorSize);
+    const findData = (ranges: readonly Range[]): AsyncIterable<boolean> => {
+      this.#writer.drain();
+      return find(ranges);
+    };
+    return new DeviceZeroing({
+      command: ([start, end], mayAllocate) => {
+        try {
+          return commands.zero(start, end - start, mayAllocate);
+        } catch (error) {
+          throw toTargetError(error, `zero ${end - start} bytes at ${start} of`, this.name);
+        }
+      },
+      write: (range) => this.#writer.zeroInSteps(range),
+      findData: unwrittenIsZero && !preallocate ? findData : undefined,
+    });
+  }
+
+  /** The zeros may be what has filled a thin pool. */
+  async *#clear(ranges: readonly Range[]): AsyncGenerator<number> {
+    try {
+      yield* this.#zeroing.clear(ranges);
+    } catch (error) {
+      if (!(error instanceof TargetError) || error.remedy === undefined) throw error;
+      const { code, message, remedy, context, cause } = error;
+      throw new TargetError(code, message, { remedy: remedy + this.#thinAdvice(), context, cause });
+    }
+  }
+
+  #noteZeros(): void {
+    const { allocatedBytes } = this.#zeroing;
+    const others = this.#options.unwrittenIsZero ? "unmapped, or read on storage that keeps them zero" : "unmapped";
+    if (!this.startsZeroed) trace(`zeros: ${allocatedBytes} bytes written; any other holes were ${others}`);
+    if (allocatedBytes < MANY_ZEROS || this.#options.preallocate !== "off") return;
+    const because = this.#options.unwrittenIsZero ? ", because they held data" : "";
+    const message = `filled ${Math.round(allocatedBytes / MIB)} MiB of holes with zeros${because}.${this.#thinAdvice()}`;
+    this.sideEffects.push({ code: "ZEROS_WRITTEN", message });
+  }
+
+  #thinAdvice(): string {
+    const { unwrittenIsZero, thinAdvice, preallocate } = this.#options;
+    return unwrittenIsZero || thinAdvice === undefined || preallocate !== "off" ? "" : ` ${thinAdvice}`;
   }
 
   /** Firmware and partitioning tools would restore the old table from it. */
@@ -378,21 +386,4 @@ class BlockDeviceTarget implements Target {
       fs.closeSync(fd);
     }
   }
-}
-
-function busy(name: string, use: string, cause: unknown): TargetError {
-  return new TargetError("TARGET_BUSY", `${name} is ${use}`, {
-    remedy: "Unmount it, or stop whatever uses it (see lsblk).",
-    context: { path: name },
-    cause,
-  });
-}
-
-function denied(name: string, cause: unknown): TargetError {
-  const { uid, gid } = fs.statSync(osPath(name));
-  return new TargetError("TARGET_DENIED", `cannot write to the device ${name}: permission denied`, {
-    remedy: `It is owned by user ${uid} and group ${gid}: run as that user or group, or change its owner.`,
-    context: { path: name, uid, gid },
-    cause,
-  });
 }

@@ -15,12 +15,13 @@ import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import { CheckpointStore, removeCheckpoint } from "./checkpoint-store.ts";
-import { ZeroCommands } from "./zero-commands.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
 import { dropCache } from "./page-cache.ts";
 import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+import { piecesOf } from "./range-set.ts";
+import type { Range } from "./range-set.ts";
 import { refusalOf } from "./refused-attributes.ts";
 import { allocateLocks } from "./shared-locks.ts";
 import { clearHiddenAttribute, ignoresFallocate } from "./smb.ts";
@@ -30,6 +31,8 @@ import { readTarget } from "./target-reader.ts";
 import type { Preallocation, Target } from "./target.ts";
 import { writeBehindSpec } from "./write-behind.ts";
 import { WriteQueue } from "./write-queue.ts";
+import { MAX_COMMAND_LENGTH, ZeroCommands } from "./zero-commands.ts";
+import { ZeroRanges } from "./zero-ranges.ts";
 
 export interface FileOptions {
   readonly preallocate: Preallocation;
@@ -106,6 +109,11 @@ class FileTarget implements Target {
   readonly writer: WriterSpec;
   readonly notes: string[];
   readonly checkpoints: CheckpointStore | undefined;
+  readonly zeros = new ZeroRanges({
+    startsZeroed: () => this.startsZeroed,
+    clear: (ranges) => piecesOf(ranges, MAX_COMMAND_LENGTH).flatMap((piece) => this.#clear(piece)),
+    drain: () => this.#writer.drain(),
+  });
   readonly #finalPath: string;
   readonly #partial: string;
   readonly #options: FileOptions;
@@ -173,6 +181,7 @@ class FileTarget implements Target {
 
   beginOverlay(): void {
     this.#isOverlaid = true;
+    this.zeros.beginOverlay();
     if (this.#options.preallocate !== "off") return;
     this.#zeroing ??= new ZeroCommands({
       fd: this.#fd,
@@ -189,7 +198,7 @@ class FileTarget implements Target {
   }
 
   readAt(into: Uint8Array, offset: number): number {
-    this.drain();
+    this.#writer.drain();
     try {
       if (!this.#options.direct) return readFully(this.#fd, into, offset);
       // O_DIRECT cannot read into unaligned memory.
@@ -214,29 +223,14 @@ class FileTarget implements Target {
     return typeof next === "number" ? next : offset;
   }
 
-  zeroAt(offset: number, length: number): boolean {
-    if (this.startsZeroed || !this.#startsZeroed) return this.#startsZeroed;
-    if (this.#try(`zero ${length} bytes at ${offset} of`, () => this.#zeroing?.zero(offset, length)) === true)
-      return true;
-    // A kept or overlaid file: its holes and its preallocation stay.
-    for (const piece of readTarget(this, offset + length, offset)) {
-      if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
-    }
-    return true;
-  }
-
   resize(size: number): void {
-    this.drain();
+    this.#writer.drain();
     this.#setLength(size);
     this.#reserve(size);
   }
 
-  drain(): void {
-    this.#writer.drain();
-  }
-
   flush(): void {
-    this.drain();
+    this.#writer.drain();
     this.#try("flush", () => fs.fsyncSync(this.#fd));
   }
 
@@ -245,7 +239,7 @@ class FileTarget implements Target {
   }
 
   commit(): void {
-    this.drain();
+    this.#writer.drain();
     this.#writer.close();
     this.#try("finish", () => {
       if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
@@ -267,6 +261,7 @@ class FileTarget implements Target {
   abort(): void {
     if (!this.#open) return;
     this.#open = false;
+    this.zeros.close();
     this.#writer.close();
     try {
       this.#unlockReplaced();
@@ -280,6 +275,17 @@ class FileTarget implements Target {
     } catch {
       // The data is being discarded anyway.
     }
+  }
+
+  #clear([start, end]: Range): Iterable<number> {
+    if (!this.#startsZeroed) return this.#writer.zeroInSteps([start, end]);
+    const length = end - start;
+    if (this.#try(`zero ${length} bytes at ${start} of`, () => this.#zeroing?.zero(start, length)) === true) return [0];
+    // A kept or overlaid file: its holes and its preallocation stay.
+    for (const piece of readTarget(this, end, start)) {
+      if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
+    }
+    return [0];
   }
 
   #unlockReplaced(): void {

@@ -3,6 +3,7 @@
  */
 import { UsageError } from "../errors.ts";
 import type { Target } from "./target.ts";
+import { ZeroRanges } from "./zero-ranges.ts";
 
 export const NULL_TARGET = "null:";
 
@@ -21,7 +22,7 @@ export function openNullTarget(): Target {
       throw new UsageError(`${NULL_TARGET} discards its data and cannot be read back`);
     },
     nextData: (offset) => offset,
-    zeroAt: () => true,
+    zeros: new ZeroRanges({ startsZeroed: () => true, clear: () => [], drain: nothing }),
     resize: nothing,
     flush: nothing,
     commit: nothing,

@@ -1,70 +1,39 @@
 /**
- * What a device held before the import, and where that may still show. It is read past the page cache, which may hold zeros of a
- * block that a thin pool has allocated since.
+ * Looks for data in a device's holes. It reads past the page cache, which may hold zeros of a chunk that was mapped since.
  */
 import fs from "node:fs";
-import type { FileHandle } from "node:fs/promises";
 import { alignDown, alignUp, isZero, MIB } from "../../formats/bytes.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
 import { PAGE } from "../system/page-aligned.ts";
-import { piecesOf, RangeSet } from "./range-set.ts";
+import { piecesOf } from "./range-set.ts";
 import type { Range } from "./range-set.ts";
 
 /** The size of Node.js's thread pool. */
 const READS_IN_FLIGHT = 4;
 const READ_LENGTH = MIB;
-const SAMPLES = 8;
+const { O_DIRECT, O_RDONLY } = fs.constants;
 
-export class OldContent {
-  /** Ranges of the disk that must read as zeros, and may not yet. They last from a base image to its last overlay. */
-  readonly pending = new RangeSet();
-  /** All samples were zero. */
-  seemedEmpty = false;
-  /** Zeros are written without reading first. */
-  writesAll: boolean;
-  readonly #fd: number;
-  readonly #sectorSize: number;
-  readonly #buffers: Buffer[] = [];
-
-  constructor(fd: number, sectorSize: number, preallocates: boolean) {
-    this.#fd = fd;
-    this.#sectorSize = sectorSize;
-    this.writesAll = preallocates;
-  }
-
-  /** Call before the data is written: afterwards a new volume may show a pool's old bytes. */
-  async sample([start, end]: Range): Promise<void> {
-    const step = Math.floor((end - start) / SAMPLES);
-    if (step <= 0) return;
-    const samples = Array.from({ length: SAMPLES }, (_, at): Range => [
-      start + at * step,
-      start + at * step + Math.min(step, READ_LENGTH),
-    ]);
-    this.seemedEmpty = !(await Array.fromAsync(this.find(samples))).includes(true);
-  }
-
-  /** Yields, for each piece that is read, whether it is non-zero or unreadable. */
-  async *find(ranges: readonly Range[]): AsyncGenerator<boolean> {
-    const { O_DIRECT, O_RDONLY } = fs.constants;
-    await using device = await fs.promises
-      .open(`/proc/self/fd/${this.#fd}`, O_RDONLY | O_DIRECT)
-      .catch(() => undefined);
+/** The result yields, for each piece that it reads, whether it is non-zero or unreadable. */
+export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Range[]) => AsyncGenerator<boolean> {
+  const buffers: Buffer[] = [];
+  return async function* (ranges) {
+    await using device = await fs.promises.open(`/proc/self/fd/${fd}`, O_RDONLY | O_DIRECT).catch(() => undefined);
+    // A pool that was declared wrongly shows old bytes beside the data that has reached it. The target's flush reports errors.
+    await device?.datasync().catch(() => undefined);
+    const hasData = async ([start, end]: Range): Promise<boolean> => {
+      const buffer = buffers.pop() ?? alignedBuffer(READ_LENGTH + alignUp(sectorSize, PAGE), PAGE);
+      const from = alignDown(start, sectorSize);
+      const length = alignUp(end, sectorSize) - from;
+      // Some devices refuse to read what was never written. A write either cures that, or reports the fault.
+      const result = await device?.read(buffer, 0, length, from).catch(() => undefined);
+      buffers.push(buffer);
+      return result?.bytesRead !== length || !isZero(buffer, start - from, end - from);
+    };
     const reads: Promise<boolean>[] = [];
     for (const piece of piecesOf(ranges, READ_LENGTH)) {
       if (reads.length === READS_IN_FLIGHT) yield (await reads.shift()) === true;
-      reads.push(this.#hasData(device, piece));
+      reads.push(hasData(piece));
     }
     for (const read of reads) yield await read;
-  }
-
-  async #hasData(device: FileHandle | undefined, [start, end]: Range): Promise<boolean> {
-    const buffer = this.#buffers.pop() ?? alignedBuffer(READ_LENGTH + alignUp(this.#sectorSize, PAGE), PAGE);
-    const from = alignDown(start, this.#sectorSize);
-    const length = alignUp(end, this.#sectorSize) - from;
-    // Some devices refuse to read what was never written. A write either cures that, or reports the fault.
-    const result = await device?.read(buffer, 0, length, from).catch(() => undefined);
-    this.#buffers.push(buffer);
-    if (result?.bytesRead !== length) return true;
-    return !isZero(buffer, start - from, end - from);
-  }
+  };
 }

@@ -8,10 +8,10 @@ import path from "node:path";
 import { errnoName, toTargetError, UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { absolutePath, osPath, realPath } from "../system/os-path.ts";
-import { openBlockDevice } from "./block-device.ts";
 import { refuseMissingDevice } from "./file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
+import { openBlockDevice } from "./open-device.ts";
 import type { Preallocation, Target } from "./target.ts";
 
 export interface TargetOptions {
@@ -23,6 +23,10 @@ export interface TargetOptions {
   readonly direct?: boolean;
   /** Trust that a device already reads as zeros. Default: false. */
   readonly assumeZero?: boolean;
+  /** A device's storage keeps unwritten ranges zero. Default: false. */
+  readonly unwrittenIsZero?: boolean;
+  /** A sentence on how to declare that. */
+  readonly thinAdvice?: string;
   /** Keep a checkpoint, and continue from one. */
   readonly resume?: boolean;
   /** The directory for a device's checkpoint. Without it, a device has none. */
@@ -52,8 +56,10 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
   const { preallocate = "off", direct = false, assumeZero = false, force = false, resume = false } = options;
   const stateFolder = resume ? options.stateFolder : undefined;
   const stat = statTarget(name);
-  if (stat?.isBlockDevice() === true)
-    return openBlockDevice(name, { preallocate, direct, assumeZero, stateFolder, kernel, rereadsPartitions: true });
+  if (stat?.isBlockDevice() === true) {
+    const zeros = { assumeZero, unwrittenIsZero: options.unwrittenIsZero ?? false, thinAdvice: options.thinAdvice };
+    return openBlockDevice(name, { ...zeros, preallocate, direct, stateFolder, kernel, rereadsPartitions: true });
+  }
   if (stat === undefined) {
     checkFolder(name);
     // `missing/../disk` is written as `disk`, which may exist.

@@ -10,6 +10,8 @@ import fs from "node:fs";
 import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
 import { TargetError, toTargetError } from "../errors.ts";
+import { piecesOf } from "./range-set.ts";
+import type { Range } from "./range-set.ts";
 import { withLock } from "./shared-locks.ts";
 import { WriteBehind } from "./write-behind.ts";
 import type { WriteBehindSpec } from "./write-behind.ts";
@@ -85,6 +87,14 @@ export class PositionedWriter {
     this.#zeros ??= new Uint8Array(ZERO_LENGTH);
     for (let done = 0; done < length; done += ZERO_LENGTH) {
       this.write(this.#zeros.subarray(0, Math.min(ZERO_LENGTH, length - done)), offset + done);
+    }
+  }
+
+  /** Writes a long range of zeros. Yields the length of each piece. */
+  *zeroInSteps(range: Range): Generator<number> {
+    for (const [start, end] of piecesOf([range], ZERO_LENGTH)) {
+      this.zeroes(start, end - start);
+      yield end - start;
     }
   }
 

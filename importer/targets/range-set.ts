@@ -36,6 +36,14 @@ export class RangeSet {
     return Array.from({ length: bounds.length / 2 }, (_, at) => [bounds[2 * at] ?? 0, bounds[2 * at + 1] ?? 0]);
   }
 
+  /** Removes the shorter half of the ranges. @returns those, ascending */
+  takeShorterHalf(): Range[] {
+    const byOffset = (a: Range, b: Range): number => a[0] - b[0];
+    const ranges = this.take().sort((a, b) => a[1] - a[0] - (b[1] - b[0]));
+    for (const range of ranges.splice(ranges.length / 2).sort(byOffset)) this.add(...range);
+    return ranges.sort(byOffset);
+  }
+
   #set(start: number, end: number, isMember: boolean): void {
     if (start >= end) return;
     const [from, to] = [this.#countBelow(start), this.#countBelow(end + 1)];

@@ -1,16 +1,17 @@
 /**
  * The interface of a target: a file, a block device, or `null:`.
  *
- * All methods are synchronous. A target lives in the main thread; worker threads write through a PositionedWriter
- * created from its `writer`. The order is: begin, writes and zeros in any order and from any thread, resize, flush,
+ * Only zeroing is asynchronous. A target lives in the main thread; worker threads write through a PositionedWriter
+ * created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize, flush,
  * commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths are in
  * bytes of the disk. The zeroed and written ranges of one image never overlap.
  */
 import { MIB } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
-import type { OldContent } from "./old-content.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+import type { Range } from "./range-set.ts";
+import type { ZeroRanges } from "./zero-ranges.ts";
 
 /** The area at each end of a disk that booting depends on: partition tables, boot sectors and the backup GPT. */
 export const BOOT_AREA = MIB;
@@ -18,14 +19,21 @@ export const BOOT_AREA = MIB;
 /** qemu-img's modes. `falloc` reserves the space, and `full` writes the zeros. */
 export type Preallocation = "off" | "falloc" | "full";
 
+export type Zeros = Pick<ZeroRanges, "add" | "remove" | "settle" | "sync" | "finish" | "writtenBytes">;
+
 export interface Target {
   readonly kind: "file" | "block-device" | "null";
   /** Safe to show. */
   readonly name: string;
   /** Whether unwritten ranges read as zeros. Final once `begin` has returned. */
   readonly startsZeroed: boolean;
-  /** Present for a device. */
-  readonly oldContent?: OldContent | undefined;
+  /** Takes the ranges that must read as zeros. The target decides how and when to zero them. */
+  readonly zeros: Zeros;
+  /**
+   * Zeroes a range of the disk to which nothing was written yet, so that its holes need no requests of their own. Calling it is
+   * optional. Undefined unless the target may gain by it.
+   */
+  readonly zeroAhead?: ((range: Range, signal?: AbortSignal) => Promise<void>) | undefined;
   /** Another image will be written over this one. */
   readonly expectsOverlay?: boolean;
   /** Bytes. The disk is padded to a multiple of it: 1 for a file, a device's logical sector (512 or 4096). */
@@ -65,17 +73,8 @@ export interface Target {
   readAt(into: Uint8Array, offset: number): number;
   /** Skips holes: returns the first offset from `offset` on that may hold data, or Infinity. */
   nextData(offset: number): number;
-  /**
-   * Zeroes a range without writing it. Other threads may write around it.
-   * @param mayAllocate false: only by a command that may unmap the range
-   * @returns false if unsupported, in which case the caller writes zeros; part of the range may be zeroed already
-   * @throws TargetError for any other failure
-   */
-  zeroAt(offset: number, length: number, mayAllocate?: boolean): boolean;
   /** Sets the final length. A device only checks and records it. @throws TargetError as `begin` does */
   resize(size: number): void;
-  /** Waits for direct writes that are still in flight. Reads, resize and flush do so themselves. @throws TargetError */
-  drain?(): void;
   /** Syncs everything written, except a device's held first MiB. @throws TargetError */
   flush(): void;
   /** Called after `flush`: reads then come from the storage, and commit reads back what it still has to write. */
@@ -84,7 +83,7 @@ export interface Target {
   commit(): void;
   /** What commit could not do, although the disk is complete. */
   readonly warnings?: readonly Warning[];
-  /** What commit changed outside the disk. */
+  /** Notes for the report, on effects other than the disk's content. Final after commit. */
   readonly sideEffects?: readonly Warning[];
   /**
    * Leaves nothing bootable, and closes the target. All writers must have stopped. It never throws, and does nothing

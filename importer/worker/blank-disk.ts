@@ -1,7 +1,6 @@
 /**
  * Creates a blank disk of the size that the PVC requests. A device is zeroed only for preallocation.
  */
-import { ZeroRanges } from "../engine/zero-ranges.ts";
 import { Interrupted } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
 
@@ -13,9 +12,8 @@ export async function makeBlankDisk(target: Target, size: number, signal: AbortS
   try {
     target.begin(size);
     if (signal.aborted) throw new Interrupted();
-    const zeros = new ZeroRanges(target, signal);
-    zeros.add(0, size);
-    await zeros.apply();
+    target.zeros.add(0, size);
+    await target.zeros.finish(signal);
     target.resize(size);
     target.flush();
     target.commit();

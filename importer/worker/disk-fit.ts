@@ -1,7 +1,8 @@
 /**
- * Detects a finished disk for which its filesystem has too little room, so that the controller can say so.
+ * Detects a finished disk for which its filesystem has too little room, or whose zeros take up room, so that the controller can say so.
  */
 import fs from "node:fs";
+import type { Warning } from "../../formats/disk-format.ts";
 import { unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { claimToFill, isShared, usableSpace } from "../contract/target-size.ts";
@@ -11,8 +12,15 @@ import { probeVolume, volumeKind } from "./volume.ts";
 import { diskPath } from "./worker-target.ts";
 
 /** @param sizing a clone keeps its source's size, so it may be too large; any other disk may be too small */
-export function diskFit(paths: WorkerPaths, config: WorkerConfig, sizing: "grown" | "cloned"): DiskFit {
-  if (!config.ownController || unpacksArchive(config) || volumeKind(paths) === "block") return {};
+export function diskFit(
+  paths: WorkerPaths,
+  config: WorkerConfig,
+  sizing: "grown" | "cloned",
+  notes: readonly Warning[] = [],
+): DiskFit {
+  if (!config.ownController || unpacksArchive(config)) return {};
+  if (volumeKind(paths) === "block")
+    return !config.unwrittenIsZero && notes.some(({ code }) => code === "ZEROS_WRITTEN") ? { zerosWritten: true } : {};
   const volume = probeVolume("filesystem", paths, config);
   if (volume.kind === "block" || volume.requested === undefined) return {};
   const { size, blocks } = fs.statSync(diskPath(volume.kind, paths, config));

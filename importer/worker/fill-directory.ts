@@ -10,7 +10,7 @@ import { storageFolders } from "../extract/storage-folders.ts";
 /** Marks a directory that started empty, so that everything in it belongs to an unfinished attempt. */
 const MARKER = ".decant-incomplete";
 
-export async function fillDirectory(directory: string, fill: () => Promise<void>): Promise<void> {
+export async function fillDirectory<T>(directory: string, fill: () => Promise<T>): Promise<T> {
   const marker = path.join(directory, MARKER);
   const discardUnfinished = (): void => {
     if (fs.existsSync(marker)) clearFolder(directory, [MARKER, ...storageFolders(directory)]);
@@ -23,7 +23,7 @@ export async function fillDirectory(directory: string, fill: () => Promise<void>
     throw toTargetError(error, "write to", directory);
   }
   try {
-    await fill();
+    return await fill();
   } catch (error) {
     discardUnfinished();
     throw error;

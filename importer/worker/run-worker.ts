@@ -23,6 +23,7 @@ import { ScratchNeeded } from "../engine/stream/spill-file.ts";
 import { systemClock } from "../http/timing/clock.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Chain, Import } from "../processor/overlays/chain-import.ts";
+import type { Report } from "../processor/report.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
@@ -207,18 +208,18 @@ class Attempt {
     const open = (): Promise<WorkerSource> =>
       orInterrupted(openWorkerSource(kind, options), signal, ({ source }) => source.close());
     const opened = await open();
-    const transfer = (): Promise<void> =>
+    const transfer = (): Promise<Report> =>
       this.#transfer(opened.source, { overlays, reopenBase: async () => (await open()).source }, volume, config);
     // After a correction, our controller starts a worker for another archive on the same volume.
     const fillsDirectory = ownController && unpacksArchive(config) && volume.kind === "filesystem";
-    await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
+    const { notes } = await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
     this.#sync(volume, config);
     const labels = await fetchLabels(opened.labels, log, signal);
-    const disk = { ...diskFit(paths, config, "grown"), firmware: diskFirmware(paths, config) };
+    const disk = { ...diskFit(paths, config, "grown", notes), firmware: diskFirmware(paths, config) };
     return successEnding({ preallocationApplied: config.preallocation && !unpacksArchive(config), labels, ...disk });
   }
 
-  async #transfer(source: Source, chain: Chain, volume: Volume, config: WorkerConfig): Promise<void> {
+  async #transfer(source: Source, chain: Chain, volume: Volume, config: WorkerConfig): Promise<Report> {
     const { paths, engine, log, signal } = this.#worker;
     this.#stage = "Transfer";
     const settings = { config, volume, paths, engine, log };
@@ -230,7 +231,9 @@ class Attempt {
       chain,
     );
     try {
-      logReport(await this.#attempts.run(), source, config, log);
+      const report = await this.#attempts.run();
+      logReport(report, source, config, log);
+      return report;
     } finally {
       this.#stage = this.#attempts.progress.phase;
     }

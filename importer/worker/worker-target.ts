@@ -4,12 +4,13 @@
 import path from "node:path";
 import { unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
+import { THIN_ADVICE } from "../contract/thin-advice.ts";
 import { UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import type { Volume } from "../contract/target-size.ts";
-import { openBlockDevice } from "../targets/block-device.ts";
 import { openFileTarget } from "../targets/file.ts";
 import { openNullTarget } from "../targets/null.ts";
+import { openBlockDevice } from "../targets/open-device.ts";
 import type { Target } from "../targets/target.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
@@ -34,8 +35,11 @@ export function openWorkerTarget(
   const target = diskPath(kind, paths, config);
   const kernel = loadKernel();
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
-  if (kind === "block")
-    return openBlockDevice(target, { ...common, assumeZero: false, stateFolder: resume ? paths.state : undefined });
+  if (kind === "block") {
+    const thinAdvice = config.ownController ? THIN_ADVICE.cluster : THIN_ADVICE.worker;
+    const zeros = { assumeZero: false, unwrittenIsZero: config.unwrittenIsZero, thinAdvice };
+    return openBlockDevice(target, { ...common, ...zeros, stateFolder: resume ? paths.state : undefined });
+  }
   return openFileTarget(target, target, { ...common, force: true, resume, mode: DISK_MODE, owner: undefined });
 }
 

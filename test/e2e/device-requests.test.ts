@@ -20,8 +20,6 @@ const SIZE = 64 * MIB;
 const [ISLAND, ISLANDS] = [64 * 1024, 192];
 /** The data, and the disk's first and last MiB, which are zeroed first. */
 const THIN = ISLANDS * ISLAND + 3 * MIB;
-/** The writes that test for a pool without zeroing. */
-const PROBED = 8 * 4096;
 
 describe(
   "an image with many holes",
@@ -48,12 +46,16 @@ describe(
         const start = counts();
         const file = path.join(folder, source.replace("remote ", ""));
         const run = async (name) => await convert(name, device, { threads: 1, ...options });
-        await (source.startsWith("remote")
+        const { notes } = await (source.startsWith("remote")
           ? withServer({ bytes: fs.readFileSync(file), etag: '"1"' }, ({ origin }) => run(origin))
           : run(file));
         const change = counts().map((count, at) => (count - start[at]) * 512);
         assertSame(fs.readFileSync(backing), expected);
-        return { read: change[2], written: change[6] };
+        return {
+          read: change[2],
+          written: change[6],
+          note: notes.find(({ code }) => code === "ZEROS_WRITTEN")?.message,
+        };
       });
     }
 
@@ -69,21 +71,31 @@ describe(
     ] as const) {
       const what = `${source}${options ? " with --direct" : ""}`;
 
-      it(`keeps a new volume thin: ${what}`, async () => {
-        const { written } = await withoutCommand("zeros", source, options);
+      const declared = { ...options, unwrittenIsZero: true };
+
+      it(`writes a new volume once, and says so in a note: ${what}`, async () => {
+        const { written, note } = await withoutCommand("zeros", source, { ...options, strict: true });
+        assert.ok(written >= SIZE && written <= SIZE + 2 * MIB, `${written} bytes written`);
+        assert.match(note, /^filled 51 MiB.* If .*zeroing on, --unwritten-is-zero /);
+      });
+
+      it(`keeps a declared volume thin: ${what}`, async () => {
+        const { written, note } = await withoutCommand("zeros", source, declared);
+        assert.equal(note, undefined);
         assert.ok(written <= THIN, `${written} bytes written`);
       });
 
-      it(`writes a used device once, and hardly reads it: ${what}`, async () => {
-        const { read, written } = await withoutCommand("random", source, options);
-        assert.ok(written <= SIZE + 2 * MIB + PROBED && read <= 16 * MIB, `${written} bytes written, ${read} read`);
+      it(`writes a declared but used device once, and hardly reads it: ${what}`, async () => {
+        const { read, written, note } = await withoutCommand("random", source, declared);
+        assert.match(note, /because they held data\.$/);
+        assert.ok(written <= SIZE + 2 * MIB && read <= 16 * MIB, `${written} bytes written, ${read} read`);
       });
 
       it(`does not send a zeroing command for each: ${what}`, async (t) => {
         const { mock } = t.mock.method(loadKernel(), "fallocate");
         await importTo({}, source, options);
-        // A raw stream has no size at first: 128 short holes, and the long one at its end.
-        assert.equal(mock.callCount(), source === "raw.gz" ? 129 : 1);
+        // A raw stream has no size at first: one call for each 9 MiB with short holes, and one for the rest.
+        assert.equal(mock.callCount(), source === "raw.gz" ? 7 : 1);
       });
     }
 
@@ -92,13 +104,21 @@ describe(
         const script = "qemu-img create -qf qcow2 -b qcow2 -F qcow2 trimmed; qemu-io -c 'write -z 47M 10M' trimmed";
         execFileSync("sh", ["-ec", script], { cwd: folder });
         const options = { overlays: [path.join(folder, "trimmed")], expected: Buffer.from(disk).fill(0, 47 * MIB) };
-        const { written } = await withoutCommand(fill, "qcow2", options);
+        const { written } = await withoutCommand(fill, "qcow2", { ...options, unwrittenIsZero: true });
         assert.equal(written <= THIN + 4 * ISLAND, fill === "zeros", `${written} bytes written`);
       });
     }
 
+    it("names the declaration if the zeros fill the pool", async (t) => {
+      t.mock.method(loadKernel(), "blockZeroOut", () => "ENOSPC");
+      await assert.rejects(withoutCommand("zeros", "qcow2"), {
+        code: "TARGET_NO_SPACE",
+        remedy: /--unwritten-is-zero/,
+      });
+    });
+
     it("writes everything once with preallocation", async () => {
-      const { written } = await withoutCommand("zeros", "qcow2.gz", { preallocate: "full" });
+      const { written } = await withoutCommand("zeros", "qcow2.gz", { preallocate: "full", unwrittenIsZero: true });
       assert.ok(written >= SIZE && written <= SIZE + 2 * MIB, `${written} bytes written`);
     });
   },

@@ -19,6 +19,7 @@ import { startWorker, workerPlace } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import type { MisbehavingServer, Fault } from "../support/servers/misbehaving-server.ts";
 import { withLoopDevice, withRamfs } from "../support/system/loop-device.ts";
+import { withMirror } from "../support/system/mirror-leg.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
@@ -96,6 +97,17 @@ async function interrupt(fixture: Fixture, target: string, options: ConvertOptio
 const codesOf = ({ notes }: { notes: readonly { code: string }[] }) => notes.map(({ code }) => code);
 
 describe("--resume", () => {
+  it("zeroes the holes of a device that the earlier run has only read", { skip: requireLoopDevices() }, () =>
+    withFixture((fixture) =>
+      withMirror({ size: DISK.length }, async (device, leg) => {
+        await interrupt(fixture, device, { unwrittenIsZero: true });
+        assert.notEqual(leg[5 * MIB], 0);
+        assert.ok(codesOf(await run(fixture, device)).includes("RESUMED"));
+        assert.ok(leg.equals(DISK));
+      }),
+    ),
+  );
+
   it("continues after an interrupt and a failing source, and leaves only the disk", () =>
     withFixture(async (fixture) => {
       const target = path.join(fixture.folder, "disk.raw");

@@ -32,15 +32,15 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
       const variant = `with ${JSON.stringify(options)}`;
 
       it(`holds the written data and zeros elsewhere, ${variant}`, async () => {
-        await withPlace(options, ({ target, read }) => {
-          const disk = writeDisk(target);
+        await withPlace(options, async ({ target, read }) => {
+          const disk = await writeDisk(target);
           assertSame(read(), disk);
         });
       });
 
       it(`reads back the final content before commit, ${variant}`, async () => {
-        await withPlace(options, ({ target, read }) => {
-          const disk = writeDisk(target, false);
+        await withPlace(options, async ({ target, read }) => {
+          const disk = await writeDisk(target, false);
           const seen = Buffer.alloc(DISK_SIZE);
           for (let at = 0; at < DISK_SIZE; at += 700_000) {
             const piece = seen.subarray(at, at + 700_000);
@@ -53,8 +53,8 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
       });
 
       it(`leaves no bootable disk after abort, ${variant}`, async () => {
-        await withPlace(options, ({ target, read }) => {
-          writeDisk(target, false);
+        await withPlace(options, async ({ target, read }) => {
+          await writeDisk(target, false);
           target.abort();
           target.abort();
           assertUnbootable(read());
@@ -104,7 +104,7 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
 }
 
 /** Writes a disk with data at unaligned offsets, and zeroes the rest. */
-export function writeDisk(target: Target, commit = true): Buffer {
+export async function writeDisk(target: Target, commit = true): Promise<Buffer> {
   const disk = Buffer.alloc(DISK_SIZE);
   const pieces = [
     [0, 1000],
@@ -117,21 +117,17 @@ export function writeDisk(target: Target, commit = true): Buffer {
   target.begin(DISK_SIZE);
   let at = 0;
   for (const [offset, length] of pieces) {
-    zero(target, at, offset - at);
+    target.zeros.add(at, offset - at);
     const bytes = disk.subarray(offset, offset + length).fill(`piece at ${offset} `);
     target.writeAt(bytes, offset);
     at = offset + length;
   }
-  zero(target, at, DISK_SIZE - at);
+  target.zeros.add(at, DISK_SIZE - at);
+  await target.zeros.finish();
   target.resize(DISK_SIZE);
   target.flush();
   if (commit) target.commit();
   return disk;
-}
-
-function zero(target: Target, offset: number, length: number): void {
-  if (length === 0 || target.startsZeroed || target.zeroAt(offset, length)) return;
-  target.writeAt(new Uint8Array(length), offset);
 }
 
 /** `assert.deepEqual` takes seconds for megabytes. */

@@ -8,15 +8,16 @@ import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { MIB } from "../../../formats/bytes.ts";
 import { asError, SourceError } from "../../errors.ts";
+import { splitZeros } from "../../io/zero-search.ts";
 import { ChangeSignal } from "../../system/change-signal.ts";
 import { BATCHED_VERSION } from "../../targets/checkpoint-store.ts";
 import type { Checkpoint, CheckpointStore } from "../../targets/checkpoint-store.ts";
 import { BOOT_AREA } from "../../targets/target.ts";
 import type { Target } from "../../targets/target.ts";
 import type { DiskSums } from "../disk-sums.ts";
+import { MIN_ZERO_RANGE } from "./executor.ts";
 import { ITEM, ITEM_FIELDS, itemField } from "./job.ts";
 import type { FileJob } from "./job.ts";
-import type { ZeroRanges } from "../zero-ranges.ts";
 
 /** Bytes of the image between two checkpoints, at least. */
 const SAVE_INTERVAL = 24 * MIB;
@@ -39,9 +40,8 @@ export interface LedgerEntry extends Position {
 export interface LedgerOptions {
   readonly store: CheckpointStore;
   readonly restored: Checkpoint | undefined;
-  readonly target: Pick<Target, "readAt" | "drain">;
+  readonly target: Pick<Target, "kind" | "readAt" | "zeros">;
   readonly virtualSize: number;
-  readonly zeros: ZeroRanges;
   /** Receives the data of skipped jobs, read back from the target, for verification. */
   readonly sums?: DiskSums | undefined;
   readonly fail: (error: Error) => void;
@@ -59,6 +59,7 @@ export class JobLedger {
   /** Hashes of the data: of the jobs that were read back, and of all that are done. */
   #readBack = "";
   #data: string;
+  #keptZeros = { start: 0, end: 0 };
   #savedBytes = 0;
   #saving: Promise<void> | undefined;
   #failure: Error | undefined;
@@ -146,10 +147,21 @@ export class JobLedger {
         const kept = into.subarray(0, this.#options.target.readAt(into, offset + at));
         crc = crc32(kept, crc);
         sums?.add(kept, offset + at);
-        this.#options.zeros.addKept(kept, offset + at);
+        if (this.#options.target.kind === "block-device") this.#zeroAgain(kept, offset + at);
       }
     }
     return crc;
+  }
+
+  /** The earlier run may only have read these zeros: it may have been of 0.4.0, or have had other options. */
+  #zeroAgain(kept: Uint8Array, offset: number): void {
+    splitZeros(kept, offset, (from, to, isZero) => {
+      if (!isZero) return;
+      const start = this.#keptZeros.end === offset + from ? this.#keptZeros.start : offset + from;
+      const end = offset + to;
+      this.#keptZeros = { start, end };
+      if (end - start >= MIN_ZERO_RANGE) this.#options.target.zeros.add(start, end - start);
+    });
   }
 
   #saveIfDue(): void {
@@ -159,10 +171,9 @@ export class JobLedger {
   }
 
   async #save(done: Position & Checkpoint): Promise<void> {
-    const { zeros, target, store, restored, fail } = this.#options;
+    const { target, store, restored, fail } = this.#options;
     try {
-      await zeros.applyFound();
-      target.drain?.();
+      await target.zeros.sync();
       if (done.jobs > (restored?.jobs ?? 0)) await store.save(done);
       this.#savedBytes = done.bytes;
     } catch (error) {

@@ -21,6 +21,7 @@ import { ITEM_FIELDS, setItem } from "../jobs/job.ts";
 import { SLOT_LENGTH } from "../jobs/slab.ts";
 import { StreamBuffer, MAX_SHARED_TAIL } from "./stream-buffer.ts";
 import type { LiveSlot } from "./stream-buffer.ts";
+import { StreamZeroAhead } from "./zero-ahead.ts";
 import type { DataExtent } from "../jobs/planner.ts";
 import type { Slab } from "../jobs/slab.ts";
 
@@ -38,6 +39,7 @@ export class StreamCopier {
   readonly #buffer: StreamBuffer;
   readonly #slab: Slab;
   readonly #hold: Hold;
+  readonly #zeroAhead: StreamZeroAhead;
   #outlet: DiskOutlet | undefined;
   #scan: ReturnType<DiskImage["scan"]> | undefined;
   #step: ReturnType<ReturnType<DiskImage["scan"]>["next"]> | undefined;
@@ -58,6 +60,7 @@ export class StreamCopier {
     this.#slab = slab;
     this.#hold = new Hold(openSpill);
     this.#buffer = new StreamBuffer(stream, slab, this.#hold);
+    this.#zeroAhead = new StreamZeroAhead(this.#buffer, slab, () => this.#waitForSlot());
   }
 
   /** The memory that jobs of this stream refer to. */
@@ -125,6 +128,7 @@ export class StreamCopier {
       if (value.peek !== true) this.#buffer.claim(value.offset, value.offset + value.length, false);
       this.#step = this.#scan.next(bytes);
     } else {
+      if (value[0] !== undefined) await this.#zeroAhead.before(value[0].offset, this.#out);
       for (const extent of value) await this.#place(extent);
       await this.#send();
       await this.#out.settle();

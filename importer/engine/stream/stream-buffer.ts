@@ -55,11 +55,12 @@ export class StreamBuffer {
    * Reads the next slot.
    * @param waitForSlot called while all slots are in use; resolves when it is worth another try
    * @param enough return after this many bytes, so that a bad header fails early; default: a full slot
+   * @param recentSlots how many slots keep their unclaimed bytes in place
    * @returns false at the end of the stream
    */
-  async advance(waitForSlot: () => Promise<void>, enough = SLOT_LENGTH): Promise<boolean> {
+  async advance(waitForSlot: () => Promise<void>, enough = SLOT_LENGTH, recentSlots = RECENT_SLOTS): Promise<boolean> {
     if (this.ended) return false;
-    while (this.#recent.length >= RECENT_SLOTS) await this.#retireOldest();
+    while (this.#recent.length >= recentSlots) await this.#retireOldest();
     let number = this.#slab.take();
     while (number === undefined) {
       await waitForSlot();

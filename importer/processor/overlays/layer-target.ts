@@ -20,13 +20,16 @@ export function layerTarget(target: Target, layer: "base" | "overlay" | "last ov
     notes,
     warnings,
     sideEffects,
-    oldContent: target.oldContent,
+    zeros: target.zeros,
     expectsOverlay: layer !== "last overlay",
     get hasBegun() {
       return hasBegun;
     },
     get startsZeroed() {
       return target.startsZeroed;
+    },
+    get zeroAhead() {
+      return layer === "base" ? target.zeroAhead : undefined;
     },
     begin(size) {
       hasBegun = true;
@@ -37,9 +40,7 @@ export function layerTarget(target: Target, layer: "base" | "overlay" | "last ov
     writeAt: (bytes, offset) => target.writeAt(bytes, offset),
     readAt: (into, offset) => target.readAt(into, offset),
     nextData: (offset) => target.nextData(offset),
-    zeroAt: (offset, length, mayAllocate) => target.zeroAt(offset, length, mayAllocate),
     resize: (size) => target.resize(size),
-    drain: () => target.drain?.(),
     flush: () => target.flush(),
     commit() {
       if (layer === "last overlay") target.commit();

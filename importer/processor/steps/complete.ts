@@ -55,7 +55,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     size: finalSize,
     firmware,
     notes: [...notesOf(input, virtualSize, finalSize), ...(target.sideEffects ?? [])],
-    bytesWritten: totals.bytesWritten + output.zeros.writtenZeros,
+    bytesWritten: totals.bytesWritten + target.zeros.writtenBytes,
     spilledBytes: spilledBytes + (input.unwrapped.spilledBytes ?? 0),
     resumedBytes: output.outlet.ledger?.skippedBytes ?? 0,
     warnings,

@@ -16,7 +16,8 @@ export async function transfer(context: Context, state: Before<"Transfer">): Pro
     context.options.checkRoom?.(end, "so far");
     context.target.reach?.(end);
   };
-  const result = await copier.copy(input.image, { ...output.outlet, checkFits });
+  const raw = input.image.virtualSize === undefined ? { zeroAhead: () => context.target.zeroAhead } : {};
+  const result = await copier.copy(input.image, { ...output.outlet, ...raw, checkFits });
   context.meter.reach(input.image.virtualSize ?? 0);
   if (result === "spilled") return { outcome: "spilled", input, output, copier };
   return { outcome: "on-target", input, output, virtualSize: await copier.finish(), spilledBytes: copier.spilledBytes };

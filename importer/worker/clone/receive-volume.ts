@@ -4,10 +4,10 @@
 import { readFully } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { MIB, alignUp } from "../../../formats/bytes.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { requireRoom } from "../../contract/target-size.ts";
 import type { Volume } from "../../contract/target-size.ts";
-import { ZeroRanges } from "../../engine/zero-ranges.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { unpackArchive } from "../../extract/extract-archive.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
@@ -27,6 +27,8 @@ export class VolumeReceiver {
   readonly #config: WorkerConfig;
   readonly #streams: SparseDecoder[] = [];
   #total: number | undefined;
+  /** Set once the disk is complete. */
+  notes: readonly Warning[] = [];
 
   constructor(worker: Worker, config: WorkerConfig) {
     this.#worker = worker;
@@ -57,6 +59,7 @@ export class VolumeReceiver {
         if (filesSize !== undefined)
           await unpackArchive(this.#decode(wire), { folder: paths.data, kernel: loadKernel(), signal });
         target?.commit();
+        this.notes = target?.sideEffects ?? [];
       } finally {
         target?.abort();
       }
@@ -88,8 +91,8 @@ function requireCapacity(size: number, volume: Volume): void {
 
 async function writeDisk(stream: SparseDecoder, target: Target, size: number, signal: AbortSignal): Promise<void> {
   target.begin(size);
-  const zeros = new ZeroRanges(target, signal);
-  await zeros.begin(size);
+  await target.zeroAhead?.([0, size], signal);
+  const { zeros } = target;
   const buffer = new Uint8Array(MIB);
   for (let offset = 0; ; offset = stream.position) {
     const count = await stream.readSparse(buffer, Infinity);
@@ -98,14 +101,14 @@ async function writeDisk(stream: SparseDecoder, target: Target, size: number, si
     if (count > 0) target.writeAt(buffer.subarray(0, count), offset);
     else {
       zeros.add(offset, -count);
-      await zeros.settle();
+      await zeros.settle(signal);
     }
   }
   if (stream.position !== size) {
     throw new SourceError("SOURCE_CHANGED", `the sender announced ${size} bytes and sent ${stream.position}`);
   }
   zeros.add(size, alignUp(size, target.sectorSize) - size);
-  await zeros.apply();
+  await zeros.finish(signal);
   target.resize(size);
   target.flush();
 }

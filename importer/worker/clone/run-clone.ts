@@ -43,9 +43,10 @@ export async function runClone(worker: Worker, options: TaskOptions): Promise<Te
   try {
     const manifest = await receiver.receive(wire);
     syncDisk(volumeKind(paths) === "block" ? paths.device : paths.data, log);
+    for (const { code, message } of receiver.notes) log.info("note", { code, text: message });
     log.info("clone complete", { ...manifest, bytesReceived: connection?.received });
     const hasDisk = manifest.diskSize !== undefined;
-    const fit = hasDisk ? diskFit(paths, config, "cloned") : {};
+    const fit = hasDisk ? diskFit(paths, config, "cloned", receiver.notes) : {};
     return { ...fit, preallocationApplied: config.preallocation && hasDisk, message: "Clone Complete" };
   } finally {
     signal.removeEventListener("abort", close);

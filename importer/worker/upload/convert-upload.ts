@@ -11,6 +11,7 @@ import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
 import { diskPath, openWorkerTarget } from "../worker-target.ts";
 import { fillDirectory } from "../fill-directory.ts";
 import { syncDisk } from "../sync-disk.ts";
+import type { Report } from "../../processor/report.ts";
 import type { Source } from "../../sources/source.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { ScratchNeeded } from "../../engine/stream/spill-file.ts";
@@ -25,7 +26,7 @@ export interface UploadRequest extends UploadOptions {
 }
 
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
-export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<void> {
+export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<Report> {
   const { env, paths, engine, log, signal } = worker;
   const base = readConfig(env);
   const { checksum, format = base.format, member = base.member } = request;
@@ -35,15 +36,20 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   const source = uploadSource(body, request);
 
   const kind = volumeKind(paths);
-  const convert = async (): Promise<void> => {
+  const convert = async (): Promise<Report> => {
     // A disk.img that the volume came with is replaced only by a complete upload.
     removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
     const settings = { config, volume: probeVolume(kind, paths, config), paths, engine, log };
     const attempts = importInto(() => openWorkerTarget(kind, paths, config), source, settings, signal);
-    logReport(await attempts.run().catch(explainScratch), source, config, log);
+    const written = await attempts.run().catch(explainScratch);
+    logReport(written, source, config, log);
+    return written;
   };
-  await (unpacksArchive(config) && kind === "filesystem" ? fillDirectory(paths.data, convert) : convert());
+  const report = await (unpacksArchive(config) && kind === "filesystem"
+    ? fillDirectory(paths.data, convert)
+    : convert());
   syncDisk(diskPath(kind, paths, config), log);
+  return report;
 }
 
 /** An upload cannot be repeated by restarting the pod with a scratch volume. */

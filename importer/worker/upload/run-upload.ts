@@ -60,7 +60,10 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
   ]);
   server.closeAllConnections();
   if (!slot.isComplete) throw new Interrupted();
-  const disk = { ...diskFit(worker.paths, config, "grown"), firmware: diskFirmware(worker.paths, config) };
+  const disk = {
+    ...diskFit(worker.paths, config, "grown", slot.report?.notes),
+    firmware: diskFirmware(worker.paths, config),
+  };
   return { ...disk, preallocationApplied: config.preallocation && !unpacksArchive(config), message: "Upload Complete" };
 }
 

@@ -4,6 +4,7 @@
 import { UploadFeed } from "./upload-feed.ts";
 import { ERROR_CODE_HEADER, HttpError } from "../../contract/upload-http.ts";
 import type { ErrorCode } from "../../contract/outcome.ts";
+import type { Report } from "../../processor/report.ts";
 import type { Worker } from "../run-worker.ts";
 import type { UploadRequest } from "./convert-upload.ts";
 import { SourceError } from "../../errors.ts";
@@ -35,6 +36,8 @@ const TOO_LARGE = "effective image size is larger than the reported available st
 export class UploadSlot {
   current: UploadSession | undefined;
   isComplete = false;
+  /** Of the upload that has succeeded. */
+  report: Report | undefined;
   readonly #worker: Worker;
   readonly #completion = Promise.withResolvers<void>();
 
@@ -67,7 +70,7 @@ export class UploadSlot {
       await previous?.outcome;
       log.info("upload started", { length: request.length, resumable: id !== undefined });
       try {
-        await convertUpload(feed, request, this.#worker);
+        this.report = await convertUpload(feed, request, this.#worker);
         this.isComplete = true;
         this.#completion.resolve();
         return undefined;

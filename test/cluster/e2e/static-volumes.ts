@@ -11,12 +11,15 @@ import type { Cluster } from "../cluster.ts";
 export interface StaticVolumes {
   /** Binds at once what there is. */
   readonly storageClass: string;
-  /** Makes a volume of 64Mi for a claim: a folder of the machine, which is both nodes'. */
-  readonly add: (namespace: string, claimName: string) => Promise<void>;
+  /** Makes a volume of 64Mi for a claim: a folder or device of the machine, which is both nodes'. */
+  readonly add: (namespace: string, claimName: string, device?: string) => Promise<void>;
 }
 
 const CLASSES = "/apis/storage.k8s.io/v1/storageclasses";
 const VOLUMES = "/api/v1/persistentvolumes";
+const ANY_NODE = {
+  required: { nodeSelectorTerms: [{ matchExpressions: [{ key: "kubernetes.io/hostname", operator: "Exists" }] }] },
+};
 
 /** @param use is done with the claims, too, when it ends */
 export async function withStaticVolumes(cluster: Cluster, use: (volumes: StaticVolumes) => Promise<void>) {
@@ -33,7 +36,7 @@ export async function withStaticVolumes(cluster: Cluster, use: (volumes: StaticV
     try {
       await use({
         storageClass,
-        add: async (namespace, claimName) => {
+        add: async (namespace, claimName, device) => {
           const name = `${storageClass}-${claimName}`;
           const place = path.join(folder, name);
           fs.mkdirSync(place);
@@ -49,7 +52,9 @@ export async function withStaticVolumes(cluster: Cluster, use: (volumes: StaticV
               storageClassName: storageClass,
               persistentVolumeReclaimPolicy: "Retain",
               claimRef: { namespace, name: claimName },
-              hostPath: { path: place },
+              ...(device === undefined
+                ? { hostPath: { path: place } }
+                : { volumeMode: "Block", local: { path: device }, nodeAffinity: ANY_NODE }),
             },
           });
           names.push(name);

@@ -8,7 +8,6 @@ import { copyDisk } from "../../../importer/engine/copy-disk.ts";
 import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { openJobPool } from "../../../importer/engine/threads/open-job-pool.ts";
 import { MAX_BATCH } from "../../../importer/engine/jobs/planner.ts";
-import { ZeroRanges } from "../../../importer/engine/zero-ranges.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import { openUnnamed } from "../../../importer/io/temporary-file.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
@@ -47,10 +46,10 @@ function copy(image: DiskImage, bytes: Uint8Array, threads: number): Promise<Buf
     const pool = openJobPool(spec, threads);
     try {
       const zeroing = recordingTarget({ size });
-      const zeros = new ZeroRanges(zeroing);
-      const outlet = diskOutlet(zeroing, pool, zeros);
+      const { zeros } = zeroing;
+      const outlet = diskOutlet(zeroing, pool);
       await copyDisk(image, file, outlet);
-      await zeros.apply();
+      await zeros.finish();
       // Combine the target's zeroed ranges with what the threads wrote.
       const disk = target();
       for (const [, offset, length] of zeroing.calls) zeroing.disk.copy(disk, offset, offset, offset + length);
@@ -119,7 +118,7 @@ describe("copyDisk", () => {
       await withJobFiles(new Uint8Array(0), {}, async ({ spec }) => {
         const pool = openJobPool({ ...spec, read: file.spec }, 1);
         const target = recordingTarget({ startsZeroed: true });
-        await copyDisk(image, file, diskOutlet(target, pool, new ZeroRanges(target)));
+        await copyDisk(image, file, diskOutlet(target, pool));
         const { bytesRead, bytesWritten } = pool.totals();
         await pool.close();
         assert.equal(bytesWritten, 8192);

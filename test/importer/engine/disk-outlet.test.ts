@@ -2,23 +2,22 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { openJobPool } from "../../../importer/engine/threads/open-job-pool.ts";
-import { ZeroRanges } from "../../../importer/engine/zero-ranges.ts";
 import { withJobFiles } from "../../support/drivers/job-files.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 describe("diskOutlet", () => {
   it("writes inline data at once, and merges zero ranges from extents and jobs", async () => {
     const target = recordingTarget({ size: 4096 });
-    const zeros = new ZeroRanges(target);
+    const { zeros } = target;
     await withJobFiles(new Uint8Array(0), {}, async ({ spec }) => {
       const pool = openJobPool(spec, 1);
-      const outlet = diskOutlet(target, pool, zeros);
+      const outlet = diskOutlet(target, pool);
       outlet.inline(Buffer.from("log"), 1000);
       outlet.zero(512, 100);
       outlet.jobDone({ zeroRanges: Float64Array.of(2048, 512, 612, 388) });
       await outlet.settle();
       assert.deepEqual(target.calls, [["write", 1000, 3]]);
-      await zeros.apply();
+      await zeros.finish();
       assert.deepEqual(target.calls.slice(1), [
         ["zero", 512, 488],
         ["zero", 2048, 512],
@@ -31,7 +30,7 @@ describe("diskOutlet", () => {
     const target = { ...recordingTarget({ size: 4096 }), name: "a device", capacity: 4096 };
     await withJobFiles(new Uint8Array(0), {}, async ({ spec }) => {
       const pool = openJobPool(spec, 1);
-      const outlet = diskOutlet(target, pool, new ZeroRanges(target));
+      const outlet = diskOutlet(target, pool);
       outlet.checkFits(4096);
       assert.throws(() => outlet.checkFits(4097), {
         code: "TARGET_TOO_SMALL",

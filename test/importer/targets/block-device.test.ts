@@ -71,9 +71,9 @@ for (const sectorSize of [512, 4096] as const) {
     });
 
     it("writes its first MiB only on commit", async () => {
-      await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
+      await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const target = openTarget(device);
-        const disk = writeDisk(target, false);
+        const disk = await writeDisk(target, false);
         const before = readDevice(device);
         assertEmpty(before.subarray(0, MIB));
         assertSame(before.subarray(MIB), disk.subarray(MIB));
@@ -99,9 +99,9 @@ for (const sectorSize of [512, 4096] as const) {
     });
 
     it("leaves the device unchanged past the end of a smaller disk", async () => {
-      await withLoopDevice({ size: DISK_SIZE + 3 * MIB, sectorSize }, (device) => {
+      await withLoopDevice({ size: DISK_SIZE + 3 * MIB, sectorSize }, async (device) => {
         const before = readDevice(device);
-        const disk = writeDisk(openTarget(device));
+        const disk = await writeDisk(openTarget(device));
         const after = readDevice(device);
         assertSame(after.subarray(0, DISK_SIZE), disk);
         assertSame(after.subarray(DISK_SIZE), before.subarray(DISK_SIZE));
@@ -109,10 +109,10 @@ for (const sectorSize of [512, 4096] as const) {
     });
 
     it("zeroes the ends of a smaller disk on abort, and nothing behind it", async () => {
-      await withLoopDevice({ size: DISK_SIZE + 4 * MIB, sectorSize }, (device) => {
+      await withLoopDevice({ size: DISK_SIZE + 4 * MIB, sectorSize }, async (device) => {
         const before = readDevice(device);
         const target = openTarget(device);
-        writeDisk(target, false);
+        await writeDisk(target, false);
         target.abort();
         const after = readDevice(device);
         assertEmpty(after.subarray(0, MIB));
@@ -122,12 +122,14 @@ for (const sectorSize of [512, 4096] as const) {
     });
 
     it("skips zeroing with --assume-zero, except for the first MiB", async () => {
-      await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
+      await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const before = readDevice(device);
         const target = openTarget(device, { assumeZero: true });
         assert.equal(target.startsZeroed, true);
         target.begin(DISK_SIZE);
-        assert.equal(target.zeroAt(0, DISK_SIZE), true);
+        target.zeros.add(0, DISK_SIZE);
+        await target.zeros.finish();
+        assert.equal(target.zeros.writtenBytes, 0);
         target.resize(DISK_SIZE);
         target.commit();
         const after = readDevice(device);
@@ -138,10 +140,11 @@ for (const sectorSize of [512, 4096] as const) {
 
     it("deallocates zero ranges unless preallocation is on", async () => {
       for (const preallocate of ["off", "falloc", "full"] as const) {
-        await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device, backing) => {
+        await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device, backing) => {
           const target = openTarget(device, { preallocate, assumeZero: preallocate === "full" });
           assert.equal(target.startsZeroed, false);
-          const disk = writeDisk(target);
+          await target.zeroAhead([0, DISK_SIZE]);
+          const disk = await writeDisk(target);
           assertSame(readDevice(device), disk);
           const allocated = fs.statSync(backing).blocks * 512;
           if (preallocate === "off") assert.ok(allocated < 6 * MIB, `${allocated} bytes`);
@@ -170,10 +173,10 @@ describe("block device target in use", { skip: skipMounts }, () => {
 
   it("follows a symlink to a device", async () => {
     await withLoopDevice({ size: DISK_SIZE }, async (device) => {
-      await withFolder((folder) => {
+      await withFolder(async (folder) => {
         fs.symlinkSync(device, `${folder}/by-id`);
         const target = openTarget(`${folder}/by-id`);
-        const disk = writeDisk(target);
+        const disk = await writeDisk(target);
         assertSame(readDevice(device), disk);
         assert.ok(fs.lstatSync(`${folder}/by-id`).isSymbolicLink());
       });
@@ -200,7 +203,7 @@ function traceWrites(device: string, log: string): (readonly [length: number, of
   const script = `
     const { openTarget } = await import(${moduleOf("../../../importer/targets/open-target.ts")});
     const { writeDisk } = await import(${moduleOf("../../suites/target.ts")});
-    writeDisk(openTarget(${JSON.stringify(device)}, { kernelCalls: false }));`;
+    await writeDisk(openTarget(${JSON.stringify(device)}, { kernelCalls: false }));`;
   const args = ["-f", "-qq", "-e", "trace=pwrite64", "-s", "0", "-P", device, "-o", log, process.execPath];
   execFileSync("strace", [...args, "--no-warnings", "--input-type=module", "-e", script]);
   const text = fs.readFileSync(log, "latin1");

@@ -26,13 +26,15 @@ describeTarget("file", false, async (options, body) => {
 
 describe("file target", () => {
   it("allocates only what is written", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name);
       target.begin(4 * 1024 * MIB);
       target.writeAt(Buffer.alloc(MIB, 1), 3 * 1024 * MIB);
       assert.equal(target.startsZeroed, true);
-      assert.equal(target.zeroAt(0, 1024 * MIB), true);
+      target.zeros.add(0, 1024 * MIB);
+      await target.zeros.finish();
+      assert.equal(target.zeros.writtenBytes, 0);
       target.resize(4 * 1024 * MIB);
       target.commit();
       const { size, blocks } = fs.statSync(name);
@@ -57,28 +59,28 @@ describe("file target", () => {
   });
 
   it("is a private partial file until commit, then has the umask's mode", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { umask: 0o027 });
       const partial = path.join(folder, ".disk.raw.decant-partial");
       assert.equal(fs.statSync(partial).mode & 0o777, 0o600);
       assert.equal(fs.existsSync(name), false);
-      writeDisk(target);
+      await writeDisk(target);
       assert.equal(fs.statSync(name).mode & 0o777, 0o640);
       assert.equal(fs.existsSync(partial), false);
     });
   });
 
   it("keeps the replaced file until commit, and inherits its mode", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
       fs.writeFileSync(name, "old", { mode: 0o604 });
       const failed = openTarget(name, { force: true });
-      writeDisk(failed, false);
+      await writeDisk(failed, false);
       failed.abort();
       assert.equal(fs.readFileSync(name, "latin1"), "old");
       const target = openTarget(name, { force: true });
-      const disk = writeDisk(target, false);
+      const disk = await writeDisk(target, false);
       assert.equal(fs.readFileSync(name, "latin1"), "old");
       target.commit();
       assertSame(fs.readFileSync(name), disk);
@@ -87,10 +89,10 @@ describe("file target", () => {
   });
 
   it("keeps the new disk and names it if replacing fails", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { force: true });
-      const disk = writeDisk(target, false);
+      const disk = await writeDisk(target, false);
       fs.mkdirSync(name);
       assert.throws(() => target.commit(), { remedy: /kept as .*\.disk\.raw\.decant-partial/ });
       target.abort();
@@ -99,10 +101,10 @@ describe("file target", () => {
   });
 
   it("does not replace a file created meanwhile, without force", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name);
-      writeDisk(target, false);
+      await writeDisk(target, false);
       fs.writeFileSync(name, "somebody else's");
       assert.throws(() => target.commit(), { code: "USAGE" });
       target.abort();
@@ -112,10 +114,10 @@ describe("file target", () => {
   });
 
   it("allocates the whole disk with full preallocation", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { preallocate: "full" });
-      const disk = writeDisk(target);
+      const disk = await writeDisk(target);
       assertSame(fs.readFileSync(name), disk);
       assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
     });
@@ -145,10 +147,10 @@ describe("file target", () => {
   );
 
   it("writes zeros and adds a note if fallocate is unsupported", { skip: skipLoop }, async () => {
-    await withExt2(32 * MIB, (folder) => {
+    await withExt2(32 * MIB, async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { preallocate: "falloc" });
-      const disk = writeDisk(target);
+      const disk = await writeDisk(target);
       assert.equal(target.startsZeroed, false);
       assert.equal(target.notes.length, 1);
       assertSame(fs.readFileSync(name), disk);
@@ -207,21 +209,21 @@ describe("file target", () => {
   });
 
   it("falls back to buffered writes with a note if O_DIRECT is unsupported", { skip: skipMounts }, async () => {
-    await withRamfs((folder) => {
+    await withRamfs(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { direct: true });
       assert.equal(target.writer?.direct, false);
       assert.match(target.notes.join(), /O_DIRECT/);
-      const disk = writeDisk(target);
+      const disk = await writeDisk(target);
       assertSame(fs.readFileSync(name), disk);
       assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);
     });
   });
 
   it("accepts a name too long for the partial file's suffix", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const name = path.join(folder, `${"n".repeat(250)}.raw`);
-      writeDisk(openTarget(name));
+      await writeDisk(openTarget(name));
       assert.deepEqual(fs.readdirSync(folder), [path.basename(name)]);
     });
   });

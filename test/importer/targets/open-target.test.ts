@@ -49,11 +49,11 @@ describe("openTarget", () => {
   }
 
   it("replaces the file that a symlink points to, and keeps the symlink", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       fs.mkdirSync(path.join(folder, "real"));
       fs.writeFileSync(path.join(folder, "real/disk.raw"), "old");
       fs.symlinkSync("real/disk.raw", path.join(folder, "link"));
-      const disk = writeDisk(openTarget(path.join(folder, "link"), { force: true }));
+      const disk = await writeDisk(openTarget(path.join(folder, "link"), { force: true }));
       assert.ok(fs.lstatSync(path.join(folder, "link")).isSymbolicLink());
       assertSame(fs.readFileSync(path.join(folder, "real/disk.raw")), disk);
       assert.deepEqual(fs.readdirSync(path.join(folder, "real")), ["disk.raw"]);
@@ -61,11 +61,11 @@ describe("openTarget", () => {
   });
 
   it("creates a file where `..` after a symlink leads, and leaves the file beside the symlink", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       fs.mkdirSync(path.join(folder, "week/day"), { recursive: true });
       fs.symlinkSync("week/day", path.join(folder, "latest"));
       fs.writeFileSync(path.join(folder, "disk.raw"), "other");
-      const disk = writeDisk(openTarget(`${folder}/latest/../disk.raw`, { force: true }));
+      const disk = await writeDisk(openTarget(`${folder}/latest/../disk.raw`, { force: true }));
       assertSame(fs.readFileSync(path.join(folder, "week/disk.raw")), disk);
       assert.equal(fs.readFileSync(path.join(folder, "disk.raw"), "utf8"), "other");
     });

@@ -48,7 +48,7 @@ describe("partial file", () => {
             await kill(child);
           }
           assert.deepEqual(fs.readdirSync(folder), [".disk.raw.decant-partial"]);
-          writeDisk(openTarget(name, { kernelCalls: ours }));
+          await writeDisk(openTarget(name, { kernelCalls: ours }));
           assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);
         });
       });

@@ -156,8 +156,8 @@ describe("ZeroCommands", { skip }, () => {
     async () => {
       // The backing file is on ext2, which cannot punch holes.
       await withExt2(32 * MIB, async (folder) => {
-        await withLoopDevice({ size: DISK_SIZE, folder }, (device) => {
-          const disk = writeDisk(openTarget(device));
+        await withLoopDevice({ size: DISK_SIZE, folder }, async (device) => {
+          const disk = await writeDisk(openTarget(device));
           assertSame(fs.readFileSync(device), disk);
         });
       });

@@ -8,8 +8,8 @@ const MIB = 1024 * 1024;
 
 describe("makeBlankDisk", () => {
   it("writes nothing to a target that starts zeroed", async () => {
-    const target = recordingTarget({ size: 4 * MIB });
-    await makeBlankDisk({ ...target, startsZeroed: true }, 4 * MIB, new AbortController().signal);
+    const target = recordingTarget({ size: 4 * MIB, startsZeroed: true });
+    await makeBlankDisk(target, 4 * MIB, new AbortController().signal);
     assert.deepEqual(
       target.calls.filter(([name]) => name === "write" || name === "zero"),
       [],
@@ -18,13 +18,9 @@ describe("makeBlankDisk", () => {
 
   it("zeroes exactly the disk's size on a target that does not start zeroed", async () => {
     const target = recordingTarget({ size: 200 * MIB });
-    await makeBlankDisk({ ...target, startsZeroed: false }, 130 * MIB, new AbortController().signal);
+    await makeBlankDisk(target, 130 * MIB, new AbortController().signal);
     const zeroed = target.calls.filter(([name]) => name === "zero").map(([, offset, length]) => [offset, length]);
-    assert.deepEqual(zeroed, [
-      [0, 64 * MIB],
-      [64 * MIB, 64 * MIB],
-      [128 * MIB, 2 * MIB],
-    ]);
+    assert.deepEqual(zeroed, [[0, 130 * MIB]]);
   });
 
   it("aborts the target if the signal is aborted", async () => {

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { mappedMib, mountShares, sh, thinVolume } from "./storage.ts";
+import { hidePool, mappedMib, mountShares, recycleChunks, sh, thinVolume, unsyncedMirror } from "./storage.ts";
 
 const MIB = 1024 * 1024;
 const RAW = "/tmp/disk.raw";
@@ -77,12 +77,24 @@ describe("dm-thin", () => {
     });
   }
 
-  it("leaves no hole in a used pool with zeroing turned off", () => {
-    const volume = thinVolume("dirty", 32, 40, { isDirty: true });
-    convert(`${QCOW2} ${volume}`);
+  it("stays thin by declaration if the pool is hidden", () => {
+    const volume = thinVolume("declared", 32, 40);
+    convert(`--unwritten-is-zero ${QCOW2} ${hidePool(volume)}`);
     assertDisk(volume);
-    assert.equal(mappedMib(volume), 32);
+    assert.ok(mappedMib(volume) < 8);
   });
+
+  for (const how of ["hidden", "misdeclared"]) {
+    it(`lets no recycled chunk into the disk in a ${how} pool with zeroing turned off`, () => {
+      const volume = thinVolume(how, 32, 40, { zeroes: false });
+      convert(`${QCOW2} ${how === "hidden" ? hidePool(volume) : `${volume} --unwritten-is-zero`}`);
+      recycleChunks(volume, 40);
+      // A guest's small writes, each of which would map a whole chunk.
+      sh(`for at in $(seq 2560 16 3200); do dd if=/dev/zero of=${volume} bs=4k seek=$at count=1 oflag=direct; done
+        blockdev --flushbufs ${volume}`);
+      assertDisk(volume);
+    });
+  }
 
   it("reports a full pool", () => {
     const volume = thinVolume("full", 32, 2);
@@ -90,4 +102,15 @@ describe("dm-thin", () => {
     // Through the page cache, the kernel reports ENOSPC or EIO.
     assert.throws(() => convert(`--force ${QCOW2} ${volume}`), /TARGET_NO_SPACE|pool is full/);
   });
+});
+
+describe("RAID1 with legs that differ", () => {
+  for (const [index, source] of [QCOW2, `${RAW}.gz`].entries()) {
+    it(`gets ${source} on the leg that is not read`, () => {
+      const { mirror, second } = unsyncedMirror(`mirror${index}`, 32);
+      convert(`${source} ${mirror}`);
+      sh(`dmsetup remove ${mirror}`);
+      assertDisk(second);
+    });
+  }
 });

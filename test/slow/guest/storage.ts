@@ -1,5 +1,5 @@
 /**
- * Real NFS, Samba and dm-thin. This reconfigures the whole system, so it runs only in the guest.
+ * Real NFS, Samba, dm-thin and RAID1. This reconfigures the whole system, so it runs only in the guest.
  */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
@@ -36,11 +36,10 @@ export function mountShares(): void {
     mount -i -t cifs //127.0.0.1/share /mnt/smb -o ip=127.0.0.1,username=root,password=test,vers=3.0`);
 }
 
-/** A new thin volume, whose pool fails writes once it is full. A dirty pool holds old data, and does not zero it. */
-export function thinVolume(name: string, mib: number, poolMib: number, { isDirty = false } = {}): string {
+/** A new thin volume, whose pool fails writes once it is full. */
+export function thinVolume(name: string, mib: number, poolMib: number, { zeroes = true } = {}): string {
   const data = loopDevice(poolMib);
-  if (isDirty) fs.writeFileSync(data, Buffer.alloc(poolMib * 1024 * 1024, "old"), { flush: true });
-  const features = isDirty ? "2 error_if_no_space skip_block_zeroing" : "1 error_if_no_space";
+  const features = zeroes ? "1 error_if_no_space" : "2 error_if_no_space skip_block_zeroing";
   const pool = `0 ${poolMib * 2048} thin-pool ${loopDevice(8)} ${data} 128 0 ${features}`;
   sh(`modprobe dm-thin-pool
     dmsetup create ${name}-pool --table '${pool}'
@@ -51,4 +50,29 @@ export function thinVolume(name: string, mib: number, poolMib: number, { isDirty
 
 export function mappedMib(volume: string): number {
   return Number(sh(`dmsetup status ${volume}`).split(" ")[3]) / 2048;
+}
+
+/** Fills the free chunks of a volume's pool through another volume, and deletes that. */
+export function recycleChunks(volume: string, poolMib: number): void {
+  const free = Math.floor(poolMib - mappedMib(volume));
+  sh(`dmsetup message ${volume}-pool 0 create_thin 1
+    dmsetup create other --table '0 ${free * 2048} thin ${volume}-pool 1'
+    dd if=/dev/urandom of=/dev/mapper/other bs=1M count=${free} oflag=direct
+    dmsetup remove other
+    dmsetup message ${volume}-pool 0 delete 1`);
+}
+
+/** The volume behind a linear mapping, which hides its pool as a pod's lack of privileges does. */
+export function hidePool(volume: string): string {
+  sh(`dmsetup create $(basename ${volume})-top --table "0 $(blockdev --getsz ${volume}) linear ${volume} 0"`);
+  return `${volume}-top`;
+}
+
+/** A RAID1 whose first sync was skipped. Reads come from the first leg, which is empty; the second holds old data. */
+export function unsyncedMirror(name: string, mib: number): { mirror: string; second: string } {
+  const [first, second] = [loopDevice(mib), loopDevice(mib)];
+  fs.writeFileSync(second, Buffer.alloc(mib * 1024 * 1024, "old"), { flush: true });
+  sh(`modprobe -a dm-raid raid1
+    dmsetup create ${name} --table '0 ${mib * 2048} raid raid1 4 0 nosync write_mostly 1 2 - ${first} - ${second}'`);
+  return { mirror: `/dev/mapper/${name}`, second };
 }

@@ -3,6 +3,7 @@
  */
 import { NULL_TARGET, openNullTarget } from "../../../importer/targets/null.ts";
 import type { Target } from "../../../importer/targets/target.ts";
+import { ZeroRanges } from "../../../importer/targets/zero-ranges.ts";
 
 export type Call = readonly [name: "zero" | "write" | "resize", offset: number, length: number];
 
@@ -15,8 +16,6 @@ export interface RecordingTarget extends Target {
 export interface RecordingOptions {
   readonly size?: number;
   readonly startsZeroed?: boolean;
-  /** `zeroAt` answers false. */
-  readonly declines?: boolean;
 }
 
 export function recordingTarget(options: RecordingOptions = {}): RecordingTarget {
@@ -38,12 +37,17 @@ export function recordingTarget(options: RecordingOptions = {}): RecordingTarget
       into.set(bytes);
       return bytes.length;
     },
-    zeroAt(offset, length) {
-      calls.push(["zero", offset, length]);
-      if (options.declines === true) return false;
-      disk.fill(0, offset, Math.min(disk.length, offset + length));
-      return true;
-    },
+    zeros: new ZeroRanges({
+      startsZeroed: () => startsZeroed,
+      *clear(ranges) {
+        for (const [start, end] of ranges) {
+          calls.push(["zero", start, end - start]);
+          disk.subarray(start, end).fill(0);
+          yield 0;
+        }
+      },
+      drain: () => undefined,
+    }),
     resize: (size) => void calls.push(["resize", size, 0]),
   };
 }

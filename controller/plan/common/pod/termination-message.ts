@@ -22,7 +22,7 @@ export function parseTermination(text: string | undefined): TerminationMessage |
   const parsed = parseObject(text);
   if (parsed === undefined) return undefined;
   const { scratchSpaceRequired, preallocationApplied, labels, message, code, terminal, diskSize } = parsed;
-  const { requiredSize, sharedFilesystem } = parsed;
+  const { requiredSize, sharedFilesystem, zerosWritten } = parsed;
   const firmware = knownFirmware(parsed["firmware"]);
   return {
     scratchSpaceRequired: scratchSpaceRequired === true,
@@ -33,6 +33,7 @@ export function parseTermination(text: string | undefined): TerminationMessage |
     ...(isSize(diskSize) ? { diskSize } : {}),
     ...(isSize(requiredSize) ? { requiredSize } : {}),
     ...(sharedFilesystem === true ? { sharedFilesystem } : {}),
+    ...(zerosWritten === true ? { zerosWritten } : {}),
     ...defined({ firmware }),
     ...(terminal === true ? { terminal } : {}),
   };

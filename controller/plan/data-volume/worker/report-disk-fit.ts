@@ -1,8 +1,9 @@
 /**
- * Events for a finished disk whose filesystem has too little room.
+ * Events for a finished disk whose filesystem has too little room, or whose zeros take up room.
  */
 import { SHARED_ADVICE, usableSpace } from "../../../../importer/contract/target-size.ts";
 import type { DiskFit } from "../../../../importer/contract/termination.ts";
+import { THIN_ADVICE } from "../../../../importer/contract/thin-advice.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { overheadOf } from "../../common/config-values.ts";
 import type { DataVolumeDraft } from "../draft.ts";
@@ -14,6 +15,9 @@ export function reportDiskFit(draft: DataVolumeDraft, claim: Claim, fit: DiskFit
   const { diskSize, requiredSize, sharedFilesystem = false } = fit;
   const { dataVolume, target, cluster } = draft.observed;
   const subject = dataVolume ?? target ?? claim;
+  if (fit.zerosWritten === true) {
+    draft.event(subject, "Normal", "ZerosWritten", `The disk's holes were filled with zeros. ${THIN_ADVICE.cluster}`);
+  }
   if (requiredSize !== undefined) {
     const risk = "The disk is larger than the room on its filesystem, so the VM will pause before the disk is full";
     const advice = sharedFilesystem ? SHARED_ADVICE : `Expand the PVC to ${Math.ceil(requiredSize / MIB)}Mi`;

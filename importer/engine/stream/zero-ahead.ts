@@ -1,0 +1,53 @@
+/**
+ * Zeroes a device ahead of a raw stream, so that many short holes share one request. The disk's end is unknown, and nothing after
+ * it may be touched, so the stream is read ahead first.
+ */
+import { alignDown } from "../../../formats/bytes.ts";
+import { TAIL_LENGTH } from "../../../formats/disk-format.ts";
+import { splitZeros } from "../../io/zero-search.ts";
+import type { DiskOutlet } from "../disk-outlet.ts";
+import { MIN_ZERO_RANGE } from "../jobs/executor.ts";
+import { SLOT_LENGTH } from "../jobs/slab.ts";
+import type { Slab } from "../jobs/slab.ts";
+import type { StreamBuffer } from "./stream-buffer.ts";
+
+/** Fewer than the slab has. The last one only shows that the others belong to the disk. */
+const SLOTS_AHEAD = 10;
+
+export class StreamZeroAhead {
+  readonly #buffer: StreamBuffer;
+  readonly #slab: Slab;
+  readonly #waitForSlot: () => Promise<void>;
+  #end = 0;
+
+  constructor(buffer: StreamBuffer, slab: Slab, waitForSlot: () => Promise<void>) {
+    this.#buffer = buffer;
+    this.#slab = slab;
+    this.#waitForSlot = waitForSlot;
+  }
+
+  /** Called before the disk is written from `start` on. */
+  async before(start: number, outlet: DiskOutlet): Promise<void> {
+    const zeroAhead = outlet.zeroAhead?.();
+    if (zeroAhead === undefined || start < this.#end || !this.#hasShortHole(start)) return;
+    const buffer = this.#buffer;
+    while (!buffer.ended && buffer.position < start + SLOTS_AHEAD * SLOT_LENGTH)
+      await buffer.advance(this.#waitForSlot, SLOT_LENGTH, SLOTS_AHEAD);
+    // The last slot may hold a fixed VHD's padding and footer.
+    this.#end = Math.max(start, alignDown(Math.max(0, buffer.position - TAIL_LENGTH), SLOT_LENGTH));
+    outlet.checkFits(this.#end);
+    await zeroAhead([start, this.#end]);
+  }
+
+  /** Solid data needs no zeroing, and empty slots merge into long ranges. */
+  #hasShortHole(offset: number): boolean {
+    const slot = this.#buffer.slotAt(offset);
+    if (slot === undefined || slot.isUnwritten) return false;
+    const bytes = this.#slab.view(slot.number).subarray(0, slot.end - slot.start);
+    let found = false;
+    splitZeros(bytes, slot.start, (from, to, isZero) => {
+      found ||= isZero && to - from >= MIN_ZERO_RANGE && to - from < bytes.length;
+    });
+    return found;
+  }
+}

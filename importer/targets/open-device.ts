@@ -1,0 +1,75 @@
+/**
+ * Opens a block device exclusively, or says what prevents that.
+ */
+import fs from "node:fs";
+import { errnoName, TargetError, toTargetError } from "../errors.ts";
+import { canUseDirectIo } from "../system/direct-io.ts";
+import { deviceNumber } from "../system/kernel.ts";
+import { osPath } from "../system/os-path.ts";
+import { BlockDeviceTarget } from "./block-device.ts";
+import type { BlockDeviceOptions } from "./block-device.ts";
+import { deviceUse } from "./device-use.ts";
+import { lockTarget } from "./target-locks.ts";
+import type { Target } from "./target.ts";
+import { poolZeroesChunks } from "./thin-pool.ts";
+
+const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
+
+/** @throws TargetError TARGET_BUSY (mounted, held by another device, or open in QEMU), TARGET_DENIED, TARGET_IO */
+export function openBlockDevice(name: string, options: BlockDeviceOptions): Target {
+  const notes: string[] = [];
+  const { rdev } = fs.statSync(osPath(name));
+  const use = deviceUse(rdev);
+  if (use !== undefined) throw busy(name, use, undefined);
+  const { fd, direct } = openDescriptor(name, options.direct, notes);
+  try {
+    // QEMU does not open a device exclusively.
+    lockTarget(fd, name, options.kernel, notes);
+    // The path may have been reassigned between the stat and the open.
+    const opened = fs.fstatSync(fd).rdev;
+    const ofPool = poolZeroesChunks(deviceNumber(opened));
+    if (ofPool === false && options.unwrittenIsZero)
+      notes.push(
+        `the thin pool of ${name} has zeroing turned off, so unwritten ranges do not stay zero; writing all holes`,
+      );
+    const known = ofPool === undefined ? {} : { unwrittenIsZero: ofPool, thinAdvice: undefined };
+    return new BlockDeviceTarget(name, fd, opened, { ...options, ...known, direct }, notes);
+  } catch (error) {
+    fs.closeSync(fd);
+    throw toTargetError(error, "get the size of", name);
+  }
+}
+
+function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { fd: number; direct: boolean } {
+  const direct = wantsDirect && canUseDirectIo(notes);
+  try {
+    // On a device, O_EXCL fails if it is mounted or another device is stacked on it.
+    return { fd: fs.openSync(osPath(name), O_RDWR | O_EXCL | (direct ? O_DIRECT : 0)), direct };
+  } catch (error) {
+    const errno = errnoName(error);
+    if (errno === "EBUSY") throw busy(name, "in use by the system or another process", error);
+    if (errno === "EINVAL" && direct) {
+      notes.push(`${name} does not support O_DIRECT; writing through the page cache`);
+      return openDescriptor(name, false, notes);
+    }
+    if (errno === "EACCES" || errno === "EPERM") throw denied(name, error);
+    throw toTargetError(error, "open", name);
+  }
+}
+
+function busy(name: string, use: string, cause: unknown): TargetError {
+  return new TargetError("TARGET_BUSY", `${name} is ${use}`, {
+    remedy: "Unmount it, or stop whatever uses it (see lsblk).",
+    context: { path: name },
+    cause,
+  });
+}
+
+function denied(name: string, cause: unknown): TargetError {
+  const { uid, gid } = fs.statSync(osPath(name));
+  return new TargetError("TARGET_DENIED", `cannot write to the device ${name}: permission denied`, {
+    remedy: `It is owned by user ${uid} and group ${gid}: run as that user or group, or change its owner.`,
+    context: { path: name, uid, gid },
+    cause,
+  });
+}

@@ -1,0 +1,85 @@
+/**
+ * Random disks reach both legs of a mirror whole. FUZZ_SEED and FUZZ_SECONDS choose other and more cases.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { it } from "node:test";
+import { gzipSync } from "node:zlib";
+import { alignUp, KIB, MIB } from "../../formats/bytes.ts";
+import { convert } from "../../importer/index.ts";
+import { assertSame } from "../suites/target.ts";
+import { dice } from "../support/builders/mutated-images.ts";
+import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { pick } from "../support/servers/random-server.ts";
+import { OLD, withMirror } from "../support/system/mirror-leg.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
+
+const CAPACITY = 20 * MIB;
+const CASES = 40;
+
+/** Ranges of whole sectors, with gaps between them. */
+function* islands(roll, size) {
+  const length = () => 512 * (1 + roll(pick(roll, [8 * KIB, 300 * KIB, 300 * KIB, 3 * MIB]) / 512));
+  for (let at = length(); at < size; at += length()) {
+    const count = Math.min(length(), size - at);
+    yield [at, count];
+    at += count;
+  }
+}
+
+function drawImport(roll, folder) {
+  const format = pick(roll, ["raw", "raw", "qcow2", "vmdk"]);
+  const length = 2 * MIB + 512 * roll((14 * MIB) / 512) - (format === "raw" ? roll(2) * roll(512) : 0);
+  const disk = Buffer.alloc(alignUp(length, 512));
+  for (const [at, count] of islands(roll, length)) disk.fill(1 + roll(200), at, at + count);
+  const [raw, image] = [path.join(folder, "raw"), path.join(folder, format)];
+  fs.writeFileSync(raw, disk.subarray(0, length));
+  if (format !== "raw") qemuImg("convert", "-f", "raw", "-O", format, raw, image);
+  const overlays = Array.from({ length: pick(roll, [0, 0, 1, 2]) }, (_, index) => {
+    const file = path.join(folder, `overlay${index}`);
+    const [parent, type] = index === 0 ? [format, format] : [`overlay${index - 1}`, "qcow2"];
+    qemuImg("create", "-f", "qcow2", "-o", "cluster_size=4096", "-b", parent, "-F", type, file);
+    const commands = Array.from(islands(roll, disk.length), ([at, count]) => {
+      const byte = roll(2) * roll(200);
+      disk.fill(byte, at, at + count);
+      return `write ${byte === 0 && roll(2) === 0 ? "-z" : `-P ${byte}`} ${at} ${count}`;
+    });
+    qemuIo(file, [...commands, "flush"]);
+    return file;
+  });
+  if (roll(2) === 0) fs.writeFileSync(image, gzipSync(fs.readFileSync(image), { level: 1 }));
+  const size = disk.length + roll(2) * 512 * roll(4096);
+  return { image, disk, options: { format, overlays, size, direct: roll(3) > 0, threads: 1 } };
+}
+
+async function runCase(seed, folder) {
+  const roll = dice(seed);
+  const { image, disk, options } = drawImport(roll, folder);
+  const unwrittenIsZero = roll(4) === 0;
+  const sectorSize = pick(roll, [512, 4096]);
+  const fill = pick(roll, ["zeros", "zeros", "random"]);
+  await withMirror({ size: CAPACITY, sectorSize, canUnmap: roll(2) === 0, seed, fill }, async (device, leg) => {
+    const run = (source) => convert(source, device, { ...options, unwrittenIsZero });
+    const served = { bytes: fs.readFileSync(image), etag: '"1"' };
+    await (roll(3) === 0 ? withServer(served, ({ origin }) => run(`${origin}/${options.format}`)) : run(image));
+    const expected = Buffer.concat([disk], alignUp(options.size, sectorSize));
+    assertSame(fs.readFileSync(device).subarray(0, expected.length), expected);
+    if (!unwrittenIsZero) assertSame(leg.subarray(0, expected.length), expected);
+    assertSame(leg.subarray(expected.length), Buffer.alloc(CAPACITY - expected.length, OLD));
+  });
+}
+
+const skip = requireLoopDevices() || requireTools("qemu-img", "qemu-io");
+
+it("writes or zeroes every byte of the disk and none after it, in any order of completion", { skip }, async () => {
+  const first = Number(process.env["FUZZ_SEED"] ?? 1);
+  const end = Date.now() + 1000 * Number(process.env["FUZZ_SECONDS"] ?? 0);
+  for (let seed = first; seed < first + CASES || Date.now() < end; seed++)
+    await assert.doesNotReject(
+      withTemporaryFolder((folder) => runCase(seed, folder)),
+      `FUZZ_SEED=${seed}`,
+    );
+});

@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { performance } from "node:perf_hooks";
+import { describe, it } from "node:test";
+import { MIB } from "../../../formats/bytes.ts";
+import { DeviceZeroing } from "../../../importer/targets/device-zeroing.ts";
+
+/** Requests are logged in MiB. */
+function deviceWith(commands, found) {
+  const requests = [];
+  const log = (name, [start, end]) => start < end && requests.push(`${name} ${start / MIB}-${end / MIB}`) > 0;
+  const zeroing = new DeviceZeroing({
+    command(range, mayAllocate) {
+      const name = mayAllocate ? "fill" : "unmap";
+      return commands.includes(name) && log(name, range);
+    },
+    write: (range) => (log("write", range) ? [0] : []),
+    findData: found && (() => found),
+  });
+  return { zeroing, requests };
+}
+
+describe("DeviceZeroing", () => {
+  const holes = [
+    [0.5 * MIB, 1.5 * MIB],
+    [2 * MIB, 70 * MIB],
+  ];
+  for (const [title, commands, found, expected, allocated] of [
+    ["unmaps long holes and writes short ones", ["unmap"], undefined, "unmap 2-66, unmap 66-70, write 1-1.5", 0.5],
+    ["has the kernel fill long holes", ["fill"], undefined, "write 1-1.5, fill 2-66, fill 66-70", 68.5],
+    ["writes without a command", [], undefined, "write 1-1.5, write 2-66, write 66-70", 68.5],
+    ["leaves holes that stay zero", ["fill"], [false, false], "", 0],
+    ["fills all holes if one holds data", ["fill"], [false, true, false], "write 1-1.5, fill 2-66, fill 66-70", 68.5],
+  ]) {
+    it(title, async () => {
+      const { zeroing, requests } = deviceWith(commands, found);
+      await Array.fromAsync(zeroing.clear(holes));
+      assert.equal(requests.shift(), "write 0.5-1", "the held head");
+      assert.equal(requests.join(", "), expected);
+      assert.equal(zeroing.allocatedBytes, allocated * MIB);
+    });
+  }
+
+  it("does not zero ahead by a command that allocates", () => {
+    const { zeroing, requests } = deviceWith(["fill"]);
+    assert.deepEqual([[...zeroing.ahead([0, 99 * MIB])], requests, zeroing.canZeroAhead], [[], [], false]);
+  });
+
+  it("stops zeroing ahead on a slow device", (t) => {
+    const { zeroing, requests } = deviceWith(["unmap"]);
+    t.mock.method(performance, "now", () => 1500 * requests.length);
+    assert.equal([...zeroing.ahead([0, 999 * MIB])].length, 2);
+    assert.deepEqual(requests, ["unmap 1-65", "unmap 65-129"]);
+  });
+});
