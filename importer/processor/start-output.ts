@@ -22,7 +22,9 @@ const SMALL_IMAGE = 8 * MIB;
 const SMALL_PLAIN_IMAGE = GIB;
 
 export async function startOutput(context: Context, state: StateOf<"stream" | "random-access">): Promise<Output> {
-  const { target, options, signal, activities } = context;
+  const { target, options, activities } = context;
+  const stop = new AbortController();
+  const signal = AbortSignal.any([context.signal, stop.signal]);
   const { virtualSize } = state.input.image;
   if (virtualSize === undefined) checkMinimumSize(context, state.input);
   const key = target.checkpoints && resumeKey(context, state);
@@ -45,6 +47,7 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
       target,
       virtualSize: virtualSize ?? 0,
       sums,
+      signal,
       fail: context.fail,
     });
   const isOverlay = options.overlay !== undefined;
@@ -54,7 +57,9 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   throwIfInterrupted(signal);
   const pool = startPool(context, state, sums);
   const outlet = { ...diskOutlet(target, activities.use(pool), signal, sums), ledger };
-  return { outlet: isOverlay ? { ...outlet, hole: () => undefined } : outlet, earlyFlush, sums };
+  // Zeroing stops before the threads do, since a terminated thread may hold a lock of the target.
+  activities.use({ close: () => stop.abort() });
+  return { signal, outlet: isOverlay ? { ...outlet, hole: () => undefined } : outlet, earlyFlush, sums };
 }
 
 function startPool(

@@ -53,6 +53,8 @@ export interface ImageInput extends Input {
 /** The running engine in front of the target. */
 export interface Output {
   readonly outlet: DiskOutlet;
+  /** Aborted by an interrupt or a failure. */
+  readonly signal: AbortSignal;
   readonly earlyFlush: EarlyFlush | undefined;
   /** For verification without a second reading. */
   readonly sums: DiskSums | undefined;

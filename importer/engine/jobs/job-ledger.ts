@@ -44,6 +44,7 @@ export interface LedgerOptions {
   readonly virtualSize: number;
   /** Receives the data of skipped jobs, read back from the target, for verification. */
   readonly sums?: DiskSums | undefined;
+  readonly signal: AbortSignal;
   readonly fail: (error: Error) => void;
 }
 
@@ -171,9 +172,9 @@ export class JobLedger {
   }
 
   async #save(done: Position & Checkpoint): Promise<void> {
-    const { target, store, restored, fail } = this.#options;
+    const { target, store, restored, signal, fail } = this.#options;
     try {
-      await target.zeros.sync();
+      await target.zeros.sync(signal);
       if (done.jobs > (restored?.jobs ?? 0)) await store.save(done);
       this.#savedBytes = done.bytes;
     } catch (error) {

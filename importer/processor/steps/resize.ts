@@ -5,8 +5,9 @@ import { alignUp } from "../../../formats/bytes.ts";
 import type { After, Before, Context } from "../state.ts";
 import { trace } from "../../system/trace.ts";
 
-export async function resize({ options, target, signal }: Context, state: Before<"Resize">): Promise<After<"Resize">> {
+export async function resize({ options, target }: Context, state: Before<"Resize">): Promise<After<"Resize">> {
   const { virtualSize } = state;
+  const { signal } = state.output;
   const { zeros } = target;
   const finalSize = options.finalSize(virtualSize);
   // Pads the disk to the device's sector size.
