@@ -55,7 +55,13 @@ const IMPORTER: Ban[] = [
   KUBERNETES,
   folders("cmd|controller|images|test|bench", "importer/ imports only formats/."),
   {
-    regex: `formats/(?:${FORMAT_NAMES.filter((name) => name !== "raw").join("|")})(?:\\.ts|/)`,
+    group: [
+      ...FORMAT_NAMES.filter((name) => name !== "raw").flatMap((name) => [
+        `**/formats/${name}.ts`,
+        `**/formats/${name}/**`,
+      ]),
+      "!**/formats/qcow2/new-image.ts",
+    ],
     message: "Get disk formats from formats/registry.ts.",
   },
 ];

@@ -38,13 +38,13 @@ export interface Header {
 export const QCOW2_MAGIC = "QFI\xfb";
 
 const V2_LENGTH = 72;
-const V3_LENGTH = 104;
+export const V3_LENGTH = 104;
 
 // QEMU's limits.
 const MIN_CLUSTER_BITS = 9; // 512 bytes
 const MAX_CLUSTER_BITS = 21; // 2 MiB
 const MIN_EXTENDED_CLUSTER_BITS = 14; // 16 KiB: 32 subclusters of 512 bytes
-const MAX_L1_LENGTH = 32 * MIB; // enough for a 2 PiB disk of 64 KiB clusters
+export const MAX_L1_LENGTH = 32 * MIB; // enough for a 2 PiB disk of 64 KiB clusters
 const MAX_REFCOUNT_TABLE_LENGTH = 8 * MIB;
 const MAX_BACKING_NAME = 1023;
 // Our own limit: a cluster may be 2 MiB, but QEMU writes only about 500 bytes of header and extensions.

@@ -12,9 +12,12 @@ import { refuseMissingDevice } from "./file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./open-device.ts";
+import { Qcow2Target } from "./qcow2/qcow2.ts";
 import type { Preallocation, Target } from "./target.ts";
 
 export interface TargetOptions {
+  /** Default: raw. qcow2 excludes `preallocate` and `resume`. */
+  readonly format?: "raw" | "qcow2" | undefined;
   /** Replace an existing file once the new one is complete. Default: refuse. */
   readonly force?: boolean;
   /** Default `off`. On a device `falloc` and `full` both mean that zeros are written and nothing is unmapped. */
@@ -46,6 +49,16 @@ const PERMISSION_BITS = 0o777;
  */
 export function openTarget(name: string, options: TargetOptions = {}): Target {
   if (name === NULL_TARGET) return openNullTarget();
+  if (options.format !== "qcow2") return openRaw(name, options);
+  if (statTarget(name)?.isBlockDevice() === true) {
+    throw new UsageError(`qcow2 can only be written to a file, and ${name} is a block device`, {
+      remedy: "Write a raw disk to the device.",
+    });
+  }
+  return new Qcow2Target(openRaw(name, options));
+}
+
+function openRaw(name: string, options: TargetOptions): Target {
   if (name === "-") {
     // qemu-img would create a file named "-", which is never intended.
     throw new UsageError("cannot write a disk to standard output: the target must be seekable", {
@@ -65,7 +78,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
     // `missing/../disk` is written as `disk`, which may exist.
     const resolved = absolutePath(name);
     const existing = statTarget(resolved);
-    if (force && existing?.isFile() === true) return openTarget(resolved, options);
+    if (force && existing?.isFile() === true) return openRaw(resolved, options);
     if (existing !== undefined) throw noFolder(name, undefined);
     refuseMissingDevice(name);
     const mode = NEW_FILE_MODE & ~(options.umask ?? process.umask());

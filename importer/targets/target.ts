@@ -1,7 +1,7 @@
 /**
- * The interface of a target: a file, a block device, or `null:`.
+ * The interface of a target: a raw or qcow2 file, a block device, or `null:`.
  *
- * Only zeroing is asynchronous. A target lives in the main thread; worker threads write through a PositionedWriter
+ * Only zeroing is asynchronous. A target lives in the main thread; worker threads write through a DiskWriter
  * created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize, flush,
  * commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths are in
  * bytes of the disk. The zeroed and written ranges of one image never overlap.
@@ -9,7 +9,7 @@
 import { MIB } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
-import type { WriterSpec } from "./positioned-writer.ts";
+import type { DiskWriterSpec } from "./disk-writer.ts";
 import type { Range } from "./range-set.ts";
 import type { ZeroRanges } from "./zero-ranges.ts";
 
@@ -41,7 +41,7 @@ export interface Target {
   /** The capacity in bytes, if known. */
   readonly capacity: number | undefined;
   /** The writer for worker threads; undefined if they need not write. Final once `begin` has returned. */
-  readonly writer: WriterSpec | undefined;
+  readonly writer: DiskWriterSpec | undefined;
   /** Log messages about options that could not be honoured. */
   readonly notes: readonly string[];
   /**

@@ -11,8 +11,8 @@ import { openRandomAccess } from "../../io/read-spec.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
 import type { ReadSpec, SyncAccess } from "../../io/random-access.ts";
-import { PositionedWriter } from "../../targets/positioned-writer.ts";
-import type { WriterSpec } from "../../targets/positioned-writer.ts";
+import { openDiskWriter } from "../../targets/disk-writer.ts";
+import type { DiskWriter, DiskWriterSpec } from "../../targets/disk-writer.ts";
 import { Counters } from "../threads/counters.ts";
 import { DiskSums } from "../disk-sums.ts";
 import { beyondEnd, decodingFailed } from "../extent-errors.ts";
@@ -28,7 +28,7 @@ export interface ExecutorSpec {
   readonly read: ReadSpec | undefined;
   readonly slab: SharedArrayBuffer | undefined;
   /** Undefined: decode and throw away. */
-  readonly writer: WriterSpec | undefined;
+  readonly writer: DiskWriterSpec | undefined;
   /** Unwritten ranges read as zeros. */
   readonly startsZeroed: boolean;
   /** Plain data is shared with the image file where that is possible. */
@@ -58,7 +58,7 @@ export class JobExecutor {
   readonly #spec: ExecutorSpec;
   readonly #file: SyncAccess | undefined;
   readonly #slab: Uint8Array | undefined;
-  readonly #writer: PositionedWriter | undefined;
+  readonly #writer: DiskWriter | undefined;
   readonly #reflink: Reflink | undefined;
   readonly #sums: DiskSums | undefined;
   readonly #decoder: BlockDecoder;
@@ -75,7 +75,7 @@ export class JobExecutor {
     this.counters = new Counters(spec.counters);
     this.#file = spec.read === undefined ? undefined : openRandomAccess(spec.read);
     this.#slab = spec.slab === undefined ? undefined : new Uint8Array(spec.slab);
-    this.#writer = spec.writer === undefined ? undefined : new PositionedWriter(spec.writer);
+    this.#writer = spec.writer === undefined ? undefined : openDiskWriter(spec.writer);
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
     this.#sums = spec.sums && new DiskSums(spec.sums);
     this.#decoder = createBlockDecoder(spec.decoders);

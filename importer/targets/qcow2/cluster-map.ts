@@ -1,0 +1,166 @@
+/**
+ * Maps a disk's clusters to those of a new qcow2, for all threads. Clusters are appended in the order of their first write, each
+ * L2 table before its data, so the file can be read as a stream.
+ *
+ * The L2 tables live in the file, behind a shared cache, so memory does not grow with the data.
+ */
+import { alignDown, KIB } from "../../../formats/bytes.ts";
+import {
+  CLUSTER_SIZE,
+  ENTRY_SIZE,
+  getEntry,
+  MAX_TABLES,
+  setEntry,
+  TABLE_COVERAGE,
+} from "../../../formats/qcow2/new-image.ts";
+import { toTargetError } from "../../errors.ts";
+import { PositionedWriter } from "../positioned-writer.ts";
+import type { WriterSpec } from "../positioned-writer.ts";
+import { allocateLocks, withLock } from "../shared-locks.ts";
+
+/** The cache holds slices of tables, each in the slot of its number. They cover 32 GiB of the disk. */
+const SLICE_LENGTH = 4 * KIB;
+const SLOTS = 1024;
+const SLICE_COVERAGE = (SLICE_LENGTH / ENTRY_SIZE) * CLUSTER_SIZE;
+
+/** Plain data that can be sent to a thread. Untouched pages of it take no memory. */
+export interface ClusterMapSpec {
+  /** The host offset of each L2 table, or 0. */
+  readonly tables: Float64Array;
+  readonly slices: Uint8Array;
+  /** The host offset of the slice in each slot, or 0. */
+  readonly cached: Float64Array;
+  readonly isDirty: Uint8Array;
+  /** One value: the end of the allocated clusters. */
+  readonly end: Float64Array;
+  readonly locks: SharedArrayBuffer;
+}
+
+/** A range of the disk that is contiguous in the file. */
+export interface MappedRun {
+  readonly offset: number;
+  readonly hostOffset: number;
+  length: number;
+}
+
+export function clusterMapSpec(): ClusterMapSpec {
+  const numbers = (count: number): Float64Array => new Float64Array(new SharedArrayBuffer(8 * count));
+  const bytes = (count: number): Uint8Array => new Uint8Array(new SharedArrayBuffer(count));
+  return {
+    tables: numbers(MAX_TABLES),
+    slices: bytes(SLOTS * SLICE_LENGTH),
+    cached: numbers(SLOTS),
+    isDirty: bytes(SLOTS),
+    end: numbers(1),
+    locks: allocateLocks(),
+  };
+}
+
+export class ClusterMap {
+  readonly #shared: ClusterMapSpec;
+  readonly #entries: DataView;
+  readonly #file: PositionedWriter;
+  readonly #name: string;
+
+  constructor(shared: ClusterMapSpec, file: WriterSpec) {
+    this.#shared = shared;
+    this.#entries = new DataView(shared.slices.buffer);
+    // Not queued, since a slice may be read back at once.
+    this.#file = new PositionedWriter({ ...file, queue: undefined, writeBehind: undefined });
+    this.#name = file.name;
+  }
+
+  get end(): number {
+    return this.#shared.end[0] ?? 0;
+  }
+
+  set end(hostOffset: number) {
+    this.#shared.end[0] = hostOffset;
+  }
+
+  /**
+   * The allocated parts of a range, ascending.
+   * @param allocates first allocates the others, which read as zeros
+   * @throws TargetError
+   */
+  *runs(start: number, end: number, allocates = false): Generator<MappedRun> {
+    for (const [from, to] of this.#slicesOf(start, end, allocates)) {
+      const runs: MappedRun[] = [];
+      this.#update(from, to, (known, cluster) => {
+        const host = known || (allocates ? this.#append() : 0);
+        if (host === 0) return 0;
+        const offset = Math.max(from, cluster);
+        const [length, last] = [Math.min(to, cluster + CLUSTER_SIZE) - offset, runs.at(-1)];
+        if (last && last.offset + last.length === offset && last.hostOffset + last.length === host)
+          last.length += length;
+        else runs.push({ offset, hostOffset: host + offset - cluster, length });
+        return host;
+      });
+      yield* runs;
+    }
+  }
+
+  /** Replaces the host offset of each allocated cluster in a range; 0 unmaps it. @throws TargetError */
+  remap(start: number, end: number, change: (hostOffset: number) => number): void {
+    for (const [from, to] of this.#slicesOf(start, end, false)) this.#update(from, to, (host) => host && change(host));
+  }
+
+  /** Writes the cache to the file and empties it, once no other thread uses the map. @throws TargetError */
+  evictAll(): void {
+    for (let slot = 0; slot < SLOTS; slot++) this.#evict(slot);
+  }
+
+  *#slicesOf(start: number, end: number, includesEmpty: boolean): Generator<readonly [number, number]> {
+    for (let from = start; from < end;) {
+      const isSkipped = !includesEmpty && this.#shared.tables[Math.floor(from / TABLE_COVERAGE)] === 0;
+      const step = isSkipped ? TABLE_COVERAGE : SLICE_COVERAGE;
+      const to = Math.min(end, alignDown(from, step) + step);
+      if (!isSkipped) yield [from, to];
+      from = to;
+    }
+  }
+
+  /** Visits the entries of a range within one slice, and allocates its table if necessary. */
+  #update(from: number, to: number, visit: (hostOffset: number, cluster: number) => number): void {
+    const { tables, cached, isDirty, locks } = this.#shared;
+    withLock(locks, 0, () => {
+      const table = (tables[Math.floor(from / TABLE_COVERAGE)] ||= this.#append());
+      const slice = table + Math.floor((from % TABLE_COVERAGE) / SLICE_COVERAGE) * SLICE_LENGTH;
+      const slot = Math.floor(from / SLICE_COVERAGE) % SLOTS;
+      if (cached[slot] !== slice) this.#load(slot, slice);
+      for (let cluster = alignDown(from, CLUSTER_SIZE); cluster < to; cluster += CLUSTER_SIZE) {
+        const at = slot * SLICE_LENGTH + ((cluster % SLICE_COVERAGE) / CLUSTER_SIZE) * ENTRY_SIZE;
+        const known = getEntry(this.#entries, at);
+        const host = visit(known, cluster);
+        if (host === known) continue;
+        setEntry(this.#entries, at, host);
+        isDirty[slot] = 1;
+      }
+    });
+  }
+
+  #append(): number {
+    return (this.end += CLUSTER_SIZE) - CLUSTER_SIZE;
+  }
+
+  #load(slot: number, hostOffset: number): void {
+    this.#evict(slot);
+    const slice = this.#sliceIn(slot);
+    try {
+      slice.fill(0, this.#file.readDirect(slice, hostOffset));
+    } catch (error) {
+      throw toTargetError(error, `read at ${hostOffset} from`, this.#name);
+    }
+    this.#shared.cached[slot] = hostOffset;
+  }
+
+  #evict(slot: number): void {
+    const { cached, isDirty } = this.#shared;
+    if (isDirty[slot] === 1) this.#file.write(this.#sliceIn(slot), cached[slot] ?? 0);
+    cached[slot] = isDirty[slot] = 0;
+  }
+
+  #sliceIn(slot: number): Uint8Array {
+    return this.#shared.slices.subarray(slot * SLICE_LENGTH, (slot + 1) * SLICE_LENGTH);
+  }
+}

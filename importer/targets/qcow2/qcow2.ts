@@ -1,0 +1,147 @@
+/**
+ * A new qcow2 file as a target. Its order is the header, the L1 table, L2 tables and data, and the refcounts. Zeros stay unallocated.
+ */
+import { alignDown, alignUp, hex } from "../../../formats/bytes.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
+import { CLUSTER_SIZE, dataStart, MAX_TABLES, metadataOf, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
+import { TargetError } from "../../errors.ts";
+import { openDiskWriter } from "../disk-writer.ts";
+import type { DiskWriter, DiskWriterSpec } from "../disk-writer.ts";
+import { PositionedWriter } from "../positioned-writer.ts";
+import type { Range } from "../range-set.ts";
+import type { Target } from "../target.ts";
+import { ZeroRanges } from "../zero-ranges.ts";
+import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
+import { compact } from "./compact.ts";
+
+export class Qcow2Target implements Target {
+  readonly kind = "file";
+  readonly name: string;
+  readonly sectorSize = 1;
+  readonly capacity = MAX_TABLES * TABLE_COVERAGE;
+  readonly writer: DiskWriterSpec;
+  readonly notes: readonly string[];
+  readonly warnings: readonly Warning[];
+  readonly zeros: ZeroRanges;
+  startsZeroed = true;
+  readonly #file: Target;
+  readonly #clusters = clusterMapSpec();
+  readonly #map: ClusterMap;
+  readonly #writer: DiskWriter;
+  #size = 0;
+  /** Clusters were unmapped, or a stream has outgrown the room for its L1 table. */
+  #needsCompacting = false;
+
+  /** @param file a new, sparse file */
+  constructor(file: Target) {
+    if (file.writer === undefined) throw new Error("a qcow2 needs a file");
+    this.#file = file;
+    this.name = file.name;
+    this.notes = file.notes;
+    this.warnings = file.warnings ?? [];
+    this.writer = { ...file.writer, clusters: this.#clusters };
+    this.#map = new ClusterMap(this.#clusters, file.writer);
+    this.#writer = openDiskWriter(this.writer);
+    const queued = new PositionedWriter(file.writer);
+    this.zeros = new ZeroRanges({
+      startsZeroed: () => this.startsZeroed,
+      clear: (ranges) => ranges.values().map((range) => this.#clear(range)),
+      drain: () => queued.drain(),
+    });
+  }
+
+  begin(virtualSize: number | undefined): void {
+    this.#setSize(virtualSize ?? 0);
+    this.#file.begin(undefined);
+    this.#map.end = dataStart(this.#size);
+  }
+
+  beginOverlay(): void {
+    this.startsZeroed = false;
+    this.zeros.beginOverlay();
+  }
+
+  writeAt(bytes: Uint8Array, offset: number): void {
+    this.#writer.write(bytes, offset);
+  }
+
+  readAt(into: Uint8Array, start: number): number {
+    const wanted = into.subarray(0, Math.max(0, this.#size - start)).fill(0);
+    for (const { offset, hostOffset, length } of this.#map.runs(start, start + wanted.length))
+      this.#file.readAt(wanted.subarray(offset - start, offset - start + length), hostOffset);
+    return wanted.length;
+  }
+
+  nextData(offset: number): number {
+    const [first] = this.#map.runs(offset, this.#size);
+    return first?.offset ?? Infinity;
+  }
+
+  resize(size: number): void {
+    this.#needsCompacting ||= dataStart(size) !== dataStart(this.#size);
+    this.#setSize(size);
+  }
+
+  flush(): void {
+    if (this.#needsCompacting) compact(this.#map, this.#tables, dataStart(this.#size), this.#file);
+    this.#map.evictAll();
+    let end = 0;
+    for (const [hostOffset, bytes] of this.#metadata()) {
+      this.#file.writeAt(bytes, hostOffset);
+      end = hostOffset + bytes.length;
+    }
+    this.#file.resize(end);
+    this.#file.flush();
+  }
+
+  /** Reading the disk covers the L2 tables, and this the rest. */
+  startVerifying(): void {
+    this.#file.startVerifying?.();
+    const stored = Buffer.alloc(CLUSTER_SIZE);
+    for (const [offset, bytes] of this.#metadata()) {
+      if (stored.subarray(0, this.#file.readAt(stored, offset)).equals(bytes)) continue;
+      const message = `verification failed: the qcow2 metadata at ${hex(offset)} of ${this.name} differs from what was written`;
+      throw new TargetError("TARGET_IO", message, { context: { offset } });
+    }
+  }
+
+  commit(): void {
+    this.#file.commit();
+  }
+
+  abort(): void {
+    this.zeros.close();
+    this.#file.abort();
+  }
+
+  get #tables(): Float64Array {
+    return this.#clusters.tables.subarray(0, Math.ceil(this.#size / TABLE_COVERAGE));
+  }
+
+  #metadata(): ReturnType<typeof metadataOf> {
+    return metadataOf({ virtualSize: this.#size, tables: this.#tables, end: this.#map.end });
+  }
+
+  #setSize(size: number): void {
+    const { capacity } = this;
+    if (size > capacity) {
+      throw new TargetError("TARGET_TOO_SMALL", "the disk is larger than the 2 PiB that a qcow2 can hold", {
+        context: { size, capacity },
+      });
+    }
+    this.#size = size;
+  }
+
+  /** Unmaps whole clusters, and writes the edges. */
+  #clear([start, end]: Range): number {
+    const from = Math.min(end, alignUp(start, CLUSTER_SIZE));
+    const to = Math.max(from, alignDown(end, CLUSTER_SIZE));
+    this.writeAt(new Uint8Array(from - start), start);
+    this.writeAt(new Uint8Array(end - to), to);
+    this.#map.remap(from, to, () => {
+      this.#needsCompacting = true;
+      return 0;
+    });
+    return 0;
+  }
+}
