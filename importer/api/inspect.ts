@@ -54,7 +54,22 @@ async function inspectSource(call: Call, source: Source): Promise<Inspection> {
     return describe(source, unwrapped, await readHeaders(unwrapped, call, source), null, call.warnings);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
-    return describe(source, unwrapped, {}, { code: error.code, message: errorText(error) }, call.warnings);
+    const refused = { code: error.code, message: errorText(error) };
+    const virtualSize = unwrapped === undefined ? null : await linkedSize(unwrapped);
+    return { ...describe(source, unwrapped, {}, refused, call.warnings), virtualSize };
+  }
+}
+
+/** An image that needs other files, such as an overlay, still states its size. */
+async function linkedSize({ format, file, head }: Unwrapped): Promise<number | null> {
+  const ofHead = { readAt: (into: Uint8Array, offset: number) => Buffer.from(head.subarray(offset)).copy(into) };
+  try {
+    const links = format.links && (await driveParser(format.links(file?.size ?? Infinity), file ?? ofHead));
+    if (links?.kind === "extents") return links.extents.reduce((sum, { size }) => sum + size, 0);
+    return links?.image.virtualSize ?? null;
+  } catch (error) {
+    if (error instanceof FormatError) return null;
+    throw error;
   }
 }
 
