@@ -1,13 +1,15 @@
 /**
- * decant convert: converts an image to a raw disk.
+ * decant convert: converts an image to a raw disk or a qcow2 file.
  */
-import { InvalidArgumentError, Option } from "commander";
+import { Option } from "commander";
 import type { Command } from "commander";
 import { convert } from "../importer/index.ts";
 import type { ConvertOptions, ConvertResult } from "../importer/index.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
-import { adviceFor, ONLY_RAW } from "./options/other-tools.ts";
+import { adviceFor } from "./options/other-tools.ts";
+import { addQemuImgOptions, fromQemuImg, outputFormatOption, PREALLOCATIONS } from "./options/qemu-img-options.ts";
+import type { QemuImgFlags } from "./options/qemu-img-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { addConnectionOptions, libraryOptions, printWarnings } from "./options/connection-options.ts";
 import { checksumOptions } from "./options/checksum-option.ts";
@@ -29,12 +31,11 @@ import type { ProgressStyle } from "./output/progress-display.ts";
 import { progressDisplay } from "./output/progress-display.ts";
 import { summaryText } from "./output/summary.ts";
 
-interface ConvertFlags extends ConvertOptions, ConnectionFlags {
+interface ConvertFlags extends ConvertOptions, ConnectionFlags, QemuImgFlags {
   readonly overlay?: readonly string[];
   readonly json?: true;
   readonly p?: true;
   readonly quiet?: true;
-  readonly O?: "raw";
   readonly progress: ProgressStyle;
 }
 
@@ -55,6 +56,7 @@ Passwords and tokens come from files and the environment: netrc, AWS profiles an
 
 Examples:
   decant convert disk.qcow2 disk.raw
+  decant convert -O qcow2 appliance.ova disk.qcow2
   decant convert --size 20Gi --digest appliance.ova /dev/vg0/disk
   decant convert --overlay mon.qcow2 --overlay tue.qcow2 full.qcow2 disk.raw
   decant convert --cacert ca.pem https://images.corp/disk.vmdk disk.raw
@@ -64,9 +66,9 @@ Examples:
 ${exitCodesHelp()}`;
 
 export function define(io: CommandIo): Command {
-  const command = newCommand("convert", "Converts an image to a raw disk.", EXAMPLES, io)
+  const command = newCommand("convert", "Converts an image to a raw disk or a qcow2 file.", EXAMPLES, io)
     .argument("<source>", "image to read")
-    .argument("<target>", "raw disk to write")
+    .argument("<target>", "disk to write")
     .optionsGroup("Source options:")
     .addOption(formatOption())
     .addOption(memberOption())
@@ -83,11 +85,12 @@ export function define(io: CommandIo): Command {
     )
     .addOption(forceShareOption())
     .optionsGroup("Target options:")
-    .option("--size <size>", "grow the disk to this size: 10Gi, 10GiB or bytes; 10G is decimal")
+    .addOption(outputFormatOption())
+    .option("--size <size>", "grow the disk to this size: 10Gi, 10GiB or bytes; +10Gi adds to it; 10G is decimal")
     .option("--force", "replace an existing file once the new one is complete; the old contents are lost")
     .addOption(
       new Option("--preallocate <mode>", "allocate the whole disk instead of leaving it sparse")
-        .choices(["off", "falloc", "full"])
+        .choices(PREALLOCATIONS)
         .default("off"),
     )
     .option("--resume", "keep a checkpoint, and continue an interrupted import of the same remote image")
@@ -98,7 +101,6 @@ export function define(io: CommandIo): Command {
       "keep a device thin; only if its unwritten blocks always stay zero, as in a thin pool with zeroing on",
     )
     .option("--assume-zero", "trust that all of a device is zero and stays so, without reading it")
-    .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]).argParser(outputFormat))
     .optionsGroup("Verification options:")
     .option(
       "--checksum <sum|list>",
@@ -106,7 +108,7 @@ export function define(io: CommandIo): Command {
         "for a container image it covers the disk file, for an artifact the blob",
     )
     .option("--verify", "read the target back from its storage and compare it with the source")
-    .option("--digest", "print the SHA-256 of the disk")
+    .option("--digest", "print the SHA-256 of the disk as its guest sees it")
     .option("--strict", "treat warnings as errors")
     .optionsGroup("Resource options:")
     .addOption(threadsOption())
@@ -124,7 +126,7 @@ export function define(io: CommandIo): Command {
     )
     .option("-p", "show progress, as in qemu-img; it is on by default")
     .option("-q, --quiet", "print no progress and no summary, only warnings and errors");
-  return addConnectionOptions(command);
+  return addConnectionOptions(addQemuImgOptions(command));
 }
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
@@ -136,11 +138,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     progress,
     p = false,
     quiet = false,
-    O: _,
     checksum,
     overlay,
     ...flags
-  } = command.opts<ConvertFlags>();
+  } = fromQemuImg(command.opts<ConvertFlags>(), target);
   const checksums = checksumOptions(checksum);
   // A bar would be drawn over the lines of --verbose.
   const automatic = quiet || (json && !p) ? "none" : flags.verbose === true ? "plain" : "auto";
@@ -158,14 +159,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     return EXIT_OK;
   }
   if (quiet) printWarnings(result.warnings, io);
-  else io.stderr.write(summaryText(result, io.maxRss()));
+  else io.stderr.write(summaryText(result, io.maxRss(), flags.verbose));
   if (result.digest !== undefined) io.stdout.write(`${result.digest}  ${result.target}\n`);
   return EXIT_OK;
-}
-
-function outputFormat(name: string): string {
-  if (name !== "raw") throw new InvalidArgumentError(ONLY_RAW);
-  return name;
 }
 
 function toJson(result: ConvertResult, maxRssBytes: number): ConvertJson {

@@ -6,15 +6,17 @@ import { showBytes } from "./units.ts";
 import { stagesText } from "./stages.ts";
 
 /** A few lines, the last one ending in a newline. */
-export function summaryText(result: ConvertResult, maxRssBytes: number): string {
+export function summaryText(result: ConvertResult, maxRssBytes: number, isVerbose = false): string {
   const unwrapped = [...result.wrappers, result.format].join(" → ");
   const lines = [
-    `${result.target.replace(/:$/, "")}: ${showBytes(result.size)} disk from ${result.source} (${unwrapped}) in ${result.seconds.toFixed(2)} s`,
+    `${result.target.replace(/:$/, "")}: ${showBytes(result.size)} ${result.outputFormat ?? "disk"} from ${result.source} (${unwrapped}) in ${result.seconds.toFixed(2)} s`,
     `  read ${showBytes(result.bytesRead)}, wrote ${showBytes(result.bytesWritten)}, zeros ${showBytes(result.bytesZeroed)}, peak memory ${showBytes(maxRssBytes)}`,
-    `  ${result.phases.map(({ phase, seconds }) => `${phase} ${seconds.toFixed(2)} s`).join(" · ")}`,
   ];
-  const stages = stagesText(result.stages);
-  if (stages !== "") lines.push(`  threads ${stages}`);
+  if (isVerbose) {
+    lines.push(`  ${result.phases.map(({ phase, seconds }) => `${phase} ${seconds.toFixed(2)} s`).join(" · ")}`);
+    const stages = stagesText(result.stages);
+    if (stages !== "") lines.push(`  threads ${stages}`);
+  }
   if (result.bytesShared !== undefined)
     lines.push(`  ${showBytes(result.bytesShared)} of the data is shared with the image`);
   if (result.spilledBytes > 0) {

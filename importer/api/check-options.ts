@@ -68,6 +68,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
     'a number of bytes or a quantity such as "10Gi"',
     (value) => isText(value) || (Number.isSafeInteger(value) && Number(value) >= 0),
   ],
+  outputFormat: oneOf(["raw", "qcow2"]),
   preallocate: oneOf(["off", "falloc", "full"]),
   checksum: TEXT,
   checksumFile: TEXT,

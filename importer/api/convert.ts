@@ -1,10 +1,9 @@
 /**
- * convert(): writes the disk in an image to a raw file or block device.
+ * convert(): writes the disk in an image to a file or block device.
  */
 import os from "node:os";
 import path from "node:path";
 import { performance } from "node:perf_hooks";
-import { alignUp, SECTOR } from "../../formats/bytes.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { THIN_ADVICE } from "../contract/thin-advice.ts";
 import { asError, UsageError } from "../errors.ts";
@@ -24,7 +23,8 @@ import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import { adoptSource, Call, nameOf } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
 import { defaultThreads } from "./defaults.ts";
-import { parseQuantity } from "./size.ts";
+import { checkExclusive } from "./exclusive-options.ts";
+import { growthTo } from "./size.ts";
 import { stagesOf } from "./stages.ts";
 import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
 import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
@@ -34,7 +34,7 @@ const JOIN_PIECES = "If the numbered files beside it are its other pieces, use -
 const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
 
 /**
- * Converts an image to a raw disk. After a failure or an abort the target holds nothing bootable.
+ * Converts an image to a raw disk or a qcow2 file. After a failure or an abort the target holds nothing bootable.
  * @param target a file, a block device, or `null:`
  * @throws FormatError, SourceError, TargetError, UsageError, Interrupted
  */
@@ -112,6 +112,7 @@ export async function convert(
     warnings: report.warnings,
     notes: [...(listed?.notes ?? []), ...report.notes],
     target: endpoints.target.name,
+    ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" }),
     ...(report.digest === undefined ? {} : { digest: report.digest }),
   };
 }
@@ -136,6 +137,7 @@ function openEndpoints(source: Source, targetName: string, options: ConvertOptio
   const stateFolder = env["DECANT_STATE_DIR"] || undefined;
   const unwrittenIsZero = options.unwrittenIsZero === true;
   const settings = {
+    format: options.outputFormat,
     force,
     preallocate,
     direct,
@@ -187,33 +189,16 @@ function toRunOptions(
   options: ConvertOptions,
   { decoding, warnings, follows, followDirs }: Call,
 ): RunOptions {
-  if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
-    throw new UsageError("--reflink and --preallocate are mutually exclusive: shared blocks cannot be preallocated");
-  }
-  if (options.checksum !== undefined && options.checksumFile !== undefined) {
-    throw new UsageError('the options "checksum" and "checksumFile" are mutually exclusive');
-  }
-  if (follows && (options.checksum ?? options.checksumFile) !== undefined) {
-    throw new UsageError("--follow and --checksum are mutually exclusive: one checksum cannot cover several files");
-  }
-  if (options.unwrap === false && options.member !== undefined) {
-    throw new UsageError("--no-unwrap and --member are mutually exclusive: a member is part of an archive");
-  }
-  if (options.resume === true && options.assumeZero === true) {
-    throw new UsageError(
-      "--resume and --assume-zero are mutually exclusive: an interrupted run leaves data on the device",
-    );
-  }
-  if (NOT_RAW_SUFFIX.test(targetName)) {
+  checkExclusive(options, follows);
+  if (options.outputFormat !== "qcow2" && NOT_RAW_SUFFIX.test(targetName)) {
     warnings.push({
       code: "TARGET_IS_RAW",
-      message: `${targetName} is a raw disk despite its name: decant writes no other format`,
+      message: `${targetName} is a raw disk despite its name; -O qcow2 writes a qcow2`,
     });
   }
-  const size = typeof options.size === "string" ? parseQuantity(options.size, warnings) : options.size;
   return {
     ...decoding,
-    finalSize: (virtualSize) => grownSize(virtualSize, size),
+    finalSize: growthTo(options.size, warnings),
     format: options.format,
     member: options.member,
     archives: true,
@@ -230,11 +215,4 @@ function toRunOptions(
       options.scratch ??
       (targetName === "null:" || targetName.startsWith("/dev/") ? os.tmpdir() : path.dirname(targetName)),
   };
-}
-
-/** @throws UsageError if --size is smaller than the disk */
-function grownSize(virtualSize: number, size: number | undefined): number {
-  const wanted = size === undefined ? virtualSize : alignUp(size, SECTOR);
-  if (wanted >= virtualSize) return wanted;
-  throw new UsageError(`--size ${size} is smaller than the disk (${virtualSize} bytes); shrinking is not supported`);
 }

@@ -1,6 +1,7 @@
 /**
  * Parses sizes: Kubernetes quantities, and qemu-img's spellings where the two do not conflict.
  */
+import { alignUp, SECTOR } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { quantityInBytes } from "../contract/quantity.ts";
 import { UsageError } from "../errors.ts";
@@ -29,4 +30,19 @@ export function parseQuantity(text: string, warnings: Warning[] = []): number {
     warnings.push({ code: "SIZE_IS_DECIMAL", message });
   }
   return bytes;
+}
+
+/**
+ * @param size the disk's final size, or with a leading `+` what is added to it
+ * @returns the final size for a virtual size; it throws UsageError if the disk would shrink
+ */
+export function growthTo(size: string | number | undefined, warnings: Warning[]): (virtualSize: number) => number {
+  if (size === undefined) return (virtualSize) => virtualSize;
+  const isRelative = typeof size === "string" && size.startsWith("+");
+  const bytes = typeof size === "string" ? parseQuantity(size.slice(isRelative ? 1 : 0), warnings) : size;
+  return (virtualSize) => {
+    const wanted = alignUp(bytes + (isRelative ? virtualSize : 0), SECTOR);
+    if (wanted >= virtualSize) return wanted;
+    throw new UsageError(`--size ${bytes} is smaller than the disk (${virtualSize} bytes); shrinking is not supported`);
+  };
 }

@@ -83,6 +83,8 @@ export type ConvertOptions = ImageOptions &
     unwrap: boolean;
     /** Default: `off`. */
     preallocate: "off" | "falloc" | "full";
+    /** Default: raw, whatever the target's name. A qcow2 must be a file. */
+    outputFormat: "raw" | "qcow2";
     /** Expected checksum of the source as stored, such as `"sha256:9f86…"` or the digits alone. */
     checksum: string;
     /** The path or URL of a list such as SHA256SUMS, in which the source's name is looked up. */
@@ -125,6 +127,8 @@ export interface ConvertResult {
   /** Without credentials or query string. */
   readonly source: string;
   readonly target: string;
+  /** Absent for a raw disk. */
+  readonly outputFormat?: "qcow2";
   /** Compression and archive layers, outermost first. */
   readonly wrappers: readonly string[];
   readonly format: string;

@@ -183,14 +183,18 @@ describe("--json", { skip: requireTools("qemu-img") }, () => {
 });
 
 describe("the summary", { skip: requireTools("qemu-img") }, () => {
-  it("names source, format, bytes and phases, on standard error alone", async () => {
+  it("names source, format, bytes and, with --verbose, phases, on standard error alone", async () => {
     await inFolder(async (folder) => {
       const { status, stdout, stderr } = await convert(folder, ["image.gz", "disk.raw"]);
       assert.equal(status, 0);
       assert.equal(stdout, "");
       assert.match(stderr, /^disk\.raw: 8 MiB disk from image\.gz \(gzip → qcow2\) in \d+\.\d\d s$/m);
       assert.match(stderr, /read .*, wrote .*, zeros .*, peak memory /);
-      assert.match(stderr, /Info .* · Transfer .* · Resize .* · Complete/);
+      assert.doesNotMatch(stderr, /Info|threads/);
+      assert.match(
+        (await convert(folder, ["-v", "image.gz", "null:"])).stderr,
+        /Info .* · Transfer .* · Resize .* · Complete/,
+      );
       assert.doesNotMatch(stderr, /undefined|NaN|\[object/);
     });
   });

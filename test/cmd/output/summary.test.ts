@@ -39,7 +39,7 @@ function summary(report: Partial<Report>, target = "disk.raw"): string {
     target,
     seconds: 3.004,
   };
-  return summaryText({ ...result, digest: "" }, 99 << 20);
+  return summaryText({ ...result, digest: "" }, 99 << 20, true);
 }
 
 describe("summaryText", () => {

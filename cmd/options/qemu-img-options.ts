@@ -1,0 +1,93 @@
+/**
+ * The options of `qemu-img convert`, translated to what their users mean.
+ */
+import fs from "node:fs";
+import { InvalidArgumentError, Option } from "commander";
+import type { Command } from "commander";
+import { quoted } from "../../formats/archives/shown-names.ts";
+import { parseQuantity } from "../../importer/api/size.ts";
+import { UsageError } from "../../importer/errors.ts";
+import type { ConvertOptions } from "../../importer/index.ts";
+import { osPath } from "../../importer/system/os-path.ts";
+
+const OUTPUT_FORMATS = ["raw", "qcow2", "host_device"] as const;
+export const PREALLOCATIONS = ["off", "falloc", "full"] as const;
+const DIRECT_MODES = ["none", "off", "directsync"];
+const CACHE_MODES = [...DIRECT_MODES, "writeback", "writethrough", "unsafe"];
+
+/** The creation options that describe the one kind of qcow2 that decant writes. */
+const QCOW2_DEFAULTS =
+  /^(?:compat=(?:1\.1|v3)|cluster_size=(?:64[kK]|65536)|refcount_bits=16|(?:lazy_refcounts|extended_l2)=off|compression_type=zlib)$/;
+
+export interface QemuImgFlags {
+  readonly O?: (typeof OUTPUT_FORMATS)[number];
+  readonly o?: readonly string[];
+  readonly S?: number;
+  readonly t?: string;
+  readonly T?: string;
+  readonly W?: true;
+  readonly m?: string;
+  readonly n?: true;
+}
+
+export function outputFormatOption(): Option {
+  return new Option("-O <format>", "the output format; default: raw, whatever the target's name")
+    .choices(OUTPUT_FORMATS)
+    .argParser((name) => {
+      if (OUTPUT_FORMATS.some((known) => known === name)) return name;
+      throw new InvalidArgumentError("decant writes only raw and qcow2; use qemu-img convert for other formats.");
+    });
+}
+
+export function addQemuImgOptions(command: Command): Command {
+  return command
+    .optionsGroup("Options of qemu-img convert:")
+    .option(
+      "-o <options>",
+      "preallocation=MODE, or the default of a qcow2 option, such as compat=1.1",
+      (list: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), ...list.split(",")],
+    )
+    .option("-S <size>", "0 means --preallocate full; any other size leaves the disk sparse", (size: string) =>
+      parseQuantity(size),
+    )
+    .addOption(
+      new Option("-t <cache>", "the first three modes mean --direct; the disk is always flushed").choices(CACHE_MODES),
+    )
+    .option("-n", "require the target to be an existing block device")
+    .addOption(new Option("-T <cache>", "no effect: the source is read through the page cache").choices(CACHE_MODES))
+    .option("-W", "no effect: writes are always out of order")
+    .option("-m <count>", "no effect: see --threads", (count: string) => {
+      if (/^[1-9]\d*$/.test(count)) return count;
+      throw new InvalidArgumentError("It must be a positive number.");
+    });
+}
+
+/** Replaces qemu-img's flags by the library's options. @throws UsageError */
+export function fromQemuImg<Flags extends ConvertOptions>(
+  { O: format, o: creation = [], S: sparse, t: cache = "", n, T: _T, W: _W, m: _m, ...flags }: Flags & QemuImgFlags,
+  target: string,
+): Omit<Flags, keyof QemuImgFlags> & ConvertOptions {
+  if ((n === true || format === "host_device") && target !== "null:" && !isDevice(target)) {
+    throw new UsageError(`${n === true ? "-n" : "-O host_device"} needs a block device, which ${target} is not`, {
+      remedy:
+        "Check the name. To write a file, omit that option; --force replaces an existing one, whose contents and size are lost.",
+    });
+  }
+  let { preallocate } = flags;
+  for (const option of creation.filter((one) => format !== "qcow2" || !QCOW2_DEFAULTS.test(one))) {
+    preallocate = PREALLOCATIONS.find((mode) => option === `preallocation=${mode}`);
+    if (preallocate !== undefined) continue;
+    const remedy = option.includes("=") ? "Omit it, or use qemu-img convert." : "The target is the second argument.";
+    throw new UsageError(`-o ${quoted(option)} is not supported for ${format ?? "raw"}`, { remedy });
+  }
+  return {
+    ...flags,
+    outputFormat: format === "qcow2" ? "qcow2" : "raw",
+    preallocate: sparse === 0 ? "full" : preallocate,
+    direct: flags.direct === true || DIRECT_MODES.includes(cache),
+  };
+}
+
+function isDevice(name: string): boolean {
+  return fs.existsSync(osPath(name)) && fs.statSync(osPath(name)).isBlockDevice();
+}
