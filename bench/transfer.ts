@@ -1,5 +1,5 @@
 /**
- * `npm run bench:transfer [-- clone|upload|overlays]`: clone, upload and a backup's restore, as real processes on loopback.
+ * `npm run bench:transfer [-- NAME]`: jobs other than one image to a raw disk, as real processes on loopback.
  * Prints its figures and writes them to bench/results. Needs socat, nginx, curl, and 4 GB in /dev/shm so that no disk hides the cost.
  */
 import { execFileSync } from "node:child_process";
@@ -9,15 +9,17 @@ import { ROOT } from "../test/support/process/run-decant.ts";
 import { memoryFolder } from "../test/support/system/temporary-folder.ts";
 import { revision, writeResults } from "./result-file.ts";
 import { benchmarkClone } from "./transfer/clone.ts";
+import { benchmarkOva } from "./transfer/ova.ts";
 import { benchmarkOverlays } from "./transfer/overlays.ts";
 import { benchmarkUpload } from "./transfer/upload.ts";
 
-const BENCHMARKS = { clone: benchmarkClone, upload: benchmarkUpload, overlays: benchmarkOverlays };
+const BENCHMARKS = { clone: benchmarkClone, upload: benchmarkUpload, overlays: benchmarkOverlays, ova: benchmarkOva };
 
 process.env["PATH"] = [process.env["PATH"], "/usr/sbin"].join(path.delimiter);
 const asked = process.argv.slice(2);
 const unknown = asked.find((name) => !Object.hasOwn(BENCHMARKS, name));
-if (unknown !== undefined) throw new Error(`there is no benchmark ${unknown}: choose clone, upload or overlays`);
+if (unknown !== undefined)
+  throw new Error(`there is no benchmark ${unknown}: choose from ${Object.keys(BENCHMARKS).join(", ")}`);
 
 execFileSync(process.execPath, [path.join(ROOT, "bin", "bundle.ts")], { stdio: "inherit" });
 const place = memoryFolder(4e9);

@@ -4,13 +4,12 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { measure } from "../../cmd/bench/measure.ts";
 import { noise } from "../../test/support/builders/noise.ts";
 import { makeSparseDisk } from "../../test/support/builders/sparse-disk.ts";
 import { ROOT } from "../../test/support/process/run-decant.ts";
 import { withNginx } from "../../test/support/servers/nginx.ts";
 import { withTemporaryFolder } from "../../test/support/system/temporary-folder.ts";
-import { race, rounded } from "./figures.ts";
+import { raceQemuImg } from "./figures.ts";
 
 const MIB = 1024 * 1024;
 const SIZE = { virtualSize: 10 * 1024 * MIB, dataBytes: 640 * MIB };
@@ -33,16 +32,10 @@ export async function benchmarkOverlays(place: string): Promise<object> {
     const expected = makeBackups(served);
     return await withNginx(served, { directives: "sendfile on; access_log off;" }, async ({ port }) => {
       const variables = { URL: `http://127.0.0.1:${port}`, DECANT: path.join(ROOT, "bin", "decant") };
-      const megabytes = { decant: 0, qemuImg: 0 };
-      const timed = (name: keyof typeof LINES) => (): Promise<number> =>
-        withTemporaryFolder(async (folder) => {
-          const { seconds, peakRssBytes } = await measure(LINES[name], variables, folder);
-          megabytes[name] = Math.max(megabytes[name], Math.round(peakRssBytes / 1e6));
-          execFileSync("qemu-img", ["compare", "-q", "-f", "raw", "-F", "raw", expected, "disk.raw"], { cwd: folder });
-          return seconds;
-        }, place);
-      const seconds = await race({ decant: timed("decant"), qemuImg: timed("qemuImg") });
-      return { ...SIZE, seconds, speedOverQemuImg: rounded(seconds.qemuImg / seconds.decant), megabytes };
+      return {
+        ...SIZE,
+        ...(await raceQemuImg(LINES, variables, ["-f", "raw", "-F", "raw", expected, "disk.raw"], place)),
+      };
     });
   }, place);
 }
