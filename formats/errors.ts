@@ -6,6 +6,8 @@
  *
  * Never write "checksum mismatch" in a message: CDI's controller takes that phrase for a failed source checksum.
  */
+import { advise, OPTION, wordRemedy } from "./remedy.ts";
+import type { Remedy } from "./remedy.ts";
 
 /**
  * - `FORMAT_UNRECOGNISED`: the data is not in the expected format
@@ -25,7 +27,7 @@ export type FormatErrorCode =
 export type ErrorContext = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
 export interface ErrorDetails {
-  readonly remedy?: string;
+  readonly remedy?: Remedy | undefined;
   readonly context?: ErrorContext;
   readonly cause?: unknown;
 }
@@ -36,21 +38,46 @@ export const REMEDY = {
   truncated: "Download the file again.",
   corrupt: "The file is corrupt; download it again.",
   truncatedOrCorrupt: "The file is truncated or corrupt; download it again.",
-  /** Followed by the hypervisor's way to merge a snapshot. */
-  follow: "With its files local and uncompressed, run decant convert --follow",
+  ranges: {
+    local: "Use a local file or a server that supports range requests.",
+    pod: "Convert it with decant convert, and import or upload the raw disk.",
+  },
   mergeVhd: "Hyper-V's Merge-VHD overwrites the parent, which loses its earlier state and breaks its other snapshots.",
 } as const;
 
-export class FormatError extends Error {
-  readonly code: FormatErrorCode;
-  readonly remedy: string | undefined;
-  readonly context: ErrorContext;
+/**
+ * For an image that needs other files.
+ * @param merge the hypervisor's way to make one image of them
+ * @param subject what to convert, if not this file
+ */
+export function followOr(merge: string, subject = ""): Remedy {
+  const convert = { command: "run decant convert --follow", library: advise`use ${OPTION.follow}` };
+  return {
+    local: advise`With its files local and uncompressed, ${convert}${subject}, or ${merge}`,
+    pod: `First ${merge}`,
+  };
+}
 
-  constructor(code: FormatErrorCode, message: string, details: ErrorDetails = {}) {
+/** An error that the user can act on. */
+export class CodedError<Code extends string, Context extends ErrorContext = ErrorContext> extends Error {
+  readonly code: Code;
+  /** Worded for users of the library. */
+  readonly remedy: string | undefined;
+  /** Internal: the remedy before it is worded. */
+  readonly advice: Remedy | undefined;
+  readonly context: Context;
+
+  constructor(code: Code, message: string, details: ErrorDetails & { readonly context?: Context } = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
-    this.name = "FormatError";
     this.code = code;
-    this.remedy = details.remedy;
-    this.context = details.context ?? {};
+    this.remedy = wordRemedy(details.remedy, "library");
+    this.advice = details.remedy;
+    this.context = details.context ?? ({} as Context);
+    // It would clutter the logs of the library's users.
+    Object.defineProperty(this, "advice", { enumerable: false });
   }
+}
+
+export class FormatError extends CodedError<FormatErrorCode> {
+  override name = "FormatError";
 }

@@ -6,7 +6,7 @@
  */
 import { MAX_ANNOUNCED } from "./disk-format.ts";
 import type { Extent, Need } from "./disk-format.ts";
-import { FormatError } from "./errors.ts";
+import { FormatError, REMEDY } from "./errors.ts";
 
 /** Enough for 2 TiB of fully fragmented 1 MiB blocks; takes 40 MB of memory. */
 export const MAX_RUNS = 2 ** 21;
@@ -92,7 +92,7 @@ export class HostRuns {
         "FORMAT_OUT_OF_BOUNDS",
         `the image has more than ${MAX_RUNS} fragments, too many to convert as a stream`,
         {
-          remedy: "Convert it from a local file or from a server that supports range requests.",
+          remedy: REMEDY.ranges,
           context: { limit: MAX_RUNS },
         },
       );

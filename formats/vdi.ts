@@ -13,7 +13,7 @@ import { ask } from "./ask.ts";
 import type { Asking } from "./ask.ts";
 import { alignUp, hex, isAligned, isPowerOfTwo, KIB, MIB, SECTOR, u64le, viewOf } from "./bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Identity, Need, Parsing } from "./disk-format.ts";
-import { FormatError, REMEDY } from "./errors.ts";
+import { followOr, FormatError, REMEDY } from "./errors.ts";
 import { ExtentList, plainExtent } from "./extent-list.ts";
 import { announce, HostRuns } from "./host-runs.ts";
 import { PagedTable } from "./paged-table.ts";
@@ -63,7 +63,7 @@ export const vdi: DiskFormat = {
     const header = yield* readHeader();
     if (header.type === TYPE_DIFFERENCING) {
       throw new FormatError("FORMAT_UNSUPPORTED", "this VDI is a differencing image: it needs its parent", {
-        remedy: `${REMEDY.follow}, or copy the chain to one new image: ${CLONE}.`,
+        remedy: followOr(`copy the chain to one new image: ${CLONE}.`),
       });
     }
     return new VdiImage(header, hostSize);

@@ -6,7 +6,9 @@
  * invariant is a plain `Error`. No message contains credentials or a query string.
  */
 import os from "node:os";
+import { CodedError } from "../formats/errors.ts";
 import type { ErrorDetails, ErrorContext } from "../formats/errors.ts";
+import type { Remedy } from "../formats/remedy.ts";
 
 /**
  * - `SOURCE_NOT_FOUND`: no such file, object, image or key
@@ -65,47 +67,22 @@ export interface SourceErrorDetails extends ErrorDetails {
   readonly context?: SourceErrorContext;
 }
 
-export class SourceError extends Error {
-  readonly code: SourceErrorCode;
-  readonly remedy: string | undefined;
-  readonly context: SourceErrorContext;
-
-  constructor(code: SourceErrorCode, message: string, details: SourceErrorDetails = {}) {
-    super(message, causeOf(details));
-    this.name = "SourceError";
-    this.code = code;
-    this.remedy = details.remedy;
-    this.context = details.context ?? {};
-  }
+export class SourceError extends CodedError<SourceErrorCode, SourceErrorContext> {
+  override name = "SourceError";
 }
 
-export class TargetError extends Error {
-  readonly code: TargetErrorCode;
-  readonly remedy: string | undefined;
-  readonly context: ErrorContext;
-
-  constructor(code: TargetErrorCode, message: string, details: ErrorDetails = {}) {
-    super(message, causeOf(details));
-    this.name = "TargetError";
-    this.code = code;
-    this.remedy = details.remedy;
-    this.context = details.context ?? {};
-  }
+export class TargetError extends CodedError<TargetErrorCode> {
+  override name = "TargetError";
 }
 
 /**
  * The request is invalid: a wrong flag, a missing variable, an existing target, or a source that is also the target.
  */
-export class UsageError extends Error {
-  readonly code = "USAGE";
-  readonly remedy: string | undefined;
-  readonly context: ErrorContext;
+export class UsageError extends CodedError<"USAGE"> {
+  override name = "UsageError";
 
   constructor(message: string, details: ErrorDetails = {}) {
-    super(message, causeOf(details));
-    this.name = "UsageError";
-    this.remedy = details.remedy;
-    this.context = details.context ?? {};
+    super("USAGE", message, details);
   }
 }
 
@@ -116,14 +93,10 @@ export class Interrupted extends Error {
   readonly context: ErrorContext;
 
   constructor(message = "interrupted", details: ErrorDetails = {}) {
-    super(message, causeOf(details));
+    super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.name = "Interrupted";
     this.context = details.context ?? {};
   }
-}
-
-function causeOf(details: ErrorDetails): ErrorOptions | undefined {
-  return details.cause === undefined ? undefined : { cause: details.cause };
 }
 
 /** Converts any thrown value to an Error. */
@@ -143,17 +116,30 @@ export function errnoName(error: unknown): string | undefined {
 interface Translation {
   readonly code: TargetErrorCode;
   readonly because: string;
-  readonly remedy: string;
+  readonly remedy: Remedy;
 }
 
-const NO_SPACE = "Free up space in its filesystem or pool, or choose another target.";
+const NO_SPACE = {
+  local: "Free up space in its filesystem or pool, or choose another target.",
+  pod: "Free up space in the volume or its pool, or request a larger size.",
+};
 /** A buffered write to a full thin pool can fail with EIO instead of ENOSPC. */
 const IO_ERROR = "Check the kernel log, and whether the volume's pool is full.";
-const PERMISSION = "Run as a user with write permission, or change the owner or group.";
+const PERMISSION = {
+  local: "Run as a user with write permission, or change the owner or group.",
+  pod: "The volume must be writable for user or group 107: check the driver's fsGroupPolicy, or the export's owner.",
+};
 
 const TRANSLATIONS: Readonly<Record<string, Translation>> = {
   ENOSPC: { code: "TARGET_NO_SPACE", because: "no space left", remedy: NO_SPACE },
-  EDQUOT: { code: "TARGET_NO_SPACE", because: "quota exceeded", remedy: "Raise the quota, or choose another target." },
+  EDQUOT: {
+    code: "TARGET_NO_SPACE",
+    because: "quota exceeded",
+    remedy: {
+      local: "Raise the quota, or choose another target.",
+      pod: "Raise the storage's quota, or request a larger size.",
+    },
+  },
   EFBIG: {
     code: "TARGET_TOO_SMALL",
     because: "file too large for the filesystem",

@@ -21,6 +21,7 @@ import { OvaChunks } from "./ova-chunks.ts";
 import { digestDiffers, OvaPackage } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
 import { listed, quoted } from "./shown-names.ts";
+import { advise, OPTION } from "../remedy.ts";
 
 export interface MemberChoiceOptions {
   /** `--member`: a member's whole name, its base name or OVF reference where that is unique, or the name of an OVF descriptor. */
@@ -173,7 +174,7 @@ export class MemberChoice {
     const message = `the disk ${quoted(chosen.name)} was identified only after the stream had passed it`;
     const path = [usedMember, chosen.name, this.#isOuter ? member : undefined].filter((part) => part !== undefined);
     return new FormatError("FORMAT_UNSUPPORTED", message, {
-      remedy: `Select it with --member ${listed([path.join("/")])}.`,
+      remedy: advise`Select it with ${OPTION.member} ${listed([path.join("/")])}.`,
     });
   }
 
@@ -207,7 +208,9 @@ export function checkDigest(chosen: ChosenMember, digests: ReadonlyMap<DigestAlg
   const actual = digests.get(algorithm);
   if (actual === undefined) {
     const message = `the OVA's manifest follows the disk and uses ${algorithm}, which is not computed while streaming`;
-    throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Download the OVA and convert the local file." });
+    throw new FormatError("FORMAT_UNSUPPORTED", message, {
+      remedy: { local: "Download the OVA and convert the local file.", pod: "Extract the OVA, and import its disk." },
+    });
   }
   if (actual !== hex) throw digestDiffers(chosen.name, algorithm);
 }

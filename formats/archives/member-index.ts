@@ -6,6 +6,7 @@ import type { MemberClass } from "./classify-member.ts";
 import type { ArchiveEntry } from "./compressed-archive.ts";
 import type { ClassifiedMember } from "./member-doubts.ts";
 import { listed, quoted } from "./shown-names.ts";
+import { advise, OPTION } from "../remedy.ts";
 
 /** Names are kept to the end because the descriptor may come last. This allows 65,536 names of 128 characters. */
 const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
@@ -13,7 +14,7 @@ const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
 /** The maximum number of member names kept for an error message. */
 const MAX_LISTED = 20;
 
-const NAME_IT = "Select one with --member NAME.";
+const NAME_IT = advise`Select one with ${OPTION.member}.`;
 
 /** There may be 65,536 of these, so they are small and share one shape. */
 export class IndexedMember implements ClassifiedMember {

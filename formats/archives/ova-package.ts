@@ -12,11 +12,12 @@ import { isCalled, isManifestOf, spellingsOf } from "./member-names.ts";
 import { parseOvf } from "./ova.ts";
 import type { OvfDisk } from "./ova.ts";
 import { listed, quoted } from "./shown-names.ts";
+import { advise, OPTION } from "../remedy.ts";
 
 /** Returns the digest in lower-case hex. It is injected because formats/ may not import node:crypto. */
 export type HashBytes = (algorithm: DigestAlgorithm, bytes: Uint8Array) => string;
 
-const NAME_IT = "Select one with --member NAME.";
+const NAME_IT = advise`Select one with ${OPTION.member}.`;
 
 /** How many manifests, of up to 1 MiB each, are kept until the descriptor shows which one applies. */
 const MAX_MANIFESTS = 4;

@@ -2,11 +2,11 @@
  * The errors that codecs and archives share.
  */
 import { FormatError, REMEDY } from "../errors.ts";
+import { advise, OPTION } from "../remedy.ts";
 
 const DOWNLOAD_AGAIN = { remedy: REMEDY.truncated };
 
-export const MEMORY_REMEDY =
-  "Recompress the image with a smaller dictionary or window, or run decant convert with a higher --memory-limit.";
+export const MEMORY_REMEDY = advise`Recompress the image with a smaller dictionary or window, or ${{ local: advise`raise ${OPTION.memoryLimit}`, pod: "decompress it first" }}.`;
 
 export function closedStream(): Error {
   return new Error("the stream was closed while it was read");

@@ -1,11 +1,13 @@
 /**
  * Signatures of files that are not raw disks and that decant cannot read. Readable formats are in the registries.
  */
+import { advise, OPTION } from "../remedy.ts";
+import type { Remedy } from "../remedy.ts";
 
 export interface FileType {
   /** Follows "the source is". */
   readonly name: string;
-  readonly remedy: string;
+  readonly remedy: Remedy;
   /** It is, or may contain, a disk. */
   readonly mayHoldDisk: boolean;
 }
@@ -29,7 +31,11 @@ const archive = (name: string, pattern: RegExp, command = "7z x FILE"): Signatur
   remedy: `Extract the disk first: ${command}.`,
   mayHoldDisk: false,
 });
-const other = (name: string, pattern: RegExp, remedy = "Use the path or URL of the image itself."): Signature => ({
+const other = (
+  name: string,
+  pattern: RegExp,
+  remedy: Remedy = "Use the path or URL of the image itself.",
+): Signature => ({
   name,
   pattern,
   remedy,
@@ -186,11 +192,10 @@ export const TEXT_SIGNATURES: readonly Signature[] = [
     /^version https:\/\/(?:git-lfs|hawser)\.github\.com\//,
     "Fetch the image itself: git lfs pull.",
   ),
-  other(
-    "an OVF descriptor",
-    /^(?=<).*<(?:\w+:)?Envelope\b.*ovf/s,
-    "Use --follow to read the local disk file that it names, or use that file or the whole OVA.",
-  ),
+  other("an OVF descriptor", /^(?=<).*<(?:\w+:)?Envelope\b.*ovf/s, {
+    local: advise`Use ${OPTION.follow} to read the local disk file that it names, or use that file or the whole OVA.`,
+    pod: "Use the disk file that it names, or the whole OVA.",
+  }),
   other(
     "an XML error response",
     /^(?=<).*<Error>/s,

@@ -5,7 +5,8 @@
  * Encrypted clusters would be imported as noise. An unknown incompatible feature may change the meaning of any byte.
  */
 import { ascii } from "../bytes.ts";
-import { FormatError, REMEDY } from "../errors.ts";
+import { followOr, FormatError } from "../errors.ts";
+import type { Remedy } from "../remedy.ts";
 
 const EXTERNAL_DATA_FILE = 4;
 const BACKING_NAME_SHOWN = 128;
@@ -23,7 +24,9 @@ export function refuseVersion(version: number): FormatError {
 export function refuseBackingFile(name: Uint8Array): FormatError {
   return unsupported(
     `the image is an overlay that needs the backing file ${describeBackingName(name)}`,
-    `${REMEDY.follow}, or merge the chain with qemu-img convert -O qcow2. For a backup, qemu-img may read the original's parent instead of its copy.`,
+    followOr(
+      "merge the chain with qemu-img convert -O qcow2. For a backup, qemu-img may read the original's parent instead of its copy.",
+    ),
   );
 }
 
@@ -72,6 +75,6 @@ function describeBackingName(bytes: Uint8Array): string {
   return protocol === null ? `"${text}"` : `of protocol "${protocol[0].slice(0, -1)}"`;
 }
 
-function unsupported(message: string, remedy: string): FormatError {
+function unsupported(message: string, remedy: Remedy): FormatError {
   return new FormatError("FORMAT_UNSUPPORTED", message, { remedy, context: { format: "qcow2" } });
 }

@@ -6,7 +6,7 @@
  */
 import { GIB, hasMagic, isPowerOfTwo, KIB, MIB, TIB, u64le, viewOf } from "../bytes.ts";
 import type { Parsing, SnapshotLink } from "../disk-format.ts";
-import { FormatError, REMEDY } from "../errors.ts";
+import { followOr, FormatError, REMEDY } from "../errors.ts";
 import { guidAt } from "../guid.ts";
 import type { HostFile } from "./host-file.ts";
 import { decodeParentLocator } from "./parent-locator.ts";
@@ -81,7 +81,7 @@ export function* readMetadata(file: HostFile, region: Region, allowsParent: bool
     throw new FormatError(
       "FORMAT_UNSUPPORTED",
       "the VHDX file is a differencing disk: part of its content is in a parent file",
-      { remedy: `${REMEDY.follow}, or merge it into its parent. ${REMEDY.mergeVhd}` },
+      { remedy: followOr(`merge it into its parent. ${REMEDY.mergeVhd}`) },
     );
   }
   return { ...checkedParameters(values), parent: hasParent ? yield* readParent(file, region, locator) : undefined };

@@ -7,7 +7,7 @@
 import { isAscii, isUtf8 } from "node:buffer";
 import { ascii } from "../bytes.ts";
 import type { Identity, SnapshotLink } from "../disk-format.ts";
-import { FormatError, REMEDY } from "../errors.ts";
+import { followOr, FormatError } from "../errors.ts";
 import { decodeText, toUtf8 } from "../text.ts";
 
 export const MAX_DESCRIPTOR_LENGTH = 256 * 1024; // usual: 10 KiB
@@ -25,9 +25,10 @@ const EXTENT_LINE =
   /^(?:RW|RDONLY|NOACCESS)[ \t]+(\d{1,15})[ \t]+([A-Za-z0-9]{1,20})(?:[ \t]+"([^"]*)"(?:[ \t]+(\d+))?)?/;
 const VALUE_LINE = /^([A-Za-z.]{1,40})[ \t]*=[ \t]*(.*)$/;
 
-const AS_ONE_FILE =
-  "Run decant convert --follow on the descriptor, with the other files beside it, or merge them into one file: " +
-  "vmware-vdiskmanager -r <descriptor> -t 0 <new file>, or qemu-img convert -O qcow2 <descriptor> <new file>.";
+const AS_ONE_FILE = followOr(
+  "merge the extents into one file: vmware-vdiskmanager -r <descriptor> -t 0 <new file>, or qemu-img convert -O qcow2 <descriptor> <new file>.",
+  " on the descriptor",
+);
 
 export interface DescribedExtent {
   /** `SPARSE`, `FLAT`, `ZERO`, `VMFS`, … */
@@ -206,7 +207,7 @@ export function refuseParent({ parent }: Descriptor): void {
     "FORMAT_UNSUPPORTED",
     `this VMDK is a snapshot or linked clone: it needs its parent, ${named}`,
     {
-      remedy: `${REMEDY.follow}, or consolidate it: vmware-vdiskmanager -r <this file> -t 0 <new file>.`,
+      remedy: followOr("consolidate it: vmware-vdiskmanager -r <this file> -t 0 <new file>."),
     },
   );
 }

@@ -11,7 +11,7 @@ import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hasMagic, hex, MIB, SECTOR } from "../bytes.ts";
 import type { DiskFormat, DiskImage, ExtentLink, Parsing, Warning } from "../disk-format.ts";
-import { FormatError, REMEDY } from "../errors.ts";
+import { followOr, FormatError, REMEDY } from "../errors.ts";
 import { namedRaw } from "../raw.ts";
 import {
   checkEmbeddedDescriptor,
@@ -202,6 +202,6 @@ function refuseOtherExtents(start: Uint8Array): void {
   if (!isCowd && !hasMagic(start, SE_SPARSE_MAGIC)) return;
   const type = isCowd ? "COWD, vmfsSparse" : "seSparse";
   throw new FormatError("FORMAT_UNSUPPORTED", `this VMDK is only the extent of an ESXi snapshot (${type})`, {
-    remedy: `${REMEDY.follow} on its descriptor, such as vm-000001.vmdk, or clone the disk: vmkfstools -i <disk> <new disk>.`,
+    remedy: followOr("clone the disk: vmkfstools -i <disk> <new disk>.", " on its descriptor, such as vm-000001.vmdk"),
   });
 }

@@ -7,6 +7,7 @@ import { FormatError } from "../errors.ts";
 import { plainExtent } from "../extent-list.ts";
 import { FOOTER_LENGTH } from "./footer.ts";
 import type { VhdFooter } from "./footer.ts";
+import { advise, OPTION } from "../remedy.ts";
 
 export class FixedImage implements DiskImage {
   readonly format = "vpc";
@@ -22,7 +23,9 @@ export class FixedImage implements DiskImage {
       throw new FormatError(
         "FORMAT_INVALID",
         `the footer of a fixed VHD says ${footer.currentSize} bytes (${hex(footer.currentSize)}), but ${before} bytes precede it`,
-        { remedy: "If the file is not truncated and its last 512 bytes belong to the disk, set --format to raw." },
+        {
+          remedy: advise`If the file is not truncated and its last 512 bytes belong to the disk, set ${OPTION.format} to raw.`,
+        },
       );
     }
     this.virtualSize = before;

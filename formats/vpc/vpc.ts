@@ -13,7 +13,7 @@ import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hasMagic } from "../bytes.ts";
 import type { DiskFormat, Warning } from "../disk-format.ts";
-import { FormatError, REMEDY } from "../errors.ts";
+import { followOr, FormatError, REMEDY } from "../errors.ts";
 import { decodeDynamicHeader, DYNAMIC_HEADER_COOKIE, DYNAMIC_HEADER_LENGTH, readParent } from "./dynamic-header.ts";
 import { DynamicImage } from "./dynamic.ts";
 import { FixedImage } from "./fixed.ts";
@@ -47,7 +47,7 @@ export const vpc: DiskFormat = {
     const type = diskType(footer);
     if (type === TYPE_DIFFERENCING) {
       throw new FormatError("FORMAT_UNSUPPORTED", "this VHD is a differencing disk: it needs its parent", {
-        remedy: `${REMEDY.follow}, or copy the chain to one new image with VBoxManage clonemedium. ${REMEDY.mergeVhd}`,
+        remedy: followOr(`copy the chain to one new image with VBoxManage clonemedium. ${REMEDY.mergeVhd}`),
       });
     }
     if (type === TYPE_FIXED && hostSize !== undefined) return new FixedImage(decodeFooter(footer), hostSize, length);

@@ -7,7 +7,7 @@ import { MIB } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { decodeText } from "../../formats/text.ts";
 import { UsageError } from "../errors.ts";
-import { findChecksum, parseChecksumList } from "../io/checksum-list.ts";
+import { findChecksum, joinedName, parseChecksumList } from "../io/checksum-list.ts";
 import type { Checksum } from "../io/checksum.ts";
 import { sourceTypeOf } from "../sources/registry.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
@@ -21,7 +21,7 @@ const MAX_LIST_LENGTH = 4 * MIB;
 
 export interface ChecksumFile {
   /** @throws UsageError unless the list has one checksum for the source */
-  checksumOf(source: PendingSource): Checksum;
+  checksumOf(source: PendingSource, pieces?: readonly string[]): Checksum;
   readonly notes: readonly Warning[];
 }
 
@@ -52,7 +52,10 @@ export async function readChecksumFile(
   const list = parseChecksumList(decodeText(bytes.subarray(0, length)));
   const message = `${opened.name} is signed, but the signature was not verified; gpg --verify does that`;
   return {
-    checksumOf: (image) => findChecksum(list, pathOf(image, call), opened.name),
+    checksumOf(image, pieces) {
+      const path = pathOf(image, call);
+      return findChecksum(list, path && pieces ? joinedName(list, path, pieces, opened.name) : path, opened.name);
+    },
     notes: list.isSigned ? [{ code: "SIGNATURE_NOT_VERIFIED", message }] : [],
   };
 }

@@ -37,7 +37,10 @@ function parsed<T>(parse: () => T, message: string): T {
     return parse();
   } catch {
     throw new UsageError(message, {
-      remedy: "Pass PEM files to --cert and --key. For a key with a passphrase, use --key <(openssl pkey -in FILE).",
+      remedy: {
+        command: "Pass PEM files to --cert and --key. For a key with a passphrase, use --key <(openssl pkey -in FILE).",
+        library: "Pass PEM files without a passphrase.",
+      },
     });
   }
 }

@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { performance } from "node:perf_hooks";
 import { FormatError } from "../../formats/errors.ts";
+import { advise, OPTION, wordRemedy } from "../../formats/remedy.ts";
 import { THIN_ADVICE } from "../contract/thin-advice.ts";
 import { asError, UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
@@ -30,7 +31,7 @@ import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
 import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
-const JOIN_PIECES = "If the numbered files beside it are its other pieces, use --join, else --no-join.";
+const JOIN_PIECES = advise`If the numbered files beside it are its other pieces, use ${OPTION.join}, else ${OPTION.noJoin}.`;
 const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
 
 /**
@@ -56,19 +57,22 @@ export async function convert(
       : await (
           await import("./checksum-file.ts")
         ).readChecksumFile(options.checksumFile, pending, (options.overlays ?? []).map(nameOf), call);
-  const runOptions = { ...given, checksum: listed?.checksumOf(pending) ?? given.checksum };
   const overlays =
     options.overlays?.[0] === undefined
       ? []
-      : await (await import("./overlays.ts")).probeOverlays(pending, targetName, options, call, runOptions, listed);
+      : await (await import("./overlays.ts")).probeOverlays(pending, targetName, options, call, given, listed);
   // With a checksum, a redirect from https to http is safe.
-  const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: runOptions.checksum !== undefined });
+  const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: (listed ?? given.checksum) !== undefined });
   const opened = await open();
+  const runOptions = { ...given, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
   if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
   const isPiece =
     !call.follows && options.join === undefined && opened.path !== undefined && (await mayBePiece(opened.path));
   if (isPiece)
-    call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
+    call.warnings.push({
+      code: "SOURCE_MAY_BE_PIECE",
+      message: `only ${opened.name} was read. ${wordRemedy(JOIN_PIECES, "command")}`,
+    });
   if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path, overlays.length > 0)));
   const endpoints = openEndpoints(opened, targetName, options, call);
   if (

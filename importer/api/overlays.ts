@@ -1,6 +1,7 @@
 /**
  * The option `overlays` of convert(): what it excludes, and how its sources are opened.
  */
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { MAX_OVERLAYS } from "../contract/overlay-list.ts";
 import { UsageError } from "../errors.ts";
 import { probeOverlay } from "../processor/overlays/overlay.ts";
@@ -39,9 +40,17 @@ export async function probeOverlays(
 
 function checkExclusions(target: string, { checksum, verify, resume, digest }: ConvertOptions): void {
   const exclusions = [
-    [checksum !== undefined, "one checksum cannot cover several files", "Give --checksum a list such as SHA256SUMS."],
-    [verify, "--verify compares the disk with one image", "Use --digest to get the SHA-256 of the restored disk."],
-    [resume, "a checkpoint covers one image", "Omit --resume."],
+    [
+      checksum !== undefined,
+      "one checksum cannot cover several files",
+      advise`Give ${OPTION.checksumFile} a list such as SHA256SUMS.`,
+    ],
+    [
+      verify,
+      "--verify compares the disk with one image",
+      advise`Use ${OPTION.digest} to get the SHA-256 of the restored disk.`,
+    ],
+    [resume, "a checkpoint covers one image", advise`Omit ${OPTION.resume}.`],
     [digest === true && target === NULL_TARGET, "--digest reads the disk back", "Specify a file or a block device."],
   ] as const;
   for (const [applies, reason, remedy] of exclusions) {

@@ -50,7 +50,6 @@ const RESIZE = `${PROCESS}Unable to resize disk image to requested size: `;
 const REGISTRY = `${SCRATCH}Failed to read registry image: `;
 
 const TOO_LARGE = "is larger than the reported available";
-const RAISE_SIZE = "A DataVolume's size can be raised with kubectl edit.";
 
 const CDI_WORDS =
   /^(?:virtual image size .*? available storage|no image found in image index .*? OS "\w*"|Failed to find VM disk image file in the container image|invalid checksum)/;
@@ -67,11 +66,11 @@ const BROKEN_TRANSFERS: readonly ErrorCode[] = ["SOURCE_TRUNCATED", "SOURCE_CHAN
 const MESSAGE_RULES: readonly MessageRule[] = [
   {
     codes: ["SOURCE_CHECKSUM"],
-    text: (own, { algorithm, expected, actual, of }) => {
+    text: (own, { algorithm, expected, actual, of, hashed }) => {
       const both = `expected ${text(algorithm)}:${text(expected)}, calculated ${text(algorithm)}:${text(actual)}`;
       const words = `checksum validation failed: checksum mismatch: ${both}`;
-      // The user did not supply a layer's digest, so the message must name the layer.
-      return of === undefined ? words : `${words}: ${own}`;
+      // CDI's words do not say that a layer, or a file before unpacking, was hashed.
+      return of === undefined && hashed === undefined ? words : `${words}: ${own}`;
     },
   },
   {
@@ -147,18 +146,21 @@ export function failureText(error: unknown, site: FailureSite): string {
   const code = errorCode(error);
   const context = contextOf(error);
   const words = MESSAGE_RULES.find(({ codes, when }) => codes.includes(code) && (when?.(site, context) ?? true));
-  // In a pod, these options are set through annotations.
-  const own = (errorText(error) + archiveAdvice(error, site.source)).replace(
-    /--(format|member)\b(?: NAME)?/g,
-    "the annotation decant.dev/$1",
-  );
+  const own = errorText(error, site.leadsWithCause === true ? "cluster" : "worker") + archiveAdvice(error, site.source);
   const asCdi = (cause: string): string =>
     PREFIXES[site.stage](code, site) + (words?.text(cause, context, site) ?? cause);
   if (site.leadsWithCause !== true) return asCdi(own);
+  // The limit of a filesystem on its files has an errno, and no larger volume cures it.
+  if (code === "TARGET_TOO_SMALL" && context["errno"] === undefined) return `${sizeAdvice(error)} (CDI: ${asCdi(own)})`;
   // Some causes begin in CDI's words, which are matched together with their prefix.
   const matched = asCdi(CDI_WORDS.exec(own)?.[0] ?? "").replace(/: $/, "");
-  const advice = code === "TARGET_TOO_SMALL" ? `${own.endsWith(".") ? "" : "."} ${RAISE_SIZE}` : "";
-  return own + advice + (own.includes(matched) ? "" : ` (CDI: ${matched})`);
+  return own + (own.includes(matched) ? "" : ` (CDI: ${matched})`);
+}
+
+/** For TARGET_TOO_SMALL, before CDI's text and its byte counts. */
+function sizeAdvice(error: unknown): string {
+  const size = contextOf(error)["claim"] ?? "the disk's uncompressed size";
+  return `the disk does not fit on its volume. Raise the DataVolume's size to at least ${text(size)}, with kubectl edit`;
 }
 
 /** A sentence to append if an archive has no single disk, as a volume of files that KubeVirt exported; otherwise empty. */

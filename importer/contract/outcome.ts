@@ -1,8 +1,10 @@
 /**
  * Maps error codes to exit statuses, and says whether a retry can help.
  */
-import { FormatError } from "../../formats/errors.ts";
+import { CodedError, FormatError } from "../../formats/errors.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
+import { wordRemedy } from "../../formats/remedy.ts";
+import type { Audience } from "../../formats/remedy.ts";
 import { errnoName, Interrupted, SourceError, TargetError, UsageError } from "../errors.ts";
 import type { SourceErrorCode, TargetErrorCode } from "../errors.ts";
 
@@ -83,7 +85,7 @@ export function errorCode(error: unknown): ErrorCode {
 const EXPLAINED_BY_KERNEL: readonly ErrorCode[] = ["TARGET_IO", "SOURCE_UNAVAILABLE", "INTERNAL"];
 
 /** Formats an error for users: its message, causes and remedy. */
-export function errorText(error: unknown): string {
+export function errorText(error: unknown, to: Audience = "command"): string {
   const parts = [messageOf(error)];
   const showsKernel = EXPLAINED_BY_KERNEL.includes(errorCode(error));
   let cause = error instanceof Error ? error.cause : undefined;
@@ -92,19 +94,10 @@ export function errorText(error: unknown): string {
     if (isNews && cause.message !== "" && !parts.includes(cause.message)) parts.push(cause.message);
     cause = cause.cause;
   }
-  const remedy = remedyOf(error);
+  const remedy = error instanceof CodedError ? wordRemedy(error.advice, to) : undefined;
   return remedy === undefined ? parts.join(": ") : `${parts.join(": ")}. ${remedy}`;
 }
 
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
-}
-
-function remedyOf(error: unknown): string | undefined {
-  const known =
-    error instanceof FormatError ||
-    error instanceof SourceError ||
-    error instanceof TargetError ||
-    error instanceof UsageError;
-  return known ? error.remedy : undefined;
 }

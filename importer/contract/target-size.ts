@@ -107,7 +107,7 @@ export function requireRoom(
       : `${least}${shortfall} more are needed, and a PVC of ${least}${claim}Mi would work`;
   throw new TargetError("TARGET_TOO_SMALL", message, {
     remedy: `A larger PVC is required: ${figures(volume)}, ${advice}`,
-    context: { virtualSize, available, shortfall, claim: `${claim}Mi` },
+    context: { virtualSize, available, shortfall, claim: known === "so far" ? undefined : `${claim}Mi` },
   });
 }
 

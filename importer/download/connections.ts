@@ -202,9 +202,9 @@ export class Connections {
       this.#mainUsedMs = this.#nowMs;
     } catch (error) {
       if (!this.#hasClosedFirstGet || !(error instanceof SourceError)) throw error;
-      const { code, message, remedy, context, cause } = error;
+      const { code, message, advice, context, cause } = error;
       throw new SourceError(code, message, {
-        ...(remedy && { remedy }),
+        remedy: advice,
         cause,
         context: { ...context, ranges: "unusable" },
       });

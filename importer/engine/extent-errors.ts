@@ -16,7 +16,7 @@ export function beyondEnd(offset: number): FormatError {
 export function decodingFailed(error: unknown, offset: number, hostOffset: number): unknown {
   if (!(error instanceof FormatError)) return error;
   return new FormatError(error.code, `the data for disk offset ${hex(offset)} cannot be decompressed`, {
-    remedy: error.remedy ?? REMEDY.corrupt,
+    remedy: error.advice ?? REMEDY.corrupt,
     context: { offset, hostOffset },
     cause: error,
   });

@@ -2,6 +2,8 @@
  * Maps request failures to error codes, and decides whether to retry.
  */
 import { STATUS_CODES } from "node:http";
+import { advise, OPTION } from "../../formats/remedy.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import { SourceError } from "../errors.ts";
 import type { SourceErrorCode, SourceErrorDetails } from "../errors.ts";
 import type { SourceLocation } from "./request/source-location.ts";
@@ -72,32 +74,27 @@ export function causeOf(error: unknown): Error {
   return Object.assign(new Error(reasonOf(error)), code === undefined ? {} : { code });
 }
 
-function tlsRemedy(code: string, reason: string, isOfProxy: boolean): string {
+function tlsRemedy(code: string, reason: string, isOfProxy: boolean): Remedy {
   if (code === UNKNOWN_THUMBPRINT) return THUMBPRINT_REMEDY;
   if (/wrong.version.number|packet.length.too.long/i.test(`${code} ${reason}`))
     return isOfProxy ? "The proxy does not use TLS: begin its URL with http://." : NO_TLS_REMEDY;
   return CLIENT_REFUSED.test(code) ? CLIENT_REMEDY : TLS_REMEDY;
 }
 
-const NO_TLS_REMEDY =
-  "That port does not use TLS. Correct it, or connect unencrypted with http://, or to a registry with --insecure (in a cluster: insecureRegistries).";
+const NO_TLS_REMEDY = advise`That port does not use TLS. Correct it, or connect unencrypted with http://, or to a registry with ${OPTION.insecureRegistry}.`;
 
-const TLS_REMEDY =
-  "Pass the certificate of its issuing CA with --cacert (in a cluster: certConfigMap), or disable TLS certificate verification.";
+const TLS_REMEDY = advise`Pass the certificate of its issuing CA with ${OPTION.cacert}, or disable TLS certificate verification.`;
 
 /** Alerts come from the server. TLS 1.2 has none of its own for a missing certificate. */
 const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;
-const CLIENT_REMEDY = "If the server requires a client certificate, pass one that it accepts with --cert and --key.";
+const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: advise`pass one that it accepts with ${OPTION.cert}`, pod: "download the image yourself and upload it" }}.`;
 
-const THUMBPRINT_REMEDY =
-  "If the server's console shows that thumbprint, pass it with --thumbprint; or pass the CA certificate with --cacert " +
-  "(in a cluster: thumbprint or certConfigMap).";
+const THUMBPRINT_REMEDY = advise`If the server's console shows that thumbprint, pass it with ${OPTION.thumbprint}; or pass the CA certificate with ${OPTION.cacert}.`;
 
 export function stallFailure(location: SourceLocation, limitMs: number, proxy?: URL): Failure {
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
   const message = `${location.nameWithMirror} timed out: no data for ${limitMs / 1000} seconds${by}`;
-  const remedy =
-    "If the server needs longer, as a proxy does that fetches the whole file first, raise --stall-timeout.";
+  const remedy = advise`If the server needs longer, as a proxy does that fetches the whole file first, raise ${OPTION.stallTimeout}.`;
   return failureOf(location, true, "SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } });
 }
 
@@ -178,7 +175,7 @@ function remedyFor(
   headers: ResponseHeaders,
   location: SourceLocation,
   asRegistry: boolean,
-): string | undefined {
+): Remedy | undefined {
   if (status === 407) return PROXY_REMEDY;
   // nginx reports a missing certificate only after the handshake.
   if (status === 400 && location.current.protocol === "https:" && headers.get("server")?.startsWith("nginx"))
@@ -187,7 +184,7 @@ function remedyFor(
   const challenge = headers.get("www-authenticate") ?? "";
   const isRegistry = /^\s*bearer\b.*\bservice=/i.test(challenge) || /^\/v2(\/|$)/.test(location.first.pathname);
   if (isRegistry && !asRegistry)
-    return `This looks like a container registry: specify the image as docker://${location.first.host}/NAME:TAG.`;
+    return advise`This looks like a container registry: specify the image${{ local: "", pod: " in source.registry" }} as docker://${location.first.host}/NAME:TAG.`;
   return codeFor(status) === "SOURCE_DENIED"
     ? "Check the credentials, or whether a signed URL has expired."
     : undefined;

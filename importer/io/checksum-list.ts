@@ -2,6 +2,7 @@
  * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD, OpenSSL and PowerShell, plain or clearsigned.
  */
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import { HEX_LENGTHS } from "./checksum.ts";
 import type { Checksum } from "./checksum.ts";
@@ -22,6 +23,8 @@ const MAX_ENTRIES = 50_000;
 
 /** In the name of one build, or of a link to the newest. */
 const BUILD_OR_ALIAS = /(?:build|snapshot)[._-]?\d|current|latest/i;
+
+const PIECE_SUFFIX = /(?:[._-]part)?[._-]?(?:\d+|aa+)$/i;
 
 const SEPARATOR = /[/\\]/;
 
@@ -61,7 +64,7 @@ export function parseChecksumList(text: string): ChecksumList {
 export function findChecksum({ entries }: ChecksumList, file: string | undefined, listName: string): Checksum {
   if (entries.length === 0) throw new UsageError(`${listName} contains no MD5, SHA-1, SHA-256 or SHA-512 checksum`);
   const names = [...new Set(entries.map(({ name }) => name))];
-  const remedy = "Pass the checksum itself to --checksum.";
+  const remedy = advise`Pass the checksum itself to ${OPTION.checksum}.`;
   if (file === undefined && names.length > 1) {
     throw new UsageError(`${listName} lists several files, and the source has no file name`, { remedy });
   }
@@ -79,6 +82,26 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
     throw new UsageError(`${listName} has different checksums for ${shown}`, { remedy });
   }
   return { algorithm: first.algorithm, hex: first.hex };
+}
+
+/**
+ * The name under which a list has the sum of joined pieces: that of the file before it was split, or else `first`.
+ * @throws UsageError if it has only sums of single pieces
+ */
+export function joinedName(
+  { entries }: ChecksumList,
+  first: string,
+  pieces: readonly string[],
+  listName: string,
+): string {
+  const has = (file: string): boolean =>
+    entries.some(({ name }) => closeness(name, file.split(SEPARATOR).reverse()) > 0);
+  const whole = first.replace(PIECE_SUFFIX, "");
+  if (whole !== first && has(whole)) return whole;
+  if (!has(pieces[1] ?? "")) return first;
+  throw new UsageError(`${listName} has a checksum for each piece, but decant hashes them as one file`, {
+    remedy: advise`Check the pieces first, as with sha256sum -c, and then omit ${OPTION.checksumFile}.`,
+  });
 }
 
 /** Text outside the signed part is ignored: someone who checked the signature has not checked that (RFC 9580, 7). */

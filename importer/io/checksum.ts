@@ -67,17 +67,20 @@ export class ChecksummedStream implements ByteStream {
 
   /**
    * Reads what is left of the stream and compares.
+   * @param wrappers of the image, outermost first
    * @throws SourceError SOURCE_CHECKSUM
    */
-  async verify(): Promise<void> {
+  async verify([wrapper]: readonly string[] = []): Promise<void> {
     const rest = new Uint8Array(64 * 1024);
     while (!this.#ended) await this.read(rest);
     const actual = this.#hash.digest("hex");
     if (actual === this.#expected.hex) return;
     const { algorithm, hex } = this.#expected;
+    const hashed =
+      wrapper && `The ${wrapper} file was hashed as it is stored, so a checksum of the unpacked image cannot match. `;
     throw new SourceError("SOURCE_CHECKSUM", `the source's ${algorithm} is ${actual}, not ${hex}`, {
-      remedy: "Check the URL and the checksum; if both are right, the file is corrupt. No disk was kept.",
-      context: { algorithm, expected: hex, actual },
+      remedy: `${hashed ?? "The whole source was hashed as it is stored. "}Check the source and the checksum; if both are right, the file is corrupt. No disk was kept.`,
+      context: { algorithm, expected: hex, actual, ...(wrapper && { hashed: wrapper }) },
     });
   }
 

@@ -4,6 +4,7 @@
  * That needs an uncompressed file. With a checksum the first reading is a stream, so the file is opened again beside
  * it.
  */
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { UsageError } from "../errors.ts";
 import { unwrapFile } from "../unwrap/unwrap.ts";
@@ -32,7 +33,6 @@ export async function openSecondReading(
   if (again) await unwrapped.stream?.close();
   if (!isRequired) return undefined;
   throw new UsageError("--digest with null: needs a source that can be read twice: an uncompressed file", {
-    remedy:
-      "For other sources, use --checksum to verify the input, or --digest with a file or device target to hash the output.",
+    remedy: advise`For other sources, use ${OPTION.checksum} to verify the input, or ${OPTION.digest} with a file or device target to hash the output.`,
   });
 }

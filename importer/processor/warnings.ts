@@ -3,6 +3,7 @@
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Totals } from "../engine/threads/counters.ts";
 import { LOCKED_NOTE } from "../targets/target-locks.ts";
 import type { RunOptions } from "./run-options.ts";
@@ -44,7 +45,7 @@ export function checkStrict(warnings: readonly Warning[], { strict }: RunOptions
   const first = warnings.find((warning) => !isAboutOptions(warning));
   if (first === undefined || !strict) return;
   throw new FormatError("FORMAT_INVALID", `${first.message} [${first.code}]`, {
-    remedy: "Without --strict this is a warning.",
+    remedy: advise`Without ${OPTION.strict} this is a warning.`,
     context: { warnings: warnings.map((warning) => warning.code) },
   });
 }

@@ -5,6 +5,7 @@ import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { SourceError, UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { JoinedFiles } from "../io/joined-files.ts";
@@ -42,7 +43,7 @@ export async function joinPieces(
         `only ${source.name} was read; if it continues ${quoted(start)}, give that as the source with --join, else use --no-join`,
       );
     throw new UsageError(`${source.name} is not the first piece`, {
-      remedy: `Give ${quoted(start)} as the source, or use --no-join to read this file alone.`,
+      remedy: advise`Give ${quoted(start)} as the source, or use ${OPTION.noJoin} to read this file alone.`,
     });
   }
   if (verdict === "whole") return undefined;
@@ -53,7 +54,7 @@ export async function joinPieces(
     );
   if (verdict === "unclear") {
     throw new UsageError(`cannot tell whether ${quoted(second)} continues ${source.name} or is another disk`, {
-      remedy: "Use --join to join them, or --no-join to read this file alone.",
+      remedy: advise`Use ${OPTION.join} to join them, or ${OPTION.noJoin} to read this file alone.`,
     });
   }
   const directory = new ImageDirectory(first, options);
@@ -73,7 +74,7 @@ export async function joinPieces(
     throw incomplete(
       `the last piece is missing: the ${required.name} describes ${required.minSize} bytes, not ${size}`,
     );
-  const whole = { ...source, name, size, file: joined, stream: () => new FileStream(joined) };
+  const whole = { ...source, name, size, pieces: names, file: joined, stream: () => new FileStream(joined) };
   return verdict === "pieces"
     ? whole
     : withDoubt(whole, `${name} were joined; use --no-join if they are separate disks, else --join`);
@@ -86,6 +87,6 @@ function withDoubt(source: Source, message: string): Source {
 
 function incomplete(message: string): SourceError {
   return new SourceError("SOURCE_TRUNCATED", message, {
-    remedy: "Put every piece, whole, into the same directory, or use --no-join to read one file alone.",
+    remedy: advise`Put every piece, whole, into the same directory, or use ${OPTION.noJoin} to read one file alone.`,
   });
 }

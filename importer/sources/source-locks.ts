@@ -2,6 +2,8 @@
  * Keeps a local source from being read while QEMU writes to it, and notices other writers.
  */
 import type { Warning } from "../../formats/disk-format.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import { SourceError } from "../errors.ts";
 import { fileVersion } from "../system/file-version.ts";
 import { lockHolder, lockImage } from "../system/image-locks.ts";
@@ -13,10 +15,13 @@ export type Locking = "lock" | "share";
 export class SourceLocks {
   readonly warnings: Warning[] = [];
   readonly #locking: Locking;
-  readonly #remedy: string;
+  readonly #remedy: Remedy;
   readonly #files: { readonly fd: number; readonly name: string; readonly version: string | undefined }[] = [];
 
-  constructor(locking: Locking, remedy = "Shut down the virtual machine, or use --force-share to read it anyway.") {
+  constructor(
+    locking: Locking,
+    remedy = advise`Shut down the virtual machine, or use ${OPTION.forceShare} to read it anyway.`,
+  ) {
     this.#locking = locking;
     this.#remedy = remedy;
   }

@@ -13,6 +13,8 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
   readonly name: string;
   /** The local path of a file or device, used to check that the source is not the target. */
   readonly path: string | undefined;
+  /** The file names, if numbered pieces were joined. */
+  readonly pieces?: readonly string[];
   /** The stored size in bytes; undefined if unknown until the stream ends. */
   readonly size: number | undefined;
   /** Undefined if the source is a stream. */

@@ -282,9 +282,9 @@ export class BlockDeviceTarget implements Target {
     try {
       yield* this.#zeroing.clear(ranges);
     } catch (error) {
-      if (!(error instanceof TargetError) || error.remedy === undefined) throw error;
-      const { code, message, remedy, context, cause } = error;
-      throw new TargetError(code, message, { remedy: remedy + this.#thinAdvice(), context, cause });
+      if (!(error instanceof TargetError) || error.advice === undefined) throw error;
+      const { code, message, advice, context, cause } = error;
+      throw new TargetError(code, message, { remedy: [advice, this.#thinAdvice()], context, cause });
     }
   }
 
@@ -366,14 +366,10 @@ export class BlockDeviceTarget implements Target {
 
   #fits(size: number): void {
     if (alignUp(size, this.sectorSize) <= this.capacity) return;
-    throw new TargetError(
-      "TARGET_TOO_SMALL",
-      `the disk (${size} bytes) does not fit on ${this.name} (${this.capacity} bytes)`,
-      {
-        remedy: "Choose a larger device.",
-        context: { path: this.name, size, capacity: this.capacity },
-      },
-    );
+    throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${this.name}`, {
+      remedy: `Choose a larger device: the disk has ${size} bytes, and this one ${this.capacity}.`,
+      context: { path: this.name, size, capacity: this.capacity },
+    });
   }
 
   #readDevice(into: Uint8Array, offset: number): number {

@@ -9,6 +9,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { isZero } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { canUseDirectIo } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../errors.ts";
 import { isUnsupported, kernelError } from "../system/kernel.ts";
@@ -325,7 +326,10 @@ class FileTarget implements Target {
     const free = bavail * bsize;
     if (size - allocated <= free) return;
     throw new TargetError("TARGET_NO_SPACE", `${this.name} needs ${size} bytes, and its filesystem has ${free} left`, {
-      remedy: "Free up space, choose a target on a larger filesystem, or omit --preallocate.",
+      remedy: {
+        local: advise`Free up space, choose a target on a larger filesystem, or omit ${OPTION.preallocate}.`,
+        pod: "Free up space on the volume's filesystem, or create the DataVolume without preallocation.",
+      },
       context: { path: this.name, size, free },
     });
   }
@@ -386,7 +390,7 @@ class FileTarget implements Target {
 
 export function targetExists(name: string, cause?: unknown): UsageError {
   return new UsageError(`${name} already exists`, {
-    remedy: "Use --force to replace it; its current contents are then lost.",
+    remedy: advise`Use ${OPTION.force} to replace it; its current contents are then lost.`,
     context: { path: name },
     cause,
   });

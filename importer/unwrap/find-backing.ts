@@ -7,6 +7,7 @@ import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { SourceError } from "../errors.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { baseName, likelyPaths, onlyOne } from "./find-parent.ts";
@@ -73,9 +74,9 @@ function unverified(file: string, child: ImageFilePart, how: string): Warning {
 function outside(name: string, child: ImageFilePart, copy: string | undefined): FormatError {
   const original = allowing(folderOf(name));
   const other = copy === undefined ? "" : `, perhaps ${quoted(folderOf(copy))}`;
-  const caveat = `If ${nameOf(child)} is a backup or copy, that file may have changed: pass the exact directory of its copy to --follow-dir${other}.`;
+  const caveat = advise`If ${nameOf(child)} is a backup or copy, that file may have changed: pass the exact directory of its copy to ${OPTION.followDir}${other}.`;
   return new FormatError("FORMAT_UNSUPPORTED", `${quoted(name)} is outside the image's directory`, {
     ...(copy === undefined && original),
-    remedy: `${caveat} ${original.remedy}`,
+    remedy: advise`${caveat} ${original.remedy ?? ""}`,
   });
 }

@@ -7,6 +7,7 @@ import path from "node:path";
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import type { DiskFormat, Identity, SnapshotLink, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
@@ -92,7 +93,7 @@ export function onlyOne(files: readonly string[], child: ImageFilePart): string 
   const [first] = files;
   if (first === undefined || files.every((file) => file === first || isSameStorage(file, first))) return first;
   throw new FormatError("FORMAT_INVALID", `several files could be the parent of ${nameOf(child)}: ${listed(files)}`, {
-    remedy: "Give --follow-dir only the parent's own directory, or copy the image and its own parents to a new one.",
+    remedy: advise`Give ${OPTION.followDir} only the parent's own directory, or copy the image and its own parents to a new one.`,
   });
 }
 

@@ -12,6 +12,7 @@ import type { FilePart, RandomAccess } from "../io/random-access.ts";
 import { Resources } from "../system/resources.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import type { ErrorDetails } from "../../formats/errors.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 
 /** A split VMDK of 8 TiB. */
 const MAX_FILES = 4096;
@@ -178,9 +179,9 @@ export function folderOf(file: string): string {
 /** The remedy for a file elsewhere. The command line makes a whole command of `followDir`. */
 export function allowing(folder: string | undefined): ErrorDetails {
   if (folder === undefined || folder.length > MAX_SUGGESTED_LENGTH || /\p{C}/u.test(folder))
-    return { remedy: "Name the directory that holds it with --follow-dir." };
+    return { remedy: advise`Name the directory that holds it with ${OPTION.followDir}.` };
   return {
-    remedy: `If the image may read any file in ${quoted(folder)}, allow that with --follow-dir.`,
+    remedy: advise`If the image may read any file in ${quoted(folder)}, allow that with ${OPTION.followDir}.`,
     context: { followDir: folder },
   };
 }
@@ -220,6 +221,6 @@ export function nameOf(part: ImageFilePart): string {
 
 function notAllowed(message: string): FormatError {
   return new FormatError("FORMAT_UNSUPPORTED", message, {
-    remedy: "--follow reads only regular files; qemu-img convert also reads devices and network storage.",
+    remedy: "decant follows references only to regular files; qemu-img convert also reads devices and network storage.",
   });
 }

@@ -4,6 +4,7 @@
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { diskFormats } from "../../formats/registry.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { requireChecksum, unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
@@ -98,7 +99,7 @@ export function namedFormat({ format }: WorkerConfig): RunOptions["format"] {
   const known = names.find((name) => name === format);
   if (format === undefined || known !== undefined) return known;
   throw new UsageError(`unknown disk format ${quoted(format)}`, {
-    remedy: `Set --format to one of ${names.join(", ")}.`,
+    remedy: advise`Set ${OPTION.format} to one of ${names.join(", ")}.`,
   });
 }
 

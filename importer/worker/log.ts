@@ -94,5 +94,5 @@ function redacted(line: string, secrets: readonly string[]): string {
 function describe(error: unknown): LogFields {
   const code = errorCode(error);
   const stack = code === "INTERNAL" && error instanceof Error ? error.stack : undefined;
-  return { error: errorText(error), code, stack };
+  return { error: errorText(error, "worker"), code, stack };
 }

@@ -88,7 +88,7 @@ describe("TLS", { skip: requireTools("openssl") }, () => {
   it("suggests a client certificate for nginx's 400", () =>
     withAuthority(({ tls, cacert }) =>
       withServer({ bytes, tls, fault: () => ({ status: 400, headers: { server: "nginx/1.22.1" } }) }, ({ origin }) =>
-        assert.rejects(imported(origin, { cacert }), { remedy: /--cert and --key/ }),
+        assert.rejects(imported(origin, { cacert }), { remedy: /options cert and key/ }),
       ),
     ));
 

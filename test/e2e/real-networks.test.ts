@@ -213,7 +213,7 @@ describe("https", { skip: requireTools("openssl") }, () => {
       await assert.rejects(inspect(origin, { env: { AWS_CA_BUNDLE: cacert } }), {
         code: "SOURCE_TLS",
         message: /^(?!.*use-system-ca)/,
-        remedy: /--cacert/,
+        remedy: /the option cacert/,
       });
     });
   });

@@ -218,7 +218,7 @@ describe("decant convert refuses, and changes no file, for", { skip: requireTool
           assertRefused(
             await decant.ended,
             4,
-            new RegExp(`disk \\(8388608 bytes\\) does not fit on ${device} \\(1048576 bytes\\)\\. Choose a larger`),
+            new RegExp(`disk does not fit on ${device}\\. Choose a larger .* 8388608 bytes, .* 1048576`),
           );
           assert.ok(readFileSync(backing).equals(old));
         });
@@ -235,7 +235,7 @@ describe("decant convert refuses, and changes no file, for", { skip: requireTool
       const old = readFileSync(backing);
       const decant = startDecant(["convert", "-", device], { stdin: "pipe" });
       decant.child.stdin?.end(large);
-      assertRefused(await decant.ended, 4, /disk \(17592186044416 bytes\)/);
+      assertRefused(await decant.ended, 4, /disk has 17592186044416 bytes/);
       assert.ok(readFileSync(backing).equals(old));
     });
   });

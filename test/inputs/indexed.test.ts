@@ -137,6 +137,6 @@ describe("a split VMDK in an archive", { skip }, () => {
 
   it("a compressed tar is refused with the advice to use --follow", async () => {
     const archive = make(`${splitVmdk("Sparse")}; tar -czf out vm`);
-    await assert.rejects(convert(archive, "null:"), { code: "FORMAT_UNSUPPORTED", remedy: /--follow/ });
+    await assert.rejects(convert(archive, "null:"), { code: "FORMAT_UNSUPPORTED", remedy: /the option follow/ });
   });
 });

@@ -138,7 +138,7 @@ describe("numbered pieces with --follow", { skip }, () => {
     const { warnings } = await convert(buildFile("d.00", split), "null:");
     assert.match(warnings.find(({ code }) => code === "SOURCE_MAY_BE_PIECE").message, /--join/);
     const compressed = buildFile("g.aa", "gzip < disk.img | split -b 100k - g.");
-    await assert.rejects(convert(compressed, "null:"), { code: "FORMAT_CORRUPT", remedy: /--join/ });
+    await assert.rejects(convert(compressed, "null:"), { code: "FORMAT_CORRUPT", remedy: /the option join/ });
   });
 
   it("refuses a later piece", async () => {
@@ -398,7 +398,7 @@ describe("an OVF descriptor with --follow", { skip }, () => {
   });
 
   it("is refused without --follow, and the remedy suggests it", async () => {
-    await assert.rejects(convert(buildFile("vm.ovf", "", files), "null:"), { remedy: /--follow/ });
+    await assert.rejects(convert(buildFile("vm.ovf", "", files), "null:"), { remedy: /the option follow/ });
   });
 });
 

@@ -83,7 +83,7 @@ for (const kind of ["vmfsSparse", "seSparse", "vhdx", "vhd", "vdi"] as const) {
   describe(`a ${kind} snapshot`, () => {
     it("is read with its parents, also from a subdirectory, and refused without --follow", () =>
       withChain(kind, async (site) => {
-        await assert.rejects(convert(site.top, site.raw), { code: "FORMAT_UNSUPPORTED", remedy: /--follow/ });
+        await assert.rejects(convert(site.top, site.raw), { code: "FORMAT_UNSUPPORTED", remedy: /the option follow/ });
         await assert.rejects(convert(fs.createReadStream(site.top), site.raw, follow), { code: "FORMAT_UNSUPPORTED" });
         await assertRead(site);
         const { chain = [] } = await inspect(site.top, { follow: true });
@@ -399,7 +399,7 @@ describe("a VirtualBox snapshot", () => {
         execFileSync("qemu-io", ["-c", write, file]);
         edit(file, (bytes) => bytes.write(`\nddb.uuid.${key}="${uuid}"\n`, bytes.indexOf(0, 512)));
       }
-      await assert.rejects(convert(top, raw), { code: "FORMAT_UNSUPPORTED", remedy: /--follow/ });
+      await assert.rejects(convert(top, raw), { code: "FORMAT_UNSUPPORTED", remedy: /the option follow/ });
       await convert(top, raw, follow);
       assert.ok(fs.readFileSync(raw).equals(Buffer.alloc(MIB, 1).fill(2, 0, 65_536)));
       assert.deepEqual(await warningsOf(base), ["SOURCE_HAS_SNAPSHOT"]);

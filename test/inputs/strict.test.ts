@@ -18,7 +18,11 @@ async function assertOnlyStrictFails(code: string, source: string) {
   await withTemporaryFolder(async (folder) => {
     const target = path.join(folder, "disk.raw");
     const strict = convert(source, target, { strict: true });
-    await assert.rejects(strict, { code: "FORMAT_INVALID", message: new RegExp(code), remedy: /Without --strict/ });
+    await assert.rejects(strict, {
+      code: "FORMAT_INVALID",
+      message: new RegExp(code),
+      remedy: /Without the option strict/,
+    });
     assert.deepEqual(fs.readdirSync(folder), []);
     assert.equal((await convert(source, target)).warnings[0]?.code, code);
   });

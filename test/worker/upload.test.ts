@@ -91,7 +91,7 @@ describe("a POST to the upload worker", options, () => {
           buildTar(["a", "b"].map((name) => ({ name, content: Buffer.from("text") }))),
           {},
           "FORMAT_UNSUPPORTED",
-          /--member NAME\. .* set contentType: archive/,
+          /upload --member or the annotation .* set contentType: archive/,
         ],
         [sampleBytes("qcow2/backing-file.qcow2"), {}, "FORMAT_UNSUPPORTED", /backing file/],
         [Buffer.from(gzip).fill(0, MIB, MIB + 9), {}, "FORMAT_CORRUPT", /gzip/],

@@ -18,6 +18,7 @@ import { decodeFolder, usesProgramFilter } from "./coders.ts";
 import { invalidHeader } from "./header-reader.ts";
 import { encodedHeaderFolder, parseHeader, START_HEADER_LENGTH } from "./header.ts";
 import type { Folder, SevenZipHeader } from "./header.ts";
+import { advise, OPTION } from "../../remedy.ts";
 
 /** Applies to the packed and the unpacked header; enough for about 30,000 files. */
 const MAX_HEADER_LENGTH = 4 * MIB;
@@ -106,7 +107,7 @@ function headerLocation(bytes: Buffer): HeaderLocation {
 /** Volumes are plain pieces of one file, so nothing tells the first from a truncated archive. */
 function endsBeforeHeader(): FormatError {
   return new FormatError("FORMAT_CORRUPT", "the 7z archive is truncated, or is the first of several volumes", {
-    remedy: "Download it again. Read local volumes with --follow, or join them: cat FILE.7z.0* > FILE.7z.",
+    remedy: advise`Download it again. ${{ local: advise`Read local volumes with ${OPTION.follow}, or`, pod: "If it has volumes," }} join them: cat FILE.7z.0* > FILE.7z.`,
   });
 }
 
@@ -116,7 +117,10 @@ async function fetchRange(start: number, end: number, file: ArchiveFile | undefi
       "FORMAT_UNSUPPORTED",
       "a 7z archive has its index at the end and cannot be read as a stream",
       {
-        remedy: "Use a local file or a server that supports range requests, or extract it first: 7z x FILE.",
+        remedy: {
+          local: "Use a local file or a server that supports range requests, or extract it first: 7z x FILE.",
+          pod: "Extract it first: 7z x FILE.",
+        },
       },
     );
   }

@@ -352,7 +352,7 @@ function alreadyPassed(offset: number): FormatError {
     "FORMAT_UNSUPPORTED",
     `the image refers back to offset ${hex(offset)}, which the stream has passed`,
     {
-      remedy: "Use a local file or a server that supports range requests.",
+      remedy: REMEDY.ranges,
     },
   );
 }

@@ -2,7 +2,7 @@
  * Extents whose bytes have not arrived yet, the lowest host offset first: a binary heap of sorted, packed runs.
  */
 import { MIB } from "../../../formats/bytes.ts";
-import { FormatError } from "../../../formats/errors.ts";
+import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import { ExtentRun, RUN_EXTENTS } from "./extent-run.ts";
 import type { DataExtent } from "../jobs/planner.ts";
 
@@ -57,7 +57,7 @@ export class FutureExtents {
       throw new FormatError(
         "FORMAT_OUT_OF_BOUNDS",
         `the image's tables list more than ${MAX_FUTURE_LENGTH / MIB} MiB of extents ahead of their data, too many for a stream`,
-        { remedy: "Use a local file or a server that supports range requests." },
+        { remedy: REMEDY.ranges },
       );
     }
     let at = this.#heap.push(run) - 1;

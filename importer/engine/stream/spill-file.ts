@@ -5,6 +5,7 @@
 import fs from "node:fs";
 import type { Spill } from "../../io/spill.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { advise, OPTION } from "../../../formats/remedy.ts";
 import { toTargetError } from "../../errors.ts";
 import { openUnnamed } from "../../io/temporary-file.ts";
 
@@ -27,7 +28,7 @@ export function spillInto(folder: SpillLocation): Spill {
       "FORMAT_UNSUPPORTED",
       "the image's tables follow its data, so reading it as a stream needs a spill file",
       {
-        remedy: "Use a local file, or specify a directory with --scratch.",
+        remedy: advise`Use a local file, or specify a directory with ${OPTION.scratch}.`,
       },
     );
   }

@@ -6,13 +6,14 @@ import type { FormatErrorCode } from "../../../formats/errors.ts";
 import { asError, SourceError, TargetError } from "../../errors.ts";
 import type { SourceErrorCode, TargetErrorCode } from "../../errors.ts";
 import type { ErrorContext } from "../../../formats/errors.ts";
+import type { Remedy } from "../../../formats/remedy.ts";
 
 export interface ThreadError {
   readonly name: string;
   readonly message: string;
   readonly stack: string | undefined;
   readonly code: string | undefined;
-  readonly remedy: string | undefined;
+  readonly remedy: Remedy | undefined;
   readonly context: ErrorContext;
   readonly cause: ThreadError | undefined;
 }
@@ -27,7 +28,7 @@ export function describeError(error: unknown, depth = 0): ThreadError {
     message: shown.message,
     stack: shown.stack,
     code: "code" in shown && typeof shown.code === "string" ? shown.code : undefined,
-    remedy: known ? error.remedy : undefined,
+    remedy: known ? error.advice : undefined,
     context: known ? error.context : {},
     cause: shown.cause === undefined || depth === MAX_CAUSES ? undefined : describeError(shown.cause, depth + 1),
   };
@@ -36,7 +37,7 @@ export function describeError(error: unknown, depth = 0): ThreadError {
 export function reviveError(plain: ThreadError): Error {
   const details = {
     context: plain.context,
-    ...(plain.remedy === undefined ? {} : { remedy: plain.remedy }),
+    remedy: plain.remedy,
     ...(plain.cause === undefined ? {} : { cause: reviveError(plain.cause) }),
   };
   switch (plain.name) {

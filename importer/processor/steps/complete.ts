@@ -21,7 +21,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   if (state.outcome === "unpacked") return unpackedCompletion(state);
   const { options, target, signal } = context;
   const { input, output, virtualSize, finalSize, spilledBytes } = state;
-  await input.checksummed?.verify();
+  await input.checksummed?.verify(input.unwrapped.wrappers);
   await context.source.verify?.();
   const totals = output.outlet.pool.totals();
   const warnings = [

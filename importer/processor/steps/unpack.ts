@@ -18,7 +18,7 @@ export async function unpack(
   const kept = storageFolders(folder);
   const unpacked = await unpackArchive(stream, { folder, kernel: loadKernel(), signal });
   try {
-    await input.checksummed?.verify();
+    await input.checksummed?.verify(input.unwrapped.wrappers);
   } catch (error) {
     if (error instanceof SourceError && error.code === "SOURCE_CHECKSUM") clearFolder(folder, kept);
     throw error;

@@ -10,6 +10,7 @@ import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { advise, OPTION } from "../../../formats/remedy.ts";
 import { PeekedStream } from "../../io/peeked-stream.ts";
 import type { ImageStore } from "./image-store.ts";
 import type { Descriptor, ImageManifest } from "./manifest.ts";
@@ -94,7 +95,7 @@ export function chooseBlob(manifest: ImageManifest, selector: string | undefined
   if (only !== undefined && blobs.length === 1) return only;
   if (first === undefined) throw noSuchFile(selector ?? "", names);
   throw new FormatError("FORMAT_UNSUPPORTED", `the artifact contains ${fitting.length} files: ${listed(names)}`, {
-    remedy: "Select one with --member NAME, which also accepts a digest or an annotation value.",
+    remedy: advise`Select one with ${OPTION.member}, which also accepts a digest or an annotation value.`,
     context,
   });
 }

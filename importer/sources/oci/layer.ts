@@ -141,7 +141,7 @@ function ofLayer(error: unknown, { digest }: Descriptor, offset: number): unknow
     ? error.message
     : `layer ${digest.text}, at byte ${offset}: ${error.message}`;
   const details = {
-    ...(error.remedy === undefined ? {} : { remedy: error.remedy }),
+    remedy: error.advice,
     context: { ...error.context, layer: digest.text, layerOffset: offset },
     cause: error.cause,
   };

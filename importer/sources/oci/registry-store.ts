@@ -6,6 +6,7 @@
  * downloads are resumed.
  */
 import { createHash } from "node:crypto";
+import { advise } from "../../../formats/remedy.ts";
 import { SourceError } from "../../errors.ts";
 import { readDocument } from "../../http/document.ts";
 import type { Document } from "../../http/document.ts";
@@ -152,8 +153,7 @@ export class RegistryStore implements ImageStore {
     }
     if (status === 400) return new SourceError("SOURCE_UNAVAILABLE", message, { context });
     return new SourceError("SOURCE_DENIED", message, {
-      remedy:
-        "Check the credentials (docker login; in a cluster: secretRef) and the image name: registries also deny access to images that do not exist.",
+      remedy: advise`Check the credentials (${{ local: "docker login", pod: "secretRef" }}) and the image name: registries also deny access to images that do not exist.`,
       context,
     });
   }

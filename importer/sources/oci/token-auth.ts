@@ -149,9 +149,9 @@ function ofTokenService(error: unknown): unknown {
   const message = `the registry's token service failed: ${error.message}`;
   if (error instanceof FormatError)
     return new SourceError("SOURCE_UNAVAILABLE", message, { context: { transient: true } });
-  const { code, remedy, cause, context } = error;
+  const { code, advice, cause, context } = error;
   return new SourceError(code, message, {
-    ...(remedy && { remedy }),
+    remedy: advice,
     cause,
     context: { ...context, tokenService: true },
   });

@@ -97,7 +97,10 @@ function fromName(text: string, region: string | undefined, { env }: S3Settings)
   const [, bucket = "", key = ""] = /^s3:\/\/([^/]*)\/?(.*)$/is.exec(text) ?? [];
   if (bucket.includes("@")) {
     throw new UsageError("an s3:// URL must not contain credentials", {
-      remedy: "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile.",
+      remedy: {
+        local: "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile.",
+        pod: "Put the keys in the Secret of secretRef.",
+      },
     });
   }
   const named = env["AWS_ENDPOINT_URL_S3"] || env["AWS_ENDPOINT_URL"] || undefined;

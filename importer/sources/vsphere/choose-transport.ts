@@ -1,6 +1,8 @@
 /**
  * Opens a disk by an export lease, or from its datastore if something prevents the export.
  */
+import { advise } from "../../../formats/remedy.ts";
+import type { Remedy } from "../../../formats/remedy.ts";
 import { SourceError } from "../../errors.ts";
 import type { SourceErrorCode } from "../../errors.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
@@ -29,7 +31,7 @@ interface OpenTransport {
 /** Why there is no export. */
 interface Obstacle {
   readonly code: SourceErrorCode;
-  readonly remedy: string;
+  readonly remedy: Remedy;
 }
 
 /** Holds no lease if it fails. @throws SourceError, Interrupted */
@@ -53,7 +55,7 @@ export async function chooseTransport(chosen: ChosenDisk): Promise<OpenTransport
 /** Undefined for any other failure, which may mean that the VM is changing. */
 function obstacleOf(error: SourceError, { scope, state }: ChosenDisk): Obstacle | undefined {
   const denied = (remedy: string): Obstacle => ({ code: "SOURCE_DENIED", remedy });
-  if (error.context["hostUnreachable"] === true) return { code: error.code, remedy: error.remedy ?? "" };
+  if (error.context["hostUnreachable"] === true) return { code: error.code, remedy: error.advice ?? "" };
   switch (faultType(error) ?? "") {
     case "NoPermission":
       return denied("Allow the export, which needs the privilege VApp.Export on the VM.");
@@ -87,10 +89,11 @@ async function openFromDatastore(chosen: ChosenDisk, why: string, obstacle: Obst
     return { transport, how: `datastore file, because ${why}` };
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
-    const { message, remedy, context, cause } = error;
+    const { message, advice: remedy, context, cause } = error;
     // An export that is allowed remains the main problem, except that a rejected password must not be tried again.
     const code = obstacle.code === "SOURCE_DENIED" || error.code === "SOURCE_LOGIN" ? error.code : obstacle.code;
-    const remedies = remedy === undefined ? obstacle.remedy : `${obstacle.remedy} As for the datastore: ${remedy}`;
+    const remedies =
+      remedy === undefined ? obstacle.remedy : advise`${obstacle.remedy} As for the datastore: ${remedy}`;
     throw new SourceError(code, `${why}, and ${message}`, { remedy: remedies, context, cause });
   }
 }

@@ -4,6 +4,7 @@
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { children, childText, textOf } from "../../../formats/archives/xml.ts";
 import type { XmlNode } from "../../../formats/archives/xml.ts";
+import { advise, OPTION } from "../../../formats/remedy.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { disksNamed, isSameDisk, parseDisks } from "./disks.ts";
 import type { VirtualDisk } from "./disks.ts";
@@ -87,7 +88,10 @@ export class Inventory {
     const files = (some: readonly VirtualDisk[]): string => listed(some.map(({ file }) => file));
     if (disk !== undefined) {
       throw new UsageError(`${owner} has ${found.length} disks${named}: ${files(found)}`, {
-        remedy: name === undefined ? "Choose one with --member." : "Specify the full name of one.",
+        remedy:
+          name === undefined
+            ? advise`Choose one with ${{ local: OPTION.member, pod: "backingFile" }}.`
+            : "Specify the full name of one.",
       });
     }
     const remedy = disks.length === 0 ? {} : { remedy: `Its disks are ${files(disks)}.` };

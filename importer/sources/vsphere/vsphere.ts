@@ -4,6 +4,7 @@
  * The VM is never changed. It must be powered off, unless a snapshot is named.
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
+import { advise, OPTION } from "../../../formats/remedy.ts";
 import { SourceError } from "../../errors.ts";
 import type { BasicAuth } from "../../http/request/basic-auth.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
@@ -148,8 +149,8 @@ async function lookUp(
 function withGovcHint({ tlsHints = [] }: VsphereAddress): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof SourceError) || error.code !== "SOURCE_TLS" || tlsHints.length === 0) throw error;
-    const { code, message, remedy = [], context } = error;
-    throw new SourceError(code, message, { remedy: [tlsHints, remedy].flat().join(" "), context });
+    const { code, message, advice = "", context } = error;
+    throw new SourceError(code, message, { remedy: advise`${tlsHints.join(" ")} ${advice}`, context });
   };
 }
 
@@ -169,7 +170,7 @@ function refusalOf({ vm, snapshot }: VmState, disk: VirtualDisk): SourceError | 
   if (vm.powerState === "poweredOff") return undefined;
   const state = vm.powerState === "suspended" ? "suspended" : "running";
   return new SourceError("SOURCE_IN_USE", `the VM ${quoted(vm.name)} is ${state}`, {
-    remedy: "Power it off, or take a snapshot and name it with --snapshot (in a cluster: as the one final checkpoint).",
+    remedy: advise`Power it off, or take a snapshot and name it with ${OPTION.snapshot}.`,
   });
 }
 

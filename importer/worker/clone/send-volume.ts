@@ -56,7 +56,7 @@ export async function* encodeVolume(volume: string, content: CloneContent): Asyn
     if (disk !== undefined) yield* encodeSparse(sparseChunks(disk));
     if (filesSize !== undefined) yield* encodeSparse(packTree(volume, excluded));
   } catch (error) {
-    yield errorFrame(`cannot read the source volume: ${errorText(error)}${permissionAdvice(error)}`);
+    yield errorFrame(`cannot read the source volume: ${errorText(error, "cluster")}${permissionAdvice(error)}`);
   } finally {
     disk?.close();
   }

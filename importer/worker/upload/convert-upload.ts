@@ -15,7 +15,7 @@ import type { Report } from "../../processor/report.ts";
 import type { Source } from "../../sources/source.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { ScratchNeeded } from "../../engine/stream/spill-file.ts";
-import { FormatError } from "../../../formats/errors.ts";
+import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { readSparse } from "../../../formats/byte-stream.ts";
@@ -56,7 +56,7 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
 function explainScratch(error: unknown): never {
   if (!(error instanceof ScratchNeeded)) throw error;
   throw new FormatError("FORMAT_UNSUPPORTED", "the image is too far out of order to be converted as a stream", {
-    remedy: "Convert it with decant convert, and upload the raw disk.",
+    remedy: REMEDY.ranges,
   });
 }
 

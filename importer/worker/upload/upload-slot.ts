@@ -109,6 +109,6 @@ function failureResponse(error: unknown): HttpError {
   // The pod is being replaced, so the client should retry.
   if (code === "INTERRUPTED") return new HttpError(503, "the upload worker is stopping");
   const capacity = CAPACITY_ERRORS.includes(code) ? `${TOO_LARGE}: ` : "";
-  const message = `Saving stream failed: ${capacity}${errorText(error)}${archiveAdvice(error, "upload")}`;
+  const message = `Saving stream failed: ${capacity}${errorText(error, "upload")}${archiveAdvice(error, "upload")}`;
   return new HttpError(CLIENT_ERRORS.test(code) ? 400 : 500, message, { [ERROR_CODE_HEADER]: code });
 }

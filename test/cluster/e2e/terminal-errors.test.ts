@@ -50,7 +50,7 @@ describe("an import with a terminal error", { skip, concurrency: true }, () => {
     await withServedImages(cluster, async (served) => {
       const image = sampleBytes("qcow2/two-partitions.qcow2");
       const message =
-        /^DataVolume too small to contain image: .*67108864.* a PVC of (\d+Mi) would work\. .* \[TARGET_TOO_SMALL\]$/;
+        /^DataVolume too small to contain image: \D* size to at least (\d+Mi), .*67108864.* \[TARGET_TOO_SMALL\]$/;
       const said = await assertTerminalError(served, image, message);
       const storage = message.exec(said)?.[1] ?? "";
       const pvc = {

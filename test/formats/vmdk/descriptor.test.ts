@@ -57,7 +57,7 @@ describe("a VMDK descriptor", () => {
     );
     assert.throws(() => refuseParent(named), {
       message: /parent, "\/vm\/base\.vmdk"/,
-      remedy: /--follow.*vdiskmanager/,
+      remedy: /the option follow.*vdiskmanager/,
     });
     const byId = parsed(buildDescriptor(8, "monolithicSparse", ["parentCID=0123ABCD"]));
     assert.throws(() => refuseParent(byId), { message: /CID 0123abcd/ });

@@ -122,7 +122,7 @@ describe("DataProcessor", () => {
     assert.ok(result.disk.equals(bytes.subarray(65_536, (1 + clusters) * 65_536)));
     await assert.rejects(runProcessor(new Uint8Array(0), { source: () => streamSource(bytes) }), (error) => {
       return (
-        error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED" && /--scratch/.test(error.remedy ?? "")
+        error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED" && /option scratch/.test(error.remedy ?? "")
       );
     });
   });

@@ -36,7 +36,7 @@ for (const sectorSize of [512, 4096] as const) {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         const before = readDevice(device);
         const target = openTarget(device);
-        assert.throws(() => target.begin(DISK_SIZE + 1), { code: "TARGET_TOO_SMALL", message: /8388609.*8388608/ });
+        assert.throws(() => target.begin(DISK_SIZE + 1), { code: "TARGET_TOO_SMALL", remedy: /8388609.*8388608/ });
         target.abort();
         assertSame(readDevice(device), before);
       });

@@ -15,7 +15,7 @@ describe("openTarget", () => {
     readonly message: RegExp;
     readonly remedy?: RegExp;
   }[] = [
-    { what: "a file that exists", name: "file", message: /exists$/, remedy: /--force/ },
+    { what: "a file that exists", name: "file", message: /exists$/, remedy: /option force/ },
     { what: "a directory", name: "folder", message: /is a directory$/ },
     { what: "a name with a trailing slash", name: "new/", message: /is not a file name$/ },
     { what: "a missing directory", name: "missing/disk.raw", message: /the directory .*missing does not exist$/ },

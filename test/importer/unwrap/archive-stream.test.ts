@@ -60,7 +60,7 @@ describe("openMemberStream", () => {
   });
 
   it("rejects several files without a disk signature and lists them", async () => {
-    await assertRefused(buildTar([notes, readme]), "FORMAT_UNSUPPORTED", /notes\.txt.*README.*--member/);
+    await assertRefused(buildTar([notes, readme]), "FORMAT_UNSUPPORTED", /notes\.txt.*README.*option member/);
   });
 
   it("rejects an archive with two disks unless one is requested", async () => {
@@ -74,7 +74,7 @@ describe("openMemberStream", () => {
     await assertRefused(
       buildTar([large, image]),
       "FORMAT_UNSUPPORTED",
-      /"disk\.qcow2" was identified only after the stream had passed it.*--member "disk\.qcow2"/,
+      /"disk\.qcow2" was identified only after the stream had passed it.*option member "disk\.qcow2"/,
     );
     assert.ok((await read(buildTar([large, image]), "disk.qcow2")).equals(disk));
   });

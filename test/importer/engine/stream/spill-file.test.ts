@@ -32,7 +32,9 @@ describe("spill file", () => {
       () => spillInto(undefined),
       (error) => {
         return (
-          error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED" && /--scratch/.test(error.remedy ?? "")
+          error instanceof FormatError &&
+          error.code === "FORMAT_UNSUPPORTED" &&
+          /option scratch/.test(error.remedy ?? "")
         );
       },
     );

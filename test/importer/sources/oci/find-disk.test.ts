@@ -114,7 +114,7 @@ describe("findDisk", () => {
       /has 2 files in its \/disk directory/,
     );
     assert.match(message, /"disk\/a.img", "disk\/b.img"$/);
-    assert.match(remedy ?? "", /--member NAME/);
+    assert.match(remedy ?? "", /option member/);
     assert.deepEqual(context["members"], ["disk/a.img", "disk/b.img"]);
     for (const member of ["b.img", "disk/b.img", "/disk/b.img", "./disk/b.img"]) {
       assert.equal((await search(layers, member)).content, "two", member);

@@ -1,0 +1,68 @@
+/**
+ * What to do about an error, as plain data that each front end words for its own user.
+ */
+
+/** `cluster` is a DataVolume's owner, `upload` its client, and `worker` whoever runs a worker under another controller. */
+export type Audience = "command" | "library" | "cluster" | "upload" | "worker";
+
+/** Advice that differs by audience. `local` stands for the command and the library, and `pod` for the others. */
+type Choice = { readonly [To in Audience | "local" | "pod"]?: Remedy };
+
+/** A list is read in order. It is left out as a whole for an audience that one of its choices does not cover. */
+export type Remedy = string | Choice | readonly Remedy[];
+
+const option = (command: string, library: string, inPods: Choice = {}): Choice => ({
+  command,
+  library: `the option ${library}`,
+  ...inPods,
+});
+
+const override = (name: string): Choice =>
+  option(`--${name}`, name, {
+    cluster: `the annotation decant.dev/${name}`,
+    upload: `decant upload --${name} or the annotation decant.dev/${name}`,
+    worker: `DECANT_${name.toUpperCase()}`,
+  });
+
+/** What each audience calls a setting, if it has one. */
+export const OPTION = {
+  cacert: option("--cacert", "cacert", { pod: "certConfigMap" }),
+  cert: { command: "--cert and --key", library: "the options cert and key" },
+  checksum: option("--checksum", "checksum"),
+  checksumFile: option("--checksum", "checksumFile"),
+  digest: option("--digest", "digest"),
+  follow: option("--follow", "follow"),
+  followDir: option("--follow-dir", "followDir"),
+  force: option("--force", "force"),
+  forceShare: option("--force-share", "forceShare"),
+  format: override("format"),
+  insecureRegistry: option("--insecure", "insecure", { pod: "insecureRegistries in the CDI object" }),
+  join: option("--join", "join"),
+  member: override("member"),
+  memoryLimit: option("--memory-limit", "memoryLimit"),
+  noJoin: option("--no-join", "join: false"),
+  preallocate: option("--preallocate", "preallocate"),
+  resume: option("--resume", "resume"),
+  scratch: option("--scratch", "scratch"),
+  snapshot: option("--snapshot", "snapshot", { pod: "one final checkpoint" }),
+  stallTimeout: option("--stall-timeout", "stallTimeout", {
+    cluster: "the annotation decant.dev/stall-timeout",
+    worker: "DECANT_STALL_SECONDS",
+  }),
+  strict: option("--strict", "strict"),
+  thumbprint: option("--thumbprint", "thumbprint", { pod: "the source's field thumbprint" }),
+} as const satisfies Readonly<Record<string, Choice>>;
+
+/** Builds a remedy from a template: advise`Raise ${OPTION.stallTimeout}.` */
+export function advise(texts: TemplateStringsArray, ...parts: readonly Remedy[]): Remedy {
+  return texts.flatMap((text, at) => [text, parts[at] ?? ""]);
+}
+
+/** @returns undefined if this audience cannot follow it */
+export function wordRemedy(remedy: Remedy | undefined, to: Audience): string | undefined {
+  if (remedy === undefined || typeof remedy === "string") return remedy;
+  if (!("length" in remedy))
+    return wordRemedy(remedy[to] ?? remedy[to === "command" || to === "library" ? "local" : "pod"], to);
+  const words = remedy.map((part) => wordRemedy(part, to));
+  return words.includes(undefined) ? undefined : words.join("");
+}

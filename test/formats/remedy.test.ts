@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { FormatError, followOr } from "../../formats/errors.ts";
+import { advise, OPTION, wordRemedy } from "../../formats/remedy.ts";
+import { failureText, NO_SITE } from "../../importer/contract/failure-text.ts";
+import { errorText } from "../../importer/contract/outcome.ts";
+import { requireRoom } from "../../importer/contract/target-size.ts";
+import { describeError, reviveError } from "../../importer/engine/threads/thread-error.ts";
+
+const inCluster = (error) => failureText(error, { ...NO_SITE, leadsWithCause: true });
+const failure = (remedy) => new FormatError("FORMAT_INVALID", "bad", { remedy });
+
+describe("a remedy", () => {
+  it("is worded by each front end, also after it has crossed threads", () => {
+    const error = reviveError(structuredClone(describeError(failure(advise`Raise ${OPTION.stallTimeout}.`))));
+    assert.deepEqual(
+      [errorText(error), error.remedy, inCluster(error), failureText(error, NO_SITE)],
+      [
+        "bad. Raise --stall-timeout.",
+        "Raise the option stallTimeout.",
+        "bad. Raise the annotation decant.dev/stall-timeout.",
+        "bad. Raise DECANT_STALL_SECONDS.",
+      ],
+    );
+  });
+
+  it("is left out for a user who lacks its option, or replaced by one that works", () => {
+    assert.equal(inCluster(failure(advise`Use ${OPTION.scratch}.`)), "bad");
+    assert.equal(wordRemedy(followOr("merge it."), "cluster"), "First merge it.");
+  });
+
+  it("keeps other programs' flags", () => {
+    assert.equal(inCluster(failure("Run skopeo copy --format oci.")), "bad. Run skopeo copy --format oci.");
+  });
+
+  for (const [known, size] of Object.entries({ exactly: "2Mi", "so far": "the disk's uncompressed size" })) {
+    it(`comes before the byte counts of a size that is known ${known}`, () => {
+      const start = `the disk does not fit on its volume. Raise the DataVolume's size to at least ${size},`;
+      assert.throws(
+        () => requireRoom(2 ** 21, { kind: "block", capacity: 512 }, known),
+        (error) => inCluster(error).startsWith(start),
+      );
+    });
+  }
+});
