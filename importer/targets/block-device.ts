@@ -293,7 +293,9 @@ export class BlockDeviceTarget implements Target {
     const others = this.#options.unwrittenIsZero ? "unmapped, or read on storage that keeps them zero" : "unmapped";
     if (!this.startsZeroed) trace(`zeros: ${allocatedBytes} bytes written; any other holes were ${others}`);
     if (allocatedBytes < MANY_ZEROS || this.#options.preallocate !== "off") return;
-    const because = this.#options.unwrittenIsZero ? ", because they held data" : "";
+    const because = this.#options.unwrittenIsZero
+      ? ", because they held data; only a new, unencrypted volume stays thin"
+      : "";
     const message = `filled ${Math.round(allocatedBytes / MIB)} MiB of holes with zeros${because}.${this.#thinAdvice()}`;
     this.sideEffects.push({ code: "ZEROS_WRITTEN", message });
   }

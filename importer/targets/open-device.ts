@@ -27,17 +27,21 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
     lockTarget(fd, name, options.kernel, notes);
     // The path may have been reassigned between the stat and the open.
     const opened = fs.fstatSync(fd).rdev;
-    const ofPool = poolZeroesChunks(deviceNumber(opened));
-    if (ofPool === false && options.unwrittenIsZero)
-      notes.push(
-        `the thin pool of ${name} has zeroing turned off, so unwritten ranges do not stay zero; writing all holes`,
-      );
-    const known = ofPool === undefined ? {} : { unwrittenIsZero: ofPool, thinAdvice: undefined };
-    return new BlockDeviceTarget(name, fd, opened, { ...options, ...known, direct }, notes);
+    return new BlockDeviceTarget(name, fd, opened, { ...withPoolSetting(name, opened, options, notes), direct }, notes);
   } catch (error) {
     fs.closeSync(fd);
     throw toTargetError(error, "get the size of", name);
   }
+}
+
+/** What a thin pool says of itself overrides what the user has declared. */
+function withPoolSetting(name: string, rdev: number, options: BlockDeviceOptions, notes: string[]): BlockDeviceOptions {
+  const zeroes = poolZeroesChunks(deviceNumber(rdev));
+  if (zeroes !== false) return { ...options, unwrittenIsZero: zeroes ?? options.unwrittenIsZero };
+  if (options.unwrittenIsZero || options.assumeZero)
+    notes.push(`the thin pool of ${name} has zeroing turned off, so its holes do not stay zero; writing all of them`);
+  const thinAdvice = "The pool has zeroing turned off. After lvchange --zero y VG/POOL, new volumes stay thin.";
+  return { ...options, unwrittenIsZero: false, assumeZero: false, thinAdvice };
 }
 
 function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { fd: number; direct: boolean } {

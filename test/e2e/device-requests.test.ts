@@ -87,7 +87,7 @@ describe(
 
       it(`writes a declared but used device once, and hardly reads it: ${what}`, async () => {
         const { read, written, note } = await withoutCommand("random", source, declared);
-        assert.match(note, /because they held data\.$/);
+        assert.match(note, /because they held data; only a new/);
         assert.ok(written <= SIZE + 2 * MIB && read <= 16 * MIB, `${written} bytes written, ${read} read`);
       });
 

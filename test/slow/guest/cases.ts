@@ -84,10 +84,10 @@ describe("dm-thin", () => {
     assert.ok(mappedMib(volume) < 8);
   });
 
-  for (const how of ["hidden", "misdeclared"]) {
-    it(`lets no recycled chunk into the disk in a ${how} pool with zeroing turned off`, () => {
+  for (const how of ["hidden", "unwritten-is-zero", "assume-zero"]) {
+    it(`lets no recycled chunk into the disk if zeroing is turned off: ${how}`, () => {
       const volume = thinVolume(how, 32, 40, { zeroes: false });
-      convert(`${QCOW2} ${how === "hidden" ? hidePool(volume) : `${volume} --unwritten-is-zero`}`);
+      convert(`${QCOW2} ${how === "hidden" ? hidePool(volume) : `${volume} --${how}`}`);
       recycleChunks(volume, 40);
       // A guest's small writes, each of which would map a whole chunk.
       sh(`for at in $(seq 2560 16 3200); do dd if=/dev/zero of=${volume} bs=4k seek=$at count=1 oflag=direct; done
