@@ -1,7 +1,7 @@
 /**
  * The workloads of `npm run bench`, each with its peer and its goals.
  */
-export const PLACES = ["local", "http", "http 100 ms", "https", "https 750m", "registry", "vsphere"] as const;
+export const PLACES = ["local", "http", "http 100 ms", "https", "https 750m", "registry", "vsphere", "nbd"] as const;
 /** Where the image lies; `100 ms`: each response starts that late; `750m`: under that CPU limit. */
 export type Place = (typeof PLACES)[number];
 
@@ -36,6 +36,7 @@ const HTTP = `curl; ${LOCAL}`;
 export const HTTP_CHECKSUM = `curl; openssl; ${LOCAL}`;
 export const EXPORT = `curl the export; ${LOCAL}`;
 export const PIPE = "curl | decant";
+export const NBDCOPY = "nbdcopy from qemu-nbd";
 const REGISTRY = "skopeo + tar + qemu-img -W -m 16";
 
 const CPU_LOCAL = 1;
@@ -92,6 +93,7 @@ const SECONDARY_ROWS: readonly Row[] = [
   row("full", "tenfold.qcow2", "local", 1),
   row("quick", "zlib.qcow2", "registry", 2.5),
   row("quick", "optimized.vmdk", "vsphere", 2, { line: EXPORT }),
+  row("quick", "plain.qcow2", "nbd", 0.8, { line: NBDCOPY }),
   row("full", "tiny.qcow2.bz2", "local", 1, { line: `lbzip2; ${LOCAL}` }),
   row("full", "small.qcow2.lzma", "local", 1, { line: `lzma; ${LOCAL}`, window: WINDOW }),
   row("full", "qcow2.lz4", "local", 1, { line: `lz4; ${LOCAL}` }),

@@ -5,7 +5,7 @@
  */
 import { decantWith } from "../cmd/bench/decant-contender.ts";
 import type { Contender } from "../cmd/bench/peers.ts";
-import { DATA_ALONE, EXPORT, HTTP_CHECKSUM, PIPE } from "./goals.ts";
+import { DATA_ALONE, EXPORT, HTTP_CHECKSUM, NBDCOPY, PIPE } from "./goals.ts";
 import type { Row } from "./goals.ts";
 
 /** As `peer` of an entry. */
@@ -26,6 +26,8 @@ const CHECKSUM_LINE =
 const EXPORT_LINE =
   `curl -sSfg --url "$EXPORT" -o "$SCRATCH/image" && ` +
   `qemu-img convert -W -m 16 -f vmdk -O raw "$SCRATCH/image" "$TARGET" && sync "$TARGET"`;
+
+const NBDCOPY_LINE = `nbdcopy "$SOURCE" "$TARGET" && sync "$TARGET"`;
 
 export interface BesideOptions {
   /** decant's. */
@@ -49,6 +51,7 @@ export function contendersBeside(row: Row, options: BesideOptions): Contender[] 
     found.push({ ...limit(PIPE, line), writesDisk: true });
   }
   if (row.line === EXPORT) found.push({ ...limit(EXPORT, EXPORT_LINE), peer: "curl", writesDisk: true });
+  if (row.line === NBDCOPY) found.push({ ...limit(NBDCOPY, NBDCOPY_LINE), peer: "nbdcopy", writesDisk: true });
   return withLimits ? [...found, ...limits(row, threads, isDiskKept)] : found;
 }
 
@@ -66,6 +69,8 @@ function limits({ image, place }: Row, threads: number, isDiskKept: boolean): Co
   if (place === "registry") {
     const copy = `skopeo copy -q --src-tls-verify=false "$SOURCE" "dir:$SCRATCH/image"`;
     found.push(limit("network alone: skopeo", copy));
+  } else if (place === "nbd") {
+    found.push(limit("network alone: nbdcopy", `nbdcopy "$SOURCE" null:`));
   } else if (place !== "local") {
     found.push(
       limit("network alone: curl", `curl -sSfg --url "$${place === "vsphere" ? "EXPORT" : "SOURCE"}" > /dev/null`),

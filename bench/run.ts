@@ -154,6 +154,7 @@ interface Stage {
 /** The source argument for decant and its peers. */
 async function sourceOf({ image, place }: Row, { corpus, servers, registry }: Stage): Promise<string> {
   if (place === "local") return image;
+  if (place === "nbd") return servers.nbd();
   if (place === "vsphere") return servers.vm();
   if (place === "registry") return await pushDisk(servers.registry(), registry, corpus.make(image), say);
   return servers.urlOf(image, place);

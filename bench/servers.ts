@@ -1,5 +1,5 @@
 /**
- * The servers that a benchmark reads from, on free loopback ports: nginx with and without TLS or a delay, a registry and vSphere.
+ * The servers that a benchmark reads from, on free loopback ports: nginx with and without TLS or a delay, a registry, qemu-nbd and vSphere.
  * Each is started only if a row needs it.
  */
 import { once } from "node:events";
@@ -10,6 +10,7 @@ import path from "node:path";
 import { makeAuthority } from "../test/support/servers/certificates.ts";
 import type { Authority } from "../test/support/servers/certificates.ts";
 import { withDockerRegistry } from "../test/support/servers/docker-registry.ts";
+import { withNbdServer } from "../test/support/servers/nbd-server.ts";
 import { tlsDirectives, withNginx } from "../test/support/servers/nginx.ts";
 import { withTemporaryFolder } from "../test/support/system/temporary-folder.ts";
 import type { Place } from "./goals.ts";
@@ -23,9 +24,11 @@ const DIRECTIVES = "sendfile on; keepalive_requests 1000000; access_log off;";
 
 export interface Servers {
   /** The URL of a file in the folder. @throws Error for a server that was not asked for */
-  readonly urlOf: (file: string, place: Exclude<Place, "local" | "registry" | "vsphere">) => string;
+  readonly urlOf: (file: string, place: Exclude<Place, "local" | "registry" | "vsphere" | "nbd">) => string;
   /** The vi:// URL of the VM. @throws Error as above */
   readonly vm: () => string;
+  /** The URI of plain.qcow2's disk. @throws Error as above */
+  readonly nbd: () => string;
   /** `127.0.0.1:port`. @throws Error as above */
   readonly registry: () => string;
   /** The CA certificate of https, if that was asked for. */
@@ -53,12 +56,15 @@ export async function withServers<T>(
             const origins = { http: plain, "http 100 ms": late, https: secure?.origin, "https 750m": secure?.origin };
             const vsphere: Start<string> = (useVm) => withExportedVm(folder, started(secure), useVm);
             return optional(places.has("vsphere"), vsphere, (vm) =>
-              use({
-                vm: () => started(vm),
-                urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
-                registry: () => started(registry),
-                caFile: secure?.caFile,
-              }),
+              optional(places.has("nbd"), qemuNbd(path.join(folder, "plain.qcow2")), (nbd) =>
+                use({
+                  nbd: () => started(nbd),
+                  vm: () => started(vm),
+                  urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
+                  registry: () => started(registry),
+                  caFile: secure?.caFile,
+                }),
+              ),
             );
           }),
       ),
@@ -105,6 +111,15 @@ function secureNginx(
         use({ origin: `https://127.0.0.1:${port}`, caFile: path.join(keys, "ca.pem"), authority }),
       );
     });
+}
+
+/** Several clients are allowed, so that nbdcopy can use several connections. */
+function qemuNbd(image: string): Start<string> {
+  const command = ["qemu-nbd", "--read-only", "--persistent", "--shared=8", "--format=qcow2", image];
+  return (use) =>
+    withTemporaryFolder((folder) =>
+      withNbdServer(folder, command, (socket) => use(`nbd+unix:///?socket=${encodeURIComponent(socket)}`)),
+    );
 }
 
 function registryOver(folder: string): Start<string> {

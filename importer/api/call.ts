@@ -136,7 +136,7 @@ export class Call {
   }
 
   async #sourceOptions(name: string, type: SourceTypeName): Promise<SourceOptions> {
-    const { netrcFile, region, architecture, member, snapshot, thumbprint } = this.options;
+    const { netrcFile, region, architecture, member, snapshot, thumbprint, format } = this.options;
     const { env, signal, resources, decoding } = this;
     await checkCertificates(this.#http.trust);
     const auth = type === "http" || type === "vddk" ? netrcCredentials(name, netrcFile, env, this.warnings) : undefined;
@@ -145,6 +145,7 @@ export class Call {
       http: { ...this.#http, auth },
       signal,
       resources,
+      nbd: { format },
       s3: { region },
       registry: { architecture, member, decoding },
       vsphere: { member, snapshot, thumbprint },

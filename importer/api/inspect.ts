@@ -123,7 +123,7 @@ function describe(
     source: source.name,
     wrappers: unwrapped?.wrappers ?? [],
     format: unwrapped?.format.name ?? null,
-    virtualSize: image?.virtualSize ?? null,
+    virtualSize: image?.virtualSize ?? (source.isGuestDisk === true ? source.size : undefined) ?? null,
     storedSize: source.size ?? null,
     firmware,
     features: image?.features ?? [],

@@ -94,7 +94,7 @@ export class HttpClient {
     this.#authorizer = authorizer;
     this.#agents = new Agents(options, options.clientCertificate);
     this.#otherAgents = new Agents(options);
-    this.#throttle = throttleOf(options, clock);
+    this.#throttle = options.rateLimit?.throttle(clock);
     checkHeaders(options);
   }
 
@@ -318,12 +318,4 @@ export class HttpClient {
 function asOutage(error: unknown): Failure {
   if (error instanceof SourceError && error.context.transient === true) return { error };
   throw error;
-}
-
-function throttleOf({ rateLimit }: HttpOptions, clock: Clock): Throttle | undefined {
-  if (rateLimit === undefined) return undefined;
-  return {
-    pieceLength: rateLimit.pieceLength,
-    taken: (bytes, signal) => clock.delay(rateLimit.reserve(bytes, Number(clock.ticks()) / 1e6), signal),
-  };
 }

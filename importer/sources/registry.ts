@@ -10,6 +10,7 @@ import { BLANK, openBlank } from "./blank.ts";
 import { openPath } from "./file.ts";
 import type { OpenGcsOptions } from "./gcs/gcs.ts";
 import type { ImageioOptions } from "./imageio/imageio.ts";
+import type { NbdOptions } from "./nbd/nbd.ts";
 import type { ContainerImageOptions } from "./oci/container-image.ts";
 import type { OpenS3Options } from "./s3/s3.ts";
 import type { SourceLocks } from "./source-locks.ts";
@@ -46,6 +47,7 @@ export interface SourceOptions extends CommonOptions {
   readonly s3?: Own<OpenS3Options>;
   readonly gcs?: Own<OpenGcsOptions>;
   readonly registry?: Own<ContainerImageOptions>;
+  readonly nbd?: Own<NbdOptions>;
   readonly imageio?: Own<ImageioOptions>;
   /** For a vi:// URL. */
   readonly vsphere?: Own<VsphereOptions>;
@@ -84,6 +86,10 @@ const sourceTypes = {
       return await openContainerImage(name, { ...options, ...options.registry });
     },
   },
+  nbd: {
+    pattern: /^nbds?(?:\+unix)?:\/\//i,
+    open: async (name, options) => await (await import("./nbd/nbd.ts")).openNbd(name, { ...options, ...options.nbd }),
+  },
   imageio: {
     async open(endpoint, { imageio, http, signal }) {
       if (imageio === undefined) throw new UsageError("an oVirt source needs a disk ID and credentials");
@@ -120,7 +126,7 @@ export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTyp
   const scheme = SCHEME.exec(name)?.[1]?.toLowerCase();
   if (scheme === undefined) return "file";
   throw new UsageError(
-    `unsupported source scheme ${scheme}://; use a path, -, http(s)://, s3://, gs://, docker:// or vi://`,
+    `unsupported source scheme ${scheme}://; use a path, -, http(s)://, s3://, gs://, docker://, nbd:// or vi://`,
   );
 }
 

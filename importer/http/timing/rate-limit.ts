@@ -1,6 +1,8 @@
 /**
  * A download rate limit shared by all connections. Each reserves the time for the bytes it has read, and waits until then.
  */
+import type { Throttle } from "../response/body-reader.ts";
+import type { Clock } from "./clock.ts";
 
 /** The burst allowance. Without it, every slightly late timer would lower the rate. */
 const CREDIT_MS = 100;
@@ -18,6 +20,13 @@ export class RateLimit {
   constructor(bytesPerSecond: number) {
     this.#bytesPerSecond = bytesPerSecond;
     this.pieceLength = Math.max(1, Math.floor(bytesPerSecond / PIECES_PER_SECOND));
+  }
+
+  throttle(clock: Clock): Throttle {
+    return {
+      pieceLength: this.pieceLength,
+      taken: (bytes, signal) => clock.delay(this.reserve(bytes, Number(clock.ticks()) / 1e6), signal),
+    };
   }
 
   /** @returns the milliseconds to wait before delivering the bytes */

@@ -1,13 +1,15 @@
 /**
  * The NBD handshake: fixed newstyle negotiation, structured replies and block status if the server supports them, then
- * the default export. TLS and oldstyle servers are not supported, since the server is on a local Unix socket.
+ * the export. TLS and oldstyle servers are not supported.
  */
+import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError } from "../../errors.ts";
 import { plainText } from "../../http/redact.ts";
 import {
   FLAG_FIXED_NEWSTYLE,
   FLAG_NO_ZEROES,
   IHAVEOPT,
+  INFO_BLOCK_SIZE,
   INFO_EXPORT,
   lengthAnd,
   NBDMAGIC,
@@ -17,6 +19,7 @@ import {
   OPT_STRUCTURED_REPLY,
   optionRequest,
   REP_ACK,
+  REP_ERR_TLS_REQD,
   REP_ERR_UNKNOWN,
   REP_FLAG_ERROR,
   REP_INFO,
@@ -27,6 +30,7 @@ import type { Wire } from "./wire.ts";
 export interface Export {
   /** Bytes. */
   readonly size: number;
+  readonly maxReadLength: number;
   readonly isStructured: boolean;
   /** The ID of the base:allocation context, if the server has one. */
   readonly allocation: number | undefined;
@@ -38,10 +42,14 @@ const MAX_REPLY_LENGTH = 64 * 1024;
 /** The most replies to one option. Real servers send four. */
 const MAX_REPLIES = 64;
 
+/** What every server accepts unless it states a limit, and the lowest limit that it may state. */
+const DEFAULT_MAX_PAYLOAD = 32 * 1024 * 1024;
+const LOWEST_MAX_PAYLOAD = 512;
+
 const ALLOCATION = "base:allocation";
 
-/** @throws SourceError SOURCE_NOT_FOUND if the server has no default export, SOURCE_UNAVAILABLE */
-export async function handshake(wire: Wire): Promise<Export> {
+/** @throws SourceError SOURCE_NOT_FOUND if the server has no such export, SOURCE_UNAVAILABLE */
+export async function handshake(wire: Wire, name: string): Promise<Export> {
   const greeting = await wire.read(18);
   if (greeting.toString("latin1", 0, 16) !== NBDMAGIC + IHAVEOPT) throw wire.violation("invalid greeting");
   const flags = greeting.readUInt16BE(16);
@@ -50,12 +58,12 @@ export async function handshake(wire: Wire): Promise<Export> {
   answer.writeUInt32BE(flags & (FLAG_FIXED_NEWSTYLE | FLAG_NO_ZEROES));
   wire.write(answer);
   const isStructured = (await sendOption(wire, OPT_STRUCTURED_REPLY, Buffer.alloc(0))).refusal === undefined;
-  const allocation = isStructured ? await negotiateBlockStatus(wire) : undefined;
-  return { size: await go(wire), isStructured, allocation };
+  const allocation = isStructured ? await negotiateBlockStatus(wire, name) : undefined;
+  return { ...(await go(wire, name)), isStructured, allocation };
 }
 
-async function negotiateBlockStatus(wire: Wire): Promise<number | undefined> {
-  const queries = Buffer.concat([lengthAnd(""), Buffer.from([0, 0, 0, 1]), lengthAnd(ALLOCATION)]);
+async function negotiateBlockStatus(wire: Wire, name: string): Promise<number | undefined> {
+  const queries = Buffer.concat([lengthAnd(name), Buffer.from([0, 0, 0, 1]), lengthAnd(ALLOCATION)]);
   const { replies } = await sendOption(wire, OPT_SET_META_CONTEXT, queries);
   const found = replies.find(
     ({ type, data }) => type === REP_META_CONTEXT && data.toString("latin1", 4) === ALLOCATION,
@@ -63,22 +71,26 @@ async function negotiateBlockStatus(wire: Wire): Promise<number | undefined> {
   return found?.data.readUInt32BE(0);
 }
 
-async function go(wire: Wire): Promise<number> {
-  const { replies, refusal } = await sendOption(wire, OPT_GO, Buffer.concat([lengthAnd(""), Buffer.alloc(2)]));
+async function go(wire: Wire, name: string): Promise<Pick<Export, "size" | "maxReadLength">> {
+  const request = Buffer.concat([lengthAnd(name), Buffer.from([0, 1, 0, INFO_BLOCK_SIZE])]);
+  const { replies, refusal } = await sendOption(wire, OPT_GO, request);
   if (refusal !== undefined) {
     const words = refusal.data.length === 0 ? "" : `: ${plainText(refusal.data.toString())}`;
     const code = refusal.type === REP_ERR_UNKNOWN ? "SOURCE_NOT_FOUND" : "SOURCE_UNAVAILABLE";
-    throw new SourceError(code, `${wire.name} refused the default export${words}`, {
+    const what = name === "" ? "the default export" : `the export ${quoted(name)}`;
+    throw new SourceError(code, `${wire.name} refused ${what}${words}`, {
       context: { reply: refusal.type },
     });
   }
-  const info = replies.find(
-    ({ type, data }) => type === REP_INFO && data.length === 12 && data.readUInt16BE(0) === INFO_EXPORT,
-  );
+  const infoOf = (kind: number, length: number): Reply | undefined =>
+    replies.find(({ type, data }) => type === REP_INFO && data.length === length && data.readUInt16BE(0) === kind);
+  const info = infoOf(INFO_EXPORT, 12);
   if (info === undefined) throw wire.violation("the export size is missing");
   const size = info.data.readBigUInt64BE(2);
   if (size > BigInt(Number.MAX_SAFE_INTEGER)) throw wire.violation(`the export size ${size} is too large`);
-  return Number(size);
+  const maxReadLength = infoOf(INFO_BLOCK_SIZE, 14)?.data.readUInt32BE(10) ?? DEFAULT_MAX_PAYLOAD;
+  if (maxReadLength < LOWEST_MAX_PAYLOAD) throw wire.violation(`the maximum block size ${maxReadLength} is too small`);
+  return { size: Number(size), maxReadLength };
 }
 
 interface Reply {
@@ -102,6 +114,8 @@ async function sendOption(
     }
     const reply = { type: head.readUInt32BE(12), data: await wire.read(length) };
     if (reply.type === REP_ACK) return { replies, refusal: undefined };
+    if (reply.type === REP_ERR_TLS_REQD)
+      throw new SourceError("SOURCE_TLS", `${wire.name} requires TLS, which is not supported for NBD`);
     if (reply.type >= REP_FLAG_ERROR) return { replies, refusal: reply };
     if (reply.type === REP_META_CONTEXT && length < 4) throw wire.violation("meta context reply without an ID");
     replies.push(reply);

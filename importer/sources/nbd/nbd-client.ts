@@ -19,7 +19,9 @@ import {
   STATE_ZERO,
   STRUCTURED_REPLY_MAGIC,
 } from "./protocol.ts";
+import type { NbdServer } from "./uri.ts";
 import { Wire } from "./wire.ts";
+import type { WireOptions } from "./wire.ts";
 
 /** The status of one extent, which starts where the previous one ended. */
 export interface BlockStatus {
@@ -27,8 +29,8 @@ export interface BlockStatus {
   readonly isZero: boolean;
 }
 
-/** Well below the 32 MiB that every server must accept. */
-const MAX_READ_LENGTH = 4 * 1024 * 1024;
+/** The most separate ranges in the reply to one read: 2 MiB in shuffled sectors. */
+const MAX_FRAGMENTS = 4096;
 
 /** The protocol allows 2^20 extents after the context ID. */
 const MAX_STATUS_LENGTH = 4 + 8 * 2 ** 20;
@@ -42,8 +44,8 @@ interface Pending {
   readonly offset: number;
   /** The buffer of a read request. */
   readonly bytes: Buffer;
-  /** The number of bytes received. */
-  filled: number;
+  /** The ranges of it that were received. */
+  readonly filled: { readonly start: number; end: number }[];
   readonly status: BlockStatus[];
   /** The server's error number. */
   error: number | undefined;
@@ -52,29 +54,29 @@ interface Pending {
 
 export class NbdClient {
   readonly size: number;
+  readonly maxReadLength: number;
   readonly #wire: Wire;
   readonly #export: Export;
   readonly #pending = new Map<number, Pending>();
   #cookie = 0;
+  #isReceiving = false;
   #failure: Error | undefined;
 
   private constructor(wire: Wire, found: Export) {
     this.size = found.size;
+    this.maxReadLength = found.maxReadLength;
     this.#wire = wire;
     this.#export = found;
   }
 
-  /**
-   * @param path the path of a Unix socket
-   * @param stallMs the idle timeout
-   * @throws SourceError; Interrupted
-   */
-  static async connect(path: string, stallMs: number, signal: AbortSignal): Promise<NbdClient> {
-    const wire = await Wire.connect(path, stallMs, signal);
+  /** @throws SourceError; Interrupted */
+  static async connect(server: NbdServer, options: WireOptions & { readonly exportName?: string }): Promise<NbdClient> {
+    const { signal, exportName = "" } = options;
+    const wire = await Wire.connect(server, options);
     const stop = (): void => wire.close();
     signal.addEventListener("abort", stop, { once: true });
     try {
-      return new NbdClient(wire, await handshake(wire));
+      return new NbdClient(wire, await handshake(wire, exportName));
     } catch (error) {
       wire.close();
       throw error;
@@ -87,13 +89,15 @@ export class NbdClient {
     return this.#wire.name;
   }
 
-  /** @throws SourceError SOURCE_UNAVAILABLE with the server's error */
-  async read(offset: number, length: number): Promise<Buffer> {
-    if (length > MAX_READ_LENGTH || offset + length > this.size)
+  /** Fills `into` and returns it. @throws SourceError SOURCE_UNAVAILABLE with the server's error */
+  async read(offset: number, into: Buffer): Promise<Buffer> {
+    const { length } = into;
+    if (length > this.maxReadLength || offset + length > this.size)
       throw new Error(`invalid read of ${length} bytes at ${offset}`);
-    const { bytes, filled, error } = await this.#sendCommand(CMD_READ, offset, length, Buffer.alloc(length));
+    const { bytes, filled, error } = await this.#sendCommand(CMD_READ, offset, length, into);
     if (error !== undefined) throw this.#refused("read", offset, error);
-    if (filled !== length) throw this.#wire.violation("read reply has the wrong length");
+    if (filled.reduce((sum, { start, end }) => sum + end - start, 0) !== length)
+      throw this.#wire.violation("read reply has the wrong length");
     return bytes;
   }
 
@@ -117,15 +121,16 @@ export class NbdClient {
     const cookie = ++this.#cookie;
     return await new Promise((resolve, reject) => {
       const settle = (error: Error | undefined): void => (error === undefined ? resolve(pending) : reject(error));
-      const pending: Pending = { offset, bytes, filled: 0, status: [], error: undefined, settle };
+      const pending: Pending = { offset, bytes, filled: [], status: [], error: undefined, settle };
       this.#pending.set(cookie, pending);
       this.#wire.write(commandRequest(command, cookie, offset, length));
-      if (this.#pending.size === 1) void this.#receive();
+      if (!this.#isReceiving) void this.#receive();
     });
   }
 
   /** Receives while requests are pending. Any error fails all of them. */
   async #receive(): Promise<void> {
+    this.#isReceiving = true;
     try {
       while (this.#pending.size > 0) {
         const magic = (await this.#wire.read(4)).readUInt32BE(0);
@@ -139,6 +144,7 @@ export class NbdClient {
       this.#pending.clear();
       this.#wire.close();
     }
+    this.#isReceiving = false;
   }
 
   async #receiveSimple(): Promise<void> {
@@ -146,7 +152,7 @@ export class NbdClient {
     const pending = this.#waiting(head.readUInt32BE(8));
     const error = head.readUInt32BE(0);
     if (error !== 0) pending.error = error;
-    else pending.filled += await this.#fill(pending, 0, pending.bytes.length);
+    else await this.#fill(pending, 0, pending.bytes.length);
     this.#finish(head.readUInt32BE(8));
   }
 
@@ -174,7 +180,7 @@ export class NbdClient {
 
   async #readData(pending: Pending, length: number): Promise<void> {
     if (length < 8) throw this.#wire.violation("data chunk without an offset");
-    pending.filled += await this.#fill(pending, await this.#readOffset(pending), length - 8);
+    await this.#fill(pending, await this.#readOffset(pending), length - 8);
   }
 
   async #readHole(pending: Pending, length: number): Promise<void> {
@@ -183,7 +189,7 @@ export class NbdClient {
     const count = (await this.#wire.read(4)).readUInt32BE(0);
     if (start + count > pending.bytes.length) throw this.#wire.violation("hole outside the requested range");
     pending.bytes.fill(0, start, start + count);
-    pending.filled += count;
+    this.#markFilled(pending, start, start + count);
   }
 
   async #readStatus(pending: Pending, length: number): Promise<void> {
@@ -205,10 +211,19 @@ export class NbdClient {
     return Number(start);
   }
 
-  async #fill(pending: Pending, start: number, count: number): Promise<number> {
+  async #fill(pending: Pending, start: number, count: number): Promise<void> {
     if (start + count > pending.bytes.length) throw this.#wire.violation("more data than requested");
     await this.#wire.readInto(pending.bytes.subarray(start, start + count));
-    return count;
+    this.#markFilled(pending, start, start + count);
+  }
+
+  /** Overlapping chunks could add up to the right length, and leave old bytes in the buffer. */
+  #markFilled({ filled }: Pending, start: number, end: number): void {
+    if (filled.some((range) => range.start < end && start < range.end))
+      throw this.#wire.violation("overlapping chunks");
+    const last = filled.at(-1);
+    if (last?.end === start) last.end = end;
+    else if (filled.push({ start, end }) > MAX_FRAGMENTS) throw this.#wire.violation("too many chunks in a reply");
   }
 
   #waiting(cookie: number): Pending {

@@ -6,13 +6,13 @@ import { asRead } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { Interrupted } from "../../errors.ts";
 import { PieceQueue } from "../../io/piece-queue.ts";
+import type { PieceRange } from "../../io/piece-queue.ts";
 import type { NbdClient } from "./nbd-client.ts";
 
-/** The read size that suits vCenter servers best. */
-const READ_LENGTH = 2 * 1024 * 1024;
+/** The total of the concurrent reads. */
+const WINDOW_LENGTH = 6 * 1024 * 1024;
 
-/** Concurrent reads, so that one is in flight while another is consumed. */
-const AT_ONCE = 3;
+const MAX_CONCURRENT_READS = 64;
 
 /** The range of one block status request. */
 const STATUS_LENGTH = 1024 * 1024 * 1024;
@@ -24,15 +24,29 @@ interface Run {
 
 export class NbdStream implements ByteStream {
   readonly #client: NbdClient;
-  /** The known extents from `#at` on. */
-  readonly #runs: Run[] = [];
+  readonly #readLength: number;
+  readonly #end: number;
   readonly #pieces: PieceQueue;
-  #at = 0;
-  #asked = 0;
+  /** The extents of the last block status. */
+  #runs: Run[] = [];
+  /** The next byte to deliver and the next to request, each with the index of its run. */
+  #at: number;
+  #atRun = 0;
+  #asked: number;
+  #askedRun = 0;
 
-  constructor(client: NbdClient) {
+  /** @param readLength the longest read, unless the server's limit is lower */
+  constructor(client: NbdClient, readLength: number, range: PieceRange = { start: 0, end: client.size }) {
     this.#client = client;
-    this.#pieces = new PieceQueue(AT_ONCE, { fetch: ({ start, end }) => client.read(start, end - start) });
+    this.#readLength = Math.min(readLength, client.maxReadLength);
+    this.#at = this.#asked = range.start;
+    this.#end = range.end;
+    const spare: ArrayBufferLike[] = [];
+    this.#pieces = new PieceQueue(Math.min(MAX_CONCURRENT_READS, WINDOW_LENGTH / this.#readLength), {
+      fetch: ({ start, end }) =>
+        client.read(start, Buffer.from(spare.pop() ?? new ArrayBuffer(this.#readLength), 0, end - start)),
+      taken: ({ buffer }) => spare.push(buffer),
+    });
   }
 
   /** @throws SourceError; Interrupted if the stream is closed during the read */
@@ -41,52 +55,47 @@ export class NbdStream implements ByteStream {
   }
 
   async readSparse(into: Uint8Array): Promise<number> {
-    if (this.#pieces.isClosed || into.length === 0 || this.#at === this.#client.size) return 0;
-    if (this.#runs.length === 0) await this.#learn();
-    const [run] = this.#runs;
+    if (this.#pieces.isClosed || into.length === 0 || this.#at === this.#end) return 0;
+    if (this.#atRun === this.#runs.length) await this.#learn();
+    const run = this.#runs[this.#atRun];
     if (this.#pieces.isClosed || run === undefined) throw new Interrupted();
-    const count = run.isZero ? Math.min(into.length, run.end - this.#at) : await this.#takeData(into, run);
+    this.#request();
+    const count = run.isZero ? Math.min(into.length, run.end - this.#at) : await this.#pieces.take(into, this.#at);
     this.#at += count;
-    if (this.#at === run.end) this.#runs.shift();
+    if (this.#at === run.end) this.#atRun += 1;
     return run.isZero ? -count : count;
   }
 
   /** Does not close the client, which belongs to the caller. */
   close(): void {
-    this.#runs.length = 0;
     this.#pieces.close();
   }
 
   /** Fetches the next block status. Without one, the whole range counts as data. */
   async #learn(): Promise<void> {
-    const { size } = this.#client;
-    const until = Math.min(size, this.#at + STATUS_LENGTH);
+    const until = Math.min(this.#end, this.#at + STATUS_LENGTH);
     const status = (await this.#client.blockStatus(this.#at, until - this.#at)) ?? [
       { length: until - this.#at, isZero: false },
     ];
+    this.#runs = [];
+    this.#atRun = this.#askedRun = 0;
     let end = this.#at;
     for (const { length, isZero } of status) {
-      if (end === size) return;
-      end = Math.min(size, end + length);
+      if (end === this.#end) return;
+      end = Math.min(this.#end, end + length);
       this.#runs.push({ end, isZero });
     }
   }
 
-  async #takeData(into: Uint8Array, run: Run): Promise<number> {
-    this.#request(run);
-    const count = await this.#pieces.take(into, this.#at);
-    this.#request(run);
-    return count;
-  }
-
-  /** Keeps the read queue full within this run. */
-  #request(run: Run): void {
-    let start = Math.max(this.#at, this.#asked);
-    while (!this.#pieces.isFull && start < run.end) {
-      const end = Math.min(run.end, start + READ_LENGTH);
-      this.#pieces.add({ start, end });
-      start = end;
+  /** Keeps the read queue full, also across holes: a fragmented disk would otherwise cost a round trip for each extent. */
+  #request(): void {
+    while (!this.#pieces.isFull) {
+      const run = this.#runs[this.#askedRun];
+      if (run === undefined) return;
+      const end = run.isZero ? run.end : Math.min(run.end, this.#asked + this.#readLength);
+      if (!run.isZero) this.#pieces.add({ start: this.#asked, end });
+      this.#asked = end;
+      if (end === run.end) this.#askedRun += 1;
     }
-    this.#asked = start;
   }
 }

@@ -17,11 +17,13 @@ export const OPT_REPLY_MAGIC = 0x0003_e889_0455_65a9n;
 export const REP_ACK = 1;
 export const REP_INFO = 3;
 export const REP_META_CONTEXT = 4;
+export const REP_ERR_TLS_REQD = 0x8000_0005;
 export const REP_ERR_UNKNOWN = 0x8000_0006;
 /** This bit makes a reply an error. */
 export const REP_FLAG_ERROR = 0x8000_0000;
 
 export const INFO_EXPORT = 0;
+export const INFO_BLOCK_SIZE = 3;
 
 const REQUEST_MAGIC = 0x2560_9513;
 export const CMD_READ = 0;

@@ -1,14 +1,24 @@
 /**
- * A connection to an NBD server's Unix socket, with exact-length reads, an idle timeout and SourceErrors.
+ * A connection to an NBD server, with exact-length reads, an idle timeout and SourceErrors.
  */
 import { once } from "node:events";
 import net from "node:net";
 import { readFully } from "../../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../../errors.ts";
 import { BodyReader } from "../../http/response/body-reader.ts";
+import type { Throttle } from "../../http/response/body-reader.ts";
 import { BufferedSocket } from "../../http/connection/buffered-socket.ts";
-import { codeOf } from "../../http/redact.ts";
+import { CONNECT_OPTIONS } from "../../http/connection/local-lookup.ts";
+import { codeOf, plainText } from "../../http/redact.ts";
 import { StallWatch } from "../../http/timing/stall.ts";
+import type { NbdServer } from "./uri.ts";
+
+export interface WireOptions {
+  /** The idle timeout. */
+  readonly stallMs: number;
+  readonly signal: AbortSignal;
+  readonly throttle?: Throttle | undefined;
+}
 
 export class Wire {
   /** Safe to show. */
@@ -18,26 +28,32 @@ export class Wire {
   readonly #limitMs: number;
   #isClosed = false;
 
-  private constructor(path: string, limitMs: number, signal: AbortSignal) {
-    this.name = `the NBD server at ${path}`;
-    this.#limitMs = limitMs;
-    const buffered = new BufferedSocket((onread) => net.connect({ path, signal, onread }));
+  private constructor(server: NbdServer, { stallMs, signal, throttle }: WireOptions) {
+    this.name = `the NBD server at ${plainText("path" in server ? server.path : `${server.host} port ${server.port}`)}`;
+    this.#limitMs = stallMs;
+    const address = "path" in server ? server : { ...server, ...CONNECT_OPTIONS, noDelay: true };
+    const buffered = new BufferedSocket((onread) => net.connect({ ...address, signal, onread }));
     this.#socket = buffered.socket;
-    const watch = new StallWatch(limitMs, undefined);
+    const watch = new StallWatch(stallMs, undefined);
     watch.signal.addEventListener("abort", () => buffered.close(), { once: true });
-    this.#reader = new BodyReader(buffered, watch);
+    this.#reader = new BodyReader(buffered, watch, throttle);
   }
 
   /** @throws SourceError SOURCE_UNAVAILABLE; Interrupted */
-  static async connect(path: string, limitMs: number, signal: AbortSignal): Promise<Wire> {
+  static async connect(server: NbdServer, options: WireOptions): Promise<Wire> {
+    const { stallMs, signal } = options;
     if (signal.aborted) throw new Interrupted();
-    const wire = new Wire(path, limitMs, signal);
+    const wire = new Wire(server, options);
+    using _ = setTimeout(() => wire.#socket.destroy(new Error("timed out")), stallMs);
     try {
       await once(wire.#socket, "connect");
     } catch (error) {
       if (signal.aborted) throw new Interrupted();
-      const message = `cannot connect to the NBD server at ${path}`;
-      throw new SourceError("SOURCE_UNAVAILABLE", message, { context: { path, errno: codeOf(error) }, cause: error });
+      const message = `cannot connect to ${wire.name}`;
+      throw new SourceError("SOURCE_UNAVAILABLE", message, {
+        context: { ...server, errno: codeOf(error) },
+        cause: error,
+      });
     }
     return wire;
   }

@@ -5,7 +5,7 @@
 import { UsageError } from "../../errors.ts";
 import { plainText } from "../../http/redact.ts";
 import { NbdClient } from "../nbd/nbd-client.ts";
-import { NbdStream } from "../nbd/nbd-stream.ts";
+import { nbdSource } from "../nbd/nbd.ts";
 import type { Source } from "../source.ts";
 import { openVsphere } from "./vsphere.ts";
 import type { VsphereOptions } from "./vsphere.ts";
@@ -21,6 +21,9 @@ export interface VddkOptions extends Pick<VsphereOptions, "http" | "signal" | "r
   /** The socket of the nbdkit that serves this disk, if there is one. */
   readonly socket: string | undefined;
 }
+
+/** The read size that suits vCenter servers best. */
+const READ_LENGTH = 2 * 1024 * 1024;
 
 /** @throws SourceError, UsageError, Interrupted */
 export async function openVddk(options: VddkOptions): Promise<Source> {
@@ -54,18 +57,6 @@ async function openNbdkit(socket: string, { backingFile, checkpoint, http, signa
       remedy: "Import the whole disk, without checkpoints.",
     });
   }
-  const client = await NbdClient.connect(socket, http.stallMs, signal);
-  const stream = new NbdStream(client);
-  return {
-    name: `VMware disk ${plainText(backingFile)}`,
-    path: undefined,
-    size: client.size,
-    file: undefined,
-    isGuestDisk: true,
-    stream: () => stream,
-    close: () => {
-      stream.close();
-      client.close();
-    },
-  };
+  const client = await NbdClient.connect({ path: socket }, { stallMs: http.stallMs, signal });
+  return nbdSource(`VMware disk ${plainText(backingFile)}`, client, READ_LENGTH);
 }

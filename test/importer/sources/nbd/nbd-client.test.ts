@@ -69,7 +69,7 @@ async function withAnswers<T>(
     const clients: NbdClient[] = [];
     try {
       return await use(async (signal = new AbortController().signal) => {
-        const client = await NbdClient.connect(socket, 300, signal);
+        const client = await NbdClient.connect({ path: socket }, { stallMs: 300, signal });
         clients.push(client);
         return client;
       });
@@ -113,7 +113,7 @@ describe("NbdClient", () => {
       const client = await connect();
       assert.equal(client.size, DISK_SIZE);
       assert.ok(
-        (await client.read(0, 2048)).equals(
+        (await client.read(0, Buffer.alloc(2048, 9))).equals(
           Buffer.concat([Buffer.alloc(1024), Buffer.alloc(512, 7), Buffer.alloc(512)]),
         ),
       );
@@ -164,6 +164,12 @@ describe("NbdClient", () => {
         /refused the default export: no such export$/,
       ],
       [handshake().with(3, reply(7, 0x80000002)), "SOURCE_UNAVAILABLE", /refused the default export$/],
+      [handshake().with(1, reply(8, 0x80000005)), "SOURCE_TLS", /requires TLS/],
+      [
+        handshake().with(3, Buffer.concat([reply(7, 3, numbers([16, 3], [32, 1], [32, 512], [32, 0])), EXPORT])),
+        "SOURCE_UNAVAILABLE",
+        /block size 0 is too small/,
+      ],
       [handshake().slice(0, 3), "SOURCE_TRUNCATED", /closed the connection/],
       [
         handshake().with(3, Buffer.concat([reply(7, 3, numbers([16, 0], [64, 2 ** 53], [16, 1])), reply(7, 1)])),
@@ -184,6 +190,11 @@ describe("NbdClient", () => {
       [chunk(1, Buffer.alloc(4)), /without an offset/],
       [chunk(1, Buffer.concat([numbers([64, 0]), Buffer.alloc(100)])), /read reply has the wrong length/],
       [chunk(2, numbers([64, 0], [32, 1000])), /hole outside/],
+      [Buffer.concat([0, 1].map((flags) => chunk(2, numbers([64, 0], [32, 256]), flags))), /overlapping chunks/],
+      [
+        Buffer.concat(Array.from({ length: 4097 }, (_, at) => chunk(2, numbers([64, at % 2], [32, 0]), 0))),
+        /too many chunks/,
+      ],
       [chunk(2, numbers([64, 0])), /invalid hole chunk length/],
       [chunk(0, Buffer.alloc(1)), /unexpected reply type 0/],
       [chunk(77, Buffer.alloc(0)), /unexpected reply type 77/],
@@ -198,7 +209,7 @@ describe("NbdClient", () => {
     for (const [answer, words] of cases) {
       await withAnswers(handshake(answer), async (connect) => {
         const client = await connect();
-        await assert.rejects(client.read(0, 512), fails("SOURCE_UNAVAILABLE", words));
+        await assert.rejects(client.read(0, Buffer.alloc(512, 9)), fails("SOURCE_UNAVAILABLE", words));
       });
     }
   });
@@ -206,9 +217,9 @@ describe("NbdClient", () => {
   it("rejects pending and later reads when the connection closes", async () => {
     await withAnswers(handshake(), async (connect) => {
       const client = await connect();
-      const both = [client.read(0, 512), client.read(512, 512)];
+      const both = [client.read(0, Buffer.alloc(512, 9)), client.read(512, Buffer.alloc(512, 9))];
       for (const read of both) await assert.rejects(read, fails("SOURCE_TRUNCATED", /closed the connection/));
-      await assert.rejects(client.read(0, 512), fails("SOURCE_TRUNCATED", /closed the connection/));
+      await assert.rejects(client.read(0, Buffer.alloc(512, 9)), fails("SOURCE_TRUNCATED", /closed the connection/));
     });
   });
 
@@ -225,7 +236,7 @@ describe("NbdClient", () => {
     await withTemporaryFolder(async (folder) => {
       const socket = path.join(folder, "none.sock");
       await assert.rejects(
-        NbdClient.connect(socket, 1000, new AbortController().signal),
+        NbdClient.connect({ path: socket }, { stallMs: 1000, signal: new AbortController().signal }),
         fails("SOURCE_UNAVAILABLE", /^cannot connect to the NBD server at .*none\.sock$/),
       );
     });

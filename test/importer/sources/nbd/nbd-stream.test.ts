@@ -22,8 +22,8 @@ async function withStream<T>(
     fs.writeFileSync(file, DISK);
     const named = command.map((word) => word.replace("DISK", file).replace("FOLDER", folder));
     return await withNbdServer(folder, named, async (socket) => {
-      const client = await NbdClient.connect(socket, 5000, new AbortController().signal);
-      const stream = new NbdStream(client);
+      const client = await NbdClient.connect({ path: socket }, { stallMs: 5000, signal: new AbortController().signal });
+      const stream = new NbdStream(client, 2 << 20);
       try {
         return await use(stream, client, folder);
       } finally {

@@ -1,0 +1,79 @@
+/**
+ * An export of an NBD server as a source.
+ */
+import { readFully } from "../../../formats/byte-stream.ts";
+import { alignDown } from "../../../formats/bytes.ts";
+import { HEAD_LENGTH, TAIL_LENGTH } from "../../../formats/disk-format.ts";
+import type { DiskFormat } from "../../../formats/disk-format.ts";
+import { FormatError } from "../../../formats/errors.ts";
+import { detectFormat } from "../../../formats/registry.ts";
+import { detectWrapper } from "../../../formats/wrappers.ts";
+import type { HttpOptions } from "../../http/http-options.ts";
+import { systemClock } from "../../http/timing/clock.ts";
+import type { Source } from "../source.ts";
+import { NbdClient } from "./nbd-client.ts";
+import { NbdStream } from "./nbd-stream.ts";
+import { parseNbdUri } from "./uri.ts";
+
+export interface NbdOptions {
+  readonly http: Pick<HttpOptions, "stallMs" | "rateLimit">;
+  readonly signal: AbortSignal;
+  /** Any but raw makes the export an image file. Otherwise it is the disk itself. */
+  readonly format?: DiskFormat["name"] | undefined;
+}
+
+const READ_LENGTH = 1024 * 1024;
+
+/** A multiple of every minimum block size that the protocol allows. */
+const ALIGNMENT = 64 * 1024;
+
+/** @throws UsageError, SourceError, FormatError, Interrupted */
+export async function openNbd(uri: string, { http, signal, format }: NbdOptions): Promise<Source> {
+  const { name, server, exportName } = parseNbdUri(uri);
+  const throttle = http.rateLimit?.throttle(systemClock);
+  const client = await NbdClient.connect(server, { exportName, stallMs: http.stallMs, signal, throttle });
+  try {
+    if (format === undefined) await refuseImageFile(client, name);
+  } catch (error) {
+    client.close();
+    throw error;
+  }
+  return { ...nbdSource(name, client, READ_LENGTH), isGuestDisk: (format ?? "raw") === "raw" };
+}
+
+/** Closing the source closes the client. */
+export function nbdSource(name: string, client: NbdClient, readLength: number): Source {
+  const stream = new NbdStream(client, readLength);
+  return {
+    name,
+    path: undefined,
+    size: client.size,
+    file: undefined,
+    isGuestDisk: true,
+    stream: () => stream,
+    close: () => {
+      stream.close();
+      client.close();
+    },
+  };
+}
+
+/** A server may export an image file undecoded, and a guest may write an image's header to its disk. Only the user knows which. */
+async function refuseImageFile(client: NbdClient, name: string): Promise<void> {
+  const { size } = client;
+  const head = await readRange(client, 0, Math.min(size, HEAD_LENGTH));
+  const tail = await readRange(client, alignDown(Math.max(0, size - TAIL_LENGTH), ALIGNMENT), size);
+  const wrapper = detectWrapper(head);
+  const found = (wrapper ?? detectFormat(head, tail.subarray(-TAIL_LENGTH))).name;
+  if (found === "raw") return;
+  const decode = wrapper === undefined ? `Use --format ${found} to decode it` : "Convert that file without NBD";
+  throw new FormatError("FORMAT_UNSUPPORTED", `${name} looks like a ${found} file instead of a disk`, {
+    remedy: `${decode}, or use --format raw to copy the export as it is.`,
+  });
+}
+
+async function readRange(client: NbdClient, start: number, end: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(end - start);
+  await readFully(new NbdStream(client, ALIGNMENT, { start, end }), bytes);
+  return bytes;
+}
