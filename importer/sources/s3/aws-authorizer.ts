@@ -4,7 +4,6 @@
  * The signature covers the host, the range and every `x-amz-` header, including the session token; a proxy may change
  * the rest. Temporary credentials are renewed shortly before they expire, since a transfer may outlast them.
  */
-import { Sha256 } from "@aws-crypto/sha256-js";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { SourceError } from "../../errors.ts";
 import type { AgentSettings } from "../../http/connection/agents.ts";
@@ -12,6 +11,7 @@ import type { Authorizer, UnsignedRequest } from "../../http/request/authorizati
 import { EarlyRenewal } from "../early-renewal.ts";
 import { queryProviderChain } from "./aws-credentials.ts";
 import type { AwsCredentials } from "./aws-credentials.ts";
+import { Sha256 } from "./sha256.ts";
 
 /** Plain data. It holds secrets. */
 export interface AwsSigning {

@@ -4,11 +4,11 @@
 import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Sha256 } from "@aws-crypto/sha256-js";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { encodeKey } from "../../../importer/sources/object-path.ts";
 import { withTemporaryFolder } from "../system/temporary-folder.ts";
 import { withServerProcess } from "./server-process.ts";
+import { Sha256 } from "../../../importer/sources/s3/sha256.ts";
 
 export interface S3Service {
   /** Without a slash at its end. */
