@@ -123,9 +123,8 @@ export class HttpClient {
     let outcome = await this.#try(location, request, signal, 1);
     using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
     for (let attempt = 1; "error" in outcome; attempt++) {
-      // 429 is not an outage.
-      const limitMs = outcome.error.context.status === 429 ? 0 : (outage?.limitMs ?? 0);
-      const isExhausted = attempt >= MAX_ATTEMPTS && Number(this.clock.ticks() - started) / 1e6 >= limitMs;
+      const isExhausted =
+        attempt >= MAX_ATTEMPTS && Number(this.clock.ticks() - started) / 1e6 >= (outage?.limitMs ?? 0);
       if (outcome.error.context.transient !== true || !repeats || isExhausted) throw outcome.error;
       await this.wait(attempt, outcome.error.context.retryAfterMs, signal);
       outcome = await this.#try(location, request, signal, attempt + 1);

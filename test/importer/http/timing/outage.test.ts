@@ -29,7 +29,7 @@ function download(failure: Fault, seconds: number, first: Fault = { cutAfter: 10
 }
 
 describe("a server outage during a download", () => {
-  for (const failure of [{ status: 502 }, { status: 503 }, { status: 522 }, { hangsUp: true }]) {
+  for (const failure of [{ status: 429 }, { status: 502 }, { status: 503 }, { status: 522 }, { hangsUp: true }]) {
     it(`of almost five minutes is waited out: ${JSON.stringify(failure)}`, async () => {
       const { result, wasReported } = await download(failure, 290);
       assert.ok(bytes.equals(result) && wasReported);
