@@ -29,8 +29,8 @@ import { forgetSpelling, hasOwnSpelling } from "./request/request-target.ts";
 import { MAX_ATTEMPTS, retryDelayMs } from "./timing/retry-delay.ts";
 import { StallWatch } from "./timing/stall.ts";
 import { trace } from "../system/trace.ts";
-import { reasonOf } from "./redact.ts";
-import { shownUrl, traceRequest, traceResponse } from "./trace-exchange.ts";
+import { reasonOf, redactRedirect } from "./redact.ts";
+import { traceRequest, traceResponse } from "./trace-exchange.ts";
 
 export interface GetRequest {
   /** Added to the headers of the options, and sent to every origin. */
@@ -213,8 +213,12 @@ export class HttpClient {
       const cookies = location.cookies.headerFor(hop.url);
       location.cookies.store(hop.url, outcome.headers.get("set-cookie"));
       const hasNewCookie = location.cookies.headerFor(hop.url) !== cookies;
-      const next = nextHop(hops, outcome.headers.get("location"), { ...this.options, hasNewCookie });
-      trace(`redirect to ${shownUrl(next.url)}${next.isTrusted ? "" : ", without credentials"}`);
+      const next = nextHop(hops, outcome.headers.get("location"), {
+        ...this.options,
+        hasNewCookie,
+        name: location.name,
+      });
+      trace(`redirect to ${redactRedirect(next.url)}${next.isTrusted ? "" : ", without credentials"}`);
       hops.push(next);
     }
   }

@@ -14,6 +14,11 @@ export function redactUrl(url: string | URL): string {
   return parsed === null ? "an invalid URL" : `${parsed.protocol}//${parsed.host}${parsed.pathname}`;
 }
 
+/** For a URL that a server chose. Any part of its path may be a signature. */
+export function redactRedirect(url: URL): string {
+  return `${url.origin}/…`;
+}
+
 /** Reduces text from a server or library to one line of bounded length. */
 export function plainText(text: string): string {
   // eslint-disable-next-line no-control-regex -- control characters are what it is about

@@ -2,7 +2,7 @@
  * Requests and responses for --verbose. Any header may hold a secret, so only listed ones are shown.
  */
 import { trace } from "../system/trace.ts";
-import { plainText, redactUrl } from "./redact.ts";
+import { plainText, redactRedirect, redactUrl } from "./redact.ts";
 import type { SourceLocation } from "./request/source-location.ts";
 import type { ResponseHeaders } from "./response/representation.ts";
 
@@ -13,12 +13,14 @@ let lastNumber = 0;
 /** @returns the number that ties the response to it, since requests overlap */
 export function traceRequest(
   { method, headers }: { readonly method: string; readonly headers?: Readonly<Record<string, string>> },
-  { isSecret, name, current }: SourceLocation,
+  { isSecret, name, current, isPinned }: SourceLocation,
   proxy: URL | undefined,
 ): number {
   const range = headers?.["Range"] === undefined ? "" : `; Range: ${headers["Range"]}`;
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
-  trace(`#${++lastNumber} > ${method} ${isSecret ? name : shownUrl(current)}${by}${range}`);
+  trace(
+    `#${++lastNumber} > ${method} ${isSecret ? name : (isPinned ? redactRedirect : shownUrl)(current)}${by}${range}`,
+  );
   return lastNumber;
 }
 
@@ -30,6 +32,6 @@ export function traceResponse(number: number, status: number, headers: ResponseH
 }
 
 /** Also hides path parameters such as `;jsessionid=…`, and the tokens that CDNs put into a path as `name=value`. */
-export function shownUrl(url: URL): string {
+function shownUrl(url: URL): string {
   return plainText(redactUrl(url).replaceAll(/=[^/]*/g, "=…"));
 }

@@ -151,7 +151,7 @@ const rows: readonly Row[] = [
     server: () => ({
       fault: (_, { url }) => ({ status: 302, headers: { location: url === "/a" ? "/disk?sig=hunter2" : "/a" } }),
     }),
-    fails: unavailable(/has a redirect loop through http:\/\/127\.0\.0\.1:\d+\/disk/),
+    fails: unavailable(/has a redirect loop through http:\/\/127\.0\.0\.1:\d+\/…/),
     check: (server) => assert.equal(server.requests.length, 2),
   },
   {

@@ -155,7 +155,7 @@ it("--verbose shows requests and decisions, and no secret", () => {
   const tar = Buffer.from(buildTar([file("disk.img", bytes)]));
   const faults = [
     { status: 503 },
-    redirect("/b;sid=hunter2?sig=hunter2", { "set-cookie": "a=hunter2" }),
+    redirect("/hunter2/b;sid=hunter2?sig=hunter2", { "set-cookie": "a=hunter2" }),
     { cutAfter: 100_000, headers: { etag: '"0"' } },
   ];
   return withServer({ bytes: tar, etag: '"1"', fault: (number) => faults[number - 1] }, async ({ origin }) => {
@@ -171,7 +171,7 @@ it("--verbose shows requests and decisions, and no secret", () => {
       /#1 > GET http.*\/a$/m,
       /#1 < 503/,
       /retry 1/,
-      /redirect to .*\/b/,
+      /redirect to http.*\/…/,
       /Range: bytes=/,
       /restarting .*changed/,
       /"disk.img": it is the only file/,

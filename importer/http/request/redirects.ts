@@ -7,7 +7,7 @@
 import { SourceError } from "../../errors.ts";
 import { authOf } from "./basic-auth.ts";
 import type { BasicAuth } from "./basic-auth.ts";
-import { redactUrl } from "../redact.ts";
+import { redactRedirect } from "../redact.ts";
 import { requestTarget, spelledAs } from "./request-target.ts";
 
 export interface Hop {
@@ -19,6 +19,8 @@ export interface Hop {
 }
 
 export interface RedirectRules {
+  /** What messages call the source. The first hop may be the target of an earlier redirect. */
+  readonly name?: string;
   /** Allows https to http, for callers that verify a digest. */
   readonly allowsDowngrade: boolean;
   /** A cookie was set, so a URL may be requested again. */
@@ -40,7 +42,7 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
   const from = hops.at(-1);
   const first = hops[0];
   if (from === undefined || first === undefined) throw new Error("a redirect without a request");
-  const name = redactUrl(first.url);
+  const { name = redactRedirect(first.url) } = rules;
   const text = percentEncoded(location ?? "");
   const named = location === null ? null : URL.parse(text, from.url.href);
   if (named === null || (named.protocol !== "http:" && named.protocol !== "https:")) {
@@ -49,15 +51,19 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
   const url = spelledAs(named, text);
   const auth = authOf(named) ?? (url.origin === from.url.origin ? from.auth : undefined);
   if (rules.hasNewCookie !== true && hops.some((hop) => isSameUrl(hop.url, url) && hop.auth?.user === auth?.user)) {
-    throw new SourceError("SOURCE_UNAVAILABLE", `${name} has a redirect loop through ${redactUrl(url)}`);
+    throw new SourceError("SOURCE_UNAVAILABLE", `${name} has a redirect loop through ${redactRedirect(url)}`);
   }
   if (hops.length > MAX_REDIRECTS) {
     throw new SourceError("SOURCE_UNAVAILABLE", `${name} redirects more than ${MAX_REDIRECTS} times`);
   }
   if (from.url.protocol === "https:" && url.protocol === "http:" && !rules.allowsDowngrade) {
-    throw new SourceError("SOURCE_TLS", `${name} redirects from https to ${redactUrl(url)}, which is not encrypted`, {
-      remedy: "Specify the image's checksum to allow this redirect, or use a URL that stays on https.",
-    });
+    throw new SourceError(
+      "SOURCE_TLS",
+      `${name} redirects from https to ${redactRedirect(url)}, which is not encrypted`,
+      {
+        remedy: "Specify the image's checksum to allow this redirect, or use a URL that stays on https.",
+      },
+    );
   }
   const isUpgrade = from.url.protocol === "http:" && url.protocol === "https:" && url.hostname === from.url.hostname;
   return { url, isTrusted: from.isTrusted && (url.origin === from.url.origin || isUpgrade), ...(auth && { auth }) };

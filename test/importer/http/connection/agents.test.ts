@@ -132,7 +132,7 @@ describe("TLS", { skip }, () => {
             const refused = client.get(place(), { statuses: [200] });
             await assert.rejects(
               refused,
-              fails("SOURCE_TLS", /from https to http:\/\/127[^?]*\/disk, which is not encrypted/),
+              fails("SOURCE_TLS", /from https to http:\/\/127[^?]*\/…, which is not encrypted/),
             );
           });
           await withClient({ trust, allowsDowngrade: true }, async (client) => {
