@@ -43,7 +43,8 @@ export async function readChecksumFile(
   const options = { ...call.options, ...(isElsewhere && { headers: undefined, service: undefined }), forceShare: true };
   // The key may be a pipe too.
   const own = new Call({ ...options, cert: undefined, key: undefined }, CONVERT_RULES, resources);
-  const opened = await own.open(name, { clientCertificate: call.clientCertificate, ...call.withoutJoin });
+  const clientCertificate = certificateFor(name, [source, ...overlays], call);
+  const opened = await own.open(name, { clientCertificate, ...call.withoutJoin });
   const bytes = Buffer.allocUnsafe(MAX_LIST_LENGTH + 1);
   const length = await orInterrupted(readFully(resources.use(opened.stream()), bytes), call.signal);
   if (length > MAX_LIST_LENGTH) {
@@ -64,6 +65,12 @@ export async function readChecksumFile(
 export function isOtherServer(name: string, images: readonly PendingSource[]): boolean {
   const server = images.map(serverOf).find((one) => one !== undefined);
   return server !== undefined && server !== serverOf(name);
+}
+
+/** As after a redirect, another port of that server's host gets the client certificate too. */
+export function certificateFor(name: string, images: readonly PendingSource[], call: Call): Call["clientCertificate"] {
+  const server = images.map(serverOf).find((one) => one !== undefined) ?? name;
+  return URL.parse(server)?.hostname === URL.parse(name)?.hostname ? call.clientCertificate : undefined;
 }
 
 function serverOf(name: PendingSource): string | undefined {

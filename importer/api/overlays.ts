@@ -11,7 +11,7 @@ import { isSameStorage } from "../system/same-storage.ts";
 import { NULL_TARGET } from "../targets/null.ts";
 import { nameOf } from "./call.ts";
 import type { Call, PendingSource } from "./call.ts";
-import { isOtherServer } from "./checksum-file.ts";
+import { certificateFor, isOtherServer } from "./checksum-file.ts";
 import type { ChecksumFile } from "./checksum-file.ts";
 import type { ConvertOptions } from "./types.ts";
 
@@ -31,7 +31,8 @@ export async function probeOverlays(
   for (const name of names) {
     const checksum = list?.checksumOf(name);
     const elsewhere = isOtherServer(name, [base, ...names]) && { headers: [], service: undefined };
-    const http = { allowsDowngrade: checksum !== undefined, ...elsewhere, ...call.withoutJoin };
+    const clientCertificate = certificateFor(name, [base, ...names], call);
+    const http = { allowsDowngrade: checksum !== undefined, clientCertificate, ...elsewhere, ...call.withoutJoin };
     const overlay = await probeOverlay(() => call.open(name, http), decoding, call.signal);
     overlays.push({ ...overlay, checksum });
   }

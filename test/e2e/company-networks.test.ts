@@ -75,6 +75,33 @@ describe("TLS", { skip: requireTools("openssl") }, () => {
       );
     }));
 
+  it("shows no client certificate to another host's checksum list or overlay, or a token service that needs none", () =>
+    withAuthority(({ authority, tls, saved, cacert }) => {
+      const client = authority.issue("DNS:client");
+      const options = { cacert, cert: saved("both", client.key + client.cert) };
+      let [seen, needsCertificate] = [[], false];
+      const fault = (name, _, { socket, headers }) => {
+        const hasCertificate = "subject" in socket.getPeerCertificate();
+        if (!name.startsWith("/v2/")) seen.push(hasCertificate);
+        else if (!headers.authorization) return challenge(`Bearer realm="https://localhost:${socket.localPort}/token"`);
+        if (name !== "/token" || (needsCertificate && !hasCertificate)) return undefined;
+        return { status: undefined, bytes: Buffer.from('{"token":"t"}') };
+      };
+      const asking = { ...tls, requestCert: true, rejectUnauthorized: false };
+      return withStubRegistry({ images, fault, tls: asking }, async ({ origin, host }) => {
+        for (const other of [`${origin}/a`, origin.replace("127.0.0.1", "localhost")]) {
+          for (const more of [{ checksumFile: other }, { overlays: [other] }])
+            await assert.rejects(imported(origin, { ...options, ...more }), /404/);
+        }
+        assert.deepEqual(seen, [true, true, false, false]);
+        for (needsCertificate of [false, true]) {
+          seen = [];
+          await imported(`docker://${host}/vm:1`, options);
+          assert.deepEqual(seen, needsCertificate ? [false, true] : [false]);
+        }
+      });
+    }));
+
   it("blames a proxy for its own certificate", () =>
     withAuthority(({ tls }) =>
       withServer({ bytes, tls }, ({ origin }) =>

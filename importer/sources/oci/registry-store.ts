@@ -64,7 +64,8 @@ export class RegistryStore implements ImageStore {
     const { login, insecure, asOneStream = false } = options;
     const http = insecure ? { ...options.http, trust: { ...options.http.trust, insecure } } : options.http;
     const allowsPlain = insecure || isThisMachine(reference.host);
-    const access = { repository: reference.repository, login, allowsPlain, header: undefined };
+    const hostname = reference.host.replace(/:\d+$/, "").toLowerCase();
+    const access = { hostname, repository: reference.repository, login, allowsPlain, header: undefined };
     const auth = new TokenAuth(access, http);
     // The probe asks for no token, which a public image may not need.
     const probing = new HttpClient({ ...http, auth: undefined, asRegistry: true });

@@ -19,6 +19,7 @@ import { redactUrl } from "../../http/redact.ts";
 import { parseChallenges } from "./challenge.ts";
 import { parseObject, textAt } from "./json-object.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { trace } from "../../system/trace.ts";
 
 /** Plain data. It holds secrets. */
 export type RegistryLogin =
@@ -28,6 +29,8 @@ export type RegistryLogin =
 
 /** It holds secrets. */
 export interface RegistryAccess {
+  /** The registry's host, without a port. */
+  readonly hostname?: string;
   /** The repository in the token's scope. */
   readonly repository: string;
   readonly login: RegistryLogin | undefined;
@@ -82,13 +85,27 @@ export class TokenAuth implements Authorizer {
   }
 
   async #token(parameters: Readonly<Record<string, string>>): Promise<string> {
-    const { login } = this.#access;
     const url = this.#realm(parameters["realm"] ?? "");
     const query = { service: parameters["service"], scope: `repository:${this.#access.repository}:pull` };
+    const network = networkOf(this.#network);
+    if (network.clientCertificate !== undefined && url.hostname !== this.#access.hostname) {
+      try {
+        return await this.#fetchToken(url, query, { ...network, clientCertificate: undefined });
+      } catch (error) {
+        // Some servers refuse a client without a certificate by closing the connection.
+        if (!(error instanceof SourceError) || (error.context.status ?? 0) >= 500) throw error;
+        trace(`the token service ${url.host} gave no token without the client certificate, so that is presented`);
+      }
+    }
+    return await this.#fetchToken(url, query, network);
+  }
+
+  async #fetchToken(url: URL, query: Query, network: Partial<HttpOptions>): Promise<string> {
+    const { login } = this.#access;
     const { location, request } =
       login?.kind === "identity-token" ? exchange(url, query, login.token) : requestToken(url, query);
     const auth = login?.kind === "password" ? ({ ...login, kind: "basic" } as const) : undefined;
-    const client = new HttpClient({ ...defaultHttpOptions, ...networkOf(this.#network), auth });
+    const client = new HttpClient({ ...defaultHttpOptions, ...network, auth });
     try {
       const { status, bytes } = await readDocument(client, location, request, MAX_RESPONSE_LENGTH);
       if (status !== 200) throw denied(location, status, login !== undefined);

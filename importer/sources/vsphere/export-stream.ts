@@ -64,8 +64,10 @@ export class ExportStream {
   }
 
   #newClient(overrides: Partial<HttpOptions>): HttpClient {
-    const { http, clock, authorizer } = this.#session;
-    const options = { ...http, thumbprints: this.#export.thumbprints, ...overrides };
+    const { http, clock, authorizer, url } = this.#session;
+    const clientCertificate =
+      this.#export.location.first.hostname === url.hostname ? http.clientCertificate : undefined;
+    const options = { ...http, clientCertificate, thumbprints: this.#export.thumbprints, ...overrides };
     return new HttpClient(options, clock, { headers: (request) => authorizer.headers(request) });
   }
 
