@@ -23,11 +23,20 @@ export function snapshotFormat(file: string, disk: string): DiskFormat | undefin
   const [name, own, format] = [path.basename(file), path.basename(disk), formatByName(disk)];
   if (name === own) return undefined;
   if (format?.snapshots?.snapshotName.test(name) === true) return format;
-  // libvirt replaces the extension by the snapshot's name or time; people write snap1.qcow2.
-  const stemOf = (one: string): string => one.replace(/\..*/s, "");
-  return stemOf(name) === stemOf(own) || /snap(?:shot)?(?![a-z])/i.test(name)
+  // People write snap1.qcow2.
+  return hasOtherExtension(name, own) || /snap(?:shot)?(?![a-z])/i.test(name)
     ? diskFormats.find((one) => one.openOverlay !== undefined)
     : undefined;
+}
+
+/** libvirt replaces the last extension by the snapshot's name, which may have dots, or by its time. */
+function hasOtherExtension(name: string, disk: string): boolean {
+  const { name: stem, ext } = path.parse(disk);
+  if (!name.startsWith(`${stem}.`)) return false;
+  const rest = name.slice(stem.length + 1);
+  // As in rocky-9.4-web, a dot may be part of a version number instead.
+  const isVersion = /\d$/.test(stem) && /^\d{1,2}[-_]/.test(rest);
+  return !isVersion || ext === `.${path.parse(rest).name}`;
 }
 
 export function snapshotWarning(snapshot: string, isInArchive = false): Warning {
