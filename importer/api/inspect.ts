@@ -4,9 +4,8 @@
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { Firmware } from "../../formats/firmware.ts";
-import { TABLE_LENGTH, firmwareOf } from "../../formats/firmware.ts";
 import { errorText } from "../contract/outcome.ts";
-import { readDiskHead } from "../engine/disk-head.ts";
+import { readImageFirmware } from "../engine/disk-head.ts";
 import { StreamCopier } from "../engine/stream/copy-stream.ts";
 import { Slab } from "../engine/jobs/slab.ts";
 import { spillInto } from "../engine/stream/spill-file.ts";
@@ -83,9 +82,9 @@ async function readHeaders({ file, stream, format }: Unwrapped, { decoding }: Ca
   const opening = format.open(file?.size);
   const image = await (from instanceof StreamCopier ? from.drive(opening) : driveParser(opening, from));
   try {
-    let head = readDiskHead(image, from, TABLE_LENGTH, decoding.decoders);
-    if (source.download !== undefined) head = orInterrupted(head, AbortSignal.timeout(FIRMWARE_WAIT_MS));
-    return { image, firmware: firmwareOf(await head) };
+    let hint = readImageFirmware(image, from, decoding.decoders);
+    if (source.download !== undefined) hint = orInterrupted(hint, AbortSignal.timeout(FIRMWARE_WAIT_MS));
+    return { image, firmware: await hint };
   } catch (error) {
     // The headers alone decide whether an image is refused.
     if (error instanceof FormatError || error instanceof SourceError || error instanceof Interrupted)

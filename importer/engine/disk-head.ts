@@ -5,6 +5,9 @@ import { MIB } from "../../formats/bytes.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../formats/disk-format.ts";
+import { CATALOG_LENGTH, catalogOffset } from "../../formats/el-torito.ts";
+import { firmwareOf, TABLE_LENGTH } from "../../formats/firmware.ts";
+import type { Firmware } from "../../formats/firmware.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { ExtentReader } from "./disk-reader.ts";
@@ -15,8 +18,22 @@ const MAX_STREAM_OFFSET = 10 * MIB;
 
 type Reader = Pick<RandomAccess, "readAt">;
 
+/** An ISO's boot catalog is read only from a raw image. @throws as `readDiskHead` */
+export async function readImageFirmware(
+  image: DiskImage,
+  from: RandomAccess | StreamCopier,
+  decoders: DecoderChoice,
+): Promise<Firmware> {
+  const head = await readDiskHead(image, from, TABLE_LENGTH, decoders);
+  const offset = image.format === "raw" ? catalogOffset(head) : undefined;
+  const catalog = new Uint8Array(CATALOG_LENGTH);
+  if (offset !== undefined && offset + CATALOG_LENGTH <= (image.virtualSize ?? Infinity))
+    await ("drive" in from ? startOf(from) : from).readAt(catalog, offset);
+  return firmwareOf(head, catalog);
+}
+
 /** @throws FormatError, also if a stream has these bytes too late; SourceError */
-export async function readDiskHead(
+async function readDiskHead(
   image: DiskImage,
   from: RandomAccess | StreamCopier,
   length: number,

@@ -3,7 +3,7 @@
  */
 import fs from "node:fs";
 import type { Firmware } from "../../formats/firmware.ts";
-import { TABLE_LENGTH, firmwareOf } from "../../formats/firmware.ts";
+import { readFirmware } from "../../formats/firmware.ts";
 import { unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import type { WorkerPaths } from "./paths.ts";
@@ -13,12 +13,12 @@ import { diskPath } from "./worker-target.ts";
 /** Undefined for an archive, and under a controller that has no use for it. */
 export function diskFirmware(paths: WorkerPaths, config: WorkerConfig): Firmware | undefined {
   if (!config.ownController || unpacksArchive(config)) return undefined;
-  const head = new Uint8Array(TABLE_LENGTH);
   try {
     using cleanup = new DisposableStack();
-    fs.readSync(cleanup.adopt(fs.openSync(diskPath(volumeKind(paths), paths, config), "r"), fs.closeSync), head);
+    const fd = cleanup.adopt(fs.openSync(diskPath(volumeKind(paths), paths, config), "r"), fs.closeSync);
+    return readFirmware((into, position) => fs.readSync(fd, into, { position }));
   } catch {
     // A hint must not fail a finished import.
+    return "unknown";
   }
-  return firmwareOf(head);
 }

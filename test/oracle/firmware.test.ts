@@ -76,3 +76,22 @@ describe("the firmware hint", { skip: requireTools("fdisk", "qemu-img") }, () =>
     });
   });
 });
+
+describe("the firmware hint of an ISO", { skip: requireTools("xorriso") }, () => {
+  for (const [expected, options] of [
+    ["uefi", "-append_partition 2 0xef files/efi -appended_part_as_gpt"],
+    ["uefi", "-e efi -no-emul-boot"],
+    ["bios", "-b bios -no-emul-boot"],
+    ["both", "-b bios -no-emul-boot -eltorito-alt-boot -e efi -no-emul-boot"],
+    ["unknown", "-J"],
+  ]) {
+    it(`is ${expected} for xorriso ${options}`, () =>
+      withTemporaryFolder(async (cwd) => {
+        const script = `mkdir files; truncate -s 64k files/efi files/bios; xorriso -as mkisofs -o iso ${options} files`;
+        execSync(script, { cwd, stdio: "pipe" });
+        const iso = path.join(cwd, "iso");
+        const results = [await inspect(iso), await inspect(fs.createReadStream(iso)), await convert(iso, `${iso}.raw`)];
+        for (const { firmware } of results) assert.equal(firmware, expected);
+      }));
+  }
+});

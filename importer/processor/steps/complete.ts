@@ -3,7 +3,7 @@
  */
 import { performance } from "node:perf_hooks";
 import type { Firmware } from "../../../formats/firmware.ts";
-import { TABLE_LENGTH, firmwareOf } from "../../../formats/firmware.ts";
+import { readFirmware } from "../../../formats/firmware.ts";
 import { Counters } from "../../engine/threads/counters.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import { oldSignatureWarnings } from "../../targets/old-signatures.ts";
@@ -67,8 +67,9 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
 
 function firmwareOn(target: Target, virtualSize: number): Firmware {
   if (target.kind === "null") return "unknown";
-  const head = new Uint8Array(Math.min(TABLE_LENGTH, virtualSize));
-  return firmwareOf(head.subarray(0, target.readAt(head, 0)));
+  return readFirmware((into, offset) =>
+    offset < virtualSize ? target.readAt(into.subarray(0, virtualSize - offset), offset) : 0,
+  );
 }
 
 /** Transfer has already verified the checksum and synced the tree. */
