@@ -95,7 +95,12 @@ export class ImportAttempts {
     if (restart === undefined || reopen === undefined || this.#signal.aborted) throw error;
     this.#history.push(restart);
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
-    if (!restart.isHarmless) {
+    const wasComplete =
+      restart.cause === "mixed-versions" && this.progress.phase === "Complete" && error instanceof SourceError;
+    if (this.#options.strict && wasComplete) {
+      // The file was replaced, or is being written. Only time tells, so strict mode waits where it would have to fail.
+      this.#options = { ...this.#options, hasChanged: true };
+    } else if (!restart.isHarmless) {
       const warning: Warning = {
         code: "SOURCE_RESTARTED",
         message: `restarted from the beginning: ${errorText(error)}`,

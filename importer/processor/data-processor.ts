@@ -23,6 +23,7 @@ import { resize } from "./steps/resize.ts";
 import { transfer } from "./steps/transfer.ts";
 import type { Target } from "../targets/target.ts";
 import { confirmDamaged } from "./still-written.ts";
+import { openNullTarget } from "../targets/null.ts";
 
 /** How long a step may take to notice that its resources are closed. */
 const STOP_GRACE_MS = 1000;
@@ -42,6 +43,18 @@ export class DataProcessor {
       meter: new Meter(source),
       activities: new Resources(),
       inputs: new Resources(),
+      async decodeInto(sums, again) {
+        const plain = {
+          ...options,
+          sums,
+          verify: false,
+          digest: false,
+          reflink: false,
+          strict: false,
+          onPhase: undefined,
+        };
+        return (await new DataProcessor(again, openNullTarget(), plain, signal).run()).virtualSize;
+      },
       fail: this.#backgroundFailure.reject,
     };
   }

@@ -6,6 +6,7 @@ import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
 import type { SpillLocation } from "../engine/stream/spill-file.ts";
+import type { DiskSums } from "../engine/disk-sums.ts";
 
 /** What was checked of an overlay before the import. */
 export interface OverlayHeader {
@@ -34,6 +35,10 @@ export interface RunOptions {
   readonly checksum: Checksum | undefined;
   /** Read the target back and compare it with the source. */
   readonly verify: boolean;
+  /** Is given all decoded data. */
+  readonly sums?: DiskSums;
+  /** The remote file has changed before, so it must be left alone for longer to count as complete. */
+  readonly hasChanged?: boolean;
   /** SHA-256 of the disk. */
   readonly digest: boolean;
   /** Share blocks with a local image if the filesystem supports it. */
@@ -44,7 +49,7 @@ export interface RunOptions {
   /** Read the image with one GET, because range requests have failed. */
   readonly asOneStream?: boolean;
   /** Called when a phase starts. */
-  readonly onPhase?: (phase: Phase) => void;
+  readonly onPhase?: ((phase: Phase) => void) | undefined;
   readonly threads: number;
   readonly decoders: DecoderChoice;
   /** Those from before the run: about the settings, and about earlier attempts. */

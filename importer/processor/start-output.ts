@@ -14,6 +14,7 @@ import { oldSignatureWarnings } from "../targets/old-signatures.ts";
 import { resumeKey } from "./resume.ts";
 import type { Context, Input, Output, StateOf } from "./state.ts";
 import { checkWarnings } from "./warnings.ts";
+import { canReadBack } from "./same-disk.ts";
 
 /** Smaller image files are converted on the main thread: starting workers takes 50 ms. */
 const SMALL_IMAGE = 8 * MIB;
@@ -38,7 +39,8 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   const earlyFlush = store !== undefined ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
   // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
-  const sums = options.verify && state.input.secondReading === undefined ? new DiskSums() : undefined;
+  const needsSums = options.verify ? state.input.secondReading === undefined : options.strict && !canReadBack(context);
+  const sums = options.sums ?? (needsSums ? new DiskSums() : undefined);
   const ledger =
     store &&
     new JobLedger({

@@ -29,6 +29,8 @@ export interface Context {
   readonly activities: Resources;
   /** What a step may still be reading from. Closed last. */
   readonly inputs: Resources;
+  /** Decodes a source with the same options, and writes nothing. Returns its virtual size. */
+  readonly decodeInto: (sums: DiskSums, source: Source) => Promise<number>;
   /** Fails the run from outside a step. */
   readonly fail: (error: Error) => void;
 }
@@ -56,7 +58,7 @@ export interface Output {
   /** Aborted by an interrupt or a failure. */
   readonly signal: AbortSignal;
   readonly earlyFlush: EarlyFlush | undefined;
-  /** For verification without a second reading. */
+  /** Of the decoded data, if it is to be compared later. */
   readonly sums: DiskSums | undefined;
 }
 

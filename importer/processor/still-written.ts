@@ -8,8 +8,9 @@ import type { HttpClient, HttpResponse } from "../http/http-client.ts";
 import type { SourceLocation } from "../http/request/source-location.ts";
 import { pause } from "../http/timing/clock.ts";
 import { trace } from "../system/trace.ts";
-import { STABLE_MS } from "./reopen-when-stable.ts";
-import type { Context, Input } from "./state.ts";
+import { reopenWhenStable, STABLE_MS } from "./reopen-when-stable.ts";
+import { givesSameDisk } from "./same-disk.ts";
+import type { Before, Context } from "./state.ts";
 
 /** An older file counts as complete. */
 const RECENT_MS = 60_000;
@@ -18,14 +19,24 @@ const RECENT_MS = 60_000;
 const QUIET_MS = 2000;
 
 /** Called before the commit. @throws SourceError SOURCE_CHANGED */
-export async function confirmComplete(context: Context, { unwrapped }: Input): Promise<void> {
-  const { wrappers, warnings } = unwrapped;
-  if (context.options.checksum !== undefined) return;
-  context.source.locks?.warnOfChanges();
+export async function confirmComplete(context: Context, state: Before<"Complete">): Promise<void> {
+  const { source, options, signal, inputs } = context;
+  const { wrappers, warnings } = state.input.unwrapped;
+  if (options.checksum !== undefined) return;
+  await source.locks?.warnOfChanges(() => givesSameDisk(context, state, source));
+  if (options.hasChanged === true) return await lookAgain(context, RECENT_MS);
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) return await lookAgain(context, STABLE_MS);
   // A wrapper's checksum shows that data is missing. A tar or an image's tables do not, if the copy has set the length first.
-  if (wrappers.every((wrapper) => wrapper === "tar") && context.source.download?.ageMs !== undefined)
-    await lookAgain(context, QUIET_MS);
+  if (wrappers.some((wrapper) => wrapper !== "tar") || source.download?.ageMs === undefined) return;
+  await lookAgain(context, QUIET_MS, async () => {
+    // Unless strict mode makes it wait, a restart costs no more than this.
+    if (!options.strict || source.reopen === undefined) return false;
+    return await givesSameDisk(
+      context,
+      state,
+      inputs.use(await reopenWhenStable(source.reopen.bind(source), source, signal)),
+    );
+  });
 }
 
 /** Called before an error ends the import for good. @throws SourceError SOURCE_CHANGED in its place */
@@ -37,8 +48,11 @@ export async function confirmDamaged(context: Context, error: unknown): Promise<
   if (isDamage) await lookAgain(context, STABLE_MS);
 }
 
-/** @param quietMs how long after the file's date */
-async function lookAgain({ source, signal }: Context, quietMs: number): Promise<void> {
+/**
+ * @param quietMs how long after the file's date
+ * @param isSame asked if the file has changed
+ */
+async function lookAgain({ source, signal }: Context, quietMs: number, isSame?: () => Promise<boolean>): Promise<void> {
   const { download, isAtomic, capacity } = source;
   if (download === undefined || isAtomic === true || capacity !== undefined) return;
   const { file, ageMs = quietMs, openedMs, usesRanges } = download;
@@ -46,12 +60,16 @@ async function lookAgain({ source, signal }: Context, quietMs: number): Promise<
   const { client, representation } = file;
   trace(`checking whether ${source.name} is still being written`);
   const waitMs = quietMs - Math.max(0, ageMs) - (client.clock.now() - openedMs);
+  const { outage } = client.options;
+  if (outage !== undefined && waitMs > STABLE_MS) outage.waitingFor = "the source to stop changing";
   if (waitMs > 0) await pause(waitMs, client.clock, signal);
+  if (outage !== undefined) outage.waitingFor = undefined;
   const location = file.location.copy();
   const response = await requestFirstByte(client, location, signal);
   if (response === undefined || location.resource !== file.location.resource) return;
   // A copy may set the length first. Validators count only where ranges rely on them: scripts make up new ones.
   if (!showsChange(response, representation, file.startedMs, !usesRanges)) return;
+  if ((await isSame?.()) === true) return;
   file.wasSeenChanged = true;
   throw changed(location, "it is still being written");
 }

@@ -23,12 +23,17 @@ export async function verifyTarget(context: Context, { input, output, finalSize 
   else throw new Error("nothing to verify the target against");
 }
 
-async function compareWithSums({ target, signal }: Context, sums: DiskSums, size: number): Promise<void> {
+export async function addTarget({ target, signal }: Context, sums: DiskSums, size: number): Promise<void> {
   for (const { bytes, offset } of readTarget(target, size)) {
     if (bytes !== undefined) sums.add(bytes, offset);
     await nextTurn();
     throwIfInterrupted(signal);
   }
+}
+
+async function compareWithSums(context: Context, sums: DiskSums, size: number): Promise<void> {
+  const { target } = context;
+  await addTarget(context, sums, size);
   const offset = sums.firstDifference();
   if (offset === undefined) return;
   const place = `in the MiB at offset ${hex(offset)}${offset + SUMS_PERIOD < size ? ` (modulo ${hex(SUMS_PERIOD)})` : ""}`;

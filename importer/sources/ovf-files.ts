@@ -54,17 +54,21 @@ export async function openOvfFiles(
   }));
   for (const { name, part } of files) source.locks?.add(part.fd, quoted(name));
 
-  const archive = pack();
-  const packed = options.resources.use(openReadable(archive as AsyncIterable<Uint8Array>));
-  const packAll = async (): Promise<void> => {
-    for (const { name, part } of files) await pipeline(chunksOf(name, part), archive.entry({ name, size: part.size }));
-    archive.finalize();
+  const stream: Source["stream"] = () => {
+    const archive = pack();
+    const packed = options.resources.use(openReadable(archive as AsyncIterable<Uint8Array>));
+    const packAll = async (): Promise<void> => {
+      for (const { name, part } of files)
+        await pipeline(chunksOf(name, part), archive.entry({ name, size: part.size }));
+      archive.finalize();
+    };
+    packAll().catch((error: unknown) => archive.destroy(asError(error)));
+    return packed.stream();
   };
-  packAll().catch((error: unknown) => archive.destroy(asError(error)));
   const size = files.reduce((sum, { part }) => sum + part.size, 0);
   const unchecked = manifests.length === 0 ? uncheckedManifests(path.dirname(descriptor), disk[0] ?? "") : [];
   const warnings = (): Warning[] => [...(source.warnings?.() ?? []), ...unchecked];
-  return { ...source, size, file: undefined, stream: () => packed.stream(), warnings };
+  return { ...source, size, file: undefined, stream, warnings };
 }
 
 /** A descriptor that was renamed leaves its manifest behind. Those of other machines do not list this disk. */

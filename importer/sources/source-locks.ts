@@ -1,6 +1,7 @@
 /**
  * Keeps a local source from being read while QEMU writes to it, and notices other writers.
  */
+import fs from "node:fs";
 import type { Warning } from "../../formats/disk-format.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
@@ -16,7 +17,12 @@ export class SourceLocks {
   readonly warnings: Warning[] = [];
   readonly #locking: Locking;
   readonly #remedy: Remedy;
-  readonly #files: { readonly fd: number; readonly name: string; readonly version: string | undefined }[] = [];
+  readonly #files: {
+    readonly fd: number;
+    readonly name: string;
+    readonly size: number;
+    readonly version: string | undefined;
+  }[] = [];
 
   constructor(
     locking: Locking,
@@ -34,7 +40,7 @@ export class SourceLocks {
     const isShared = this.#locking === "share";
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
     if (holder === undefined) {
-      this.#files.push({ fd, name, version: fileVersion(fd) });
+      this.#files.push({ fd, name, size: fs.fstatSync(fd).size, version: fileVersion(fd) });
       return;
     }
     const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
@@ -42,10 +48,15 @@ export class SourceLocks {
     this.#warn(use);
   }
 
-  /** Call while the files are still open. A program that copies a file takes no lock. */
-  warnOfChanges(): void {
+  /**
+   * Call while the files are still open. A program that copies a file takes no lock.
+   * @param isSame asked if only a date has changed
+   */
+  async warnOfChanges(isSame: () => Promise<boolean>): Promise<void> {
     const changed = this.#files.find(({ fd, version }) => fileVersion(fd) !== version);
-    if (changed !== undefined) this.#warn(`${changed.name} was written during the conversion`);
+    const keepsSizes = (): boolean => this.#files.every(({ fd, size }) => fs.fstatSync(fd).size === size);
+    if (changed === undefined || (keepsSizes() && (await isSame()) && keepsSizes())) return;
+    this.#warn(`${changed.name} was written during the conversion`);
   }
 
   #warn(use: string): void {

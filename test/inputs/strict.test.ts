@@ -10,6 +10,11 @@ import { noise } from "../support/builders/noise.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { inputBuilder, partitionedDisk } from "./input-builder.ts";
+import { DataProcessor } from "../../importer/processor/data-processor.ts";
+import { openFile } from "../../importer/sources/file.ts";
+import { SourceLocks } from "../../importer/sources/source-locks.ts";
+import { openTarget } from "../../importer/targets/open-target.ts";
+import { plainRun } from "../support/drivers/run-options.ts";
 
 const DISK = partitionedDisk(256 << 10);
 const make = inputBuilder(DISK);
@@ -36,6 +41,32 @@ describe("--strict", () => {
       warnings.map(({ code }) => code),
       ["TARGET_IS_RAW", "SIZE_IS_DECIMAL", "TARGET_NOTE"],
     );
+  });
+
+  it("accepts a local source that is only touched meanwhile", async () => {
+    for (const script of ["cp disk.img out", "gzip < disk.img > out"]) {
+      const source = make(script);
+      let seconds = 0;
+      const options = { strict: true, threads: 1, onProgress: () => fs.utimesSync(source, 0, ++seconds) };
+      for (const target of [`${source}.raw`, "null:"])
+        assert.deepEqual((await convert(source, target, options)).warnings, []);
+      assert.ok(fs.readFileSync(`${source}.raw`).equals(DISK));
+    }
+  });
+
+  it("refuses a local source that is overwritten after it was read", async () => {
+    for (const isKept of [true, false]) {
+      const file = make("cp disk.img out; touch -d yesterday out");
+      const onPhase = (phase) => phase === "Resize" && fs.writeFileSync(file, "new", { flag: "r+" });
+      const [source, target] = [openFile(file, new SourceLocks("lock")), openTarget(isKept ? `${file}.raw` : "null:")];
+      const run = new DataProcessor(
+        source,
+        target,
+        { ...plainRun, strict: true, onPhase },
+        new AbortController().signal,
+      );
+      await assert.rejects(run.run(), /SOURCE_IN_USE/);
+    }
   });
 
   it("refuses a lone first piece", async () => {

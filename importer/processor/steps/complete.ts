@@ -17,7 +17,7 @@ import { checkWarnings, imageWarnings, notesOf, reflinkWarnings, uncertainEndWar
 import { confirmComplete } from "../still-written.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
-  await confirmComplete(context, state.input);
+  await confirmComplete(context, state);
   if (state.outcome === "unpacked") return unpackedCompletion(state);
   const { options, target, signal } = context;
   const { input, output, virtualSize, finalSize, spilledBytes } = state;

@@ -27,17 +27,20 @@ const justWritten = (bytes, etag) => ({
   headers: { etag: `"${etag}"`, "last-modified": new Date().toUTCString() },
 });
 
-/** @param fault is given the number of plain GETs so far, and of all requests */
+/** @param fault is given the number of plain GETs so far, of all requests, and of seconds waited */
 function importFrom(fault, options = {}) {
   let gets = 0;
+  let clock;
   const settings = {
     bytes: OLD,
     etag: '"old"',
-    fault: (number, { headers }) => fault((gets += Number(headers.range === undefined)), number),
+    fault: (number, { headers }) =>
+      fault((gets += Number(headers.range === undefined)), number, Number(clock.ticks()) / 1e9),
   };
   return withTemporaryFolder((folder) =>
     withServer(settings, ({ origin }) =>
       withClient({}, async (client) => {
+        ({ clock } = client);
         const open = () => openTarget(path.join(folder, "disk.raw"), {});
         const places = { source: await openHttp(origin, client), target: open(), reopenTarget: open };
         const { phases } = await new ImportAttempts(
@@ -162,5 +165,32 @@ describe("a file that is still being copied to its server", () => {
     };
     const { disk, gets } = await importFrom(scripted, { strict: true });
     assert.deepEqual([disk.equals(OLD), gets], [true, 1]);
+  });
+});
+
+describe("a new file that is replaced after its download, in strict mode", () => {
+  const [first, second] = [OLD.subarray(0, 4096), NEXT.subarray(0, 8192)];
+
+  it("is kept if a second reading gives the same disk", async () => {
+    const [phases, next] = [[], justWritten(OLD, 2)];
+    const [old, onPhase] = [justWritten(OLD, 1), (phase) => phases.push(phase)];
+    const { disk, gets } = await importFrom(() => (phases.includes("Complete") ? next : old), {
+      strict: true,
+      onPhase,
+    });
+    assert.deepEqual([disk.equals(OLD), gets > 1, phases.lastIndexOf("Info")], [true, true, 0]);
+  });
+
+  it("is imported again if its bytes differ", async () => {
+    const [phases, next] = [[], justWritten(NEXT, 2)];
+    const [old, onPhase] = [justWritten(OLD, 1), (phase) => phases.push(phase)];
+    const { disk } = await importFrom(() => (phases.includes("Complete") ? next : old), { strict: true, onPhase });
+    assert.ok(disk.equals(NEXT));
+  });
+
+  it("fails if it changes again within a minute", async () => {
+    const versions = [first, second, NEXT].map((bytes, at) => justWritten(bytes, at));
+    const pausing = (_, number, seconds) => versions[number === 1 ? 0 : seconds < 40 ? 1 : 2];
+    await assert.rejects(importFrom(pausing, { strict: true }), /still being written/);
   });
 });

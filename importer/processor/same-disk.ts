@@ -1,0 +1,34 @@
+/**
+ * Tells a source that only got a new date or ETag from one that was changed, by decoding it again.
+ */
+import { FormatError } from "../../formats/errors.ts";
+import { DiskSums } from "../engine/disk-sums.ts";
+import { SourceError } from "../errors.ts";
+import type { Source } from "../sources/source.ts";
+import { trace } from "../system/trace.ts";
+import type { Before, Context } from "./state.ts";
+import { addTarget } from "./verify.ts";
+
+/** False if the target holds something else than this image alone. */
+export function canReadBack({ target, options }: Context): boolean {
+  return target.kind !== "null" && target.expectsOverlay !== true && options.overlay === undefined;
+}
+
+/** False also if that cannot be shown. The caller closes `source`. */
+export async function givesSameDisk(context: Context, state: Before<"Complete">, source: Source): Promise<boolean> {
+  if (state.outcome === "unpacked" || source.size !== context.source.size) return false;
+  const first = state.output.sums;
+  if (first === undefined && !canReadBack(context)) return false;
+  trace(`reading ${source.name} again, since it may have changed`);
+  const sums = new DiskSums(first?.shared.slice(0));
+  try {
+    // The second reading does not look for changes itself.
+    const again = { ...source, locks: undefined, isAtomic: true, close: () => undefined };
+    if ((await context.decodeInto(sums, again)) !== state.virtualSize) return false;
+  } catch (error) {
+    if (error instanceof FormatError || error instanceof SourceError) return false;
+    throw error;
+  }
+  if (first === undefined) await addTarget(context, sums, state.finalSize);
+  return sums.firstDifference() === undefined;
+}
