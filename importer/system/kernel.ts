@@ -62,6 +62,9 @@ export interface Kernel {
   /** Reads an extended attribute into `value`. */
   getAttribute(path: Uint8Array, name: string, value: Uint8Array): Errno | undefined;
   setAttribute(path: Uint8Array, name: string, value: Uint8Array): Errno | undefined;
+  /** An extended attribute of any length; undefined if it is absent or unsupported. */
+  readAttribute(path: Uint8Array, name: string): Buffer | undefined;
+  writeAttribute(fd: number, name: string, value: Uint8Array): Errno | undefined;
   /** Creates a named pipe. @param path without a trailing NUL */
   makePipe(path: Uint8Array, mode: number): Errno | undefined;
   /** The address of the first byte. It is valid while the buffer is alive, because V8 does not move array buffers. */
@@ -101,6 +104,8 @@ const POSIX_FADV_DONTNEED = 4; // linux/fadvise.h
 // linux/fs.h, lseek
 const SEEK_DATA = 3;
 const SEEK_HOLE = 4;
+
+const XATTR_SIZE_MAX = 65_536; // linux/limits.h
 
 const LOCK_EX_NB = 2 | 4; // asm-generic/fcntl.h, flock
 
@@ -208,6 +213,7 @@ function bindCalls(koffi: Koffi): Kernel {
   const lsetxattr = libc.func(
     "int lsetxattr(const uint8_t *path, const char *name, const uint8_t *value, size_t size, int flags)",
   );
+  const fsetxattr = libc.func("int fsetxattr(int fd, const char *name, const uint8_t *value, size_t size, int flags)");
   const mkfifo = libc.func("int mkfifo(const uint8_t *path, uint32_t mode)");
 
   /** Retries on EINTR. Returns the result or the errno name. */
@@ -267,6 +273,12 @@ function bindCalls(koffi: Koffi): Kernel {
     syncFilesystem: (fd) => failure(() => syncfs(fd)),
     getAttribute: (path, name, value) => failure(() => lgetxattr(withNul(path), name, value, value.length)),
     setAttribute: (path, name, value) => failure(() => lsetxattr(withNul(path), name, value, value.length, 0)),
+    readAttribute(path, name) {
+      const value = Buffer.alloc(XATTR_SIZE_MAX);
+      const length = retried(() => lgetxattr(withNul(path), name, value, value.length));
+      return typeof length === "number" ? value.subarray(0, length) : undefined;
+    },
+    writeAttribute: (fd, name, value) => failure(() => fsetxattr(fd, name, value, value.length, 0)),
     makePipe: (path, mode) => failure(() => mkfifo(withNul(path), mode)),
     address: (bytes) => koffi.address(bytes),
     syscall: (number, a = 0, b = 0, c = 0, d = 0, e = 0) => retried(() => syscall(number, a, b, c, d, e)),

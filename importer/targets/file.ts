@@ -16,6 +16,7 @@ import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import { CheckpointStore, removeCheckpoint } from "./checkpoint-store.ts";
+import { keepAccess, setMode } from "./file-access.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
 import { dropCache } from "./page-cache.ts";
 import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
@@ -23,7 +24,6 @@ import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { piecesOf } from "./range-set.ts";
 import type { Range } from "./range-set.ts";
-import { refusalOf } from "./refused-attributes.ts";
 import { allocateLocks } from "./shared-locks.ts";
 import { clearHiddenAttribute, ignoresFallocate } from "./smb.ts";
 import { syncFolder } from "./sync-folder.ts";
@@ -44,7 +44,7 @@ export interface FileOptions {
   readonly resume?: boolean;
   /** The mode of the finished file. */
   readonly mode: number;
-  /** The owner of the finished file, set if permitted. */
+  /** The owner of a replaced file whose access rights are to be kept. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined;
   /** Undefined if native calls are unavailable. */
   readonly kernel: Kernel | undefined;
@@ -335,18 +335,10 @@ class FileTarget implements Target {
   }
 
   #adopt(): void {
-    const { mode, owner } = this.#options;
-    if (owner !== undefined) {
-      try {
-        fs.fchownSync(this.#fd, owner.uid, owner.gid);
-      } catch {
-        // Only root can change the owner. The disk then belongs to this user, like any new file.
-      }
-    }
-    const errno = refusalOf(() => fs.fchmodSync(this.#fd, mode));
-    if (errno === undefined) return;
-    const message = `cannot set the mode of ${this.name} to ${mode.toString(8)} (${errno})`;
-    this.warnings.push({ code: "MODE_NOT_SET", message });
+    const { mode, owner, kernel } = this.#options;
+    const file = { name: this.name, fd: this.#fd };
+    const old = owner && { ...owner, mode, path: this.#finalPath };
+    this.warnings.push(...(old === undefined ? setMode(file, mode) : keepAccess(file, old, kernel)));
   }
 
   /** SMB cannot rename over an open file. Linux then deletes that file, and the rename still fails. */

@@ -1,0 +1,80 @@
+/**
+ * Gives a finished file its mode, or the whole access rights of the file that it replaces.
+ */
+import fs from "node:fs";
+import type { Warning } from "../../formats/disk-format.ts";
+import type { Kernel } from "../system/kernel.ts";
+import { osPath } from "../system/os-path.ts";
+import { aclForOwner, aclOfMode, POSIX_ACL } from "./posix-acl.ts";
+import type { Owner } from "./posix-acl.ts";
+import { refusalOf } from "./refused-attributes.ts";
+
+/** The other attributes that decide who may open a file. */
+const COPIED_ATTRIBUTES = ["system.nfs4_acl", "security.selinux"];
+
+const GROUP_BITS = 0o070;
+
+interface NewFile {
+  readonly name: string;
+  readonly fd: number;
+}
+
+export function setMode({ name, fd }: NewFile, mode: number): Warning[] {
+  const errno = refusalOf(() => fs.fchmodSync(fd, mode));
+  if (errno === undefined) return [];
+  return [{ code: "MODE_NOT_SET", message: `cannot set the mode of ${name} to ${mode.toString(8)} (${errno})` }];
+}
+
+/** What cannot be kept is withheld, with a warning. */
+export function keepAccess(
+  file: NewFile,
+  old: Owner & { readonly path: string; readonly mode: number },
+  kernel: Kernel | undefined,
+): Warning[] {
+  const { name, fd } = file;
+  const attributeOf = (attribute: string): Buffer | undefined =>
+    kernel?.readAttribute(Buffer.from(osPath(old.path)), attribute);
+  const owner = changeOwner(fd, old);
+  const keepsOwner = owner.uid === old.uid && owner.gid === old.gid;
+  const stored = attributeOf(POSIX_ACL);
+  const acl = stored ?? aclOfMode(old.mode);
+  const warnings: Warning[] = [];
+  const lost: string[] = [];
+  // This sets the mode too, and replaces the entries that the file has inherited from its directory.
+  if (
+    kernel === undefined ||
+    kernel.writeAttribute(fd, POSIX_ACL, keepsOwner ? acl : aclForOwner(acl, old, owner)) !== undefined
+  ) {
+    // With an ACL the group's bits are only its mask.
+    const keepsGroup = owner.gid === old.gid && stored === undefined;
+    warnings.push(...setMode(file, keepsGroup ? old.mode : old.mode & (~GROUP_BITS | (old.mode << 3))));
+    if (!keepsOwner) lost.push(`owner ${old.uid}:${old.gid}`);
+    if (stored !== undefined) lost.push("ACL");
+  } else if (keepsOwner) {
+    // A FUSE filesystem may store an ACL without deriving the mode from it.
+    warnings.push(...setMode(file, old.mode));
+  }
+  for (const attribute of COPIED_ATTRIBUTES) {
+    const value = attributeOf(attribute);
+    // An NFSv4 ACL has entries for the file's group, whichever that is.
+    if (value === undefined || (attribute === "system.nfs4_acl" && owner.gid !== old.gid)) continue;
+    const errno = kernel?.writeAttribute(fd, attribute, value);
+    // Where it cannot be set at all, the mount decides it.
+    if (errno !== undefined && errno !== "ENOTSUP" && errno !== "EOPNOTSUPP") lost.push(attribute);
+  }
+  if (lost.length === 0) return warnings;
+  return [...warnings, { code: "MODE_NOT_SET", message: `cannot give ${name} the old file's ${lost.join(" and ")}` }];
+}
+
+/** Only root can change the owner, but anyone can choose one of their groups. */
+function changeOwner(fd: number, { uid, gid }: Owner): Owner {
+  for (const user of [uid, -1]) {
+    try {
+      fs.fchownSync(fd, user, gid);
+      break;
+    } catch {
+      // The caller sees what the file has got.
+    }
+  }
+  return fs.fstatSync(fd);
+}
