@@ -3,7 +3,7 @@
  */
 import { Option } from "commander";
 import type { Command } from "commander";
-import { convert } from "../importer/index.ts";
+import { convert, convertAllDisks } from "../importer/index.ts";
 import type { ConvertOptions, ConvertResult } from "../importer/index.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
@@ -33,6 +33,7 @@ import { summaryText } from "./output/summary.ts";
 
 interface ConvertFlags extends ConvertOptions, ConnectionFlags, QemuImgFlags {
   readonly overlay?: readonly string[];
+  readonly allDisks?: true;
   readonly json?: true;
   readonly p?: true;
   readonly quiet?: true;
@@ -46,7 +47,8 @@ export interface ConvertJson extends Omit<ConvertResult, "phases" | "spilledByte
 }
 
 const EXAMPLES = `Source: a path, - for standard input, http(s)://…, s3://BUCKET/KEY, gs://BUCKET/OBJECT, docker://HOST/NAME:TAG,
-oci-archive:FILE, vi://HOST/DATACENTER/vm/NAME for a vSphere VM, or blank:SIZE for a blank disk.
+oci-archive:FILE, nbd://HOST/EXPORT, nbd+unix:///EXPORT?socket=PATH, vi://HOST/DATACENTER/vm/NAME for a vSphere VM,
+or blank:SIZE for a blank disk.
 
 Target: a new file, a block device, or null: to decode and discard.
 Compression and archives are detected by content and unpacked on the fly.
@@ -57,6 +59,7 @@ Passwords and tokens come from files and the environment: netrc, AWS profiles an
 Examples:
   decant convert disk.qcow2 disk.raw
   decant convert -O qcow2 appliance.ova disk.qcow2
+  decant convert --all-disks appliance.ova disks/
   decant convert --size 20Gi --digest appliance.ova /dev/vg0/disk
   decant convert --overlay mon.qcow2 --overlay tue.qcow2 full.qcow2 disk.raw
   decant convert --cacert ca.pem https://images.corp/disk.vmdk disk.raw
@@ -72,6 +75,7 @@ export function define(io: CommandIo): Command {
     .optionsGroup("Source options:")
     .addOption(formatOption())
     .addOption(memberOption())
+    .option("--all-disks", "convert every disk of an OVA, an OVF or a vi:// VM; the target is a directory")
     .addOption(snapshotOption())
     .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one")
     .addOption(followOption())
@@ -134,6 +138,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   const [source = "", target = ""] = command.args;
   const {
+    allDisks = false,
     json = false,
     progress,
     p = false,
@@ -153,14 +158,23 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     signal: io.signal,
     onProgress: display?.update,
   };
-  const result = await convert(source, target, options).finally(display?.stop);
+  const result = await (allDisks ? convertAllDisks : convert)(source, target, options).finally(display?.stop);
   if (json) {
-    io.stdout.write(`${JSON.stringify(toJson(result, io.maxRss()))}\n`);
+    const jsonOf = (disk: ConvertResult): ConvertJson => toJson(disk, io.maxRss());
+    io.stdout.write(
+      `${JSON.stringify("disks" in result ? { ...result, disks: result.disks.map(jsonOf) } : jsonOf(result))}\n`,
+    );
     return EXIT_OK;
   }
-  if (quiet) printWarnings(result.warnings, io);
-  else io.stderr.write(summaryText(result, io.maxRss(), flags.verbose));
-  if (result.digest !== undefined) io.stdout.write(`${result.digest}  ${result.target}\n`);
+  for (const disk of "disks" in result ? result.disks : [result]) {
+    if (quiet) printWarnings(disk.warnings, io);
+    else io.stderr.write(summaryText(disk, io.maxRss(), flags.verbose));
+    if (disk.digest !== undefined) io.stdout.write(`${disk.digest}  ${disk.target}\n`);
+  }
+  if ("disks" in result) {
+    for (const { code, message } of quiet ? [] : result.notes) io.stderr.write(`note: ${message} [${code}]\n`);
+    printWarnings(result.warnings, io);
+  }
   return EXIT_OK;
 }
 

@@ -29,7 +29,7 @@ const HELP = `Examples:
   decant inspect appliance.ova
   decant inspect vi://vcenter.corp/dc1/vm/web
 
-For a VM, it lists the disks. An image that convert would refuse is described as far as possible, with the reason, and the exit code is 3.
+For a VM or an OVA, it lists the disks. An image that convert would refuse is described as far as possible, with the reason, and the exit code is 3.
 
 ${exitCodesHelp()}`;
 
@@ -79,7 +79,7 @@ function text(inspection: Inspection): string {
     ]),
     ...(inspection.disks ?? []).map(({ label, file, virtualSize }): [string, string] => [
       "disk",
-      `${label}: ${file}, ${bytes(virtualSize)}`,
+      `${label}: ${file || "blank"}, ${virtualSize === 0 ? "size unknown" : bytes(virtualSize)}`,
     ]),
     ...inspection.warnings.map(({ code, message }): [string, string] => ["warning", `${message} [${code}]`]),
   ];
@@ -89,7 +89,7 @@ function text(inspection: Inspection): string {
 
 /** An accepted image lacks a size only if it is a stream. */
 function unknownSize(inspection: Inspection): string {
-  if (inspection.disks !== undefined) return "depends on the disk; choose one with --member";
+  if ((inspection.disks?.length ?? 0) > 1) return "depends on the disk; choose one with --member";
   return inspection.refused === null ? "unknown until the stream is read to its end" : "unknown";
 }
 

@@ -2,6 +2,7 @@
  * The public API of the package, which the command line uses too. See docs/reference/library.md.
  */
 export { FormatError } from "../formats/errors.ts";
+export { convertAllDisks } from "./api/all-disks/all-disks.ts";
 export { compare } from "./api/compare.ts";
 export { convert } from "./api/convert.ts";
 export { inspect } from "./api/inspect.ts";

@@ -48,6 +48,8 @@ export interface Progress {
   readonly reconnecting?: true;
   /** Present while the server is available but sends nothing: what the source waits for. */
   readonly waitingFor?: string;
+  /** Present if several disks are converted: the number of the one that this describes, from 1. */
+  readonly disk?: number;
 }
 
 /** Formats the table, and marks the phases and outcomes that a run went through. */

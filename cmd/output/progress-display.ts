@@ -68,7 +68,7 @@ function describe(progress: Progress, rate: Rate): ProgressText {
   const speed = wait ? 0 : rate.sample(done);
   const known = total !== undefined && total > 0;
   return {
-    phase,
+    phase: progress.disk === undefined ? phase : `Disk ${progress.disk}`,
     percent: known ? `${((100 * done) / total).toFixed(1)} %` : "",
     done: known ? `${showBytes(done)} of ${showBytes(total)}` : showBytes(done),
     rate: speed > 0 ? `${showBytes(speed)}/s` : (wait ?? ""),

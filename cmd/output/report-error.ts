@@ -12,8 +12,11 @@ import { suggestedCommand } from "./suggested-command.ts";
 export function report(error: unknown, io: CommandIo, json: boolean, args?: readonly string[]): number {
   const code = errorCode(error);
   const { exit, retry } = consequences[code];
-  if (!json || !tryJson({ error: { code, message: errorText(error), retry } }, io)) {
+  // Only of --all-disks.
+  const complete = (error as { context?: { complete?: readonly string[] } } | undefined)?.context?.complete;
+  if (!json || !tryJson({ error: { code, message: errorText(error), retry }, complete }, io)) {
     io.stderr.write(`decant: ${errorText(error)} [${code}]\n`);
+    if (complete !== undefined) io.stderr.write(`complete disks: ${complete.join(", ") || "none"}\n`);
     if (args !== undefined) io.stderr.write(suggestedCommand(error, args));
   }
   if (code === "INTERNAL" && error instanceof Error) {

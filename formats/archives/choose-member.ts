@@ -43,7 +43,7 @@ export interface ChosenMember {
 }
 
 /** Metadata files that macOS archivers add. */
-const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
+export const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
 
 /**
  * A driver uses this class as follows:
@@ -159,11 +159,12 @@ export class MemberChoice {
     const chunks = this.#chunks?.name === name ? this.#chunks : undefined;
     const digest = this.#ova.digestOf(name);
     const isListed = chunks?.verify() === true || digest !== undefined;
+    const declared = this.#rule instanceof MemberByName ? undefined : this.#ova.onlyDisk().fileSize;
     return {
       name,
       index,
       digest,
-      warnings: [...warnings, ...this.#warnings(name, chunks?.size ?? member.size, isListed)],
+      warnings: [...warnings, ...this.#ova.warningsFor(name, chunks?.size ?? member.size, isListed, declared)],
       capacity: this.#ova.hasDescriptor ? this.#ova.onlyDisk().capacity : undefined,
     };
   }
@@ -177,24 +178,6 @@ export class MemberChoice {
       remedy: advise`Select it with ${OPTION.member} ${listed([path.join("/")])}.`,
     });
   }
-
-  #warnings(name: string, size: number, isListed: boolean): Warning[] {
-    const warnings: Warning[] = [];
-    if (this.#ova.hasManifest && !isListed) {
-      const message = `the OVA's manifest does not list ${quoted(name)}, so its checksum is not verified`;
-      warnings.push({ code: "OVA_DISK_NOT_IN_MANIFEST", message });
-    }
-    if (this.#ova.hasOnlyOtherManifests) {
-      const message = `found no manifest with the name of the OVF descriptor, so ${quoted(name)} is not verified`;
-      warnings.push({ code: "OVA_MANIFEST_UNCHECKED", message });
-    }
-    const declared = this.#rule instanceof MemberByName ? undefined : this.#ova.onlyDisk().fileSize;
-    if (declared !== undefined && declared !== size) {
-      const message = `${quoted(name)} is ${size} bytes, but the OVF descriptor says ${declared}`;
-      warnings.push({ code: "OVA_SIZE_DIFFERS", message });
-    }
-    return warnings;
-  }
 }
 
 /**
@@ -202,7 +185,10 @@ export class MemberChoice {
  * @param digests lower-case hex
  * @throws FormatError FORMAT_CORRUPT if it differs, FORMAT_UNSUPPORTED if that digest was not computed in time
  */
-export function checkDigest(chosen: ChosenMember, digests: ReadonlyMap<DigestAlgorithm, string>): void {
+export function checkDigest(
+  chosen: Pick<ChosenMember, "name" | "digest">,
+  digests: ReadonlyMap<DigestAlgorithm, string>,
+): void {
   if (chosen.digest === undefined) return;
   const { algorithm, hex } = chosen.digest;
   const actual = digests.get(algorithm);

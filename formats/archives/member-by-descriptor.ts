@@ -7,6 +7,7 @@ import { MemberIndex, OtherNames } from "./member-index.ts";
 import type { IndexedMember } from "./member-index.ts";
 import { cleaned, isCalled, isDescriptor, isManifest, isManifestOf } from "./member-names.ts";
 import type { Decision, MemberRule, Verdict } from "./member-rule.ts";
+import { missingDisk } from "./ova-package.ts";
 import type { OvaPackage } from "./ova-package.ts";
 import { MAX_OVF_LENGTH, tooLong } from "./ova.ts";
 import { quoted } from "./shown-names.ts";
@@ -32,9 +33,7 @@ export function describedDisk(ova: OvaPackage, members: MemberIndex): IndexedMem
       remedy: "Extract the OVA and concatenate the chunks first.",
     });
   }
-  throw new FormatError("FORMAT_INVALID", `the OVA's disk ${quoted(href)} is not in the archive`, {
-    remedy: "Download or export the OVA again; its descriptor refers to a missing file.",
-  });
+  throw missingDisk(href);
 }
 
 /** A descriptor that matches only by its base name is provisional, and so are its errors: the exact name may follow. */

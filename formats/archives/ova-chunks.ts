@@ -6,6 +6,7 @@ import { FormatError } from "../errors.ts";
 import type { DigestAlgorithm } from "./manifest.ts";
 import { digestDiffers } from "./ova-package.ts";
 import type { OvaPackage } from "./ova-package.ts";
+import type { OvfDisk } from "./ova.ts";
 import { quoted } from "./shown-names.ts";
 
 const CHUNK_NAME = /^(.+)\.\d{9}$/s;
@@ -17,20 +18,24 @@ export class OvaChunks {
   /** The name of the joined file. */
   readonly name: string;
   readonly #ova: OvaPackage;
+  readonly #disk: OvfDisk;
   readonly #digests: ReadonlyMap<DigestAlgorithm, string>[] = [];
   #size = 0;
 
-  private constructor(name: string, ova: OvaPackage) {
+  private constructor(name: string, ova: OvaPackage, disk: OvfDisk) {
+    this.#disk = disk;
     this.name = name;
     this.#ova = ova;
   }
 
-  /** Undefined unless `member` is a chunk of the descriptor's disk. */
-  static of(member: string, ova: OvaPackage): OvaChunks | undefined {
+  /** Undefined unless `member` is a chunk of one of `disks`, by default the descriptor's only one. */
+  static of(member: string, ova: OvaPackage, disks?: readonly OvfDisk[]): OvaChunks | undefined {
     const [, name] = CHUNK_NAME.exec(member) ?? [];
     if (name === undefined || !ova.hasDescriptor) return undefined;
-    const { href, chunkSize } = ova.onlyDisk();
-    return chunkSize !== undefined && ova.refersTo(href, name) ? new OvaChunks(name, ova) : undefined;
+    const disk = (disks ?? [ova.onlyDisk()]).find(
+      ({ href = "", chunkSize }) => chunkSize !== undefined && ova.refersTo(href, name),
+    );
+    return disk && new OvaChunks(name, ova, disk);
   }
 
   /** The length of the chunks so far. */
@@ -55,7 +60,7 @@ export class OvaChunks {
     if (count === MAX_CHUNKS)
       throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVA's disk has more than ${MAX_CHUNKS} chunks`);
     if (member !== this.#nameOf(count)) throw this.outOfOrder(member);
-    if (this.#size !== count * (this.#ova.onlyDisk().chunkSize ?? 0))
+    if (this.#size !== count * (this.#disk.chunkSize ?? 0))
       throw incomplete(`${quoted(this.#nameOf(count - 1))} does not have the declared chunk size`);
   }
 
@@ -76,7 +81,7 @@ export class OvaChunks {
    * @throws FormatError FORMAT_INVALID for a missing chunk, FORMAT_CORRUPT for a wrong digest
    */
   verify(): boolean {
-    const { fileSize = this.#size } = this.#ova.onlyDisk();
+    const { fileSize = this.#size } = this.#disk;
     if (fileSize !== this.#size) throw incomplete(`its chunks have ${this.#size} bytes instead of ${fileSize}`);
     const next = this.#nameOf(this.#digests.length);
     if (this.#ova.digestOf(next) !== undefined) throw incomplete(`${quoted(next)} is missing`);

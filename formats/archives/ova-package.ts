@@ -5,6 +5,7 @@
  * be percent-encoded. A manifest is used only if there is a descriptor, so an unrelated `.mf` file in a plain tar
  * causes no error.
  */
+import type { Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
 import { parseManifest } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
@@ -78,12 +79,7 @@ export class OvaPackage {
         context: { members: names.slice(0, 20) },
       });
     }
-    if (disk.parent !== undefined) {
-      const message = `the OVA's disk ${quoted(disk.href)} is a delta disk that needs its parent ${quoted(disk.parent)}`;
-      throw new FormatError("FORMAT_UNSUPPORTED", message, {
-        remedy: "Export a full clone of the virtual machine, which has no snapshots.",
-      });
-    }
+    refuseDelta(disk);
     return disk;
   }
 
@@ -133,6 +129,24 @@ export class OvaPackage {
       throw digestDiffers(name, digest.algorithm);
   }
 
+  /** @param declared the size that the descriptor gives the file */
+  warningsFor(name: string, size: number, isListed: boolean, declared: number | undefined): Warning[] {
+    const warnings: Warning[] = [];
+    if (this.hasManifest && !isListed) {
+      const message = `the OVA's manifest does not list ${quoted(name)}, so its checksum is not verified`;
+      warnings.push({ code: "OVA_DISK_NOT_IN_MANIFEST", message });
+    }
+    if (this.hasOnlyOtherManifests) {
+      const message = `found no manifest with the name of the OVF descriptor, so ${quoted(name)} is not verified`;
+      warnings.push({ code: "OVA_MANIFEST_UNCHECKED", message });
+    }
+    if (declared !== undefined && declared !== size) {
+      const message = `${quoted(name)} is ${size} bytes, but the OVF descriptor says ${declared}`;
+      warnings.push({ code: "OVA_SIZE_DIFFERS", message });
+    }
+    return warnings;
+  }
+
   #disks(): (OvfDisk & { readonly href: string })[] {
     const wanted = this.#wanted;
     return (this.#descriptor?.disks ?? [])
@@ -159,7 +173,22 @@ export function digestDiffers(name: string, algorithm: DigestAlgorithm): FormatE
   );
 }
 
-function hasFile(disk: OvfDisk): disk is OvfDisk & { readonly href: string } {
+export function refuseDelta(disk: OvfDisk): void {
+  if (disk.parent !== undefined) {
+    const message = `the OVA's disk ${quoted(disk.href ?? disk.id)} is a delta disk that needs its parent ${quoted(disk.parent)}`;
+    throw new FormatError("FORMAT_UNSUPPORTED", message, {
+      remedy: "Export a full clone of the virtual machine, which has no snapshots.",
+    });
+  }
+}
+
+export function missingDisk(href: string): FormatError {
+  return new FormatError("FORMAT_INVALID", `the OVA's disk ${quoted(href)} is not in the archive`, {
+    remedy: "Download or export the OVA again; its descriptor refers to a missing file.",
+  });
+}
+
+export function hasFile(disk: OvfDisk): disk is OvfDisk & { readonly href: string } {
   return disk.href !== undefined;
 }
 

@@ -6,7 +6,7 @@
  */
 import { FormatError } from "../errors.ts";
 import { quoted } from "./shown-names.ts";
-import { attribute, children, parseXml } from "./xml.ts";
+import { attribute, children, elementWith, parseXml } from "./xml.ts";
 import type { XmlNode } from "./xml.ts";
 
 /** Typical descriptors are 10 to 100 KB, mostly hardware sections and licence texts. */
@@ -39,9 +39,25 @@ export interface OvfDisk {
  * @throws FormatError FORMAT_INVALID, FORMAT_UNSUPPORTED (a document type, a compression), FORMAT_OUT_OF_BOUNDS (a limit)
  */
 export function parseOvf(xml: Uint8Array): OvfDisk[] {
+  return readDisks(parseEnvelope(xml));
+}
+
+export function parseEnvelope(xml: Uint8Array): XmlNode {
   if (xml.length > MAX_OVF_LENGTH) throw tooLong(xml.length);
   const envelope = children(parseXml(xml), "Envelope")[0];
   if (envelope === undefined) throw new FormatError("FORMAT_INVALID", "the OVF descriptor has no Envelope");
+  return envelope;
+}
+
+/**
+ * @param fileIds files that are disks even without a Disk element
+ * @param variables the values of capacities such as `${size}`
+ */
+export function readDisks(
+  envelope: XmlNode,
+  fileIds: readonly string[] = [],
+  variables?: ReadonlyMap<string, string | undefined>,
+): OvfDisk[] {
   const files = new Map<string, XmlNode>();
   for (const file of bounded(children(envelope, "References").flatMap((node) => children(node, "File")))) {
     const id = required(file, "id", "File");
@@ -49,9 +65,13 @@ export function parseOvf(xml: Uint8Array): OvfDisk[] {
       throw new FormatError("FORMAT_INVALID", `the OVF descriptor has two files with the id ${quoted(id)}`);
     files.set(id, file);
   }
-  return bounded(diskSections(envelope).flatMap((section) => children(section, "Disk"))).map((disk) =>
-    toDisk(disk, files),
-  );
+  const disks = bounded(diskSections(envelope).flatMap((section) => children(section, "Disk")));
+  const declared = new Set(disks.map((disk) => attribute(disk, "fileRef")));
+  const undeclared = new Set(fileIds.filter((id) => !declared.has(id)));
+  return [...disks, ...undeclared.values().map((id) => elementWith({ diskId: id, fileRef: id }))].map((disk) => {
+    const capacity = attribute(disk, "capacity") ?? "";
+    return toDisk(disk, files, variables?.get(capacity) ?? capacity);
+  });
 }
 
 /** OVF 0.9 has one element for all sections, and names their kind in an attribute. */
@@ -60,7 +80,7 @@ function diskSections(envelope: XmlNode): XmlNode[] {
   return [...children(envelope, "DiskSection"), ...old];
 }
 
-function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>): OvfDisk {
+function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>, capacity: string): OvfDisk {
   const id = required(disk, "diskId", "Disk");
   const parent = attribute(disk, "parentRef");
   const fileRef = attribute(disk, "fileRef");
@@ -77,7 +97,7 @@ function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>): OvfDisk {
     id,
     href: file === undefined ? undefined : required(file, "href", "File"),
     fileSize: wholeNumber(file === undefined ? undefined : attribute(file, "size")),
-    capacity: capacityOf(disk),
+    capacity: capacityOf(disk, wholeNumber(capacity)),
     format: attribute(disk, "format") ?? "",
     compression: compressionOf(id, file === undefined ? undefined : attribute(file, "compression")),
     chunkSize: wholeNumber(file === undefined ? undefined : attribute(file, "chunkSize")),
@@ -99,8 +119,7 @@ function compressionOf(id: string, value: string | undefined): OvfDisk["compress
 }
 
 /** Capacity times its units (DSP0004 annex C.1: `byte * 2^30`). */
-function capacityOf(disk: XmlNode): number | undefined {
-  const capacity = wholeNumber(attribute(disk, "capacity"));
+function capacityOf(disk: XmlNode, capacity: number | undefined): number | undefined {
   const units = unitsOf(attribute(disk, "capacityAllocationUnits") ?? "byte");
   if (capacity === undefined || units === undefined) return undefined;
   if (Number.isSafeInteger(capacity * units)) return capacity * units;

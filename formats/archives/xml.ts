@@ -119,6 +119,10 @@ export function attribute(node: XmlNode, name: string): string | undefined {
   return typeof value === "string" ? decodeEntities(value) : undefined;
 }
 
+export function elementWith(attributes: Readonly<Record<string, string>>): XmlNode {
+  return Object.fromEntries(Object.entries(attributes).map(([name, value]) => [ATTRIBUTE + name, value]));
+}
+
 function localName(name: string): string {
   return name.slice(name.lastIndexOf(":") + 1);
 }

@@ -111,7 +111,7 @@ export class Call {
   /** The source is closed with the call's resources. */
   async open(
     pending: PendingSource,
-    overrides: Partial<HttpOptions> & Pick<ImageOptions, "service" | "join"> = {},
+    overrides: Partial<HttpOptions> & Pick<ImageOptions, "service" | "join"> & { readonly allDisks?: boolean } = {},
     locking: Locking = this.options.forceShare === true ? "share" : "lock",
   ): Promise<Source> {
     if (this.options.snapshot !== undefined && !isVirtualMachine(pending)) {
@@ -119,14 +119,18 @@ export class Call {
         remedy: "decant reads only an image's current state; qemu-img convert -l extracts a snapshot.",
       });
     }
-    const { service, join, ...http } = { service: this.options.service, join: this.options.join, ...overrides };
+    const { service, join, allDisks, ...http } = {
+      service: this.options.service,
+      join: this.options.join,
+      ...overrides,
+    };
     if (typeof pending !== "string") return await this.#withSiblings(pending, join);
     const type = sourceTypeOf(pending, service);
     const common = await this.#sourceOptions(pending, type);
     const options = { ...common, http: { ...common.http, ...http }, locks: new SourceLocks(locking) };
     const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
-    return await this.#withSiblings(source, join);
+    return await this.#withSiblings(source, join, allDisks);
   }
 
   /** Undefined unless the source is a virtual machine. */
@@ -153,17 +157,18 @@ export class Call {
   }
 
   /** An OVF descriptor or a first piece stands for several files. */
-  async #withSiblings(source: Source, join: boolean | undefined): Promise<Source> {
+  async #withSiblings(source: Source, join: boolean | undefined, allDisks = false): Promise<Source> {
     const { path, file } = source;
     if (path?.isWellFormed() !== true || file === undefined) {
       if (join === true) throw new UsageError(`--join needs local files, which ${source.name} is not`);
       return source;
     }
     const { resources, follows, followDirs: folders } = this;
-    const options = { resources, target: this.#target, folders, member: this.options.member, join };
-    const described = follows
-      ? await (await import("../sources/ovf-files.ts")).openOvfFiles(source, path, file, options)
-      : undefined;
+    const options = { resources, target: this.#target, folders, member: this.options.member, join, allDisks };
+    const described =
+      follows || (allDisks && this.options.follow !== false)
+        ? await (await import("../sources/ovf-files.ts")).openOvfFiles(source, path, file, options)
+        : undefined;
     if (described !== undefined || !(join ?? follows)) return described ?? source;
     return (await (await import("../sources/numbered-pieces.ts")).joinPieces(source, path, file, options)) ?? source;
   }

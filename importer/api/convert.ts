@@ -22,6 +22,7 @@ import { openTarget } from "../targets/open-target.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import { adoptSource, Call, nameOf } from "./call.ts";
+import type { PendingSource } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
 import { defaultThreads } from "./defaults.ts";
 import { checkExclusive } from "./exclusive-options.ts";
@@ -44,9 +45,23 @@ export async function convert(
   target: string | URL,
   options: ConvertOptions = {},
 ): Promise<ConvertResult> {
+  return await convertOne((resources) => adoptSource(source, resources), target, options);
+}
+
+/** For a disk that is one of several. */
+export interface ConvertHooks extends Pick<RunOptions, "hold"> {
+  readonly warningsOf?: (source: Source) => Call["warnings"];
+}
+
+export async function convertOne(
+  adopt: (resources: Resources) => PendingSource,
+  target: string | URL,
+  options: ConvertOptions,
+  { hold, warningsOf }: ConvertHooks = {},
+): Promise<ConvertResult> {
   const started = performance.now();
   await using resources = new Resources();
-  const pending = adoptSource(source, resources);
+  const pending = adopt(resources);
   if (typeof target !== "string" && !(target instanceof URL)) throw new UsageError("the target must be a path");
   const targetName = nameOf(target);
   const call = new Call(options, CONVERT_RULES, resources, targetName);
@@ -64,7 +79,8 @@ export async function convert(
   // With a checksum, a redirect from https to http is safe.
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: (listed ?? given.checksum) !== undefined });
   const opened = await open();
-  const runOptions = { ...given, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
+  const runOptions = { ...given, hold, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
+  call.warnings.push(...(warningsOf?.(opened) ?? []));
   if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
   const isPiece =
     !call.follows && options.join === undefined && opened.path !== undefined && (await mayBePiece(opened.path));

@@ -1,6 +1,7 @@
 /**
  * inspect(): describes an image from its headers.
  */
+import { listedDisks } from "../../formats/archives/ovf-machine.ts";
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { Firmware } from "../../formats/firmware.ts";
@@ -18,6 +19,7 @@ import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import { adoptSource, Call } from "./call.ts";
 import { IMAGE_RULES } from "./check-options.ts";
+import { bareDescriptor, listEntryOf } from "./disk-list.ts";
 import { unwrapImage } from "./open-image.ts";
 import type { ImageOptions, ImageSource, Inspection } from "./types.ts";
 
@@ -41,15 +43,25 @@ export async function inspect(source: ImageSource, options: ImageOptions = {}): 
   const machine = await call.listDisks(pending);
   if (machine !== undefined) return describeMachine(machine, call.warnings);
   // Headers can be read while a virtual machine runs.
-  const opened = await call.open(pending, { firstLength: START_LENGTH }, "share");
+  const opened = await call.open(
+    pending,
+    { firstLength: START_LENGTH, allDisks: call.follows && options.member === undefined },
+    "share",
+  );
   if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path)));
-  return await orInterrupted(inspectSource(call, opened), call.signal);
+  let descriptor = await bareDescriptor(opened);
+  let count = 0;
+  // Of several descriptors, none describes the whole archive.
+  const onDescriptor = (xml: Uint8Array): void => void (descriptor = ++count === 1 ? xml : undefined);
+  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor), call.signal);
+  const disks = listedDisks(descriptor).map(listEntryOf);
+  return disks.length === 0 ? inspection : { ...inspection, disks };
 }
 
-async function inspectSource(call: Call, source: Source): Promise<Inspection> {
+async function inspectSource(call: Call, source: Source, onDescriptor: (xml: Uint8Array) => void): Promise<Inspection> {
   let unwrapped: Unwrapped | undefined;
   try {
-    unwrapped = await unwrapImage(call, source);
+    unwrapped = await unwrapImage(call, source, onDescriptor);
     return describe(source, unwrapped, await readHeaders(unwrapped, call, source), null, call.warnings);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;

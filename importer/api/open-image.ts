@@ -29,12 +29,14 @@ export interface OpenedImage extends ImageFile {
 export async function unwrapImage(
   { options, decoding, resources, follows, followDirs }: Call,
   source: Source,
+  onDescriptor?: (xml: Uint8Array) => void,
 ): Promise<Unwrapped> {
   const unwrapped = await unwrapSource(source, {
     ...decoding,
     format: options.format,
     ...wantedWithin(source.selectedBy, options.member),
     archives: true,
+    onDescriptor,
     follow: follows ? { resources, folders: followDirs } : undefined,
     resources,
     inOrder: false,

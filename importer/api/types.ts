@@ -115,6 +115,8 @@ export type ConvertOptions = ImageOptions &
     onProgress: (progress: Progress) => void;
   }>;
 
+export type AllDisksOptions = Omit<ConvertOptions, "member" | "size" | "overlays" | "resume" | "unwrap">;
+
 export type CompareOptions = CommonOptions &
   Optional<{
     /** Different sizes are a difference even if the excess is zeros. */
@@ -157,6 +159,23 @@ export interface ConvertResult {
   readonly digest?: string;
 }
 
+export interface ListedDisk {
+  /** vSphere's label, which is a value for `member`, or the ID in an OVF descriptor. */
+  readonly label: string;
+  /** A value for `member`. Empty for a blank disk. */
+  readonly file: string;
+  /** 0 if an OVF descriptor does not state it. */
+  readonly virtualSize: number;
+}
+
+export interface ConvertedDisk extends ConvertResult, Pick<ListedDisk, "label" | "file"> {}
+
+/** Its warnings and notes are about the source as a whole; each disk has its own too. */
+export interface AllDisksResult extends Pick<ConvertResult, "source" | "warnings" | "notes"> {
+  /** In the VM's order. */
+  readonly disks: readonly ConvertedDisk[];
+}
+
 /** Milliseconds per stage, summed over threads, in pipeline order. */
 export interface Stages {
   /** Idle time spent waiting for the network or a pipe. */
@@ -186,8 +205,8 @@ export interface Inspection {
   readonly features: readonly string[];
   /** Only with `follow`, of an image that has a parent: the image itself first, and its base last. */
   readonly chain?: readonly { readonly file: string; readonly format: string; readonly virtualSize: number }[];
-  /** Only of a virtual machine. `label` and `file` are values for `member`. */
-  readonly disks?: readonly { readonly label: string; readonly file: string; readonly virtualSize: number }[];
+  /** Only of a vSphere VM, an OVA or an OVF, in the VM's order. */
+  readonly disks?: readonly ListedDisk[];
   readonly warnings: readonly Warning[];
   /** Why `convert` would refuse the image, judging by its headers. */
   readonly refused: { readonly code: FormatErrorCode; readonly message: string } | null;

@@ -7,6 +7,7 @@ import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
 import type { SpillLocation } from "../engine/stream/spill-file.ts";
 import type { DiskSums } from "../engine/disk-sums.ts";
+import type { Target } from "../targets/target.ts";
 
 /** What was checked of an overlay before the import. */
 export interface OverlayHeader {
@@ -48,6 +49,8 @@ export interface RunOptions {
   readonly followDirs?: readonly string[];
   /** Read the image with one GET, because range requests have failed. */
   readonly asOneStream?: boolean;
+  /** Is given the finished target instead of its commit. The caller then commits or aborts it. */
+  readonly hold?: ((target: Target) => void) | undefined;
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;
   readonly threads: number;

@@ -37,6 +37,8 @@ export interface Context {
 
 export interface Input {
   readonly unwrapped: Unwrapped;
+  /** The last OVF descriptor so far. */
+  readonly descriptor: () => Uint8Array | undefined;
   /** Undefined without a checksum. */
   readonly checksummed: ChecksummedStream | undefined;
 }

@@ -7,6 +7,7 @@ import { SourceError } from "../errors.ts";
 import type { HttpClient, HttpResponse } from "../http/http-client.ts";
 import type { SourceLocation } from "../http/request/source-location.ts";
 import { pause } from "../http/timing/clock.ts";
+import type { Source } from "../sources/source.ts";
 import { trace } from "../system/trace.ts";
 import { reopenWhenStable, STABLE_MS } from "./reopen-when-stable.ts";
 import { givesSameDisk } from "./same-disk.ts";
@@ -39,6 +40,15 @@ export async function confirmComplete(context: Context, state: Before<"Complete"
   });
 }
 
+/** For an archive that several runs have shared, and that is not read again. @throws SourceError SOURCE_CHANGED */
+export async function confirmUnchanged(source: Source, signal: AbortSignal): Promise<void> {
+  await source.locks?.warnOfChanges(() => Promise.resolve(false));
+  if (source.download?.ageMs === undefined) return;
+  // Its validator counts as it does when one disk is read from it.
+  source.download.usesRanges ||= source.download.prefersRanges;
+  await lookAgain({ source, signal }, QUIET_MS);
+}
+
 /** Called before an error ends the import for good. @throws SourceError SOURCE_CHANGED in its place */
 export async function confirmDamaged(context: Context, error: unknown): Promise<void> {
   const isDamage =
@@ -52,7 +62,11 @@ export async function confirmDamaged(context: Context, error: unknown): Promise<
  * @param quietMs how long after the file's date
  * @param isSame asked if the file has changed
  */
-async function lookAgain({ source, signal }: Context, quietMs: number, isSame?: () => Promise<boolean>): Promise<void> {
+async function lookAgain(
+  { source, signal }: Pick<Context, "source" | "signal">,
+  quietMs: number,
+  isSame?: () => Promise<boolean>,
+): Promise<void> {
   const { download, isAtomic, capacity } = source;
   if (download === undefined || isAtomic === true || capacity !== undefined) return;
   const { file, ageMs = quietMs, openedMs, usesRanges } = download;

@@ -1,6 +1,7 @@
 /**
  * Collects the warnings of a run, which strict mode turns into errors, and its notes, which it does not.
  */
+import { blankDiskNotes } from "../../formats/archives/ovf-machine.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
@@ -41,7 +42,7 @@ export function checkWarnings(context: Context, found: readonly Warning[]): void
 }
 
 /** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
-export function checkStrict(warnings: readonly Warning[], { strict }: RunOptions): void {
+export function checkStrict(warnings: readonly Warning[], { strict }: Pick<RunOptions, "strict">): void {
   const first = warnings.find((warning) => !isAboutOptions(warning));
   if (first === undefined || !strict) return;
   throw new FormatError("FORMAT_INVALID", `${first.message} [${first.code}]`, {
@@ -76,14 +77,13 @@ export function uncertainEndWarnings({ source, options }: Context, { unwrapped, 
 }
 
 /** Notes about what was dropped or overridden. */
-export function notesOf({ unwrapped, image }: ImageInput, virtualSize: number, finalSize: number): readonly Warning[] {
+export function notesOf(
+  { unwrapped, image, descriptor }: ImageInput,
+  virtualSize: number,
+  finalSize: number,
+): readonly Warning[] {
   const notes = [...unwrapped.notes, ...(image.notes ?? [])];
-  for (const capacity of unwrapped.capacities.filter((size) => size !== virtualSize)) {
-    notes.push({
-      code: "OVF_CAPACITY_DIFFERS",
-      message: `the OVF descriptor says ${capacity} bytes; the image's own ${virtualSize} was used`,
-    });
-  }
+  notes.push(...capacityNotes(unwrapped.capacities, virtualSize), ...blankDiskNotes(descriptor()));
   if (finalSize > virtualSize) {
     notes.push({
       code: "DISK_GROWN",
@@ -91,4 +91,13 @@ export function notesOf({ unwrapped, image }: ImageInput, virtualSize: number, f
     });
   }
   return notes;
+}
+
+export function capacityNotes(capacities: readonly number[], virtualSize: number): Warning[] {
+  return capacities
+    .filter((size) => size !== virtualSize)
+    .map((capacity) => ({
+      code: "OVF_CAPACITY_DIFFERS",
+      message: `the OVF descriptor says ${capacity} bytes; the image's own ${virtualSize} was used`,
+    }));
 }

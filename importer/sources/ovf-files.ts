@@ -9,6 +9,8 @@ import { classifyHead } from "../../formats/archives/classify-member.ts";
 import { MAX_MANIFEST_LENGTH } from "../../formats/archives/manifest.ts";
 import { spellingsOf } from "../../formats/archives/member-names.ts";
 import { MAX_OVF_LENGTH, tooLong } from "../../formats/archives/ova.ts";
+import type { OvfDisk } from "../../formats/archives/ova.ts";
+import { machineDisks } from "../../formats/archives/ovf-machine.ts";
 import { chunkName } from "../../formats/archives/ova-chunks.ts";
 import { OvaPackage } from "../../formats/archives/ova-package.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
@@ -34,7 +36,7 @@ export async function openOvfFiles(
   source: Source,
   descriptor: string,
   file: RandomAccess,
-  options: FollowOptions & { readonly member: string | undefined },
+  options: FollowOptions & { readonly member: string | undefined; readonly allDisks?: boolean },
 ): Promise<Source | undefined> {
   if (!/\.ovf$/i.test(descriptor) || classifyHead(await readHead(file)).kind !== "document") return undefined;
   if (file.size > MAX_OVF_LENGTH) throw tooLong(file.size);
@@ -46,7 +48,9 @@ export async function openOvfFiles(
 
   const exists = (name: string): boolean => fs.existsSync(`${path.dirname(descriptor)}/${name}`);
   const manifests = [".mf", ".MF"].map((suffix) => own.replace(/\.ovf$/i, suffix)).filter(exists);
-  const disk = options.member === undefined || ova.hasDisk ? diskFiles(ova, exists) : [options.member];
+  const { member, allDisks = false } = options;
+  const chosen = (): OvfDisk[] => (allDisks ? machineDisks(bytes) : [ova.onlyDisk()]);
+  const disk = member === undefined || ova.hasDisk ? chosen().flatMap((one) => diskFiles(one, exists)) : [member];
   const directory = new ImageDirectory(descriptor, options);
   const files = [own, ...manifests.slice(0, 1), ...disk].map((name) => ({
     name,
@@ -68,7 +72,8 @@ export async function openOvfFiles(
   const size = files.reduce((sum, { part }) => sum + part.size, 0);
   const unchecked = manifests.length === 0 ? uncheckedManifests(path.dirname(descriptor), disk[0] ?? "") : [];
   const warnings = (): Warning[] => [...(source.warnings?.() ?? []), ...unchecked];
-  return { ...source, size, file: undefined, stream, warnings };
+  const paths = (): string[] => files.map(({ part }) => fs.readlinkSync(`/proc/self/fd/${part.fd}`));
+  return { ...source, paths, size, file: undefined, stream, warnings };
 }
 
 /** A descriptor that was renamed leaves its manifest behind. Those of other machines do not list this disk. */
@@ -90,9 +95,9 @@ function uncheckedManifests(folder: string, disk: string): Warning[] {
     }));
 }
 
-/** At least one name, so that opening it reports a missing file. */
-function diskFiles(ova: OvaPackage, exists: (name: string) => boolean): readonly string[] {
-  const { href, chunkSize } = ova.onlyDisk();
+/** At least one name unless the disk is blank, so that opening it reports a missing file. */
+function diskFiles({ href, chunkSize }: OvfDisk, exists: (name: string) => boolean): readonly string[] {
+  if (href === undefined) return [];
   const nameOf = (stem: string, index: number): string => (chunkSize === undefined ? stem : chunkName(stem, index));
   const stem = spellingsOf(href).find((one) => exists(nameOf(one, 0))) ?? href;
   const names = [nameOf(stem, 0)];

@@ -36,7 +36,7 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
 
 /** A file or directory that may stand for several files. */
 interface LocalCapability {
-  /** If `path` is a directory: the files in it that may be read. */
+  /** If `path` is a directory or a descriptor: the files that may be read. */
   paths?(): readonly string[];
   /** Also locks the other files that the image names. */
   readonly locks?: SourceLocks | undefined;

@@ -40,20 +40,28 @@ export async function openMember(
   wanted: string | undefined,
   options: Omit<SelectOptions, "member"> = { decoding: DEFAULT_DECODING, joinsExtents: true },
 ): Promise<OpenedMember | undefined> {
-  async function* list(_: unknown, onLink?: OnLink): AsyncGenerator<ArchiveEntry> {
-    for await (const member of walk(archive, outer, onLink)) {
-      yield {
-        member: { name: member.name, size: member.size },
-        open: () => new FileStream(memberFile(member, outer)),
-      };
-    }
-  }
-  const selection = await selectMember(list, { ...options, member: wanted });
+  const selection = await selectMember((_, onLink) => fileEntries(archive, outer, onLink), {
+    ...options,
+    member: wanted,
+  });
   if (selection === undefined) return undefined;
   const { chosen, members, split } = selection;
   const file = memberFile(await joinedMembers(members, archive, outer), outer);
   const checkedStream = chosen.digest === undefined ? undefined : new CheckedStream(file, chosen);
   return { name: chosen.name, file, warnings: chosen.warnings, capacity: chosen.capacity, checkedStream, split };
+}
+
+export async function* fileEntries(
+  archive: Archive,
+  outer: RandomAccess,
+  onLink?: OnLink,
+): AsyncGenerator<ArchiveEntry> {
+  for await (const member of walk(archive, outer, onLink)) {
+    yield {
+      member: { name: member.name, size: member.size },
+      open: () => new FileStream(memberFile(member, outer)),
+    };
+  }
 }
 
 async function* walk(archive: Archive, outer: RandomAccess, onLink?: OnLink): AsyncGenerator<Member> {

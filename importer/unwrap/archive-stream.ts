@@ -19,10 +19,10 @@ import { identifyHead, refuseFileType } from "../../formats/identify/identify.ts
 import { PeekedStream } from "../io/peeked-stream.ts";
 import { MemberDigests } from "./member-digests.ts";
 import { MemberWalker } from "./member-walker.ts";
-import type { ListEntries } from "./member-walker.ts";
+import type { ListEntries, WalkOptions } from "./member-walker.ts";
 import { tarEntries } from "./tar-entries.ts";
 
-export interface MemberStreamOptions extends Partial<Omit<ArchiveContext, "pause">> {
+export interface MemberStreamOptions extends Partial<Omit<ArchiveContext, "pause">>, Pick<WalkOptions, "onDescriptor"> {
   /** The disk is declared to be raw, so it may begin like any document. */
   readonly isRaw?: boolean;
   /** As in `MemberChoiceOptions`. */
@@ -103,11 +103,16 @@ export function streamWalker(
   archive: Archive | CompressedArchive,
   outer: ByteStream,
   wanted: string | undefined,
-  { decoding = DEFAULT_DECODING, randomAccess = () => Promise.resolve(undefined), usedMember }: MemberStreamOptions,
+  {
+    decoding = DEFAULT_DECODING,
+    randomAccess = () => Promise.resolve(undefined),
+    usedMember,
+    onDescriptor,
+  }: MemberStreamOptions,
 ): MemberWalker {
   const list: ListEntries = (context, onLink) =>
     archive.name === "tar" ? tarEntries(archive, outer, onLink) : archive.entries(outer, { ...context, randomAccess });
-  return new MemberWalker(list, { member: wanted, usedMember }, decoding);
+  return new MemberWalker(list, { member: wanted, usedMember, onDescriptor }, decoding);
 }
 
 /** Advances to the member that appears to be the disk. */

@@ -10,7 +10,7 @@ import { MemberDigests } from "./member-digests.ts";
 type Entries = AsyncGenerator<ArchiveEntry>;
 
 /** The joined member must be read to its end before the next entry is requested. */
-export async function* withJoinedChunks(entries: Entries, choice: MemberChoice): Entries {
+export async function* withJoinedChunks(entries: Entries, choice: Pick<MemberChoice, "beginChunks">): Entries {
   try {
     let step = await entries.next();
     while (step.done !== true) {

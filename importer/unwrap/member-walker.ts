@@ -7,6 +7,7 @@ import { MemberChoice } from "../../formats/archives/choose-member.ts";
 import { classifyMember } from "../../formats/archives/classify-member.ts";
 import type { MemberClass } from "../../formats/archives/classify-member.ts";
 import type { ArchiveEntry, IndexContext } from "../../formats/archives/compressed-archive.ts";
+import { isDescriptor } from "../../formats/archives/member-names.ts";
 import type { WantedMember } from "../../formats/archives/member-names.ts";
 import type { Verdict } from "../../formats/archives/member-rule.ts";
 import { MAX_OVF_LENGTH } from "../../formats/archives/ova.ts";
@@ -35,10 +36,16 @@ export interface WalkedEntry extends ArchiveEntry {
   readonly index: number;
 }
 
+export interface WalkOptions extends WantedMember {
+  /** Is given each OVF descriptor that is read, even one that is then refused. */
+  readonly onDescriptor?: ((xml: Uint8Array) => void) | undefined;
+}
+
 export class MemberWalker {
   readonly choice: MemberChoice;
   readonly #entries: AsyncGenerator<ArchiveEntry>;
   readonly #decoding: DecodeOptions;
+  readonly #onDescriptor: WalkOptions["onDescriptor"];
   readonly #isNamed: boolean;
   readonly #yielder = new EventLoopYielder();
   readonly #head = new Uint8Array(HEAD_LENGTH);
@@ -49,11 +56,12 @@ export class MemberWalker {
   #pauses = 0;
   #isClosed = false;
 
-  constructor(list: ListEntries, { member, usedMember }: WantedMember, decoding: DecodeOptions) {
+  constructor(list: ListEntries, { member, usedMember, onDescriptor }: WalkOptions, decoding: DecodeOptions) {
     this.choice = new MemberChoice({ member, usedMember, hash: hashBytes });
     const entries = list({ decoding, pause: () => this.#pause() }, (link) => this.choice.links.add(link));
     this.#entries = withJoinedChunks(entries, this.choice);
     this.#decoding = decoding;
+    this.#onDescriptor = onDescriptor;
     this.#isNamed = member !== undefined;
     this.#snapshots = member === undefined ? undefined : new ArchivedSnapshots(member);
   }
@@ -82,7 +90,9 @@ export class MemberWalker {
     if (verdict === "read") {
       // `consider` has bounded a known size; the parsers refuse what exceeds their limit.
       const bytes = new Uint8Array((member.size ?? MAX_OVF_LENGTH) + 1);
-      this.choice.learn(member.name, bytes.subarray(0, await readFully(entry.open(), bytes)));
+      const text = bytes.subarray(0, await readFully(entry.open(), bytes));
+      if (isDescriptor(member.name)) this.#onDescriptor?.(text);
+      this.choice.learn(member.name, text);
     } else {
       const readHead = async (): Promise<Uint8Array> => (entry.isDeep === true ? head : await this.peek(entry));
       await (verdict === "skip"

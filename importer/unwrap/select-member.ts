@@ -9,14 +9,12 @@ import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Resources } from "../system/resources.ts";
 import { MemberWalker } from "./member-walker.ts";
-import type { ListEntries } from "./member-walker.ts";
+import type { ListEntries, WalkOptions } from "./member-walker.ts";
 
 /** Bytes of VMDK descriptors that are kept. A disk of 8 TiB in 4,096 extents needs 256 KiB. */
 const MAX_DESCRIPTORS_LENGTH = 1024 * 1024;
 
-export interface SelectOptions {
-  readonly member: string | undefined;
-  readonly usedMember?: string | undefined;
+export interface SelectOptions extends WalkOptions {
   readonly decoding: DecodeOptions;
   /** A VMDK descriptor stands for its extents. */
   readonly joinsExtents: boolean;

@@ -8,7 +8,6 @@
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { CompressedArchive } from "../../formats/archives/compressed-archive.ts";
 import { wantedWithin } from "../../formats/archives/member-names.ts";
-import type { WantedMember } from "../../formats/archives/member-names.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
@@ -27,6 +26,7 @@ import { openMember } from "./archive-file.ts";
 import { openMemberStream, streamWalker } from "./archive-stream.ts";
 import { detectInFile, detectInStream, readHead } from "./detect-image.ts";
 import type { DetectOptions } from "./detect-image.ts";
+import type { WalkOptions } from "./member-walker.ts";
 import { selectMember } from "./select-member.ts";
 import type { SelectOptions, Selection } from "./select-member.ts";
 import { selectedStream } from "./selected-stream.ts";
@@ -35,7 +35,7 @@ import { spilledFile } from "./spilled-file.ts";
 /** Wrappers around a disk nest at most this deep. */
 export const MAX_WRAPPERS = 8;
 
-export interface UnwrapOptions extends DecodeOptions, DetectOptions, WantedMember {
+export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions {
   /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
   /** The bytes are a guest's own: nothing is unwrapped or detected. */
@@ -164,6 +164,7 @@ export async function unwrapStream(
           ...reading,
           isRaw: options.format === "raw",
           usedMember: options.usedMember,
+          onDescriptor: options.onDescriptor,
           onTaken: (name) => (options = within(name, options)),
           onChosen: (chosen) => addMember(found, chosen),
         });
@@ -205,8 +206,8 @@ function within(member: string, options: UnwrapOptions): UnwrapOptions {
 }
 
 function selecting(options: UnwrapOptions): Omit<SelectOptions, "member"> {
-  const { format, resources, usedMember } = options;
-  return { decoding: options, joinsExtents: (format ?? "vmdk") === "vmdk", resources, usedMember };
+  const { format, resources, usedMember, onDescriptor } = options;
+  return { decoding: options, joinsExtents: (format ?? "vmdk") === "vmdk", resources, usedMember, onDescriptor };
 }
 
 /** The outermost wrapper that is to be removed. */

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { compare, inspect } from "../../importer/index.ts";
+import { compare, convertAllDisks, inspect } from "../../importer/index.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import {
@@ -67,6 +67,25 @@ for (const kind of ["vCenter", "ESXi"] as const) {
   it(`a vi:// source on ${kind}`, { skip }, async (t) => {
     await withVsphere(simulator.path, { kind, vms: VMS }, async (vsphere) => {
       const thumbprint = vsphere.thumbprints[1];
+
+      await t.test("converts all disks in order, and a failure lists the complete ones", () =>
+        withTemporaryFolder(async (folder) => {
+          const [url, options] = [
+            `vi://${vsphere.host}/${vm("three")}`,
+            { thumbprint, env: loginEnv(), threads: 1, strict: true },
+          ];
+          const { disks } = await convertAllDisks(url, `${folder}/all`, options);
+          assert.ok(
+            Buffer.concat(disks.map(({ target }) => fs.readFileSync(target))).equals(
+              Buffer.concat([FIRST, SECOND, THIRD]),
+            ),
+          );
+          fs.mkdirSync(`${folder}/.disk2.raw.decant-partial`);
+          const { message, context } = await convertAllDisks(url, folder, options).catch((error) => error);
+          assert.match(message, /^disk 2: /);
+          assert.deepEqual(context.complete, [`${folder}/disk1.raw`]);
+        }),
+      );
 
       for (const [user, transport, completed] of [
         ["admin", /^transport: export lease$/, 1],

@@ -47,7 +47,8 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   // The last point at which an interrupt leaves no disk.
   throwIfInterrupted(signal);
   started = performance.now();
-  target.commit();
+  if (options.hold === undefined) target.commit();
+  else options.hold(target);
   return {
     wrappers: input.unwrapped.wrappers,
     format: input.image.format,

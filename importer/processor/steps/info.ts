@@ -74,6 +74,7 @@ function checkCapacity({ name, capacity }: Source, { virtualSize }: DiskImage): 
 
 async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<Input> {
   const { options, source, target, meter, activities, inputs } = context;
+  let descriptor: Uint8Array | undefined;
   let checksummed: ChecksummedStream | undefined;
   const unwrapped = await unwrapSource(source, {
     ...unwrapping,
@@ -84,6 +85,7 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
     openSpill: options.spillFolder === undefined ? undefined : () => spillInto(options.spillFolder),
     follow:
       options.follow === true ? { resources: inputs, target: target.name, folders: options.followDirs } : undefined,
+    onDescriptor: (xml) => (descriptor = xml),
     wrapStream(stream) {
       const counted = meter.countSource(activities.use(stream));
       checksummed = options.checksum && new ChecksummedStream(counted, options.checksum);
@@ -96,5 +98,5 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
       remedy: "Check the download or command that produced it.",
     });
   }
-  return { unwrapped, checksummed };
+  return { unwrapped, checksummed, descriptor: () => descriptor };
 }

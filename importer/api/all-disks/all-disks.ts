@@ -1,0 +1,52 @@
+/**
+ * convertAllDisks(): writes every disk of an OVA, an OVF or a vSphere VM into a directory.
+ */
+import { isDescriptor } from "../../../formats/archives/member-names.ts";
+import { asError, UsageError } from "../../errors.ts";
+import { Resources } from "../../system/resources.ts";
+import { adoptSource, Call, nameOf } from "../call.ts";
+import { CONVERT_RULES } from "../check-options.ts";
+import { checkExclusive } from "../exclusive-options.ts";
+import type { AllDisksOptions, AllDisksResult, ConvertOptions, ImageSource } from "../types.ts";
+import { DiskDirectory } from "./disk-directory.ts";
+import { convertMachine } from "./machine.ts";
+
+/**
+ * Converts every disk to `disk1.raw`, `disk2.raw` and so on, in the VM's order.
+ * @throws as `convert`; the error's `context.complete` lists the files that were finished
+ */
+export async function convertAllDisks(
+  source: ImageSource,
+  directory: string | URL,
+  options: AllDisksOptions = {},
+): Promise<AllDisksResult> {
+  await using resources = new Resources();
+  const pending = adoptSource(source, resources);
+  if (typeof directory !== "string" && !(directory instanceof URL))
+    throw new UsageError("the directory must be a path");
+  const call = new Call(options, CONVERT_RULES, resources);
+  refuseSingleDiskOptions(options);
+  checkExclusive(options, call.follows || (typeof pending === "string" && isDescriptor(pending)));
+  const output = new DiskDirectory(nameOf(directory), options);
+  try {
+    const machine = await call.listDisks(pending);
+    if (machine !== undefined) return await convertMachine(pending, machine, output, options);
+    return await (await import("./ova.ts")).convertOva(pending, call, output, options);
+  } catch (caught) {
+    const error = asError(caught);
+    throw Object.assign(error, { context: { ...(error as { context?: object }).context, complete: output.complete } });
+  }
+}
+
+function refuseSingleDiskOptions({ member, size, overlays, resume, unwrap }: ConvertOptions): void {
+  const given = {
+    "--member": member !== undefined,
+    "--size": size !== undefined,
+    "--overlay": overlays?.[0] !== undefined,
+    "--resume": resume === true,
+    "--no-unwrap": unwrap === false,
+  };
+  const [flag] = Object.entries(given).find(([, isGiven]) => isGiven) ?? [];
+  if (flag !== undefined)
+    throw new UsageError(`--all-disks and ${flag} are mutually exclusive: ${flag} applies to one disk`);
+}

@@ -1,0 +1,159 @@
+/**
+ * --all-disks, and inspect's list of disks.
+ */
+import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
+import { hash } from "node:crypto";
+import fs from "node:fs";
+import { Readable } from "node:stream";
+import { describe, it } from "node:test";
+import { gzipSync } from "node:zlib";
+import { convert, convertAllDisks, inspect } from "../../importer/index.ts";
+import { noise } from "../support/builders/noise.ts";
+import { buildOva, buildOvf, manifestOf, ovaEntries } from "../support/builders/ova.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { requireTools } from "../support/tools.ts";
+
+const [A, B, BLANK] = [noise(1, 128 << 10), noise(2, 256 << 10), Buffer.alloc(1 << 20)];
+const disks = [
+  { name: "a.img", content: A, capacity: A.length },
+  { name: "disk1.raw", content: B, capacity: B.length },
+];
+const drive = (resource: string) =>
+  `<Item><HostResource>ovf:/${resource}</HostResource><ResourceType>17</ResourceType></Item>`;
+
+/** The VM has B, a blank disk whose size is a property, and A. */
+const OVF = buildOvf({ disks })
+  .replace(
+    "</DiskSection>",
+    '<Disk ovf:diskId="data" ovf:capacity="${size}" ovf:capacityAllocationUnits="byte * 2^20"/>$&',
+  )
+  .replace(
+    "</VirtualSystem>",
+    `<ProductSection><Property ovf:key="size" ovf:value="1"/></ProductSection>
+    <VirtualHardwareSection>${["disk/disk2", "disk/data", "disk/disk1"].map(drive).join("")}</VirtualHardwareSection>$&`,
+  );
+
+function packed(ovf: string, files = disks) {
+  const entries = [{ name: "vm.ovf", content: Buffer.from(ovf) }, ...files];
+  return Buffer.from(buildTar([...entries, { name: "vm.mf", content: Buffer.from(manifestOf(entries, "sha256")) }]));
+}
+
+const OVA = packed(OVF);
+const streamOf = (bytes: Uint8Array) => Readable.from([bytes]);
+
+function assertGives(source, expected: Uint8Array[], options = {}) {
+  return withTemporaryFolder(async (folder) => {
+    const result = await convertAllDisks(source, `${folder}/new`, { threads: 1, strict: true, ...options });
+    assert.deepEqual(
+      result.disks.map(({ target }) => [target, hash("md5", fs.readFileSync(target))]),
+      expected.map((bytes, at) => [`${folder}/new/disk${at + 1}.raw`, hash("md5", bytes)]),
+    );
+  });
+}
+
+function withFiles(use) {
+  return withTemporaryFolder((cwd) => {
+    fs.writeFileSync(`${cwd}/vm.ova`, OVA);
+    execSync(
+      "tar xf vm.ova; gzip -k vm.ova; tar cf late.ova *.img *.raw vm.mf vm.ovf; zip -q vm.zip *.img *.raw vm.mf vm.ovf",
+      { cwd },
+    );
+    return use(cwd);
+  });
+}
+
+describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () => {
+  it("are listed and converted in the VM's order, however they are packed", () =>
+    withFiles(async (cwd) => {
+      const listed = [
+        { label: "disk2", file: "disk1.raw", virtualSize: B.length },
+        { label: "data", file: "", virtualSize: BLANK.length },
+        { label: "disk1", file: "a.img", virtualSize: A.length },
+      ];
+      for (const name of ["vm.ova", "vm.ova.gz", "late.ova", "vm.zip", "vm.ovf"]) {
+        await assertGives(`${cwd}/${name}`, [B, BLANK, A], { verify: true });
+        for (const follow of [false, true])
+          assert.deepEqual((await inspect(`${cwd}/${name}`, { follow })).disks, listed, name);
+      }
+      assert.equal((await convert(`${cwd}/vm.ova`, "null:", { member: "a.img" })).notes[0].code, "OVF_BLANK_DISKS");
+    }));
+
+  it("are downloaded with one request", async () => {
+    let requests = 0;
+    await withServer({ bytes: OVA, etag: '"1"', fault: () => void requests++ }, ({ origin }) =>
+      assertGives(origin, [B, BLANK, A], { checksum: hash("sha256", OVA) }),
+    );
+    assert.equal(requests, 1);
+  });
+
+  it("may be compressed, in chunks, or attached as plain files", async () => {
+    await assertGives(streamOf(buildOva({ disks, gzip: true, manifest: "sha512" })), [A, B]);
+    const chunks = [
+      { name: "a.img.000000000", content: A },
+      ...[B.subarray(0, A.length), B.subarray(A.length)].map((content, at) => ({
+        name: `disk1.raw.00000000${at}`,
+        content,
+      })),
+    ];
+    const chunked = buildOvf({ disks: disks.map((disk) => ({ ...disk, chunkSize: A.length })) });
+    await assertGives(streamOf(packed(chunked, chunks)), [A, B]);
+    await assert.rejects(assertGives(streamOf(packed(chunked, chunks.slice(0, 2))), []), /incomplete/);
+    await assertGives(streamOf(packed(OVF.replace(/<Disk .*"disk2".*/, "").replace("disk/disk2", "file/file2"))), [
+      B,
+      BLANK,
+      A,
+    ]);
+  });
+
+  const damaged = (at: number) => Buffer.from(OVA).fill("x", at, at + 4);
+  const zipped = gzipSync(OVA);
+  for (const [what, bytes, message, options] of [
+    ["a disk that differs from a later manifest", damaged(OVA.indexOf(A) + 999), /"a.img" does not match/],
+    ["a descriptor that differs from it", damaged(OVA.indexOf("A virtual")), /"vm.ovf" does not match/],
+    ["a wrong checksum", OVA, /md5/i, { checksum: "0".repeat(32) }],
+    ["a wrong gzip trailer", zipped.fill(0, zipped.length - 8), /gzip/],
+    ["a cut in the second file", OVA.subarray(0, 300_000), /^disk 1: /],
+    ["a missing disk", packed(OVF, disks.slice(0, 1)), /not in the archive/],
+    ["a repeated member", packed(OVF, [...disks, disks[0]]), /twice/],
+    ["a second descriptor", packed(OVF, ovaEntries({ disks })), /several OVF/],
+    ["a shared file", packed(OVF.replace('fileRef="file2"', 'fileRef="file1"')), /share/],
+    ["a delta disk", buildOva({ disks: [disks[0], { ...disks[1], parentRef: "disk1" }] }), /delta/],
+    ["a blank disk without a size", packed(OVF.replace('ovf:value="1"', "")), /no known size/],
+    ["a late descriptor", buildOva({ disks, order: ["disks", "ovf"] }), /precedes/],
+    ["no descriptor", buildTar(disks), /no OVF descriptor/],
+    ["a warning in strict mode", packed(OVF.replace(/size="\d+/, "$&0")), /OVA_SIZE_DIFFERS/, { strict: true }],
+    ["an option for one disk", OVA, /mutually exclusive/, { size: "1Gi" }],
+  ] as const) {
+    it(`leave the directory as it was after ${what}`, () =>
+      withTemporaryFolder(async (folder) => {
+        fs.writeFileSync(`${folder}/disk3.raw`, "old");
+        await assert.rejects(convertAllDisks(streamOf(bytes), folder, { force: true, threads: 1, ...options }), {
+          message,
+        });
+        assert.deepEqual([fs.readdirSync(folder), fs.statSync(`${folder}/disk3.raw`).size], [["disk3.raw"], 3]);
+      }));
+  }
+
+  it("never replace a file of the source", () =>
+    withFiles((cwd) => assert.rejects(convertAllDisks(`${cwd}/vm.ovf`, cwd, { force: true }), /which is read/)));
+
+  it("become qcow2 files on the command line, which replaces none", () =>
+    withFiles(async (cwd) => {
+      const run = async () =>
+        JSON.parse((await runDecant("convert --json --all-disks -O qcow2 vm.ova out".split(" "), { cwd })).stdout);
+      const { disks: results } = await run();
+      assert.deepEqual(
+        results.map(({ target }) => target),
+        ["out/disk1.qcow2", "out/disk2.qcow2", "out/disk3.qcow2"],
+      );
+      fs.writeFileSync(`${cwd}/blank`, BLANK);
+      for (const { target, file } of results)
+        execSync(`qemu-img check ${target} && qemu-img compare -f qcow2 ${target} ${file || "blank"}`, { cwd });
+      const { error, complete } = await run();
+      assert.deepEqual([error.code, complete], ["USAGE", []]);
+    }));
+});
