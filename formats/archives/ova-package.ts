@@ -19,6 +19,11 @@ import { advise, OPTION } from "../remedy.ts";
 export type HashBytes = (algorithm: DigestAlgorithm, bytes: Uint8Array) => string;
 
 const NAME_IT = advise`Select one with ${OPTION.member}.`;
+const OR_ALL = {
+  command: " To get them all, use convert --all-disks.",
+  library: " To get them all, use convertAllDisks().",
+  pod: "",
+};
 
 /** How many manifests, of up to 1 MiB each, are kept until the descriptor shows which one applies. */
 const MAX_MANIFESTS = 4;
@@ -75,7 +80,7 @@ export class OvaPackage {
     if (others.some((other) => other.href !== disk.href)) {
       const names = [...new Set(disks.map((each) => each.href))];
       throw new FormatError("FORMAT_UNSUPPORTED", `the OVA has ${names.length} disks: ${listed(names)}`, {
-        remedy: NAME_IT,
+        remedy: [NAME_IT, OR_ALL],
         context: { members: names.slice(0, 20) },
       });
     }

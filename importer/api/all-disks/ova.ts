@@ -43,8 +43,9 @@ export async function convertOva(
 ): Promise<AllDisksResult> {
   const { checksumFile, checksum: given, strict = false } = options;
   const list = checksumFile === undefined ? undefined : await readChecksumFile(checksumFile, pending, [], call);
-  const checksum = given === undefined ? list?.checksumOf(pending) : parseChecksum(withAlgorithm(given));
-  const source = await call.open(pending, { allowsDowngrade: checksum !== undefined, allDisks: true });
+  const stated = given === undefined ? undefined : parseChecksum(withAlgorithm(given));
+  const source = await call.open(pending, { allowsDowngrade: (list ?? stated) !== undefined, allDisks: true });
+  const checksum = list?.checksumOf(pending, source.pieces) ?? stated;
   if (source.download !== undefined) source.download.file.policy = { refusesMoves: checksum === undefined };
   const checksummed = checksum && new ChecksummedStream(source.stream(), checksum);
   const reader = readerOf(source, call, options);
@@ -73,7 +74,7 @@ export async function convertOva(
   for (const disk of reader.disks.filter(({ href }) => href === undefined))
     await convert(disk, `${BLANK}${disk.capacity}`, { ...OF_ARCHIVE, format: undefined });
 
-  await orInterrupted(checksummed?.verify() ?? confirmUnchanged(source, call.signal), call.signal);
+  await orInterrupted(checksummed?.verify(reader.wrappers) ?? confirmUnchanged(source, call.signal), call.signal);
   const ofSource = [...(source.warnings?.() ?? []), ...((await source.choiceWarnings?.()) ?? [])];
   const warnings = [...call.warnings, ...ofSource, ...reader.warnings];
   checkStrict(warnings, { strict });

@@ -7,6 +7,7 @@ import { HEAD_LENGTH, TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import type { DiskFormat } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { detectFormat } from "../../../formats/registry.ts";
+import { advise, OPTION } from "../../../formats/remedy.ts";
 import { detectWrapper } from "../../../formats/wrappers.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { systemClock } from "../../http/timing/clock.ts";
@@ -66,9 +67,10 @@ async function refuseImageFile(client: NbdClient, name: string): Promise<void> {
   const wrapper = detectWrapper(head);
   const found = (wrapper ?? detectFormat(head, tail.subarray(-TAIL_LENGTH))).name;
   if (found === "raw") return;
-  const decode = wrapper === undefined ? `Use --format ${found} to decode it` : "Convert that file without NBD";
+  const decode =
+    wrapper === undefined ? advise`Set ${OPTION.format} to ${found} to decode it` : "Convert that file without NBD";
   throw new FormatError("FORMAT_UNSUPPORTED", `${name} looks like a ${found} file instead of a disk`, {
-    remedy: `${decode}, or use --format raw to copy the export as it is.`,
+    remedy: advise`${decode}, or set ${OPTION.format} to raw to copy the export as it is.`,
   });
 }
 
