@@ -49,7 +49,7 @@ export async function convert(
 }
 
 /** For a disk that is one of several. */
-export interface ConvertHooks extends Pick<RunOptions, "hold"> {
+export interface ConvertHooks extends Pick<RunOptions, "hold" | "reused"> {
   readonly warningsOf?: (source: Source) => Call["warnings"];
 }
 
@@ -57,7 +57,7 @@ export async function convertOne(
   adopt: (resources: Resources) => PendingSource,
   target: string | URL,
   options: ConvertOptions,
-  { hold, warningsOf }: ConvertHooks = {},
+  { warningsOf, ...shared }: ConvertHooks = {},
 ): Promise<ConvertResult> {
   const started = performance.now();
   await using resources = new Resources();
@@ -79,7 +79,7 @@ export async function convertOne(
   // With a checksum, a redirect from https to http is safe.
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: (listed ?? given.checksum) !== undefined });
   const opened = await open();
-  const runOptions = { ...given, hold, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
+  const runOptions = { ...given, ...shared, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
   call.warnings.push(...(warningsOf?.(opened) ?? []));
   if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
   const isPiece =

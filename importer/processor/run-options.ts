@@ -51,6 +51,8 @@ export interface RunOptions {
   readonly asOneStream?: boolean;
   /** Is given the finished target instead of its commit. The caller then commits or aborts it. */
   readonly hold?: ((target: Target) => void) | undefined;
+  /** Passes a stream's buffer from one successful run to the next, since V8 is slow to free shared memory. */
+  readonly reused?: { slab?: SharedArrayBuffer };
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;
   readonly threads: number;

@@ -52,6 +52,7 @@ export async function convertOva(
   const members = reader.members(checksummed ?? source.stream());
   const next = async (): Promise<DiskMember | undefined> => (await orInterrupted(members.next(), call.signal)).value;
 
+  const reused = {};
   const held: HeldDisk[] = [];
   const convert = async (disk: OvfDisk, from: PendingSource, own: ConvertOptions): Promise<void> => {
     const [index, holding] = [reader.disks.indexOf(disk), Promise.withResolvers<Target>()];
@@ -59,7 +60,7 @@ export async function convertOva(
       call.resources.use({ close: () => target.abort() });
       holding.resolve(target);
     };
-    const result = await output.convert(index, from, own, { hold });
+    const result = await output.convert(index, from, own, { hold, reused });
     const { label, file } = listEntryOf(disk);
     const wrappers = file === "" ? [] : [...reader.wrappers, ...result.wrappers];
     const notes = [...result.notes, ...capacityNotes([disk.capacity ?? result.virtualSize], result.virtualSize)];

@@ -13,8 +13,9 @@ export class Slab {
   readonly #first: number;
   readonly #free: number[];
 
-  constructor(slots: number) {
-    this.memory = new SharedArrayBuffer(slots * SLOT_LENGTH + PAGE);
+  /** @param memory that of an earlier slab of this size, which nothing uses any more */
+  constructor(slots: number, memory = new SharedArrayBuffer(slots * SLOT_LENGTH + PAGE)) {
+    this.memory = memory;
     this.bytes = Buffer.from(this.memory);
     this.#first = pageStart(this.bytes);
     // Taken from the end: ascending, so that neighbours in the stream are often neighbours in memory.

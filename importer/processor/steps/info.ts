@@ -59,7 +59,9 @@ export async function info(context: Context): Promise<After<"Info">> {
   const { overlay } = options;
   const opening = overlay ? reopenOverlay(format, file?.size, overlay, context.source.name) : format.open(file?.size);
   if (file !== undefined) return { outcome: "random-access", input: inputOf(await driveParser(opening, file)), file };
-  const copier = activities.use(new StreamCopier(meter.timeImage(stream), new Slab(SLOTS), () => openSpill(context)));
+  const slab = new Slab(SLOTS, options.reused?.slab);
+  if (options.reused !== undefined) options.reused.slab = slab.memory;
+  const copier = activities.use(new StreamCopier(meter.timeImage(stream), slab, () => openSpill(context)));
   return { outcome: "stream", input: inputOf(await copier.drive(opening)), copier };
 }
 
