@@ -4,10 +4,12 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { Readable } from "node:stream";
 import { it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { alignUp, KIB, MIB } from "../../formats/bytes.ts";
 import { convert } from "../../importer/index.ts";
+import { openTarget } from "../../importer/targets/open-target.ts";
 import { assertSame } from "../suites/target.ts";
 import { dice } from "../support/builders/mutated-images.ts";
 import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
@@ -83,3 +85,22 @@ it("writes or zeroes every byte of the disk and none after it, in any order of c
       `FUZZ_SEED=${seed}`,
     );
 });
+
+it("zeroes the rest of a raw stream's last sector", { skip }, () =>
+  withMirror({ size: 4 * MIB, fill: "random" }, async (device, leg) => {
+    const disk = Buffer.alloc(2 * MIB + 1, 0x81);
+    await convert(Readable.from([disk]), device, { format: "raw", threads: 1 });
+    assertSame(leg.subarray(0, 2 * MIB + 512), Buffer.concat([disk], 2 * MIB + 512));
+  }),
+);
+
+it("has completed its queued zeros before a checkpoint or more data", { skip }, () =>
+  withMirror({ size: 8 * MIB }, async (device, leg) => {
+    const target = openTarget(device, { direct: true });
+    using _ = { [Symbol.dispose]: () => target.abort() };
+    target.begin(8 * MIB);
+    target.zeros.add(2 * MIB, 64 * KIB, true);
+    await target.zeros.sync();
+    assert.equal(leg[2 * MIB], 0);
+  }),
+);
