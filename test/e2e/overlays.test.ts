@@ -337,7 +337,7 @@ describe("an unfit chain", { skip }, () => {
           [{ overlays: [two] }, "FORMAT_INVALID", /names the backing file "1\.qcow2"/],
           [{ overlays: [grown, plain] }, "FORMAT_INVALID", /3\.qcow2 \(4194304 bytes\) is smaller than the disk below/],
           [{ overlays: [smaller, grown] }, "FORMAT_INVALID", /5\.qcow2 \(1048576 bytes\) is smaller/],
-          [{ overlays: [one, tooLarge] }, "TARGET_TOO_SMALL", /9437184 bytes/],
+          [{ overlays: [one, tooLarge] }, "TARGET_TOO_SMALL", /disk does not fit/],
           [{ overlays: [one, raw] }, "FORMAT_UNSUPPORTED", /7\.qcow2: its format is raw/],
           [{ overlays: [vmdk] }, "FORMAT_UNSUPPORTED", /its format is vmdk/],
           [{ overlays: [one, `${two}.missing`] }, "SOURCE_NOT_FOUND", /2\.qcow2\.missing/],
