@@ -57,6 +57,24 @@ rules:
   - get
   - patch
 - apiGroups:
+  - ""
+  resourceNames:
+  - decant-upload-proxy-ca
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - patch
+- apiGroups:
+  - ""
+  resourceNames:
+  - cdi-uploadproxy
+  resources:
+  - services
+  verbs:
+  - get
+  - patch
+- apiGroups:
   - networking.k8s.io
   resources:
   - ingresses
@@ -311,6 +329,15 @@ rules:
   - get
   - patch
 - apiGroups:
+  - rbac.authorization.k8s.io
+  resourceNames:
+  - cdi.kubevirt.io:clone-sourcer
+  resources:
+  - clusterroles
+  verbs:
+  - get
+  - patch
+- apiGroups:
   - populator.storage.k8s.io
   resources:
   - volumepopulators
@@ -359,11 +386,19 @@ rules:
   - snapshot.storage.k8s.io
   resources:
   - volumesnapshotclasses
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - snapshot.storage.k8s.io
+  resources:
   - volumesnapshotcontents
   verbs:
   - get
   - list
   - watch
+  - patch
 - apiGroups:
   - snapshot.storage.k8s.io
   resources:
@@ -682,7 +717,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        image: decant:0.3.0
+        image: decant:0.4.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -760,7 +795,7 @@ spec:
         command:
         - /usr/bin/decant
         - upload-proxy
-        image: decant:0.3.0
+        image: decant:0.4.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -805,6 +840,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: decant-upload-proxy
+      terminationGracePeriodSeconds: 600
       volumes:
       - name: tls
         secret:
@@ -858,6 +894,9 @@ spec:
   matchConditions:
   - expression: request.userInfo.?username.orValue('').matches('^system:serviceaccount:[^:]+:decant-controller$')
     name: by-the-controller
+  - expression: object.metadata.name != 'decant-upload-proxy-ca' || !request.userInfo.?username.orValue('').startsWith('system:serviceaccount:'
+      + request.namespace + ':')
+    name: not-the-upload-proxy-ca
   matchConstraints:
     resourceRules:
     - apiGroups:
