@@ -88,7 +88,7 @@ export interface DataVolumeStatus {
   /** `N/A`, `45.31%`, `100.0%`. */
   readonly progress?: string;
   readonly restartCount?: number;
-  /** Only while a size is not applied: the size in bytes to which the spec may go back. */
+  /** Only while the spec's size is not applied: the size in bytes that the PVC was sized for. */
   readonly appliedSize?: string;
   readonly conditions?: readonly Condition[];
 }

@@ -86,6 +86,7 @@ export interface Claim extends KubeObject {
   readonly status?: {
     readonly phase?: "Pending" | "Bound" | "Lost";
     readonly capacity?: StringMap;
+    readonly allocatedResources?: StringMap;
     readonly conditions?: readonly PodCondition[];
   };
 }

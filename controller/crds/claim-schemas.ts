@@ -35,18 +35,6 @@ function sizeOf(claim: string, field = "requests"): string {
   return `string(${claim}.resources.${field}['storage'])`;
 }
 
-/** A DataVolume's root rules: a size may be added or raised, and taken back until it is applied. A template's may be anything. */
-export const growthRules: readonly Rule[] = ["pvc", "storage"].map((field) => {
-  const [now, before, applied] = [`self.spec.${field}`, `oldSelf.spec.${field}`, "oldSelf.status.appliedSize"];
-  const isAtLeast = (size: string): string =>
-    `${hasSize(now)} && !quantity(${sizeOf(now)}).isLessThan(quantity(${size}))`;
-  const isTakenBack = `${present(applied)} && (${applied} == '0' || ${isAtLeast(applied)})`;
-  return {
-    rule: `!(${hasSize(before)}) || (${isAtLeast(sizeOf(before))}) || (${isTakenBack})`,
-    message: `${field}.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, use another name, or recreate the DataVolume, which destroys any data on its PVC`,
-  };
-});
-
 const hasMinimumSize: Rule = {
   rule: `!(${hasSize("self")}) || (isQuantity(${sizeOf("self")}) && !quantity(${sizeOf("self")}).isLessThan(quantity('1Mi')))`,
   message: "resources.requests.storage must be at least 1Mi",

@@ -2,7 +2,7 @@
  * The DataVolume CRD.
  */
 import { nonEmptyList, present, isTrue, nonEmptyString } from "./cel.ts";
-import { hasSize, pvcSchema, storageSchema, growthRules } from "./claim-schemas.ts";
+import { hasSize, pvcSchema, storageSchema } from "./claim-schemas.ts";
 import { AGE, define } from "./definition.ts";
 import { flag, list, nameOf, object, oneOf, text, integer } from "./schema.ts";
 import type { Rule, Schema } from "./schema.ts";
@@ -112,7 +112,7 @@ export const dataVolumeStatusSchema: Schema = object(
     phase: text("The current phase."),
     progress: text("Progress in percent, or N/A."),
     restartCount: integer("How often the worker has restarted."),
-    appliedSize: text("While a size is not applied, the size in bytes that the spec may go back to.", {
+    appliedSize: text("While the spec's size is not applied, the size in bytes that the PVC was sized for.", {
       maxLength: 16,
     }),
     conditions: conditionsOf("Ready, Bound or Running"),
@@ -127,7 +127,6 @@ export const dataVolumeDefinition = define({
   shortNames: ["dv", "dvs"],
   inAll: true,
   statusSubresource: true,
-  rules: growthRules,
   columns: [
     { name: "Phase", type: "string", jsonPath: ".status.phase", description: "The current phase" },
     { name: "Progress", type: "string", jsonPath: ".status.progress", description: "Progress in percent, or N/A" },
@@ -141,7 +140,7 @@ export const dataVolumeDefinition = define({
   ],
   spec: withChangeAdvice(
     dataVolumeSpecSchema,
-    "only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it",
+    "only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it",
   ),
   status: dataVolumeStatusSchema,
 });

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-f6d7a4846bb1
+    decant.dev/schema: 5000-10263b7ea504
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -821,7 +821,7 @@ spec:
                           description: How often the worker has restarted.
                         appliedSize:
                           type: string
-                          description: While a size is not applied, the size in bytes that the spec may go back to.
+                          description: While the spec's size is not applied, the size in bytes that the PVC was sized for.
                           maxLength: 16
                         conditions:
                           type: array

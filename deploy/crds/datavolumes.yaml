@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-ae2b9e8ab8a6
+    decant.dev/schema: 5000-41efc9efdbfd
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -114,7 +114,7 @@ spec:
                           description: Skip TLS certificate verification.
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.extraHeaders) && has(oldSelf.extraHeaders) ? self.extraHeaders == oldSelf.extraHeaders : (!has(self.extraHeaders) || size(self.extraHeaders) == 0) && (!has(oldSelf.extraHeaders) || size(oldSelf.extraHeaders) == 0)) && (has(self.secretExtraHeaders) && has(oldSelf.secretExtraHeaders) ? self.secretExtraHeaders == oldSelf.secretExtraHeaders : (!has(self.secretExtraHeaders) || size(self.secretExtraHeaders) == 0) && (!has(oldSelf.secretExtraHeaders) || size(oldSelf.secretExtraHeaders) == 0)) && (has(self.checksum) && has(oldSelf.checksum) ? self.checksum == oldSelf.checksum : (!has(self.checksum) || self.checksum == '') && (!has(oldSelf.checksum) || oldSelf.checksum == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     s3:
                       type: object
                       description: From S3 or a compatible object store.
@@ -138,7 +138,7 @@ spec:
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     gcs:
                       type: object
                       description: From Google Cloud Storage.
@@ -158,7 +158,7 @@ spec:
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     registry:
                       type: object
                       description: From a container image.
@@ -200,14 +200,14 @@ spec:
                               maxLength: 4096
                           x-kubernetes-validations:
                             - rule: "self == oldSelf || ((has(self.architecture) && has(oldSelf.architecture) ? self.architecture == oldSelf.architecture : (!has(self.architecture) || self.architecture == '') && (!has(oldSelf.architecture) || oldSelf.architecture == '')))"
-                              message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                              message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                       x-kubernetes-validations:
                         - rule: has(self.url) != has(self.imageStream)
                           message: give exactly one of url and imageStream
                         - rule: "!has(self.imageStream) || (has(self.pullMethod) && self.pullMethod == 'node')"
                           message: set pullMethod to node for an imageStream
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.imageStream) && has(oldSelf.imageStream) ? self.imageStream == oldSelf.imageStream : (!has(self.imageStream) || self.imageStream == '') && (!has(oldSelf.imageStream) || oldSelf.imageStream == '')) && (has(self.pullMethod) && has(oldSelf.pullMethod) ? self.pullMethod == oldSelf.pullMethod : (!has(self.pullMethod) || self.pullMethod == '') && (!has(oldSelf.pullMethod) || oldSelf.pullMethod == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && has(self.platform) == has(oldSelf.platform))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     blank:
                       type: object
                       description: An empty disk.
@@ -248,7 +248,7 @@ spec:
                         - rule: (has(self.certConfigMap) && self.certConfigMap != '') || (has(self.insecureSkipVerify) && self.insecureSkipVerify)
                           message: give a certConfigMap with the engine's CA certificate, or set insecureSkipVerify
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.diskId) && has(oldSelf.diskId) ? self.diskId == oldSelf.diskId : (!has(self.diskId) || self.diskId == '') && (!has(oldSelf.diskId) || oldSelf.diskId == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     vddk:
                       type: object
                       description: From VMware vSphere.
@@ -300,7 +300,7 @@ spec:
                         - rule: has(self.thumbprint) && self.thumbprint != ''
                           message: give thumbprint
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.uuid) && has(oldSelf.uuid) ? self.uuid == oldSelf.uuid : (!has(self.uuid) || self.uuid == '') && (!has(oldSelf.uuid) || oldSelf.uuid == '')) && (has(self.backingFile) && has(oldSelf.backingFile) ? self.backingFile == oldSelf.backingFile : (!has(self.backingFile) || self.backingFile == '') && (!has(oldSelf.backingFile) || oldSelf.backingFile == '')) && (has(self.thumbprint) && has(oldSelf.thumbprint) ? self.thumbprint == oldSelf.thumbprint : (!has(self.thumbprint) || self.thumbprint == '') && (!has(oldSelf.thumbprint) || oldSelf.thumbprint == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.initImageURL) && has(oldSelf.initImageURL) ? self.initImageURL == oldSelf.initImageURL : (!has(self.initImageURL) || self.initImageURL == '') && (!has(oldSelf.initImageURL) || oldSelf.initImageURL == '')) && (has(self.extraArgs) && has(oldSelf.extraArgs) ? self.extraArgs == oldSelf.extraArgs : (!has(self.extraArgs) || self.extraArgs == '') && (!has(oldSelf.extraArgs) || oldSelf.extraArgs == '')))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     upload:
                       type: object
                       description: An upload from a client.
@@ -324,7 +324,7 @@ spec:
                           minLength: 1
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.__namespace__) && has(oldSelf.__namespace__) ? self.__namespace__ == oldSelf.__namespace__ : (!has(self.__namespace__) || self.__namespace__ == '') && (!has(oldSelf.__namespace__) || oldSelf.__namespace__ == '')) && (has(self.name) && has(oldSelf.name) ? self.name == oldSelf.name : (!has(self.name) || self.name == '') && (!has(oldSelf.name) || oldSelf.name == '')))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     snapshot:
                       type: object
                       description: A reference to a volume snapshot.
@@ -344,12 +344,12 @@ spec:
                           minLength: 1
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.__namespace__) && has(oldSelf.__namespace__) ? self.__namespace__ == oldSelf.__namespace__ : (!has(self.__namespace__) || self.__namespace__ == '') && (!has(oldSelf.__namespace__) || oldSelf.__namespace__ == '')) && (has(self.name) && has(oldSelf.name) ? self.name == oldSelf.name : (!has(self.name) || self.name == '') && (!has(oldSelf.name) || oldSelf.name == '')))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                   x-kubernetes-validations:
                     - rule: "[has(self.http), has(self.s3), has(self.gcs), has(self.registry), has(self.blank), has(self.imageio), has(self.vddk), has(self.upload), has(self.pvc), has(self.snapshot)].filter(given, given).size() == 1"
                       message: "give exactly one source: http, s3, gcs, registry, blank, imageio, vddk, upload, pvc or snapshot"
                     - rule: self == oldSelf || (has(self.http) == has(oldSelf.http) && has(self.s3) == has(oldSelf.s3) && has(self.gcs) == has(oldSelf.gcs) && has(self.registry) == has(oldSelf.registry) && has(self.blank) == has(oldSelf.blank) && has(self.imageio) == has(oldSelf.imageio) && has(self.vddk) == has(oldSelf.vddk) && has(self.upload) == has(oldSelf.upload) && has(self.pvc) == has(oldSelf.pvc) && has(self.snapshot) == has(oldSelf.snapshot))
-                      message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                      message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                 sourceRef:
                   type: object
                   description: A DataSource that names the PVC or snapshot to clone.
@@ -373,7 +373,7 @@ spec:
                       minLength: 1
                   x-kubernetes-validations:
                     - rule: "self == oldSelf || ((has(self.kind) && has(oldSelf.kind) ? self.kind == oldSelf.kind : (!has(self.kind) || self.kind == '') && (!has(oldSelf.kind) || oldSelf.kind == '')) && (has(self.__namespace__) && has(oldSelf.__namespace__) ? self.__namespace__ == oldSelf.__namespace__ : (!has(self.__namespace__) || self.__namespace__ == '') && (!has(oldSelf.__namespace__) || oldSelf.__namespace__ == '')) && (has(self.name) && has(oldSelf.name) ? self.name == oldSelf.name : (!has(self.name) || self.name == '') && (!has(oldSelf.name) || oldSelf.name == '')))"
-                      message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                      message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                 pvc:
                   type: object
                   description: A PVC spec, which is used unchanged.
@@ -434,7 +434,7 @@ spec:
                           x-kubernetes-list-type: atomic
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.matchLabels) && has(oldSelf.matchLabels) ? self.matchLabels == oldSelf.matchLabels : (!has(self.matchLabels) || size(self.matchLabels) == 0) && (!has(oldSelf.matchLabels) || size(oldSelf.matchLabels) == 0)) && (has(self.matchExpressions) && has(oldSelf.matchExpressions) ? self.matchExpressions == oldSelf.matchExpressions : (!has(self.matchExpressions) || size(self.matchExpressions) == 0) && (!has(oldSelf.matchExpressions) || size(oldSelf.matchExpressions) == 0)))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     resources:
                       type: object
                       properties:
@@ -540,7 +540,7 @@ spec:
                     - rule: has(self.accessModes) && size(self.accessModes) == 1
                       message: give exactly one access mode in accessModes
                     - rule: "self == oldSelf || ((has(self.accessModes) && has(oldSelf.accessModes) ? self.accessModes == oldSelf.accessModes : (!has(self.accessModes) || size(self.accessModes) == 0) && (!has(oldSelf.accessModes) || size(oldSelf.accessModes) == 0)) && has(self.selector) == has(oldSelf.selector) && (has(self.volumeName) && has(oldSelf.volumeName) ? self.volumeName == oldSelf.volumeName : (!has(self.volumeName) || self.volumeName == '') && (!has(oldSelf.volumeName) || oldSelf.volumeName == '')) && (has(self.volumeMode) && has(oldSelf.volumeMode) ? self.volumeMode == oldSelf.volumeMode : (!has(self.volumeMode) || self.volumeMode == '') && (!has(oldSelf.volumeMode) || oldSelf.volumeMode == '')) && (has(self.volumeAttributesClassName) && has(oldSelf.volumeAttributesClassName) ? self.volumeAttributesClassName == oldSelf.volumeAttributesClassName : (!has(self.volumeAttributesClassName) || self.volumeAttributesClassName == '') && (!has(oldSelf.volumeAttributesClassName) || oldSelf.volumeAttributesClassName == '')) && has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName) && has(self.dataSource) == has(oldSelf.dataSource) && (!has(self.dataSource) || self.dataSource == oldSelf.dataSource) && has(self.dataSourceRef) == has(oldSelf.dataSourceRef) && (!has(self.dataSourceRef) || self.dataSourceRef == oldSelf.dataSourceRef) && (has(self.resources) && has(self.resources.limits) && 'storage' in self.resources.limits) == (has(oldSelf.resources) && has(oldSelf.resources.limits) && 'storage' in oldSelf.resources.limits) && (!(has(self.resources) && has(self.resources.limits) && 'storage' in self.resources.limits) || quantity(string(self.resources.limits['storage'])) == quantity(string(oldSelf.resources.limits['storage']))))"
-                      message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                      message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                 storage:
                   type: object
                   description: A PVC spec that is completed from the StorageProfile. Its size is that of the disk; filesystem overhead is added.
@@ -601,7 +601,7 @@ spec:
                           x-kubernetes-list-type: atomic
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.matchLabels) && has(oldSelf.matchLabels) ? self.matchLabels == oldSelf.matchLabels : (!has(self.matchLabels) || size(self.matchLabels) == 0) && (!has(oldSelf.matchLabels) || size(oldSelf.matchLabels) == 0)) && (has(self.matchExpressions) && has(oldSelf.matchExpressions) ? self.matchExpressions == oldSelf.matchExpressions : (!has(self.matchExpressions) || size(self.matchExpressions) == 0) && (!has(oldSelf.matchExpressions) || size(oldSelf.matchExpressions) == 0)))"
-                          message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                          message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                     resources:
                       type: object
                       properties:
@@ -701,7 +701,7 @@ spec:
                     - rule: "!(has(self.dataSource) && has(self.dataSourceRef))"
                       message: give dataSource or dataSourceRef, not both
                     - rule: "self == oldSelf || ((has(self.accessModes) && has(oldSelf.accessModes) ? self.accessModes == oldSelf.accessModes : (!has(self.accessModes) || size(self.accessModes) == 0) && (!has(oldSelf.accessModes) || size(oldSelf.accessModes) == 0)) && has(self.selector) == has(oldSelf.selector) && (has(self.volumeName) && has(oldSelf.volumeName) ? self.volumeName == oldSelf.volumeName : (!has(self.volumeName) || self.volumeName == '') && (!has(oldSelf.volumeName) || oldSelf.volumeName == '')) && (has(self.volumeMode) && has(oldSelf.volumeMode) ? self.volumeMode == oldSelf.volumeMode : (!has(self.volumeMode) || self.volumeMode == '') && (!has(oldSelf.volumeMode) || oldSelf.volumeMode == '')) && has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName) && has(self.dataSource) == has(oldSelf.dataSource) && (!has(self.dataSource) || self.dataSource == oldSelf.dataSource) && has(self.dataSourceRef) == has(oldSelf.dataSourceRef) && (!has(self.dataSourceRef) || self.dataSourceRef == oldSelf.dataSourceRef) && (has(self.resources) && has(self.resources.limits) && 'storage' in self.resources.limits) == (has(oldSelf.resources) && has(oldSelf.resources.limits) && 'storage' in oldSelf.resources.limits) && (!(has(self.resources) && has(self.resources.limits) && 'storage' in self.resources.limits) || quantity(string(self.resources.limits['storage'])) == quantity(string(oldSelf.resources.limits['storage']))))"
-                      message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                      message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                 priorityClassName:
                   type: string
                   description: The priority class of worker pods.
@@ -756,9 +756,9 @@ spec:
                 - rule: "!(has(self.contentType) && self.contentType == 'archive') || !(has(self.source) && has(self.source.blank) || has(self.source) && has(self.source.registry))"
                   message: "leave contentType out: the sources blank and registry hold a disk, not an archive"
                 - rule: "self == oldSelf || (has(self.source) == has(oldSelf.source) && has(self.sourceRef) == has(oldSelf.sourceRef) && has(self.pvc) == has(oldSelf.pvc) && has(self.storage) == has(oldSelf.storage) && (has(self.priorityClassName) && has(oldSelf.priorityClassName) ? self.priorityClassName == oldSelf.priorityClassName : (!has(self.priorityClassName) || self.priorityClassName == '') && (!has(oldSelf.priorityClassName) || oldSelf.priorityClassName == '')) && (has(self.serviceAccountName) && has(oldSelf.serviceAccountName) ? self.serviceAccountName == oldSelf.serviceAccountName : (!has(self.serviceAccountName) || self.serviceAccountName == '') && (!has(oldSelf.serviceAccountName) || oldSelf.serviceAccountName == '')) && (has(self.contentType) && has(oldSelf.contentType) ? self.contentType == oldSelf.contentType : (!has(self.contentType) || self.contentType == '') && (!has(oldSelf.contentType) || oldSelf.contentType == '')) && (has(self.preallocation) && has(oldSelf.preallocation) ? self.preallocation == oldSelf.preallocation : has(self.preallocation) == has(oldSelf.preallocation)))"
-                  message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                  message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
                 - rule: "self == oldSelf || (((has(self.checkpoints) && has(oldSelf.checkpoints) ? self.checkpoints == oldSelf.checkpoints : (!has(self.checkpoints) || size(self.checkpoints) == 0) && (!has(oldSelf.checkpoints) || size(oldSelf.checkpoints) == 0)) && (has(self.finalCheckpoint) && self.finalCheckpoint) == (has(oldSelf.finalCheckpoint) && oldSelf.finalCheckpoint)) || ((has(self.source) && has(self.source.vddk) || has(self.source) && has(self.source.imageio)) && has(self.checkpoints) && size(self.checkpoints) > 0))"
-                  message: the spec cannot be changed; only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
+                  message: the spec cannot be changed; only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it
             status:
               type: object
               description: The phase, progress and conditions.
@@ -781,7 +781,7 @@ spec:
                   description: How often the worker has restarted.
                 appliedSize:
                   type: string
-                  description: While a size is not applied, the size in bytes that the spec may go back to.
+                  description: While the spec's size is not applied, the size in bytes that the PVC was sized for.
                   maxLength: 16
                 conditions:
                   type: array
@@ -820,8 +820,3 @@ spec:
                         description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic
-          x-kubernetes-validations:
-            - rule: "!(has(oldSelf.spec) && has(oldSelf.spec.pvc) && has(oldSelf.spec.pvc.resources) && has(oldSelf.spec.pvc.resources.requests) && 'storage' in oldSelf.spec.pvc.resources.requests) || (has(self.spec) && has(self.spec.pvc) && has(self.spec.pvc.resources) && has(self.spec.pvc.resources.requests) && 'storage' in self.spec.pvc.resources.requests && !quantity(string(self.spec.pvc.resources.requests['storage'])).isLessThan(quantity(string(oldSelf.spec.pvc.resources.requests['storage'])))) || (has(oldSelf.status) && has(oldSelf.status.appliedSize) && (oldSelf.status.appliedSize == '0' || has(self.spec) && has(self.spec.pvc) && has(self.spec.pvc.resources) && has(self.spec.pvc.resources.requests) && 'storage' in self.spec.pvc.resources.requests && !quantity(string(self.spec.pvc.resources.requests['storage'])).isLessThan(quantity(oldSelf.status.appliedSize))))"
-              message: pvc.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, use another name, or recreate the DataVolume, which destroys any data on its PVC
-            - rule: "!(has(oldSelf.spec) && has(oldSelf.spec.storage) && has(oldSelf.spec.storage.resources) && has(oldSelf.spec.storage.resources.requests) && 'storage' in oldSelf.spec.storage.resources.requests) || (has(self.spec) && has(self.spec.storage) && has(self.spec.storage.resources) && has(self.spec.storage.resources.requests) && 'storage' in self.spec.storage.resources.requests && !quantity(string(self.spec.storage.resources.requests['storage'])).isLessThan(quantity(string(oldSelf.spec.storage.resources.requests['storage'])))) || (has(oldSelf.status) && has(oldSelf.status.appliedSize) && (oldSelf.status.appliedSize == '0' || has(self.spec) && has(self.spec.storage) && has(self.spec.storage.resources) && has(self.spec.storage.resources.requests) && 'storage' in self.spec.storage.resources.requests && !quantity(string(self.spec.storage.resources.requests['storage'])).isLessThan(quantity(oldSelf.status.appliedSize))))"
-              message: storage.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, use another name, or recreate the DataVolume, which destroys any data on its PVC

@@ -61,6 +61,16 @@ describe("the controller among backups, KubeVirt and tenants", () => {
     await checkSequences(context, property, RUNS);
   });
 
+  it("keeps an enlarged disk through a rollback and a forced sync, whenever they come", async () => {
+    const events = ["allowExpansion", "limitExpansion", "upload", "raiseSize", "raiseSize", "rollBack", "forceApply"];
+    for (const pause of [0, 2, 5, 9, 200]) {
+      await simulate(
+        { importsToKeep: 1, garbageCollect: "Outdated", format: "pvc", isPermitted: true },
+        events.map((name) => [name, 1, 0, pause]),
+      );
+    }
+  });
+
   it("keeps a clone's source while a forged temporary PVC claims to be its finished copy", async () => {
     await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "snapshot", isPermitted: true }, [
       ["changeFormat", 0, 0, 5],

@@ -1,5 +1,5 @@
 /**
- * Which updates the API server accepts: a spec is immutable, apart from equivalent encodings, a larger size and new checkpoints.
+ * Which updates the API server accepts: a spec is immutable, apart from equivalent encodings, the size and new checkpoints.
  */
 import { describe, it } from "node:test";
 import type { Api } from "../api.ts";
@@ -21,12 +21,11 @@ interface Case {
 
 const ADVICE = {
   DataVolume:
-    "only its size can be raised, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it",
+    "only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it",
   DataImportCron:
     "delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again",
 };
 const refusalOf = (kind) => `the spec cannot be changed; ${ADVICE[kind] ?? "delete the object and create it again"}`;
-const ONLY_RAISED = "storage.resources.requests.storage can only be raised";
 const STAGES = [{ previous: "", current: "one" }];
 const MORE_STAGES = [...STAGES, { previous: "one", current: "two" }];
 const SIZE = (storage: unknown): object => ({ spec: { storage: { resources: { requests: { storage } } } } });
@@ -36,6 +35,27 @@ const CASES: readonly Case[] = [
     title: "accepts changes of metadata and status",
     kind: "DataVolume",
     allowed: [{ metadata: { annotations: { "example.org/note": "kept" }, labels: { os: "fedora" } } }, { status: {} }],
+  },
+  {
+    title: "accepts any size, or none",
+    kind: "DataVolume",
+    before: SIZE("10Gi"),
+    allowed: ["11Gi", "10G", "1Mi", null].map(SIZE),
+  },
+  {
+    title: "accepts a smaller size in pvc, and compares its limit by value",
+    kind: "DataVolume",
+    before: {
+      spec: {
+        storage: null,
+        pvc: {
+          accessModes: ["ReadWriteOnce"],
+          resources: { requests: { storage: "2Gi" }, limits: { storage: "2Gi" } },
+        },
+      },
+    },
+    allowed: [{ spec: { pvc: { resources: { requests: { storage: "1Gi" }, limits: { storage: "2048Mi" } } } } }],
+    refused: [{ spec: { pvc: { resources: { limits: { storage: "3Gi" } } } } }],
   },
   {
     title: "accepts a Go client's re-encoding of the same spec",
@@ -205,21 +225,6 @@ describe("an update of a custom resource", { skip }, () => {
         await assertInvalid(replace(object, patch), patch, refusalOf(kind));
       }
     });
-  });
-
-  it("DataVolume: accepts a larger size, and refuses a smaller one or none", async () => {
-    const object = await api.request("POST", apiPathOf("DataVolume"), changed(goodObject("DataVolume"), SIZE("10Gi")));
-    await replace(object, SIZE("11Gi"));
-    for (const patch of [SIZE("10G"), SIZE(null)]) await assertInvalid(replace(object, patch), patch, ONLY_RAISED);
-  });
-
-  it("DataVolume: lets a size that could not be applied go back", async () => {
-    const path = apiPathOf("DataVolume");
-    await api.request("POST", path, changed(goodObject("DataVolume"), { ...SIZE("20Ti"), metadata: { name: "typo" } }));
-    const object = await api.request("PATCH", `${path}/typo/status`, { status: { appliedSize: String(2 ** 30) } });
-    await replace(object, SIZE("1Gi"));
-    await assertInvalid(replace(object, SIZE("1G")), SIZE("1G"), ONLY_RAISED);
-    await replace(await api.request("PATCH", `${path}/typo/status`, { status: { appliedSize: "0" } }), SIZE(null));
   });
 
   /** Writes the whole object back, as a client does that has read it. */

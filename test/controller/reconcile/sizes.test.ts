@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { findCondition } from "../../../controller/plan/common/condition-times.ts";
-import { requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { requestedBytes, volumeSizeOf } from "../../../controller/plan/data-volume/target/claim-size.ts";
 import { CRASH_LOOP } from "../../support/cluster/cluster-model.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
@@ -29,6 +29,7 @@ import {
 import { IMMEDIATE, messages, outcome, target, vm } from "../../support/cluster/simulation/one-disk.ts";
 import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
 
+const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 const NO_SIZE = { resources: {} };
 const FILESYSTEM = { volumeMode: "Filesystem" };
@@ -53,6 +54,14 @@ async function allowExpansion(cluster) {
 async function edit(cluster, storage) {
   await resize(cluster, vm(cluster), storage);
   await cluster.settle(4);
+}
+
+async function refusedExpansion(storage = {}) {
+  const cluster = await allowExpansion(await importing("os", storage));
+  cluster.model.maxExpandedSize = 0;
+  await edit(cluster, "20Gi");
+  assert.equal(ready(cluster).reason, "ExpansionFailed");
+  return cluster;
 }
 
 function restartWith(cluster, settings) {
@@ -221,13 +230,14 @@ describe("a raised size", () => {
   });
 
   it("reports a driver's error until the volume has grown", async () => {
-    const cluster = await importing("os");
+    const cluster = await refusedExpansion();
     const error = { type: "ControllerResizeError", message: "in use" };
-    for (const [conditions, reason] of [
-      [[error], "ExpansionFailed"],
-      [[error, { type: "FileSystemResizePending" }], undefined],
+    for (const [conditions, storage, reason] of [
+      [[error], "1Gi", "ExpansionFailed"],
+      [[error, { type: "FileSystemResizePending" }], "1Gi", undefined],
+      [[error, { type: "NodeResizeError", message: "left behind" }], "20Gi", undefined],
     ]) {
-      await cluster.patch(target(cluster), { status: { conditions } });
+      await cluster.patch(target(cluster), { status: { conditions, capacity: { storage } } });
       await cluster.settle();
       assert.equal(ready(cluster).reason, reason);
     }
@@ -246,6 +256,78 @@ describe("a raised size", () => {
     await create(cluster, { source: { upload: {} } }, {}, { [ANNOTATIONS.format]: "endless" });
     await edit(cluster, "2Gi");
     assert.deepEqual([stateOf(vm(cluster)), size(cluster)], ["UploadReady", 2 * GIB]);
+  });
+});
+
+describe("a lowered size", () => {
+  for (const volumeMode of ["Block", "Filesystem"]) {
+    it(`keeps a ${volumeMode} PVC, enlarged or not, and says so`, async () => {
+      const cluster = await allowExpansion(await importing("os", { volumeMode }));
+      for (const [high, low] of [
+        [GIB, "512Mi"],
+        [2 * GIB, "1Gi"],
+        [2 * GIB, null],
+      ]) {
+        await edit(cluster, String(high));
+        assert.equal(ready(cluster).reason, undefined);
+        const before = target(cluster);
+        await edit(cluster, low);
+        assert.deepEqual(target(cluster), before);
+        const { status, reason } = ready(cluster);
+        assert.deepEqual([status, reason, vm(cluster).status.appliedSize], ["True", "SizeKept", String(high)]);
+      }
+    });
+  }
+
+  it("corrects a request that the driver refuses", async () => {
+    const cluster = await refusedExpansion(FILESYSTEM);
+    await edit(cluster, "10Gi");
+    assert.equal(size(cluster), 11_381_663_335);
+  });
+
+  it("takes a refused expansion back as far as Kubernetes allows", async () => {
+    const cluster = await refusedExpansion();
+    await edit(cluster, "1Gi");
+    assert.deepEqual([size(cluster), ready(cluster).reason], [GIB + MIB, undefined]);
+  });
+
+  it("stays Succeeded where Kubernetes lowers no request", async () => {
+    const cluster = await refusedExpansion();
+    cluster.api.lowersRequests = false;
+    const from = cluster.writes.length;
+    await edit(cluster, "1Gi");
+    assert.deepEqual(
+      [size(cluster), stateOf(vm(cluster)), ready(cluster).reason],
+      [20 * GIB, "Succeeded", "ExpansionFailed"],
+    );
+    assert.equal(cluster.writes.slice(from).filter((one) => one.includes("DataVolume")).length, 1);
+  });
+
+  it("leaves a request that was raised by hand", async () => {
+    const cluster = await refusedExpansion();
+    await cluster.patch(target(cluster), { spec: sizePatch("30Gi") });
+    await edit(cluster, "1Gi");
+    assert.equal(size(cluster), 30 * GIB);
+  });
+
+  it("does not hide from clones that the driver met the old request after all", () => {
+    const status = { allocatedResources: { storage: "20Gi" }, conditions: [{ type: "FileSystemResizePending" }] };
+    assert.equal(volumeSizeOf({ ...claimIn(TEAM, "vm"), status } as any), 20 * GIB);
+  });
+
+  it("replaces a PVC that has no volume yet", async () => {
+    const cluster = await importing("os", { storageClassName: WAITING_CSI_CLASS, ...sizePatch("20Ti") }, {});
+    await edit(cluster, "2Gi");
+    assert.equal(size(cluster), 2 * GIB);
+  });
+
+  it("leaves a running import or upload alone", async () => {
+    for (const from of [fromUrl("os"), { source: { upload: {} } }]) {
+      const cluster = await create(new SimulatedCluster(), from, {}, { [ANNOTATIONS.format]: "endless" });
+      const pods = cluster.all("Pod");
+      await edit(cluster, "512Mi");
+      assert.deepEqual([size(cluster), cluster.all("Pod")], [GIB, pods]);
+    }
   });
 });
 

@@ -73,6 +73,8 @@ export class ClusterModel {
   /** The driver clones and restores only within the class that the data is in. */
   isDriverStrict = false;
   minVolumeSize = 0;
+  /** The driver refuses to expand a volume beyond this. */
+  maxExpandedSize = Infinity;
 
   /** The UIDs of receivers whose source had a writer while they ran. */
   readonly #torn = new Set<string>();
@@ -331,6 +333,12 @@ export class ClusterModel {
   #resize(): boolean {
     for (const claim of this.#claims()) {
       if (claim.status?.phase !== "Bound" || capacityOf(claim) >= requestedBytes(claim.spec)) continue;
+      if (requestedBytes(claim.spec) > this.maxExpandedSize) {
+        const { conditions = [] } = claim.status;
+        const refusal = { type: "ControllerResizeError", status: "True", message: "too large" };
+        if (conditions.some(({ type }) => type === refusal.type)) continue;
+        return this.#patch(claim, { status: { conditions: [...conditions, refusal] } });
+      }
       const capacity = claim.spec.resources?.requests;
       if (!claim.status.conditions?.some(({ type }) => type === "FileSystemResizePending")) {
         this.#patch(this.find("PersistentVolume", claim.spec.volumeName), { spec: { capacity } });

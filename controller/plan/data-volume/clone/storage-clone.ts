@@ -20,7 +20,7 @@ import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts"
 import { fillPath } from "../claim-to-fill.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { isOnDeletedNode } from "../prime/deleted-node.ts";
-import { capacityOf, requestedBytes, volumeSizeOf, resizeFailure } from "../target/claim-size.ts";
+import { awaitsNodeExpansion, capacityOf, requestedBytes, volumeSizeOf, resizeFailure } from "../target/claim-size.ts";
 import { recordState } from "../worker/record-state.ts";
 import { targetAttachment } from "../worker/transfer-pod.ts";
 import { pinnedNode, workerPlacement } from "../worker/worker-placement.ts";
@@ -110,7 +110,7 @@ export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy:
   const isLargeEnough = isBound && capacityOf(claim) >= wanted;
   const needsConsumer =
     clone.selectedNode === undefined && waitsForFirstConsumer(findClass(cluster, claim.spec.storageClassName));
-  const needsMount = claim.status?.conditions?.some(({ type }) => type === "FileSystemResizePending") === true;
+  const needsMount = awaitsNodeExpansion(claim);
   const needsPod = !isTerminating(claim) && (isBound ? needsMount && !isLargeEnough : needsConsumer);
   const provisioning = strategy === "snapshot" ? "SnapshotClone" : "CSIClone";
   const phase = isBound ? "PrepClaim" : provisioning;

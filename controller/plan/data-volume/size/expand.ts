@@ -1,15 +1,20 @@
 /**
- * Expands a finished disk's PVC to its DataVolume's new size. Whatever prevents that, the disk stays usable.
+ * Expands a finished disk's PVC to its DataVolume's new size, or takes back an expansion that has not happened. Whatever prevents
+ * either, the disk stays usable.
  */
+import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { findCondition } from "../../common/condition-times.ts";
 import { findClass } from "../../common/storage-class.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
-import { capacityOf, resizeFailure } from "../target/claim-size.ts";
-import { recordSize, sizeEditOf, sizeRecord } from "./size-edit.ts";
+import { awaitsNodeExpansion, capacityOf, requestedBytes, resizeFailure } from "../target/claim-size.ts";
+import { hasOurRequest, loweredSize, raisedSize, recordSize, sizeRecord, sizesOf } from "./size-edit.ts";
 
 export const EXPANSION_FAILED = "ExpansionFailed";
+export const SIZE_KEPT = "SizeKept";
+
+const MIB = 1024 * 1024;
 
 /** A changed class does not requeue finished DataVolumes. */
 const CLASS_RETRY_MS = 30_000;
@@ -17,30 +22,50 @@ const CLASS_RETRY_MS = 30_000;
 /** The last step, because a plan ends at a rejected action. */
 export function planExpansion(draft: DataVolumeDraft): void {
   const { observed } = draft;
-  const edit = sizeEditOf(observed);
-  if (edit === undefined) return recordSize(draft);
+  const edit = raisedSize(observed);
+  if (edit === undefined) return takeBackExpansion(draft);
   const { dataVolume, target, wanted } = edit;
   if (dataVolume.status?.phase !== "Succeeded" || target.status?.phase !== "Bound") return;
   if (!canExpand(target, observed))
     return capacityOf(target) >= wanted ? recordSize(draft) : draft.requeue(CLASS_RETRY_MS);
-  const spec = { resources: { requests: { storage: String(wanted) } } };
+  setRequest(draft, dataVolume, target, wanted);
+}
+
+function takeBackExpansion(draft: DataVolumeDraft): void {
+  const edit = loweredSize(draft.observed);
+  if (edit === undefined) return recordSize(draft);
+  const { dataVolume, target, wanted } = edit;
+  if (dataVolume.status?.phase !== "Succeeded" || target.status?.phase !== "Bound") return;
+  if (awaitsNodeExpansion(target) || !hasOurRequest(edit, draft.observed.cluster)) return;
+  const request = Math.max(wanted, lowestRequest(target));
+  if (request < requestedBytes(target.spec)) setRequest(draft, dataVolume, target, request);
+}
+
+/** Kubernetes lowers a request only from version 1.32 on, and only to more than the capacity. */
+function lowestRequest(claim: Claim): number {
+  return (Math.floor(capacityOf(claim) / MIB) + 1) * MIB;
+}
+
+function setRequest(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim, bytes: number): void {
+  const spec = { resources: { requests: { storage: String(bytes) } } };
   // Checked, since a user may just have requested more.
   draft.patch(target, { metadata: { annotations: sizeRecord(dataVolume) }, spec }, { checked: true });
 }
 
-/** The API server's message, if it has just rejected the expansion. */
+/** The API server's message, if it has just rejected the PVC's new request. */
 export function rejectedExpansion(observed: ObservedDataVolume): string | undefined {
   const { rejected, target, dataVolume, name } = observed;
   if (rejected?.do !== "patch" || rejected.kind !== target?.kind || rejected.name !== name) return undefined;
-  return dataVolume?.status?.phase === "Succeeded" && sizeEditOf(observed) !== undefined ? rejected.message : undefined;
+  const edit = raisedSize(observed) ?? loweredSize(observed);
+  return dataVolume?.status?.phase === "Succeeded" && edit !== undefined ? rejected.message : undefined;
 }
 
 /** Why a finished disk does not get its size, if it does not. */
 export function expansionProblem(observed: ObservedDataVolume): string | undefined {
   const because = (cause: string | undefined): string | undefined =>
     cause && `The disk is usable, but its PVC cannot be expanded: ${cause}`;
-  const edit = sizeEditOf(observed);
-  if (edit === undefined) return because(resizeFailure(observed.target)?.message);
+  const edit = raisedSize(observed);
+  if (edit === undefined) return isTakenBack(observed) ? undefined : because(resizeFailure(observed.target)?.message);
   const { dataVolume, target, wanted } = edit;
   if (!canExpand(target, observed)) {
     const cause = `storage class "${target.spec.storageClassName ?? ""}" does not have allowVolumeExpansion`;
@@ -50,6 +75,21 @@ export function expansionProblem(observed: ObservedDataVolume): string | undefin
   // A rejection stays in the status while it is retried.
   const ready = findCondition(dataVolume.status?.conditions, "Ready");
   return because(rejectedExpansion(observed)) ?? (ready?.reason === EXPANSION_FAILED ? ready.message : undefined);
+}
+
+/** For the status of a finished disk whose PVC is larger than its DataVolume now asks for. */
+export function keptSizeText(observed: ObservedDataVolume): string | undefined {
+  const edit = loweredSize(observed);
+  return (
+    edit &&
+    `A size is a minimum and a disk never shrinks, so the PVC stays sized for ${Math.ceil(edit.applied / MIB)}Mi`
+  );
+}
+
+/** The disk has its size, and the driver only refuses the remainder that Kubernetes does not let us take back. */
+function isTakenBack(observed: ObservedDataVolume): boolean {
+  const { target, wanted = Infinity } = sizesOf(observed) ?? {};
+  return target !== undefined && capacityOf(target) >= wanted && requestedBytes(target.spec) <= lowestRequest(target);
 }
 
 function canExpand({ spec }: Claim, { cluster }: ObservedDataVolume): boolean {

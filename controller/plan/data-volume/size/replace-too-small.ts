@@ -1,6 +1,6 @@
 /**
- * Applies a larger size to a DataVolume that has not started, or whose disk did not fit, by creating its PVC again. A pending PVC
- * cannot be expanded, and not every class can expand a bound one.
+ * Creates a PVC again to apply any size to a DataVolume that has not started, or a larger one if its disk did not fit. A pending
+ * PVC cannot be resized, and not every class can expand a bound one.
  */
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
@@ -15,7 +15,7 @@ import { dropVolume } from "../temporary-volume.ts";
 import { endingOf } from "../worker/ending.ts";
 import { isFilledOtherwise } from "../worker/plan-worker.ts";
 import { SIZE_REMEDY, isMeasured } from "./measure.ts";
-import { sizeEditOf } from "./size-edit.ts";
+import { loweredSize, raisedSize } from "./size-edit.ts";
 
 const TOO_SMALL = "[TARGET_TOO_SMALL]";
 const NO_SPACE = "[TARGET_NO_SPACE]";
@@ -34,7 +34,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
     if (isTooSmall) draft.problem("Error", `${cause}. ${remedy}`, { condition: "Running" });
     return false;
   };
-  const target = sizeEditOf(observed)?.target;
+  const target = (raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed)))?.target;
   if (target === undefined)
     return isMeasured(dataVolume) && advise(`The image may have grown since it was measured. ${SIZE_REMEDY}`);
   if (!isTooSmall && !mayRestart(observed, target, cause)) return false;
@@ -49,15 +49,16 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   return true;
 }
 
-function mayRestart(
-  { dataVolume, prime, cloneObjects, grant }: ObservedDataVolume,
-  target: Claim,
-  cause: string,
-): boolean {
+function mayRestart(observed: ObservedDataVolume, target: Claim, cause: string): boolean {
+  const { dataVolume, grant } = observed;
   // Only an upload's client knows whether it has started, or did not fit.
   if (operationOf(target) === "upload") return true;
   if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true) return true;
   // A grant does not cover another PVC.
   if (grant !== undefined) return false;
-  return cause.endsWith(NO_SPACE) || (!target.spec.volumeName && !prime?.spec.volumeName && cloneObjects.length === 0);
+  return cause.endsWith(NO_SPACE) || !hasStarted(observed);
+}
+
+function hasStarted({ target, prime, cloneObjects }: ObservedDataVolume): boolean {
+  return Boolean(target?.spec.volumeName || prime?.spec.volumeName) || cloneObjects.length > 0;
 }

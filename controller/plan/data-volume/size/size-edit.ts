@@ -1,5 +1,5 @@
 /**
- * Detects that a DataVolume's size was raised. A PVC that is too small does not show that: it may have been adopted, or created
+ * Detects that a DataVolume's size was edited. A PVC of another size does not show that: it may have been adopted, or created
  * with another overhead. So the PVC records the request that it was sized for, unless that is its own.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
@@ -7,6 +7,7 @@ import type { Claim, ClaimSpec, StringMap } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { isMadeFor } from "../../common/delete-data.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
@@ -21,13 +22,42 @@ interface SizeEdit {
   readonly wanted: number;
 }
 
-export function sizeEditOf({ dataVolume, target, cluster }: ObservedDataVolume): SizeEdit | undefined {
+export function raisedSize(observed: ObservedDataVolume): SizeEdit | undefined {
+  const edit = sizesOf(observed);
+  if (edit === undefined || sizeRequest(edit.dataVolume) <= edit.applied) return undefined;
+  return edit.wanted > requestedBytes(edit.target.spec) ? edit : undefined;
+}
+
+/** Removing the size lowers it to 0. */
+export function loweredSize(observed: ObservedDataVolume): SizeEdit | undefined {
+  const edit = sizesOf(observed);
+  if (edit === undefined) return undefined;
+  const request = sizeRequest(edit.dataVolume);
+  // CDI's PVCs have no record, even if they include an overhead or got their source's size.
+  const isComparable = recordedSize(edit.target) !== undefined || (request > 0 && edit.wanted === request);
+  return isComparable && request < edit.applied ? edit : undefined;
+}
+
+export function sizesOf({ dataVolume, target, cluster }: ObservedDataVolume): SizeEdit | undefined {
   if (dataVolume === undefined || !isResizable(target, dataVolume)) return undefined;
-  const [request, applied] = [sizeRequest(dataVolume), sizedFor(target, dataVolume) ?? Infinity];
-  if (request <= applied) return undefined;
-  const needed = dataVolume.spec.pvc === undefined ? withOverhead(cluster, target.spec, request) : request;
-  const wanted = Math.min(needed, Number.MAX_SAFE_INTEGER);
-  return wanted > requestedBytes(target.spec) ? { dataVolume, target, applied, wanted } : undefined;
+  const applied = sizedFor(target, dataVolume);
+  const wanted = claimRequest({ dataVolume, target }, sizeRequest(dataVolume), cluster);
+  return applied === undefined ? undefined : { dataVolume, target, applied, wanted };
+}
+
+/** False for a PVC that somebody else has enlarged. */
+export function hasOurRequest(edit: SizeEdit, cluster: ClusterFacts): boolean {
+  const recorded = recordedSize(edit.target);
+  return recorded !== undefined && claimRequest(edit, recorded, cluster) === requestedBytes(edit.target.spec);
+}
+
+function claimRequest(
+  { dataVolume, target }: Pick<SizeEdit, "dataVolume" | "target">,
+  size: number,
+  cluster: ClusterFacts,
+): number {
+  const needed = dataVolume.spec.pvc === undefined ? withOverhead(cluster, target.spec, size) : size;
+  return Math.min(needed, Number.MAX_SAFE_INTEGER);
 }
 
 /** Call only if no edit is left to apply. */
@@ -49,9 +79,14 @@ function sizeRequest({ spec }: DataVolume): number {
 }
 
 function sizedFor(target: Claim, dataVolume: DataVolume): number | undefined {
-  const { [ANNOTATIONS.sizedFor]: recorded = "", [ANNOTATIONS.takenOver]: takenOver } = annotationsOf(target);
-  if (/^\d{1,16}$/.test(recorded)) return Number(recorded);
-  return isMadeFor(target, dataVolume) && takenOver === undefined ? requestedBytes(target.spec) : undefined;
+  const isOriginal = isMadeFor(target, dataVolume) && annotationsOf(target)[ANNOTATIONS.takenOver] === undefined;
+  return recordedSize(target) ?? (isOriginal ? requestedBytes(target.spec) : undefined);
+}
+
+/** In bytes; 0 if the PVC's DataVolume had no size. */
+export function recordedSize(claim: Claim): number | undefined {
+  const recorded = annotationsOf(claim)[ANNOTATIONS.sizedFor] ?? "";
+  return /^\d{1,16}$/.test(recorded) ? Number(recorded) : undefined;
 }
 
 function isResizable(target: Claim | undefined, dataVolume: DataVolume): target is Claim {

@@ -4,7 +4,7 @@
 import type { Condition } from "../../../api/cdi.ts";
 import { conditionsWith, newCondition } from "../../common/condition-times.ts";
 import type { ConditionState } from "../../common/condition-times.ts";
-import { EXPANSION_FAILED, expansionProblem } from "../size/expand.ts";
+import { EXPANSION_FAILED, SIZE_KEPT, expansionProblem, keptSizeText } from "../size/expand.ts";
 import { unappliedOverrides } from "../worker/current-request.ts";
 import { boundCondition } from "./bound-condition.ts";
 import { consumerText } from "./condition-texts.ts";
@@ -27,9 +27,8 @@ function readyCondition(
   const { claim } = view;
   // A DataVolume without its PVC is not ready.
   if (phase === "Succeeded" && claim !== undefined) {
-    const unexpanded = expansionProblem(view.observed);
     const names = unappliedOverrides(view.dataVolume, claim);
-    if (names.length === 0) return newCondition("Ready", "True", unexpanded && EXPANSION_FAILED, unexpanded);
+    if (names.length === 0) return readyWithSize(view);
     const cause = `The PVC was finished with another value of ${names.join(" and ")}, and is not filled again`;
     return newCondition("Ready", "True", "ChangeIgnored", `${cause}. Create another DataVolume to apply it`);
   }
@@ -38,4 +37,11 @@ function readyCondition(
   return claim === undefined
     ? { ...bound, type: "Ready" }
     : newCondition("Ready", "False", "", consumerText(view, phase));
+}
+
+function readyWithSize({ observed }: StatusView): ConditionState {
+  const unexpanded = expansionProblem(observed);
+  if (unexpanded !== undefined) return newCondition("Ready", "True", EXPANSION_FAILED, unexpanded);
+  const kept = keptSizeText(observed);
+  return newCondition("Ready", "True", kept && SIZE_KEPT, kept);
 }

@@ -6,6 +6,7 @@
 import type { Condition } from "../../../api/cdi.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { findCondition, isSameState } from "../../common/condition-times.ts";
+import { SIZE_KEPT } from "../size/expand.ts";
 import { WORDING } from "../wording.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
@@ -39,7 +40,7 @@ export function eventsOf(
   return [
     bound === undefined ? undefined : boundEvent(view, bound, ofPhase !== undefined),
     ofPhase,
-    ready?.status === "True" && ready.reason ? warning(ready.reason, ready.message ?? "") : undefined,
+    ready && readyEvent(ready),
     running === undefined || running.message === oldMessage || phase === "Succeeded"
       ? undefined
       : runningEvent(running),
@@ -95,6 +96,11 @@ function boundEvent(view: StatusView, bound: Condition, hasPhaseEvent: boolean):
       ? !ROUTINE_WAITS.includes(reason)
       : observed.pending?.reason === reason && observed.pending.isWarning === true;
   return isWarning ? warning(reason, message) : normal(reason, message);
+}
+
+function readyEvent({ status, reason = "", message = "" }: Condition): StatusEvent | undefined {
+  if (status !== "True" || reason === "") return undefined;
+  return reason === SIZE_KEPT ? normal(reason, message) : warning(reason, message);
 }
 
 function runningEvent({ status, reason = "", message = "" }: Condition): StatusEvent | undefined {

@@ -5,7 +5,7 @@
 import type { DataVolumeStatus } from "../../../api/cdi.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { expansionProblem } from "../size/expand.ts";
-import { sizeEditOf } from "../size/size-edit.ts";
+import { loweredSize, raisedSize } from "../size/size-edit.ts";
 import { reportDueInMs } from "./bound-condition.ts";
 import { conditionsOf } from "./conditions.ts";
 import { eventsOf } from "./events.ts";
@@ -45,8 +45,9 @@ export function planStatus(draft: DataVolumeDraft): void {
   if (dueInMs !== undefined) draft.requeue(dueInMs);
 }
 
-/** The CRD lets a size go back to this. It is left out for an expansion that this pass applies, which saves two writes. */
+/** Left out for an expansion that this pass applies, which saves two writes. */
 function appliedSizeOf({ observed }: StatusView, phase: DataVolumePhase): number | undefined {
   if (observed.target === undefined) return observed.rejected?.kind === "PersistentVolumeClaim" ? 0 : undefined;
-  return phase === "Succeeded" && expansionProblem(observed) === undefined ? undefined : sizeEditOf(observed)?.applied;
+  const isApplied = phase === "Succeeded" && expansionProblem(observed) === undefined;
+  return (loweredSize(observed) ?? (isApplied ? undefined : raisedSize(observed)))?.applied;
 }

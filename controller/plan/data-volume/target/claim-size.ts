@@ -25,14 +25,22 @@ export function capacityOf({ status }: Claim): number {
 
 /** In bytes. An expanded volume has its new size before the PVC's status says so, which waits for the next mount. */
 export function volumeSizeOf(claim: Claim): number {
-  return Math.max(requestedBytes(claim.spec), capacityOf(claim));
+  // The request may have been lowered while the driver was meeting it.
+  const allocated = awaitsNodeExpansion(claim) ? claim.status?.allocatedResources?.["storage"] : undefined;
+  return Math.max(requestedBytes(claim.spec), capacityOf(claim), quantityInBytes(allocated ?? "0") ?? 0);
+}
+
+/** The volume has grown, and a node has yet to finish the expansion. */
+export function awaitsNodeExpansion({ status }: Claim): boolean {
+  return status?.conditions?.some(({ type }) => type === "FileSystemResizePending") === true;
 }
 
 /** The condition in which a driver reports that it cannot expand the volume. */
 export function resizeFailure(claim: Claim | undefined): PodCondition | undefined {
-  const find = (type: string): PodCondition | undefined => claim?.status?.conditions?.find((one) => one.type === type);
-  // The resizer leaves its error behind when a retry succeeds.
-  return find("NodeResizeError") ?? (find("FileSystemResizePending") ? undefined : find("ControllerResizeError"));
+  // The resizer and some kubelets leave their errors behind when a retry succeeds.
+  if (claim === undefined || capacityOf(claim) >= requestedBytes(claim.spec)) return undefined;
+  const find = (type: string): PodCondition | undefined => claim.status?.conditions?.find((one) => one.type === type);
+  return find("NodeResizeError") ?? (awaitsNodeExpansion(claim) ? undefined : find("ControllerResizeError"));
 }
 
 export function withOverhead(facts: ClusterFacts, spec: ClaimSpec, diskSize: number): number {

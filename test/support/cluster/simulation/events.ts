@@ -115,6 +115,22 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
     const gib = Number.parseInt(dataVolume?.spec.pvc.resources.requests.storage);
     if (dataVolume) await resize(cluster, dataVolume, `${gib + 1}Gi`);
   },
+  /** helm rollback, or a reverted commit. */
+  async rollBack({ cluster }, a) {
+    const dataVolume = pick(cluster.all("DataVolume", TEAM), a);
+    const gib = Number.parseInt(dataVolume?.spec.pvc.resources.requests.storage);
+    if (dataVolume) await resize(cluster, dataVolume, `${Math.max(gib - 1, 1)}Gi`);
+  },
+  /** A forced sync of the first manifest, which answers a refusal with a deletion. That excuses no lost disk. */
+  async forceApply(world, a) {
+    const dataVolume = pick(world.cluster.all("DataVolume", TEAM), a);
+    if (dataVolume === undefined) return;
+    await resize(world.cluster, dataVolume, "1Gi").catch(() => world.cluster.model.remove(dataVolume));
+    await EVENTS.replaceDataVolume(world, a, 0);
+  },
+  limitExpansion({ cluster }, a) {
+    cluster.model.maxExpandedSize = pick([0, 2 ** 31, Infinity], a);
+  },
   async allowExpansion({ cluster }, a) {
     for (const one of cluster.all("StorageClass")) await cluster.patch(one, { allowVolumeExpansion: a % 4 > 0 });
   },

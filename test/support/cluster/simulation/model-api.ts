@@ -6,7 +6,7 @@ import { keyOf } from "../../../../controller/api/action.ts";
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../../controller/api/names.ts";
 import { hasEnded } from "../../../../controller/api/pods.ts";
-import { requestedBytes } from "../../../../controller/plan/data-volume/target/claim-size.ts";
+import { capacityOf, requestedBytes } from "../../../../controller/plan/data-volume/target/claim-size.ts";
 import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { review } from "../../../../controller/server/webhook.ts";
 import { Conflict } from "../cluster-model.ts";
@@ -27,6 +27,8 @@ export class ModelApi {
   readonly podQuotas = new Map<string, number>();
   /** The size up to which a PVC may be expanded. */
   storageQuota = Infinity;
+  /** False before Kubernetes 1.32. */
+  lowersRequests = true;
   readonly #model: ClusterModel;
   readonly #keyring: () => unknown;
 
@@ -111,7 +113,13 @@ export class ModelApi {
   }
 
   #checkExpansion(before, after): void {
-    assert.ok(requestedBytes(after.spec) >= requestedBytes(before.spec), `PVC ${before.metadata.name} is lowered`);
+    if (requestedBytes(after.spec) < requestedBytes(before.spec)) {
+      assert.ok(
+        requestedBytes(after.spec) > capacityOf(before),
+        `PVC ${before.metadata.name} is lowered to its capacity`,
+      );
+      if (!this.lowersRequests) throw new ApiError(422, "Invalid", "field can not be less than previous value");
+    }
     assert.equal(before.status.phase, "Bound");
     if (requestedBytes(after.spec) > this.storageQuota) throw new ApiError(403, "Forbidden", "exceeded quota: storage");
   }

@@ -27,6 +27,7 @@ export async function simulate(
     if (typeof pause === "number") await cluster.run(pause);
     else await cluster.run(200, () => cluster.writes.slice(from).some((write) => write.startsWith(pause)));
   }
+  cluster.model.maxExpandedSize = Infinity;
   await EVENTS.stopPods(world, 0, 0);
   const removeUserPods = () => {
     for (const pod of cluster.all("Pod")) if (pod.metadata.name.startsWith("vm-")) cluster.model.remove(pod);
