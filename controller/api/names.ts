@@ -168,6 +168,8 @@ export const ANNOTATIONS = {
   cordonedNode: "decant.dev/cordoned-node",
   /** On a DataImportCron: why the last poll failed. */
   pollError: "decant.dev/poll-error",
+  /** On a DataImportCron: the schedule that its next poll was computed from. */
+  pollSchedule: "decant.dev/poll-schedule",
   /** On CDIConfig: the installation's namespace. */
   namespace: "decant.dev/namespace",
   /** Override the image format and the archive member that the worker would detect. */

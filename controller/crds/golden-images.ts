@@ -84,13 +84,16 @@ const schedule = text("When to poll the source, as a cron schedule in UTC; empty
   ],
 });
 
-const cronProperties = {
-  template,
+const editableProperties = {
   schedule,
   garbageCollect: oneOf(["Outdated", "Never"], "Whether old images are deleted; Outdated is the default."),
   importsToKeep: integer("How many imports are kept; 3 is the default.", { minimum: 0 }),
-  managedDataSource: nameOf("The DataSource that names the newest image.", { minLength: 1 }),
   retentionPolicy: oneOf(["All", "None"], "Whether imports are kept when this is deleted; All is the default."),
+};
+
+const fixedProperties = {
+  template,
+  managedDataSource: nameOf("The DataSource that names the newest image.", { minLength: 1 }),
   serviceAccountName: nameOf("The service account of poll and import pods, and for cloning from another namespace."),
   createdBy: text("The user who created it.", { maxLength: 65_536 }),
 };
@@ -114,7 +117,7 @@ const cronRules: readonly Rule[] = [
     rule: `!(has(${TEMPLATE}.checkpoints) && size(${TEMPLATE}.checkpoints) > 0) && !(has(${TEMPLATE}.finalCheckpoint) && ${TEMPLATE}.finalCheckpoint)`,
     message: "leave checkpoints and finalCheckpoint out of the template",
   },
-  unchangedRule(cronProperties),
+  unchangedRule(fixedProperties),
 ];
 
 export const dataImportCronDefinition = define({
@@ -133,11 +136,14 @@ export const dataImportCronDefinition = define({
   ],
   rules: [hasShortName],
   spec: withChangeAdvice(
-    object(cronProperties, {
-      description: "The source and the schedule.",
-      required: ["template", "schedule", "managedDataSource"],
-      rules: cronRules,
-    }),
+    object(
+      { ...fixedProperties, ...editableProperties },
+      {
+        description: "The source and the schedule.",
+        required: ["template", "schedule", "managedDataSource"],
+        rules: cronRules,
+      },
+    ),
     "delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again",
   ),
   status: object(

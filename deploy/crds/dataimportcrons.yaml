@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-10263b7ea504
+    decant.dev/schema: 5000-20e56a4dfd74
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -860,6 +860,19 @@ spec:
                                 description: A human-readable message.
                                 maxLength: 32768
                           x-kubernetes-list-type: atomic
+                managedDataSource:
+                  type: string
+                  description: The DataSource that names the newest image.
+                  maxLength: 253
+                  minLength: 1
+                serviceAccountName:
+                  type: string
+                  description: The service account of poll and import pods, and for cloning from another namespace.
+                  maxLength: 253
+                createdBy:
+                  type: string
+                  description: The user who created it.
+                  maxLength: 65536
                 schedule:
                   type: string
                   description: When to poll the source, as a cron schedule in UTC; empty turns polling off.
@@ -878,25 +891,12 @@ spec:
                   format: int32
                   description: How many imports are kept; 3 is the default.
                   minimum: 0
-                managedDataSource:
-                  type: string
-                  description: The DataSource that names the newest image.
-                  maxLength: 253
-                  minLength: 1
                 retentionPolicy:
                   type: string
                   description: Whether imports are kept when this is deleted; All is the default.
                   enum:
                     - All
                     - None
-                serviceAccountName:
-                  type: string
-                  description: The service account of poll and import pods, and for cloning from another namespace.
-                  maxLength: 253
-                createdBy:
-                  type: string
-                  description: The user who created it.
-                  maxLength: 65536
               x-kubernetes-validations:
                 - rule: size(self.managedDataSource) <= 63
                   message: give a managedDataSource of at most 63 characters
@@ -906,7 +906,7 @@ spec:
                   message: leave sourceRef and contentType out of the template
                 - rule: "!(has(self.template.spec.checkpoints) && size(self.template.spec.checkpoints) > 0) && !(has(self.template.spec.finalCheckpoint) && self.template.spec.finalCheckpoint)"
                   message: leave checkpoints and finalCheckpoint out of the template
-                - rule: "self == oldSelf || (has(self.template) == has(oldSelf.template) && (has(self.schedule) && has(oldSelf.schedule) ? self.schedule == oldSelf.schedule : (!has(self.schedule) || self.schedule == '') && (!has(oldSelf.schedule) || oldSelf.schedule == '')) && (has(self.garbageCollect) && has(oldSelf.garbageCollect) ? self.garbageCollect == oldSelf.garbageCollect : (!has(self.garbageCollect) || self.garbageCollect == '') && (!has(oldSelf.garbageCollect) || oldSelf.garbageCollect == '')) && (has(self.importsToKeep) && has(oldSelf.importsToKeep) ? self.importsToKeep == oldSelf.importsToKeep : has(self.importsToKeep) == has(oldSelf.importsToKeep)) && (has(self.managedDataSource) && has(oldSelf.managedDataSource) ? self.managedDataSource == oldSelf.managedDataSource : (!has(self.managedDataSource) || self.managedDataSource == '') && (!has(oldSelf.managedDataSource) || oldSelf.managedDataSource == '')) && (has(self.retentionPolicy) && has(oldSelf.retentionPolicy) ? self.retentionPolicy == oldSelf.retentionPolicy : (!has(self.retentionPolicy) || self.retentionPolicy == '') && (!has(oldSelf.retentionPolicy) || oldSelf.retentionPolicy == '')) && (has(self.serviceAccountName) && has(oldSelf.serviceAccountName) ? self.serviceAccountName == oldSelf.serviceAccountName : (!has(self.serviceAccountName) || self.serviceAccountName == '') && (!has(oldSelf.serviceAccountName) || oldSelf.serviceAccountName == '')) && (has(self.createdBy) && has(oldSelf.createdBy) ? self.createdBy == oldSelf.createdBy : (!has(self.createdBy) || self.createdBy == '') && (!has(oldSelf.createdBy) || oldSelf.createdBy == '')))"
+                - rule: "self == oldSelf || (has(self.template) == has(oldSelf.template) && (has(self.managedDataSource) && has(oldSelf.managedDataSource) ? self.managedDataSource == oldSelf.managedDataSource : (!has(self.managedDataSource) || self.managedDataSource == '') && (!has(oldSelf.managedDataSource) || oldSelf.managedDataSource == '')) && (has(self.serviceAccountName) && has(oldSelf.serviceAccountName) ? self.serviceAccountName == oldSelf.serviceAccountName : (!has(self.serviceAccountName) || self.serviceAccountName == '') && (!has(oldSelf.serviceAccountName) || oldSelf.serviceAccountName == '')) && (has(self.createdBy) && has(oldSelf.createdBy) ? self.createdBy == oldSelf.createdBy : (!has(self.createdBy) || self.createdBy == '') && (!has(oldSelf.createdBy) || oldSelf.createdBy == '')))"
                   message: the spec cannot be changed; delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again
             status:
               type: object

@@ -51,6 +51,7 @@ const PERMISSION_RETRY_MS = 30_000;
 export function planCron(observed: ObservedCron): readonly Action[] {
   const { cron, now, mayObserveSource } = observed;
   const list = new ActionList();
+  releaseRetained(list, observed);
   releaseCdiFinalizers(list, cron);
   if (isTerminating(cron)) return list.actions;
 
@@ -111,6 +112,18 @@ export function planCron(observed: ObservedCron): readonly Action[] {
     list.event(cron, "Warning", blocker.reason, blocker.message);
   }
   return list.actions;
+}
+
+/** What was created under the retentionPolicy None must outlive the cron once that policy is withdrawn. */
+function releaseRetained(list: ActionList, { cron, labelled, lookup }: ObservedCron): void {
+  if (cron.spec.retentionPolicy === "None") return;
+  const dataSource = lookup.get("DataSource", cron.metadata.namespace, cron.spec.managedDataSource);
+  for (const object of dataSource === undefined ? labelled : [...labelled, dataSource]) {
+    const owners = object.metadata.ownerReferences ?? [];
+    const ownerReferences = owners.filter(({ uid }) => uid !== cron.metadata.uid);
+    if (ownerReferences.length < owners.length)
+      list.patch(object, { metadata: { ownerReferences } }, { checked: true });
+  }
 }
 
 /** The StorageProfile's format; without a profile, that of the latest import. */

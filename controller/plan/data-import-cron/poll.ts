@@ -52,7 +52,7 @@ type PollResult = { readonly digest: string } | { readonly error: string };
 /** @returns the cron's annotations, as this pass leaves them */
 export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
   const { cron, now, lookup } = observed;
-  const annotations = annotationsOf(cron);
+  const annotations = followSchedule(list, cron);
   const pod = lookup.get("Pod", cron.metadata.namespace, podName(cron));
   const dueInMs = Date.parse(annotations[ANNOTATIONS.nextCronTime] ?? "") - now.getTime();
   const isDue = cron.spec.schedule !== "" && !(dueInMs > 0);
@@ -69,16 +69,31 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
   const pollError = "error" in result ? result.error : undefined;
   const error = "invalid" in scheduled ? `The schedule is not valid: ${scheduled.invalid}` : pollError;
   const retryAt = pollError === undefined ? Infinity : now.getTime() + RETRY_MS;
-  // The spec is immutable, so an invalid schedule stays invalid.
   const next = "invalid" in scheduled ? NEVER.getTime() : Math.min(scheduled.getTime(), retryAt);
   const change = {
     ...("digest" in result ? { [ANNOTATIONS.desiredDigest]: result.digest } : {}),
     [ANNOTATIONS.pollError]: error && truncate(error, MAX_ERROR_LENGTH),
+    [ANNOTATIONS.pollSchedule]: cron.spec.schedule,
     [ANNOTATIONS.lastCronTime]: formatTime(now),
     [ANNOTATIONS.nextCronTime]: formatTime(new Date(next)),
   };
   list.annotate(cron, change);
   if (isOwn) list.delete(pod);
+  return { ...annotations, ...change };
+}
+
+/** An edited schedule makes a poll due. CDI and earlier releases recorded none, but allowed no edit either. */
+function followSchedule(list: ActionList, cron: DataImportCron): MapChange {
+  const { pollSchedule, nextCronTime, pollError } = ANNOTATIONS;
+  const annotations = annotationsOf(cron);
+  if (annotations[nextCronTime] === undefined) return annotations;
+  const { schedule } = cron.spec;
+  const isEdited = (annotations[pollSchedule] ?? schedule) !== schedule;
+  const change = {
+    [pollSchedule]: schedule,
+    ...(isEdited ? { [nextCronTime]: undefined, [pollError]: undefined } : {}),
+  };
+  list.annotate(cron, change);
   return { ...annotations, ...change };
 }
 

@@ -173,16 +173,14 @@ const CASES: readonly Case[] = [
     refused: [{ spec: { contentType: "archive" } }, { spec: { preallocation: true } }],
   },
   {
-    title: "refuses changes of the spec",
+    title: "accepts only another size, schedule or retention",
     kind: "DataImportCron",
     allowed: [
       { status: { lastImportTimestamp: "2026-08-01T00:00:00Z" } },
       ...["1Ti", "1Mi", null].map((size) => ({ spec: { template: SIZE(size) } })),
+      { spec: { schedule: "", importsToKeep: 4, garbageCollect: "Never", retentionPolicy: "None" } },
     ],
     refused: [
-      { spec: { schedule: "" } },
-      { spec: { importsToKeep: 4 } },
-      { spec: { garbageCollect: "Never" } },
       { spec: { managedDataSource: "debian" } },
       { spec: { template: { metadata: { labels: { os: "debian" } } } } },
       { spec: { template: { spec: { source: { registry: { url: "docker://registry.example.org/debian" } } } } } },

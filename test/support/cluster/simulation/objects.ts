@@ -68,7 +68,7 @@ export async function resize(cluster: SimulatedCluster, dataVolume, size): Promi
   await cluster.patch(dataVolume, { spec: { [dataVolume.spec.pvc ? "pvc" : "storage"]: sizePatch(size) } });
 }
 
-/** A cron's spec is immutable, so this is how its template is corrected. */
+/** A cron's template is immutable, so this is how it is corrected. */
 export async function recreateCron(cluster: SimulatedCluster, template): Promise<void> {
   const cron = cluster.find("DataImportCron", GOLDEN, "cron");
   cluster.model.remove(cron);
