@@ -90,6 +90,8 @@ export const ANNOTATIONS = {
   defaultVirtClass: "storageclass.kubevirt.io/is-default-virt-class",
   /** On a PVC. Kubernetes prefers it to `spec.storageClassName`. */
   legacyStorageClass: "volume.beta.kubernetes.io/storage-class",
+  /** `<application>:<group>/<kind>:<namespace>/<name>`. Argo CD deletes an ownerless object that has it with the Application. */
+  argoTrackingId: "argocd.argoproj.io/tracking-id",
 
   uploadTarget: storage("upload.target"),
   uploadPodName: storage("uploadPodName"),

@@ -7,8 +7,9 @@ import { ANNOTATIONS, LAST_APPLIED } from "../../api/names.ts";
 import { RECORDED_STATE } from "../../api/recorded-state.ts";
 
 const STATE: ReadonlySet<string> = new Set<string>([
-  // Describes another object, and would mislead whoever applies the new one.
+  // These two describe another object, and would mislead a deployment tool about the new one.
   LAST_APPLIED,
+  ANNOTATIONS.argoTrackingId,
   ANNOTATIONS.createdForDataVolume,
   ANNOTATIONS.volumeList,
   ANNOTATIONS.externalPopulation,

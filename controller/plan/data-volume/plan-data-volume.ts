@@ -4,7 +4,7 @@
  */
 import type { Action } from "../../api/action.ts";
 import { isTerminating, annotationsOf } from "../../api/metadata.ts";
-import { ANNOTATIONS, LABELS } from "../../api/names.ts";
+import { ANNOTATIONS, GROUP, LABELS } from "../../api/names.ts";
 import { removeBindingPod } from "../common/binding-pod.ts";
 import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
 import { operationOf } from "../common/claim-state.ts";
@@ -48,7 +48,7 @@ const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   // Again, so that the grant has ended before the status says that the clone has.
   recordGrantUse,
   markRecordedState,
-  leaveApplySet,
+  dropInheritedTracking,
   planStatus,
   removeTemporaryObjects,
   planSizeDetection,
@@ -84,11 +84,13 @@ function planFill(draft: DataVolumeDraft): void {
   planWorker(draft);
 }
 
-/** CDI and earlier releases copied this label from the DataVolume. A PVC that its user created keeps it. */
-function leaveApplySet(draft: DataVolumeDraft): void {
+/** CDI and earlier releases copied these from the DataVolume. A PVC that its user created keeps them. */
+function dropInheritedTracking(draft: DataVolumeDraft): void {
   const { target } = draft.observed;
-  if (target !== undefined && annotationsOf(target)[ANNOTATIONS.createdForDataVolume] !== undefined)
-    draft.label(target, { [LABELS.applySet]: undefined });
+  const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.argoTrackingId]: id } = annotationsOf(target);
+  if (target === undefined) return;
+  if (madeFor !== undefined) draft.label(target, { [LABELS.applySet]: undefined });
+  if (id?.includes(`:${GROUP}/`) === true) draft.annotate(target, { [ANNOTATIONS.argoTrackingId]: undefined });
 }
 
 function endBinding(draft: DataVolumeDraft): void {

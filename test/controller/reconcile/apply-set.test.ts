@@ -1,5 +1,5 @@
 /**
- * Only what a user has applied belongs to an ApplySet, since kubectl prunes every other member.
+ * Only what a user has applied belongs to an ApplySet or an Argo CD Application, since the tool deletes every other member.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -52,5 +52,34 @@ describe("the label of an ApplySet", () => {
     await cluster.api.create(ADMIN, claimIn(TEAM, "vm", claimSpec(CSI_CLASS), { labels, annotations }));
     await cluster.settle();
     assert.deepEqual([kindsWith(cluster, PART_OF), kindsWith(cluster, "team")], [[PVC], [PVC, "Pod"]]);
+  });
+});
+
+describe("Argo CD's tracking annotation", () => {
+  const ID = "argocd.argoproj.io/tracking-id";
+  const tracked = (cluster) =>
+    cluster.model
+      .all()
+      .filter(({ metadata }) => metadata.annotations?.[ID])
+      .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+
+  it("never reaches a DataVolume's PVCs", async () => {
+    const cluster = await goldenCluster();
+    const annotations = { [ID]: `app:cdi.kubevirt.io/DataVolume:${TEAM}/vm` };
+    await cluster.api.create(ADMIN, dataVolumeIn(TEAM, "vm", fromUrl("os"), CSI_CLASS, annotations));
+    cluster.onStep = () => assert.deepEqual(tracked(cluster), ["DataVolume vm"]);
+    await cluster.settle();
+  });
+
+  it("is removed from an orphaned PVC, but stays on one that Argo CD applies itself", async () => {
+    const cluster = await goldenCluster();
+    await deleteOrphaning(cluster, cluster.find("DataVolume", GOLDEN, "base"));
+    await cluster.annotate(cluster.find(PVC, GOLDEN, "base"), {
+      [ID]: `app:cdi.kubevirt.io/DataVolume:${GOLDEN}/base`,
+    });
+    await cluster.annotate(cluster.find(PVC, GOLDEN, "secret"), { [ID]: `app:/${PVC}:${GOLDEN}/secret` });
+    cluster.restart();
+    await cluster.settle();
+    assert.deepEqual(tracked(cluster), [`${PVC} secret`]);
   });
 });
