@@ -88,7 +88,7 @@ export class UploadTarget {
     }
     if (size !== undefined)
       this.#waiting.notify(
-        `${this.#name} exists, so --size does not apply; to enlarge it, raise its size with kubectl edit`,
+        `${this.#name} exists, so --size does not apply; to enlarge it, raise its size with kubectl edit, and see kubectl describe for the next step`,
       );
     return true;
   }

@@ -251,12 +251,37 @@ describe("a raised size", () => {
     assert.deepEqual(cluster.model.destroyed, []);
   });
 
-  it("applies at once to an upload that has not finished", async () => {
-    const cluster = new SimulatedCluster();
-    await create(cluster, { source: { upload: {} } }, {}, { [ANNOTATIONS.format]: "endless" });
-    await edit(cluster, "2Gi");
-    assert.deepEqual([stateOf(vm(cluster)), size(cluster)], ["UploadReady", 2 * GIB]);
-  });
+  for (const storageClassName of [CSI_CLASS, LOCAL_CLASS]) {
+    const uploading = async () => {
+      const annotations = { ...IMMEDIATE, [ANNOTATIONS.format]: "endless" };
+      const cluster = await create(
+        new SimulatedCluster(),
+        { source: { upload: {} } },
+        { storageClassName },
+        annotations,
+      );
+      await cluster.patch(cluster.find("StorageClass", undefined, storageClassName), { allowVolumeExpansion: true });
+      await edit(cluster, "2Gi");
+      return cluster;
+    };
+
+    it(`keeps an upload on ${storageClassName} whose worker has not yet reported its success`, async () => {
+      const cluster = await uploading();
+      cluster.model.imageFor = () => "acknowledged";
+      assert.deepEqual(
+        [await outcome(cluster), size(cluster), cluster.model.destroyed],
+        [["Succeeded", "acknowledged"], 2 * GIB, []],
+      );
+    });
+
+    it(`applies before an upload on ${storageClassName} by the remedy in its status`, async () => {
+      const cluster = await uploading();
+      assert.match(ready(cluster).message, /delete PVC vm: it is created again/);
+      cluster.model.remove(target(cluster));
+      await cluster.settle();
+      assert.deepEqual([stateOf(vm(cluster)), size(cluster)], ["UploadReady", 2 * GIB]);
+    });
+  }
 });
 
 describe("a lowered size", () => {

@@ -49,10 +49,16 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   return true;
 }
 
+/** For the status of an upload that still has its old size. */
+export function deferredSizeText(observed: ObservedDataVolume): string | undefined {
+  if (operationOf(raisedSize(observed)?.target) !== "upload") return undefined;
+  return `The larger size applies after the upload. If the image does not fit, delete PVC ${observed.name}: it is created again at that size, without anything uploaded so far`;
+}
+
 function mayRestart(observed: ObservedDataVolume, target: Claim, cause: string): boolean {
   const { dataVolume, grant } = observed;
-  // Only an upload's client knows whether it has started, or did not fit.
-  if (operationOf(target) === "upload") return true;
+  // An upload's client hears of its success before we do, so only the user can give up its volume.
+  if (operationOf(target) === "upload") return !hasStarted(observed);
   if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true) return true;
   // A grant does not cover another PVC.
   if (grant !== undefined) return false;

@@ -5,6 +5,7 @@ import type { Condition } from "../../../api/cdi.ts";
 import { conditionsWith, newCondition } from "../../common/condition-times.ts";
 import type { ConditionState } from "../../common/condition-times.ts";
 import { EXPANSION_FAILED, SIZE_KEPT, expansionProblem, keptSizeText } from "../size/expand.ts";
+import { deferredSizeText } from "../size/replace-too-small.ts";
 import { unappliedOverrides } from "../worker/current-request.ts";
 import { boundCondition } from "./bound-condition.ts";
 import { consumerText } from "./condition-texts.ts";
@@ -33,7 +34,8 @@ function readyCondition(
     return newCondition("Ready", "True", "ChangeIgnored", `${cause}. Create another DataVolume to apply it`);
   }
   if (phase === "Unknown") return newCondition("Ready", "Unknown");
-  if (running.status === "True") return newCondition("Ready", "False", "TransferRunning");
+  if (running.status === "True")
+    return newCondition("Ready", "False", "TransferRunning", deferredSizeText(view.observed));
   return claim === undefined
     ? { ...bound, type: "Ready" }
     : newCondition("Ready", "False", "", consumerText(view, phase));
