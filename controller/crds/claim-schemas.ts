@@ -136,7 +136,8 @@ function claim(properties: Readonly<Record<string, Schema>>, description: string
     unchanged(Object.fromEntries(plain)),
     ...EXACT.map(identical),
     `(${hasSize("self", "limits")}) == (${hasSize("oldSelf", "limits")})`,
-    `(!(${hasSize("self", "limits")}) || quantity(${sizeOf("self", "limits")}) == quantity(${sizeOf("oldSelf", "limits")}))`,
+    // Before Kubernetes 1.32, the estimated cost of == on quantities exceeds the budget.
+    `(!(${hasSize("self", "limits")}) || quantity(${sizeOf("self", "limits")}).compareTo(quantity(${sizeOf("oldSelf", "limits")})) == 0)`,
   ];
   const all = [hasMinimumSize, hasOneReference, ...rules, changeRule(isSame.join(" && "))];
   return object(properties, { description, rules: all });

@@ -11,6 +11,8 @@ import type { Program } from "../support/servers/go-programs.ts";
 import { findOnPath, TEST_CACHE } from "../support/tools.ts";
 
 const KUBERNETES_VERSION = "1.34.3";
+/** A release of the oldest minor version that the chart accepts. */
+const OLDEST_VERSION = "1.30.3";
 const HELM_VERSION = "4.2.0";
 const CONDA_PACKAGES = ["kubernetes-server", "kubernetes-node", "kubernetes-client"];
 const KUBERNETES = [
@@ -66,6 +68,8 @@ export async function snapshotCrds(): Promise<Program> {
 }
 
 async function kubernetesProgram(name: string): Promise<string> {
+  if (name === "kube-apiserver" && process.env["API_SERVER"] === "oldest")
+    return path.join(await condaPrograms("kubernetes", OLDEST_VERSION, ["kubernetes-server"], [name]), name);
   // All or none: a lone kubectl may be of any version.
   const onPath = KUBERNETES.every((one) => findOnPath(one) !== undefined) ? findOnPath(name) : undefined;
   if (onPath !== undefined) return onPath;

@@ -193,7 +193,7 @@ const claimCases: readonly RuleCase[] = [
   },
   {
     kind: "DataVolume",
-    says: "Too long: may not be more than 253",
+    says: "than 253",
     good: [
       { spec: { storage: { storageClassName: "s".repeat(253) } } },
       { spec: { storage: { storageClassName: "" } } },
