@@ -32,6 +32,8 @@ import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
 import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
 import { providesDisks } from "../plan/storage-profile/capabilities.ts";
 import { checkBackups } from "./check-backups.ts";
+import { checkCrds } from "./check-crds.ts";
+import { checkManagers } from "./check-managers.ts";
 import { checkSettings } from "./check-settings.ts";
 import { listAll, namesOf } from "./check.ts";
 import type { Check, Client } from "./check.ts";
@@ -154,6 +156,7 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
   };
   const cdis = await listAll(client, CACHED_KINDS.CDI);
   return [
+    ...(await checkCrds(client)),
     ...(await checkTerminatingCrds(client).catch(notPermitted)),
     await deployment(CONTROLLER_DEPLOYMENT),
     served("admission webhook", hookProblem),
@@ -292,7 +295,11 @@ async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]>
   const checks = rows
     .filter(([, objects]) => objects.length > 0)
     .map(([name, objects, remedy]) => ({ name, found: namesOf(objects), remedy }));
-  return checks.length > 0 ? checks : [{ name: "obstacles", found: "none" }];
+  const isSwitched = leases.length + foreign.length === 0;
+  const managers = await checkManagers(client, isSwitched).catch((error: unknown) =>
+    notPermitted(error).filter(() => !isSwitched),
+  );
+  return [...managers, ...(checks.length > 0 ? checks : [{ name: "obstacles", found: "none" }])];
 }
 
 /** The namespace of a clone's source, or of its DataSource while that names no source. */

@@ -13,7 +13,7 @@ export interface Check {
   readonly remedy?: string | undefined;
 }
 
-export type Client = Pick<ApiClient, "list" | "find">;
+export type Client = Pick<ApiClient, "list" | "find" | "dryRun">;
 
 const MAX_NAMES = 10;
 

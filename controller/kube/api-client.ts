@@ -148,6 +148,12 @@ export class ApiClient {
     return (await this.#json("POST", address, { body: object, contentType: "application/json" })) as KubeObject;
   }
 
+  /** Has the API server check a new object without storing it. @throws ApiError as `create` would */
+  async dryRun(object: KubeObject): Promise<void> {
+    const address = `${apiPath(kindOf(object), object.metadata.namespace)}?dryRun=All`;
+    await this.#json("POST", address, { body: object, contentType: "application/json" });
+  }
+
   /** @throws ApiError that `isConflict` if a precondition fails */
   async patch(key: ObjectKey, patch: MergePatch, of: Preconditions, subresource?: "status"): Promise<KubeObject> {
     const version = of.resourceVersion === undefined ? {} : { resourceVersion: of.resourceVersion };

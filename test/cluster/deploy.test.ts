@@ -10,6 +10,9 @@ import { loadAll } from "js-yaml";
 import * as doctor from "../../cmd/doctor.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import { allCrds } from "../../controller/crds/all-crds.ts";
+import { checkCrds } from "../../controller/doctor/check-crds.ts";
+import { ApiClient } from "../../controller/kube/api-client.ts";
+import { connect } from "../../controller/kube/cluster.ts";
 import { proxyConfigMapName } from "../../controller/plan/common/pod/proxy-certificates.ts";
 import { isolatedEnv } from "../support/isolation.ts";
 import { manifests, PAGES } from "../support/manual.ts";
@@ -276,6 +279,18 @@ describe("deploy/", { skip }, () => {
     const output = runKubectl(controlPlane, ["create", "--dry-run=server", "--validate=strict", "-f", "-"], list);
     assert.equal(output.match(/ created/g)?.length, items.length);
     assert.match(output, /debian-root created/);
+  });
+
+  it("has its CRDs checked by decant doctor in a dry run, whether they exist or not", async (t) => {
+    const connection = await connect({ kubeconfig: controlPlane.kubeconfig, env: {} });
+    t.after(() => connection.close());
+    const crd = JSON.stringify(allCrds().find(({ spec }) => spec.names.kind === "DataVolume"));
+    const check = async (text: string) => await checkCrds(new ApiClient(connection), [JSON.parse(text)]);
+    assert.deepEqual(await check(crd), []);
+    assert.deepEqual(await check(crd.replaceAll("cdi.kubevirt.io", "example.org")), []);
+    assert.doesNotMatch(kubectl("get", "crd", "-o", "name"), /datavolumes.example.org/);
+    const [refused] = await check(crd.replace("compareTo", "noSuchFunction"));
+    assert.match(`${refused.found} ${refused.remedy}`, /is invalid.*leave CDI running/s);
   });
 
   it("is reported by decant doctor as unfinished while a rollout's old pods are still ready", async () => {

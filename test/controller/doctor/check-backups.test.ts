@@ -14,6 +14,7 @@ async function checksOf(formats: readonly string[], findVelero: () => object | u
     status: { sourceFormat },
   }));
   const client = {
+    dryRun: async () => undefined,
     list: async (kind) => ({ items: kind === CACHED_KINDS.DataImportCron ? crons : [] }),
     find: async (kind, name) => (kind === CUSTOM_RESOURCE_DEFINITION && name === VELERO ? findVelero() : undefined),
   };

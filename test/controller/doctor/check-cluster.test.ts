@@ -57,6 +57,24 @@ describe("checkCluster", () => {
     });
   });
 
+  it("names the tools that manage CDI, as a problem until the switch", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const labels = { "olm.owner": "cdioperator.v1", "helm.toolkit.fluxcd.io/name": "virt" };
+      const annotations = { "meta.helm.sh/release-name": "cdi\u001b[2J" };
+      server.create({
+        apiVersion: "apps/v1",
+        kind: "Deployment",
+        metadata: { namespace: "cdi", name: "cdi-operator", labels, annotations },
+      });
+      assert.equal((await problemsOf(server)).problems["CDI is managed by"], undefined);
+      server.update(server.find("CustomResourceDefinition", `datavolumes.${GROUP}`), { metadata: { labels: null } });
+      assert.equal(
+        (await problemsOf(server)).problems["CDI is managed by"],
+        "Helm release cdi, Flux HelmRelease virt, OLM ClusterServiceVersion cdioperator.v1",
+      );
+    });
+  });
+
   it("reports each storage class's clone strategy and missing access modes", async () => {
     await withFakeCluster(async ({ server }) => {
       const provisioner = "rook-ceph.ceph.rook.io/bucket";
@@ -106,6 +124,7 @@ describe("checkCluster", () => {
       const status = { replicas: 3, readyReplicas: 2, updatedReplicas: 1 };
       // The fake API server serves no Deployments.
       const { problems } = await problemsOf(server, {
+        dryRun: api.dryRun.bind(api),
         list: api.list.bind(api),
         find: async (kind, ...rest) => (kind.kind === "Deployment" ? { status } : await api.find(kind, ...rest)),
       });
@@ -118,6 +137,7 @@ describe("checkCluster", () => {
       const api = new ApiClient(server.connect());
       const stopped = { spec: { replicas: 0 } };
       const { problems } = await problemsOf(server, {
+        dryRun: api.dryRun.bind(api),
         list: api.list.bind(api),
         find: async (kind, ...rest) => (kind.kind === "Deployment" ? stopped : await api.find(kind, ...rest)),
       });

@@ -184,6 +184,7 @@ export class FakeApiServer {
       const body = await readBody(request);
       if (this.hold !== undefined) await this.hold(request.method ?? "", kind.kind);
       if (name === undefined && request.method === "GET") return this.#serveMany(kind, namespace, url, response, send);
+      if (url.searchParams.has("dryRun")) return send(201, body);
       const call: Call = {
         verb: VERBS[request.method ?? ""] ?? "get",
         kind: kind.kind,

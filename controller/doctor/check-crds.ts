@@ -1,0 +1,29 @@
+/**
+ * Asks the API server whether it would accept our CRDs, so that nobody stops CDI for a controller that cannot start.
+ */
+import { truncate } from "../api/truncate.ts";
+import { allCrds } from "../crds/all-crds.ts";
+import { ApiError } from "../kube/api-error.ts";
+import type { Check, Client } from "./check.ts";
+
+const MAX_MESSAGE_BYTES = 400;
+
+export async function checkCrds(client: Pick<Client, "dryRun">, crds = allCrds()): Promise<readonly Check[]> {
+  const checks: Check[] = [];
+  for (const crd of crds) {
+    try {
+      await client.dryRun(crd);
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      // An object is validated before its name is found to be taken.
+      if (error.alreadyExists) continue;
+      const found = truncate(error.message, MAX_MESSAGE_BYTES);
+      // The other checks only need to read, so this is not a problem.
+      if (error.status === 403) return [...checks, { name: "CRDs not checked", found }];
+      const remedy =
+        "The controller cannot start on this cluster, so leave CDI running if you have it. decant needs Kubernetes 1.30 or newer";
+      checks.push({ name: "CRD refused", found, remedy });
+    }
+  }
+  return checks;
+}
