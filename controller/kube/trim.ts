@@ -6,6 +6,7 @@ import type { CachedKind } from "../api/kinds.ts";
 import type { Container, ContainerStatus, KubeObject, ObjectMeta, Pod, PodCondition, PodVolume } from "../api/kube.ts";
 import { ANNOTATIONS, LAST_APPLIED } from "../api/names.ts";
 import { endTime, hasEnded, hasPodRole, isReadOnly } from "../api/pods.ts";
+import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
 import { defined } from "../api/defined.ts";
 
 const NAMED: ReadonlySet<string> = new Set(Object.values(ANNOTATIONS));
@@ -84,9 +85,7 @@ function lastToEnd(pod: Pod): ContainerStatus | undefined {
 const READ_VARIABLES: readonly string[] = [
   "OWNER_UID",
   "CACHE_MODE",
-  "DECANT_FORMAT",
-  "DECANT_MEMBER",
-  "DECANT_OVERLAYS",
+  ...WORKER_ANNOTATIONS.map(({ variable }) => variable),
 ];
 
 /** A pod is an import's largest object: 8 kB in memory, of which planners need 3. */

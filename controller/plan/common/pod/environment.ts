@@ -4,7 +4,9 @@
  * Kubernetes expands `$(NAME)` from other variables, including secrets, so each `$` in a user's value is escaped as `$$`.
  */
 import { OVERLAYS_SUFFIX } from "../../../../importer/contract/overlay-list.ts";
-import type { Claim, EnvironmentVariable } from "../../../api/kube.ts";
+import type { Claim, EnvironmentVariable, Pod } from "../../../api/kube.ts";
+import { WORKER_ANNOTATIONS } from "../../../api/worker-annotations.ts";
+import type { Overrides } from "../../../api/worker-annotations.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
 import { overheadOf } from "../config-values.ts";
 import { unwrittenIsZero } from "../unwritten-is-zero.ts";
@@ -55,10 +57,18 @@ export function targetEnvironment(
 }
 
 export function overrideEnvironment(request: WorkerRequest): readonly EnvironmentVariable[] {
-  return [
-    ...(request.format === undefined ? [] : [envVar("DECANT_FORMAT", request.format)]),
-    ...(request.member === undefined ? [] : [envVar("DECANT_MEMBER", request.member)]),
-  ];
+  return WORKER_ANNOTATIONS.flatMap(({ key, variable }) =>
+    request[key] === undefined ? [] : envVar(variable, request[key]),
+  );
+}
+
+/** Whether a pod was created with these values. */
+export function hasOverrides({ spec }: Pod, overrides: Overrides, rows = WORKER_ANNOTATIONS): boolean {
+  const variables = spec.containers.flatMap(({ env = [] }) => env);
+  return rows.every(
+    ({ key, variable }) =>
+      variables.find(({ name }) => name === variable)?.value?.replaceAll("$$", "$") === overrides[key],
+  );
 }
 
 export function sourceEnvironment(request: WorkerRequest, facts: ClusterFacts): readonly EnvironmentVariable[] {
@@ -66,7 +76,6 @@ export function sourceEnvironment(request: WorkerRequest, facts: ClusterFacts): 
   const proxy = facts.config?.status?.importProxy ?? {};
   return [
     envVar("IMPORTER_SOURCE", (nodePull ? "http" : request.source) + (overlays === undefined ? "" : OVERLAYS_SUFFIX)),
-    ...(overlays === undefined ? [] : [envVar("DECANT_OVERLAYS", overlays)]),
     envVar("IMPORTER_ENDPOINT", nodePull ? `http://localhost:${NODE_PULL_PORT}/disk.img` : request.endpoint),
     envVar("INSECURE_TLS", String(isInsecure(request, facts))),
     envVar("IMPORTER_DISK_ID", request.diskId),

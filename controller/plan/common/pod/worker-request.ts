@@ -2,17 +2,18 @@
  * Reads a worker's request from the annotations of the PVC that it fills. They are untrusted: an unknown value means the default,
  * as in CDI, and text is never interpreted.
  */
-import { MAX_OVERLAY_LIST_LENGTH } from "../../../../importer/contract/overlay-list.ts";
 import type { ContentType } from "../../../api/cdi.ts";
 import { fingerprint } from "../../../api/fingerprint.ts";
 import { truncate } from "../../../api/truncate.ts";
 import type { Claim, KubeObject, StringMap } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { WORKER_ANNOTATIONS } from "../../../api/worker-annotations.ts";
+import type { Overrides } from "../../../api/worker-annotations.ts";
 
 const SOURCES = ["http", "s3", "gcs", "glance", "none", "registry", "imageio", "vddk"] as const;
 
-export interface WorkerRequest {
+export interface WorkerRequest extends Overrides {
   /** `none`: a blank disk. */
   readonly source: (typeof SOURCES)[number];
   readonly endpoint: string;
@@ -40,21 +41,13 @@ export interface WorkerRequest {
   readonly directIo: boolean;
   /** Set after a worker asked for scratch space. */
   readonly scratch: boolean;
-  readonly format?: string | undefined;
-  readonly member?: string | undefined;
-  readonly overlays?: string | undefined;
 }
 
-/** The longest path on Linux. */
-const MAX_OVERRIDE_LENGTH = 4096;
-
 /** The parts of a request that can be edited on a DataVolume. */
-export function readOverrides(owner: KubeObject): Pick<WorkerRequest, "format" | "member" | "overlays"> {
-  const read = (name: string, maxLength = MAX_OVERRIDE_LENGTH): string | undefined =>
+export function readOverrides(owner: KubeObject, rows = WORKER_ANNOTATIONS): Overrides {
+  const read = (name: string, maxLength: number): string | undefined =>
     truncate(annotationsOf(owner)[name] ?? "", maxLength).replaceAll("\0", "?") || undefined;
-  // A list that was cut must still be too long for the worker, which would otherwise restore an older state.
-  const overlays = read(ANNOTATIONS.overlays, 2 * MAX_OVERLAY_LIST_LENGTH);
-  return { format: read(ANNOTATIONS.format), member: read(ANNOTATIONS.member), overlays };
+  return Object.fromEntries(rows.map(({ key, maxLength }) => [key, read(ANNOTATIONS[key], maxLength)]));
 }
 
 export function readRequest(claim: Claim): WorkerRequest {
@@ -98,7 +91,16 @@ export function requestFrom(annotations: StringMap): WorkerRequest {
 
 /** A hash of the parts of a request that decide the disk's content. */
 export function diskIdentity(request: WorkerRequest): string {
-  return fingerprint({ ...request, preallocation: false, directIo: false, scratch: false });
+  const unset = WORKER_ANNOTATIONS.filter(({ affectsDisk }) => !affectsDisk).map(
+    ({ key }) => [key, undefined] as const,
+  );
+  return fingerprint({
+    ...request,
+    ...Object.fromEntries(unset),
+    preallocation: false,
+    directIo: false,
+    scratch: false,
+  });
 }
 
 export function isSameDisk(a: StringMap, b: StringMap): boolean {

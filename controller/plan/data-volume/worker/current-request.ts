@@ -5,25 +5,18 @@ import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import type { Operation } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
+import { WORKER_ANNOTATIONS } from "../../../api/worker-annotations.ts";
+import type { Overrides } from "../../../api/worker-annotations.ts";
+import { hasOverrides } from "../../common/pod/environment.ts";
 import type { WorkerRequest } from "../../common/pod/worker-request.ts";
 import { diskIdentity, readOverrides, readRequest } from "../../common/pod/worker-request.ts";
 import { operationOfFilled } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 
-type Override = keyof ReturnType<typeof readOverrides>;
-
-/** The annotations that each operation's worker reads. */
-const OVERRIDES: Readonly<Record<Operation, readonly Override[]>> = {
-  import: ["format", "member", "overlays"],
-  upload: ["format", "member"],
-  clone: [],
-};
-
 export function currentRequest(observed: ObservedDataVolume, claim: Claim): WorkerRequest {
-  return { ...readRequest(claim), ...Object.fromEntries(overridesOf(observed, claim)) };
+  return { ...readRequest(claim), ...overridesOf(observed, claim) };
 }
 
 export function requestHash(observed: ObservedDataVolume, claim: Claim): string {
@@ -34,34 +27,37 @@ export function isForCurrentRequest(pod: Pod, observed: ObservedDataVolume, clai
   const hash = annotationsOf(pod)[ANNOTATIONS.requestHash];
   if (hash !== undefined) return hash === requestHash(observed, claim);
   // A pod of CDI or an earlier release has only its environment to show.
-  const variables = pod.spec.containers.flatMap(({ env = [] }) => env);
-  return overridesOf(observed, claim).every(([key, value]) => {
-    const found = variables.find(({ name }) => name === `DECANT_${key.toUpperCase()}`);
-    return found?.value?.replaceAll("$$", "$") === value;
-  });
+  return hasOverrides(
+    pod,
+    overridesOf(observed, claim),
+    rowsFor(claim).filter(({ affectsDisk }) => affectsDisk),
+  );
 }
 
 /** Copies a correction to the unfinished PVC, which may outlive its DataVolume, and later shows what its disk was made from. */
 export function recordOverrides(draft: DataVolumeDraft, claim: Claim): void {
   const { target = claim } = draft.observed;
-  const recorded = readOverrides(target);
-  for (const [key, value] of overridesOf(draft.observed, claim)) {
-    if (value !== recorded[key]) draft.annotate(target, { [ANNOTATIONS[key]]: value });
+  const [wanted, recorded] = [overridesOf(draft.observed, claim), readOverrides(target)];
+  for (const { key } of rowsFor(claim)) {
+    if (wanted[key] !== recorded[key]) draft.annotate(target, { [ANNOTATIONS[key]]: wanted[key] });
   }
 }
 
 /** The annotations of a DataVolume that its finished PVC has no record of. */
 export function unappliedOverrides(dataVolume: DataVolume, target: Claim): readonly string[] {
   const [wanted, recorded] = [readOverrides(dataVolume), readOverrides(target)];
-  return OVERRIDES.import
-    .filter((key) => wanted[key] !== undefined && wanted[key] !== recorded[key])
-    .map((key) => ANNOTATIONS[key]);
+  return WORKER_ANNOTATIONS.filter(
+    ({ key, affectsDisk }) => affectsDisk && wanted[key] !== undefined && wanted[key] !== recorded[key],
+  ).map(({ key }) => ANNOTATIONS[key]);
 }
 
-function overridesOf(observed: ObservedDataVolume, claim: Claim): readonly (readonly [Override, string | undefined])[] {
+function overridesOf(observed: ObservedDataVolume, claim: Claim): Overrides {
   const { dataVolume, target = claim } = observed;
   // A DataVolume that only shares the PVC's name does not count.
   const isOwner = dataVolume !== undefined && isControlledBy(target, dataVolume);
-  const overrides = readOverrides(isOwner ? dataVolume : target);
-  return OVERRIDES[operationOfFilled(claim)].map((key) => [key, overrides[key]]);
+  return readOverrides(isOwner ? dataVolume : target, rowsFor(claim));
+}
+
+function rowsFor(claim: Claim): typeof WORKER_ANNOTATIONS {
+  return WORKER_ANNOTATIONS.filter(({ operations }) => operations.includes(operationOfFilled(claim)));
 }
