@@ -11,7 +11,7 @@ import { externalReason } from "../../../api/reasons.ts";
 import type { Reason } from "../../../api/reasons.ts";
 import type { MapChange } from "../action-list.ts";
 import { SERVER_CONTAINER } from "./node-pull.ts";
-import { parseTermination } from "./termination-message.ts";
+import { errorCodeIn, parseTermination } from "./termination-message.ts";
 
 export interface RunningState {
   readonly running: boolean;
@@ -134,5 +134,7 @@ function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {
 export function markTooSmall(text: string): string {
   if (!VOLUME_FULL.test(text)) return text;
   const mark = "DataVolume too small to contain image: ";
-  return /\(CDI: .*\[TARGET_NO_SPACE]$/.test(text) ? text.replace("(CDI: ", `$&${mark}`) : mark + text;
+  return errorCodeIn(text) === "TARGET_NO_SPACE" && text.includes("(CDI: ")
+    ? text.replace("(CDI: ", `$&${mark}`)
+    : mark + text;
 }

@@ -47,6 +47,12 @@ export function isTruncated(text: string | undefined): boolean {
   return text?.startsWith("{") === true && parseTermination(text) === undefined;
 }
 
+/** The code that ends a worker's error text, which is all that a restarting worker leaves. */
+export function errorCodeIn(text: string): ErrorCode | undefined {
+  const code = /\[([A-Z_]+)]$/.exec(text)?.[1];
+  return isCode(code) ? code : undefined;
+}
+
 function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(text);

@@ -2,11 +2,13 @@
  * Creates a PVC again to apply any size to a DataVolume that has not started, or a larger one if its disk did not fit. A pending
  * PVC cannot be resized, and not every class can expand a bound one.
  */
+import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isFilled, operationOf } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
+import { errorCodeIn } from "../../common/pod/termination-message.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
@@ -17,9 +19,6 @@ import { isFilledOtherwise } from "../worker/plan-worker.ts";
 import { SIZE_REMEDY, isMeasured } from "./measure.ts";
 import { loweredSize, raisedSize } from "./size-edit.ts";
 
-const TOO_SMALL = "[TARGET_TOO_SMALL]";
-const NO_SPACE = "[TARGET_NO_SPACE]";
-
 /** @returns whether the PVC is deleted */
 export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   const { observed } = draft;
@@ -29,7 +28,8 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   // The disk may be finished, although the PVC does not say so yet.
   if (observed.reserved.length > 0 || (worker && endingOf(worker)?.how) === "complete") return false;
   const cause = annotationsOf(claim)[ANNOTATIONS.runningMessage] ?? "";
-  const isTooSmall = cause.endsWith(TOO_SMALL);
+  const code = errorCodeIn(cause);
+  const isTooSmall = code === "TARGET_TOO_SMALL";
   const advise = (remedy: string): false => {
     if (isTooSmall) draft.problem("Error", `${cause}. ${remedy}`, { condition: "Running" });
     return false;
@@ -37,7 +37,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   const target = (raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed)))?.target;
   if (target === undefined)
     return isMeasured(dataVolume) && advise(`The image may have grown since it was measured. ${SIZE_REMEDY}`);
-  if (!isTooSmall && !mayRestart(observed, target, cause)) return false;
+  if (!isTooSmall && !mayRestart(observed, target, code)) return false;
   const isNew = wasProvisionedFor(target, volume) && annotationsOf(target)[ANNOTATIONS.takenOver] === undefined;
   if (target.spec.volumeName && !isNew)
     return advise("Its volume existed before, so it is not replaced: create another DataVolume on a larger one");
@@ -55,14 +55,14 @@ export function deferredSizeText(observed: ObservedDataVolume): string | undefin
   return `The larger size applies after the upload. If the image does not fit, delete PVC ${observed.name}: it is created again at that size, without anything uploaded so far`;
 }
 
-function mayRestart(observed: ObservedDataVolume, target: Claim, cause: string): boolean {
+function mayRestart(observed: ObservedDataVolume, target: Claim, code: ErrorCode | undefined): boolean {
   const { dataVolume, grant } = observed;
   // An upload's client hears of its success before we do, so only the user can give up its volume.
   if (operationOf(target) === "upload") return !hasStarted(observed);
   if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true) return true;
   // A grant does not cover another PVC.
   if (grant !== undefined) return false;
-  return cause.endsWith(NO_SPACE) || !hasStarted(observed);
+  return code === "TARGET_NO_SPACE" || !hasStarted(observed);
 }
 
 function hasStarted({ target, prime, cloneObjects }: ObservedDataVolume): boolean {
