@@ -10,3 +10,9 @@ export function ageMs({ metadata: { creationTimestamp } }: KubeObject, now: Date
   const created = Date.parse(creationTimestamp ?? "");
   return Number.isNaN(created) ? 0 : now.getTime() - created;
 }
+
+/** An unknown time counts as infinitely long ago. */
+export function sinceMs(time: string | undefined, now: Date): number {
+  const at = Date.parse(time ?? "");
+  return Number.isNaN(at) ? Number.MAX_SAFE_INTEGER : now.getTime() - at;
+}

@@ -9,10 +9,8 @@ import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
 import type { Reason } from "../../../api/reasons.ts";
 import { externalReason } from "../../../api/reasons.ts";
-import { ageMs } from "../../../api/time.ts";
 import { createHelper } from "../../common/helper-objects.ts";
 import { readPlacement } from "../../common/pod/placement.ts";
-import { isFailing } from "../../common/pod/pod-settings.ts";
 import { provideProxyCertificates, proxyCertificatesFor } from "../../common/pod/proxy-certificates.ts";
 import { isUnschedulable, schedulerMessage, workerStatus } from "../../common/pod/running-state.ts";
 import { parseTermination } from "../../common/pod/termination-message.ts";
@@ -21,7 +19,7 @@ import type { DataVolumeDraft } from "../draft.ts";
 import { storageRequest } from "../target/claim-size.ts";
 import type { SourceSize } from "../target/render-claim.ts";
 import { endingOf } from "../worker/ending.ts";
-import { REPLACED_AFTER_MS, stateWithWarning } from "../worker/report-worker.ts";
+import { isCorrected, replaceFailedPod, stateWithWarning } from "../worker/pod-lifecycle.ts";
 import { WAIT_POLL_MS, waitsForTurn } from "../worker/start-worker.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { findMeasuringPod, measuredRequest, measuringPod, measuringPodName } from "./measuring-pod.ts";
@@ -98,17 +96,16 @@ function checkMeasuring(draft: DataVolumeDraft, request: WorkerRequest): Blocker
   return { reason: missing === undefined ? "WaitingForTurn" : "ErrStartingPod", message };
 }
 
-/** As for an importer: another request replaces any pod, and a retry or another setting only one that fails. */
+/** The pod holds its own result, so a retry also replaces one that has ended. */
 function isOutdated(draft: DataVolumeDraft, pod: Pod, wanted: Pod): boolean {
   const differs = (name: string): boolean => annotationsOf(pod)[name] !== annotationsOf(wanted)[name];
-  const { requestHash, retried, settingsHash, placementHash } = ANNOTATIONS;
-  if (differs(requestHash)) return true;
-  if (isFailing(pod, stateWithWarning(draft, pod))) return [retried, settingsHash, placementHash].some(differs);
-  return endingOf(pod) !== undefined && differs(retried);
+  const isRetried = differs(ANNOTATIONS.retried);
+  if (differs(ANNOTATIONS.requestHash) || (isRetried && endingOf(pod) !== undefined)) return true;
+  return isCorrected(draft, pod, () => ({ isRetried, hasOtherPlacement: differs(ANNOTATIONS.placementHash) }));
 }
 
 function resultOf(draft: DataVolumeDraft, pod: Pod): number | Blocker | undefined {
-  const { cluster, now } = draft.observed;
+  const { cluster } = draft.observed;
   const failed = (reason: Reason, cause: string): Blocker => ({
     reason,
     message: `Cannot measure the image: ${cause}`,
@@ -127,9 +124,7 @@ function resultOf(draft: DataVolumeDraft, pod: Pod): number | Blocker | undefine
     };
   }
   if (pod.status?.phase === "Failed") {
-    const restMs = REPLACED_AFTER_MS - ageMs(pod, now);
-    if (restMs > 0) draft.requeue(restMs);
-    else draft.delete(pod);
+    replaceFailedPod(draft, pod);
     return failed(externalReason(pod.status.reason ?? "Error"), pod.status.message ?? "its pod failed");
   }
   if (isUnschedulable(pod)) return failed("Unschedulable", schedulerMessage(pod) ?? "");

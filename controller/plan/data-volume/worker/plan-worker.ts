@@ -7,7 +7,6 @@ import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../../api/ownership.ts";
 import { diskState } from "../../common/claim-state.ts";
-import { hasOutdatedSettings, isFailing } from "../../common/pod/pod-settings.ts";
 import { stopped } from "../../common/pod/running-state.ts";
 import { rejectedCreate, rejectionReason } from "../../common/rejection.ts";
 import { warnOnce } from "../claim-events.ts";
@@ -19,8 +18,9 @@ import { refusedTakeOver } from "../target/take-over.ts";
 import { isForCurrentRequest, recordOverrides } from "./current-request.ts";
 import { endingOf, hasScratch } from "./ending.ts";
 import { scratchName, workerName } from "./object-name.ts";
+import { isCorrected } from "./pod-lifecycle.ts";
 import { refreshProxyCopy } from "./proxy-config-map.ts";
-import { reportWorker, stateWithWarning } from "./report-worker.ts";
+import { reportWorker } from "./report-worker.ts";
 import { RESET_WORKER_STATE, hasTerminalError, isRetryDue } from "./retry.ts";
 import { recordState } from "./record-state.ts";
 import { scratchClaim } from "./scratch-claim.ts";
@@ -61,19 +61,15 @@ export function planWorker(draft: DataVolumeDraft, startPod: StartWorker = start
   reportWorker(draft, claim, worker);
 }
 
-/**
- * A worker belongs to the request that it was made from: for another one it is replaced, and its result is dropped. Changed
- * settings and a retry replace only a worker that fails.
- */
+/** A worker belongs to the request that it was made from: for another one it is replaced, and its result is dropped. */
 function isOutdated(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
   const { observed } = draft;
   if (!isForCurrentRequest(worker, observed, claim)) return true;
-  if (endingOf(worker) !== undefined || !isFailing(worker, stateWithWarning(draft, worker))) return false;
-  return (
-    isRetryDue(observed, claim) ||
-    hasOutdatedSettings(worker, observed.cluster) ||
-    hasOutdatedPlacement(observed, claim, worker)
-  );
+  if (endingOf(worker) !== undefined) return false;
+  return isCorrected(draft, worker, () => ({
+    isRetried: isRetryDue(observed, claim),
+    hasOtherPlacement: hasOutdatedPlacement(observed, claim, worker),
+  }));
 }
 
 function planAfterFailure(draft: DataVolumeDraft, claim: Claim, startPod: StartWorker): void {

@@ -7,6 +7,7 @@ import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, filterKeys, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS, APP, LABELS } from "../../../api/names.ts";
 import { externalReason } from "../../../api/reasons.ts";
+import { sinceMs } from "../../../api/time.ts";
 import type { MapChange } from "../../common/action-list.ts";
 import {
   COMPLETE,
@@ -28,20 +29,13 @@ import { requestHash } from "./current-request.ts";
 import { endingOf } from "./ending.ts";
 import type { Ending } from "./ending.ts";
 import { podNameAnnotation } from "./object-name.ts";
+import { replaceFailedPod, stateWithWarning } from "./pod-lifecycle.ts";
 import { recordState } from "./record-state.ts";
 import { reportDiskFit } from "./report-disk-fit.ts";
-import { TLS_VOLUME } from "./transfer-pod.ts";
 import { removeEndedWorker, removeWorker } from "./worker-removal.ts";
 
 /** A pod that has not started by then is reported. */
 const SLOW_START_MS = 10_000;
-
-/** A pod that failed earlier than that was refused by its node, and the next one would be, too. */
-export const REPLACED_AFTER_MS = 10_000;
-
-const SCHEDULER_REASON = "FailedScheduling";
-/** The kubelet reports this if it sees the pod before it sees that the PVC is bound. */
-const NOT_YET_BOUND_TEXT = "PVC is not bound";
 
 const STARTING = ["ContainerCreating", "PodInitializing"];
 
@@ -142,8 +136,7 @@ function reportEnding(draft: DataVolumeDraft, claim: Claim, pod: Pod, ending: En
         annotations: { ...common, [ANNOTATIONS.podPhase]: "Failed" },
         event: "ErrImportFailed",
       });
-      const restMs = REPLACED_AFTER_MS - sinceMs(pod.metadata.creationTimestamp, draft.observed.now);
-      return restMs > 0 ? draft.requeue(restMs) : removeWorker(draft, pod);
+      return replaceFailedPod(draft, pod);
     }
   }
 }
@@ -185,20 +178,6 @@ function restartsOf(claim: Claim, pod: Pod): string {
   return String(Math.max(/^\d{1,9}$/.test(before) ? Number(before) : 0, counted));
 }
 
-/**
- * Only the kubelet's events say that a container waits for a volume. Scheduler events are outdated by then, and the Bound
- * condition reports an unbound PVC.
- */
-export function stateWithWarning({ observed: { workerWarning } }: DataVolumeDraft, pod: Pod): RunningState | undefined {
-  const state = runningState(pod);
-  if (workerWarning === undefined || pod.status?.phase !== "Pending") return state;
-  if (workerWarning.reason === SCHEDULER_REASON || workerWarning.message.includes(NOT_YET_BOUND_TEXT)) return state;
-  // A worker's certificate is created a moment after its pod; a refusal of that is reported on its own.
-  if (workerWarning.message.includes(`volume "${TLS_VOLUME}"`)) return state;
-  if (state === undefined || state.message !== "") return state;
-  return stopped(state.reason, workerWarning.message);
-}
-
 function isStarting(claim: Claim, pod: Pod, state: RunningState | undefined): boolean {
   if (annotationsOf(claim)[podNameAnnotation(claim)] !== undefined) return false;
   if ((pod.status?.phase ?? "Pending") !== "Pending" || isUnschedulable(pod)) return false;
@@ -215,10 +194,4 @@ function hasCrashed(pod: Pod): boolean {
 /** For workers whose termination message is plain text. */
 function reportsPreallocation(pod: Pod): boolean {
   return workerStatus(pod)?.state?.terminated?.message?.includes(PREALLOCATED_TEXT) === true;
-}
-
-/** An unknown time counts as infinitely long ago. */
-function sinceMs(time: string | undefined, now: Date): number {
-  const at = Date.parse(time ?? "");
-  return Number.isNaN(at) ? Number.MAX_SAFE_INTEGER : now.getTime() - at;
 }
