@@ -179,6 +179,8 @@ export const ANNOTATIONS = {
   member: "decant.dev/member",
   /** Paths of qcow2 overlays, relative to the source's URL. */
   overlays: "decant.dev/overlays",
+  /** Seconds without data before a worker gives up a connection. */
+  stallTimeout: "decant.dev/stall-timeout",
   placementNodeSelector: "decant.dev/node-selector",
   placementTolerations: "decant.dev/tolerations",
   placementAffinity: "decant.dev/affinity",

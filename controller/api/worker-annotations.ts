@@ -41,6 +41,13 @@ const ROWS = [
     affectsDisk: true,
     maxLength: 2 * MAX_OVERLAY_LIST_LENGTH,
   },
+  {
+    key: "stallTimeout",
+    variable: "DECANT_STALL_SECONDS",
+    operations: ["import", "upload"],
+    affectsDisk: false,
+    maxLength: 16,
+  },
 ] as const satisfies readonly WorkerAnnotation[];
 
 type Key = (typeof ROWS)[number]["key"];

@@ -78,7 +78,7 @@ function measure(draft: DataVolumeDraft, dataVolume: DataVolume): number | Block
   const wanted = measuringPod(observed, dataVolume, parsed.placement);
   const pod = findMeasuringPod(observed);
   if (pod === undefined) return checkMeasuring(draft, request) ?? createHelper(draft, wanted, observed);
-  if (isTerminating(pod) || isOutdated(draft, pod, wanted)) {
+  if (isTerminating(pod) || isOutdated(draft, pod, wanted, request)) {
     removeWorker(draft, pod);
     return undefined;
   }
@@ -97,11 +97,15 @@ function checkMeasuring(draft: DataVolumeDraft, request: WorkerRequest): Blocker
 }
 
 /** The pod holds its own result, so a retry also replaces one that has ended. */
-function isOutdated(draft: DataVolumeDraft, pod: Pod, wanted: Pod): boolean {
+function isOutdated(draft: DataVolumeDraft, pod: Pod, wanted: Pod, request: WorkerRequest): boolean {
   const differs = (name: string): boolean => annotationsOf(pod)[name] !== annotationsOf(wanted)[name];
   const isRetried = differs(ANNOTATIONS.retried);
   if (differs(ANNOTATIONS.requestHash) || (isRetried && endingOf(pod) !== undefined)) return true;
-  return isCorrected(draft, pod, () => ({ isRetried, hasOtherPlacement: differs(ANNOTATIONS.placementHash) }));
+  return isCorrected(draft, pod, () => ({
+    overrides: request,
+    isRetried,
+    hasOtherPlacement: differs(ANNOTATIONS.placementHash),
+  }));
 }
 
 function resultOf(draft: DataVolumeDraft, pod: Pod): number | Blocker | undefined {

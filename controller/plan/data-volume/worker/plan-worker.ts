@@ -15,7 +15,7 @@ import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { checkRetainedVolume } from "../target/retained-volume.ts";
 import { refusedTakeOver } from "../target/take-over.ts";
-import { isForCurrentRequest, recordOverrides } from "./current-request.ts";
+import { currentRequest, isForCurrentRequest, recordOverrides } from "./current-request.ts";
 import { endingOf, hasScratch } from "./ending.ts";
 import { scratchName, workerName } from "./object-name.ts";
 import { isCorrected } from "./pod-lifecycle.ts";
@@ -67,6 +67,7 @@ function isOutdated(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean 
   if (!isForCurrentRequest(worker, observed, claim)) return true;
   if (endingOf(worker) !== undefined) return false;
   return isCorrected(draft, worker, () => ({
+    overrides: currentRequest(observed, claim),
     isRetried: isRetryDue(observed, claim),
     hasOtherPlacement: hasOutdatedPlacement(observed, claim, worker),
   }));

@@ -3,6 +3,8 @@
  */
 import type { Pod } from "../../../api/kube.ts";
 import { sinceMs } from "../../../api/time.ts";
+import type { Overrides } from "../../../api/worker-annotations.ts";
+import { hasOverrides } from "../../common/pod/environment.ts";
 import { hasOutdatedSettings, isFailing } from "../../common/pod/pod-settings.ts";
 import { runningState, stopped } from "../../common/pod/running-state.ts";
 import type { RunningState } from "../../common/pod/running-state.ts";
@@ -21,13 +23,16 @@ const NOT_YET_BOUND_TEXT = "PVC is not bound";
 interface Corrections {
   readonly isRetried: boolean;
   readonly hasOtherPlacement: boolean;
+  readonly overrides: Overrides;
 }
 
 /** A correction, or another setting of the cluster, replaces only a pod that fails. */
 export function isCorrected(draft: DataVolumeDraft, pod: Pod, corrections: () => Corrections): boolean {
   if (!isFailing(pod, stateWithWarning(draft, pod))) return false;
-  const { isRetried, hasOtherPlacement } = corrections();
-  return isRetried || hasOtherPlacement || hasOutdatedSettings(pod, draft.observed.cluster);
+  const { isRetried, hasOtherPlacement, overrides } = corrections();
+  return (
+    isRetried || hasOtherPlacement || !hasOverrides(pod, overrides) || hasOutdatedSettings(pod, draft.observed.cluster)
+  );
 }
 
 /** For a pod that was evicted, or refused by its node. */
