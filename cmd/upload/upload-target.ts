@@ -13,6 +13,7 @@ import { apiErrorOf } from "../../controller/kube/api-error.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { sendRequest, readText } from "../../controller/kube/http-exchange.ts";
 import { MIB } from "../../formats/bytes.ts";
+import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { TargetError, UsageError } from "../../importer/errors.ts";
 import { Outage, clusterError, printable } from "./remote-error.ts";
 
@@ -25,11 +26,8 @@ export interface StorageFlags {
   readonly archive?: true;
 }
 
-/** On volumes of a few GiB or less, the journal and inode tables take more than the cluster's percentage of overhead. */
-const FILESYSTEM_HEADROOM = 128 * MIB;
-
 export function defaultSize(virtualSize: number | undefined, { volumeMode }: StorageFlags): number | undefined {
-  return virtualSize === undefined || volumeMode === "Block" ? virtualSize : virtualSize + FILESYSTEM_HEADROOM;
+  return virtualSize === undefined || volumeMode === "Block" ? virtualSize : filesystemFor(virtualSize);
 }
 
 export interface WaitOptions {

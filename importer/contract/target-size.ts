@@ -34,6 +34,14 @@ export function requiredSpace(overhead: number, requested: number): number {
   return Math.ceil(Math.ceil(requested / MIB) * MIB * (1 + overhead));
 }
 
+/**
+ * The size of a filesystem volume that surely holds a disk, for when nobody has chosen one. The configured overhead is too little:
+ * ext4 by default takes 7 % and its journal, XFS its log, and mkfs.xfs refuses less than 300 MiB.
+ */
+export function filesystemFor(diskSize: number): number {
+  return Math.max(Math.ceil((diskSize * 1.1 + 128 * MIB) / MIB), 300) * MIB;
+}
+
 /** The space that an image must fit. A shared filesystem may have more free space than the PVC requested. */
 export function availableSpace(volume: Volume): number {
   if (volume.kind === "block") return volume.capacity;

@@ -111,7 +111,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       cluster.allowsServiceProxy = true;
       await uploaded(cluster, file);
       await assertUploaded(cluster.worker, disk);
-      assert.equal(cluster.dataVolume?.["spec"].storage.resources.requests.storage, "134Mi");
+      assert.equal(cluster.dataVolume?.["spec"].storage.resources.requests.storage, "300Mi");
     });
   });
 

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { sizeForDisk } from "../../controller/plan/data-volume/size/measure.ts";
 import { MIB } from "../../formats/bytes.ts";
+import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { freeSpace } from "../../importer/worker/free-space.ts";
 import { backupChain } from "../support/builders/backup-chain.ts";
 import { noise } from "../support/builders/noise.ts";
@@ -74,7 +74,7 @@ describe("the PVC of a measured disk", () => {
     const skip = requireLoopDevices() || requireTools("mke2fs", "mkfs.xfs") || requireFilesystem(type);
     it(`holds all of it on ${type} with default options`, { skip }, async () => {
       for (const mib of [156, 340, 1800, 200_000]) {
-        const free = await withFilesystem(sizeForDisk(mib * MIB).filesystemRequest, [`mkfs.${type}`], freeSpace);
+        const free = await withFilesystem(filesystemFor(mib * MIB), [`mkfs.${type}`], freeSpace);
         assert.ok(free > mib * MIB * 1.01, `${free} bytes for ${mib} MiB`);
       }
     });

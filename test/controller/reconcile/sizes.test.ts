@@ -17,6 +17,8 @@ import {
   claimIn,
   claimSpec,
   configure,
+  fromClaim,
+  fromDataSource,
   fromUrl,
   goldenCluster,
   importOf,
@@ -98,6 +100,50 @@ describe("a DataVolume without a size", () => {
       assert.deepEqual([await outcome(cluster), size(cluster)], [done("os + large"), 2 * GIB]);
     });
   }
+
+  for (const [volumeMode, mib] of [
+    ["Filesystem", 2381],
+    ["Block", 2246],
+  ] as const) {
+    it(`can be cloned to a ${volumeMode} volume of its image's size`, async () => {
+      const cluster = await importing("large", { ...NO_SIZE, ...FILESYSTEM }, IMMEDIATE, "base");
+      await create(cluster, fromClaim("base", TEAM), { volumeMode, ...sizePatch("2Gi") });
+      assert.deepEqual([await outcome(cluster), size(cluster)], [done("large"), mib * MIB]);
+    });
+  }
+
+  it("shares its extra room with clones as an upload does, and as an import with a size does not", async () => {
+    for (const [from, state] of [
+      [{ source: { upload: {} } }, "Succeeded"],
+      [fromUrl("os"), "CloneValidationFailed"],
+    ]) {
+      const cluster = await create(
+        new SimulatedCluster(),
+        from,
+        { ...FILESYSTEM, ...sizePatch("1255Mi") },
+        IMMEDIATE,
+        "base",
+      );
+      await create(cluster, fromClaim("base", TEAM), FILESYSTEM);
+      assert.equal((await outcome(cluster))[0], state);
+    }
+  });
+
+  it("tells a smaller clone which size to request", async () => {
+    const cluster = await importing("large", { ...NO_SIZE, ...FILESYSTEM }, IMMEDIATE, "base");
+    await create(cluster, fromClaim("base", TEAM), FILESYSTEM);
+    await edit(cluster, /Request (\d+Mi)/.exec(messages(cluster))[1]);
+    assert.deepEqual(await outcome(cluster), done("large"));
+  });
+
+  it("asks for a size if its own is below a LimitRange's minimum", async () => {
+    const cluster = new SimulatedCluster();
+    cluster.api.minClaimSize = 5 * GIB;
+    await create(cluster, fromUrl("os"), NO_SIZE);
+    assert.match(messages(cluster), /minimum storage usage. Give the DataVolume a size/);
+    await edit(cluster, "5Gi");
+    assert.deepEqual(await outcome(cluster), done("os"));
+  });
 
   it("counts the restarts of its measuring pod", async () => {
     const cluster = await importing("typo", NO_SIZE);
@@ -368,6 +414,15 @@ describe("a DataImportCron", () => {
     await publish(cluster, 2);
     await cluster.settle();
     assert.deepEqual([importSize(cluster, 1), importSize(cluster, 2)], [2 * GIB, 3 * GIB]);
+  });
+
+  it("without a size has snapshots that can be cloned at their image's size", async () => {
+    const cluster = await goldenCluster({ template: template({ ...NO_SIZE, ...FILESYSTEM }) }, [], "snapshot");
+    cluster.model.sizeOf = () => 10 * GIB;
+    await publish(cluster, 1);
+    await cluster.settle();
+    await create(cluster, fromDataSource("os"), { ...FILESYSTEM, ...sizePatch("10Gi") });
+    assert.equal((await outcome(cluster))[0], "Succeeded");
   });
 
   it("replaces an import that did not fit when its size is raised", async () => {

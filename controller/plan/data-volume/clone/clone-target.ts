@@ -1,6 +1,7 @@
 /**
  * The target PVC of a clone: its size, and whether the source fits it.
  */
+import { filesystemFor, usableSpace } from "../../../../importer/contract/target-size.ts";
 import type { ContentType, DataVolume } from "../../../api/cdi.ts";
 import { describeSource, referencedDataSource, sourceKey } from "../../../api/clone-source.ts";
 import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
@@ -8,15 +9,20 @@ import type { Lookup } from "../../../api/kinds.ts";
 import type { ClaimSpec, StringMap } from "../../../api/kube.ts";
 import { filterKeys } from "../../../api/metadata.ts";
 import { ANNOTATIONS, INSTANCETYPE_LABELS } from "../../../api/names.ts";
+import { operationOf } from "../../common/claim-state.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { overheadOf } from "../../common/config-values.ts";
 import { firmwareHint } from "../../common/firmware-hint.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { requestedBytes, SMALLEST_REQUEST, volumeSizeOf } from "../target/claim-size.ts";
+import { recordedSize } from "../size/size-edit.ts";
+import { requestedBytes, volumeSizeOf, withOverhead } from "../target/claim-size.ts";
 import { contentTypeOf, renderClaim } from "../target/render-claim.ts";
 import type { RenderedClaim, SourceSize } from "../target/render-claim.ts";
 import { detectSize } from "./size-detection.ts";
 import { checkPopulated, contentOf, findSource, requestedSource, volumeModeOf } from "./source.ts";
 import type { FoundSource } from "./source.ts";
 
+const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
 
 export interface CloneTarget {
@@ -37,7 +43,9 @@ export function renderCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume
   if (size !== undefined && "reason" in size) return size;
   const unrounded = renderClaim(dataVolume, draft.observed.cluster, size);
   const rendered =
-    storage !== undefined && "spec" in unrounded ? { spec: roundUpToSnapshot(source, unrounded.spec) } : unrounded;
+    storage !== undefined && "spec" in unrounded
+      ? { spec: raiseToSource(source, unrounded.spec, requestedBytes(storage), draft.observed.cluster) }
+      : unrounded;
   // A filesystem's request includes overhead, so only the worker can tell whether the disk fits.
   const dropsFilesystem =
     "spec" in rendered && rendered.spec.volumeMode === "Block" && volumeModeOf(source) === "Filesystem";
@@ -81,20 +89,33 @@ export function checkFit(
   const available = requestedBytes(target);
   if (isPermissive || needed <= available) return undefined;
   const sizes = `target resources requests storage size is smaller than the source: ${available} < ${needed} bytes`;
-  return { reason, message: `${sizes}. Request more, or leave the size out of spec.storage` };
+  return { reason, message: `${sizes}. Request ${Math.ceil(needed / MIB)}Mi` };
 }
 
-/** Drivers round volumes up, so a snapshot is often slightly larger than the very request that its source had. */
-function roundUpToSnapshot(source: FoundSource, spec: ClaimSpec): ClaimSpec {
+/**
+ * A source may be larger than a disk of the requested size needs: decant gives an image without a size extra room, into which its
+ * disk grows, and drivers round up. The clone gets that room too.
+ */
+function raiseToSource(source: FoundSource, spec: ClaimSpec, diskSize: number, facts: ClusterFacts): ClaimSpec {
   const request = requestedBytes(spec);
-  const unit = request > GIB ? GIB : SMALLEST_REQUEST;
-  if (
-    source.kind !== "snapshot" ||
-    source.restoreSize <= request ||
-    source.restoreSize > Math.ceil(request / unit) * unit
-  )
-    return spec;
-  return { ...spec, resources: { ...spec.resources, requests: { storage: String(source.restoreSize) } } };
+  const raisedTo = (bytes: number): ClaimSpec =>
+    bytes > request ? { ...spec, resources: { ...spec.resources, requests: { storage: String(bytes) } } } : spec;
+  const roomOn = (claim: ClaimSpec): number =>
+    diskSize > 0 && volumeModeOf(source) !== "Block" && claim.volumeMode !== "Block"
+      ? withOverhead(facts, claim, filesystemFor(diskSize))
+      : 0;
+  if (source.kind === "snapshot") {
+    const largest = Math.max(request, roomOn(spec));
+    const unit = largest > GIB ? GIB : MIB;
+    return source.restoreSize > Math.ceil(largest / unit) * unit ? spec : raisedTo(source.restoreSize);
+  }
+  const { object } = source;
+  const bytes = requestedBytes(object.spec);
+  const isSizeless = recordedSize(object) === 0;
+  if (!(isSizeless || operationOf(object) === "upload") || bytes > roomOn(object.spec)) return spec;
+  if (spec.volumeMode !== "Block") return raisedTo(bytes);
+  // An upload's size may be its user's, so only the worker can tell whether the disk fits.
+  return isSizeless ? raisedTo(usableSpace(Number(overheadOf(facts, object.spec)), bytes)) : spec;
 }
 
 export function sourceSize(draft: DataVolumeDraft, source: FoundSource): SourceSize | Blocker {

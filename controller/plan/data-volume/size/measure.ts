@@ -1,6 +1,7 @@
 /**
  * Finds the size of an import that requests none. A pod measures the image, and holds the result until the PVC exists.
  */
+import { filesystemFor } from "../../../../importer/contract/target-size.ts";
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Pod } from "../../../api/kube.ts";
@@ -28,12 +29,6 @@ const MIB = 1024 * 1024;
 
 export const SIZE_REMEDY = "Give the DataVolume a size in spec.storage.resources.requests.storage";
 
-/**
- * The configured overhead is too little for a disk that fills its request. ext4 by default takes 7 % and its journal, XFS its log,
- * and mkfs.xfs refuses a smaller volume.
- */
-const FILESYSTEM = { factor: 1.1, fixed: 128 * MIB, smallest: 300 * MIB };
-
 export function isMeasured(dataVolume: DataVolume): boolean {
   const { http, s3, gcs, registry } = dataVolume.spec.source ?? {};
   const { storage } = dataVolume.spec;
@@ -44,11 +39,8 @@ export function isMeasured(dataVolume: DataVolume): boolean {
   );
 }
 
-export function sizeForDisk(diskSize: number): SourceSize {
-  const wholeMib = (bytes: number): number => Math.ceil(bytes / MIB) * MIB;
-  const { factor, fixed, smallest } = FILESYSTEM;
-  const filesystemRequest = Math.max(wholeMib(diskSize * factor + fixed), smallest);
-  return { bytes: wholeMib(diskSize), isFilesystem: false, filesystemRequest };
+function sizeForDisk(diskSize: number): SourceSize {
+  return { bytes: Math.ceil(diskSize / MIB) * MIB, isFilesystem: false, filesystemRequest: filesystemFor(diskSize) };
 }
 
 /** @returns undefined if it has reported why the size is not known */

@@ -9,10 +9,10 @@ import { ANNOTATIONS, operationOfKind } from "../../../api/names.ts";
 import { importAnnotations } from "../../common/import-annotations.ts";
 import { rejectionReason } from "../../common/rejection.ts";
 import { requestedOperation } from "../claim-to-fill.ts";
-import { inPlaceAnnotations, renderCloneTarget } from "../clone/clone-target.ts";
+import { inPlaceAnnotations, renderCloneTarget, takesSourceSize } from "../clone/clone-target.ts";
 import { SOURCE_RETRY_MS } from "../clone/source.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { isMeasured, measureImage } from "../size/measure.ts";
+import { SIZE_REMEDY, isMeasured, measureImage } from "../size/measure.ts";
 import { isAdoptable } from "./adoption.ts";
 import { planExistingTarget } from "./existing-target.ts";
 import { populatorSourceOf } from "./import-source.ts";
@@ -92,11 +92,16 @@ export function planTarget(draft: DataVolumeDraft): void {
 
 /** @returns whether the API server has just rejected the PVC or its populator source */
 function reportRejection(draft: DataVolumeDraft): boolean {
-  const { rejected, name } = draft.observed;
+  const { rejected, name, dataVolume } = draft.observed;
   if (rejected?.do !== "create") return false;
   const isClaim = rejected.kind === "PersistentVolumeClaim" && rejected.name === name;
   if (!isClaim && operationOfKind(rejected.kind) === undefined) return false;
-  draft.problem(rejectionReason(rejected, "ErrClaimNotValid"), rejected.message, { phase: "Pending" });
+  const reason = rejectionReason(rejected, "ErrClaimNotValid");
+  const isOurSize = isClaim && reason === "ErrClaimNotValid" && takesSourceSize(dataVolume);
+  const message = isOurSize
+    ? `${rejected.message}. ${SIZE_REMEDY} if its source's size is not allowed`
+    : rejected.message;
+  draft.problem(reason, message, { phase: "Pending" });
   return true;
 }
 

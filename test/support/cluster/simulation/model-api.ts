@@ -27,6 +27,8 @@ export class ModelApi {
   readonly podQuotas = new Map<string, number>();
   /** The size up to which a PVC may be expanded. */
   storageQuota = Infinity;
+  /** A LimitRange's minimum for new PVCs. */
+  minClaimSize = 0;
   /** False before Kubernetes 1.32. */
   lowersRequests = true;
   readonly #model: ClusterModel;
@@ -79,6 +81,8 @@ export class ModelApi {
     if (this.#model.find(kind, metadata.name, metadata.namespace))
       throw new ApiError(409, "AlreadyExists", metadata.name);
     if (kind === "Pod") this.#checkQuota(metadata);
+    if (kind === "PersistentVolumeClaim" && requestedBytes(given.spec) < this.minClaimSize)
+      throw new ApiError(403, "Forbidden", "minimum storage usage");
     const object = await this.#admit(user, this.#withDefaultClass(given), undefined);
     this.#model.do({ do: "create", object });
     return this.#get(keyOf(object));

@@ -107,7 +107,7 @@ export const REMEDIES: readonly Remedy[] = [
   [/^Error: .*not replaced: create another DataVolume/, deleteClaim],
   [/^Error: \[TARGET_TOO_SMALL]$/, async ({ cluster }, dataVolume) => await resize(cluster, dataVolume, "100Gi")],
   [
-    /^CloneValidationFailed: .* < (\d+) bytes. Request more/,
+    /^CloneValidationFailed: .* Request (\d+Mi)/,
     async ({ cluster }, dataVolume, size) => await resize(cluster, dataVolume, size),
   ],
   [/^(?:CloneUnauthorized|CloneWithoutSource): .* to "renew"/, renew],

@@ -187,7 +187,8 @@ describe("a clone's source", () => {
   for (const [size, restoreSize, request] of [
     ["30Gi", "32Gi", "34359738368"],
     ["32Mi", "35569664", "35569664"],
-    ["29Gi", "32Gi", undefined],
+    ["29Gi", "32Gi", "34359738368"],
+    ["26Gi", "32Gi", undefined],
     ["500Mi", "1Gi", undefined],
   ] as const) {
     it(`${request ? "fits" : "does not fit"} a DataVolume of ${size} if it is a snapshot with restoreSize ${restoreSize}`, () => {
