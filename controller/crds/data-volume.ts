@@ -142,5 +142,6 @@ export const dataVolumeDefinition = define({
     dataVolumeSpecSchema,
     "only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it",
   ),
-  status: dataVolumeStatusSchema,
+  // Helm and Flux take an object without conditions for ready.
+  status: { ...dataVolumeStatusSchema, default: { conditions: [{ type: "Ready", status: "False" }] } },
 });

@@ -20,6 +20,7 @@ export interface Rule {
 export interface Schema {
   readonly type?: "object" | "array" | "string" | "integer" | "boolean";
   readonly description?: string;
+  readonly default?: object;
   readonly format?: string;
   readonly enum?: readonly string[];
   readonly nullable?: true;

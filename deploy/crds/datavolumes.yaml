@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-6f2252a31865
+    decant.dev/schema: 5000-5dc172cd53b7
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -820,3 +820,7 @@ spec:
                         description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic
+              default:
+                conditions:
+                  - type: Ready
+                    status: "False"

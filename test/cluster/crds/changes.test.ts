@@ -1,6 +1,7 @@
 /**
  * Which updates the API server accepts: a spec is immutable, apart from equivalent encodings, the size and new checkpoints.
  */
+import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Api } from "../api.ts";
 import { provideApiServer } from "../api-server.ts";
@@ -223,6 +224,11 @@ describe("an update of a custom resource", { skip }, () => {
         await assertInvalid(replace(object, patch), patch, refusalOf(kind));
       }
     });
+  });
+
+  it("DataVolume: is not Ready before its first status", async () => {
+    const { status } = await api.request("POST", apiPathOf("DataVolume"), goodObject("DataVolume"));
+    assert.deepEqual(status, { conditions: [{ type: "Ready", status: "False" }] });
   });
 
   /** Writes the whole object back, as a client does that has read it. */

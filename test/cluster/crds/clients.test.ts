@@ -32,7 +32,7 @@ describe("clients of the CRDs", { skip }, () => {
   it('kubectl get shows a DataVolume\'s phase, progress, restarts and age, by every name and in "all"', async () => {
     const path = apiPathOf("DataVolume");
     const object = await api.request<Sample>("POST", path, named("DataVolume", "fedora"));
-    assert.equal(object.status, undefined);
+    assert.deepEqual(object.status, { conditions: [{ type: "Ready", status: "False" }] });
     const condition = { type: "Running", status: "True", reason: "Pod is running", lastTransitionTime: null };
     const status = { claimName: "fedora", phase: "ImportInProgress", progress: "45.31%", restartCount: 2 };
     const body = changed(object, { status: { ...status, conditions: [condition] } });
@@ -55,11 +55,11 @@ describe("clients of the CRDs", { skip }, () => {
     const status = { phase: "Succeeded" };
     const path = `${apiPathOf("DataVolume")}/alone`;
     await api.request("POST", apiPathOf("DataVolume"), changed(named("DataVolume", "alone"), { status }));
-    assert.equal((await api.get<Sample>(path)).status, undefined);
+    assert.equal((await api.get<Sample>(path)).status.phase, undefined);
     await api.request("PATCH", path, { status });
-    assert.equal((await api.get<Sample>(path)).status, undefined);
+    assert.equal((await api.get<Sample>(path)).status.phase, undefined);
     await api.request("PATCH", `${path}/status`, { status });
-    assert.deepEqual((await api.get<Sample>(path)).status, status);
+    assert.equal((await api.get<Sample>(path)).status.phase, status.phase);
 
     const config = { status: { filesystemOverhead: { global: "0.06", storageClass: { csi: "0.06" } } } };
     await api.request("POST", apiPathOf("CDIConfig"), changed(named("CDIConfig", "config"), config));

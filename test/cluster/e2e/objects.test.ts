@@ -110,7 +110,7 @@ describe("a succeeded import", { skip }, () => {
       const { uid = "" } = dataVolume.metadata;
       assert.deepEqual(dataVolume.metadata.annotations, { ...annotations, [ANNOTATIONS.usePopulator]: "true" });
       assertSucceededStatus(dataVolume);
-      const first = history.states("datavolumes", "dv1").find(({ status }) => status !== undefined);
+      const first = history.states("datavolumes", "dv1").find(({ status }) => status?.claimName !== undefined);
       assert.equal(first?.status?.claimName, "dv1", "KubeVirt looks for it from the first status on");
 
       const target = await imports.claim("dv1");

@@ -59,7 +59,7 @@ export function viewStatus(
   return {
     observed,
     dataVolume,
-    before: dataVolume.status ?? {},
+    before: writtenStatus(dataVolume),
     problem,
     claim,
     annotations,
@@ -77,6 +77,12 @@ export function viewStatus(
     isScheduled: filled?.status?.phase === "Bound" && hasWorker(observed, path, filledAnnotations),
     isTerminal: (filledAnnotations[ANNOTATIONS.terminal] ?? annotations[ANNOTATIONS.terminal]) !== undefined,
   };
+}
+
+/** Until its first write, the status is the CRD's default: one condition without a time. */
+function writtenStatus({ status = {} }: DataVolume): DataVolumeStatus {
+  const { phase, conditions } = status;
+  return phase === undefined && conditions?.length === 1 && !conditions[0]?.lastHeartbeatTime ? {} : status;
 }
 
 /** True if the PVC was created for another DataVolume. */
