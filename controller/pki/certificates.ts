@@ -1,9 +1,11 @@
 /**
- * Creates X.509 certificates, with P-256 keys.
+ * Creates X.509 certificates, with P-256 keys. They have the key identifiers of RFC 5280, which strict clients such as Python 3.13
+ * require.
  */
-import { X509Certificate } from "node:crypto";
+import { KeyObject, X509Certificate, createPrivateKey } from "node:crypto";
+import type { webcrypto } from "node:crypto";
 import net from "node:net";
-import { generate } from "selfsigned";
+import * as x509 from "@peculiar/x509";
 import type { Secret, StringMap } from "../api/kube.ts";
 
 /** PEM. */
@@ -15,21 +17,54 @@ export interface KeyPair {
 /** Certificates are backdated for peers whose clocks are behind. */
 const BACKDATE_MS = 60 * 60 * 1000;
 
-const KEY_OPTIONS = { keyType: "ec", curve: "P-256", algorithm: "sha256" } as const;
-const DNS_NAME = 2;
-const IP_ADDRESS = 7;
+const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 
 export async function createAuthority(now: Date, lifetimeMs: number): Promise<KeyPair> {
-  const made = await generate([{ name: "commonName", value: `decant-ca-${now.getTime()}` }], {
-    ...KEY_OPTIONS,
-    notBeforeDate: new Date(now.getTime() - BACKDATE_MS),
-    notAfterDate: new Date(now.getTime() + lifetimeMs),
-    extensions: [
-      { name: "basicConstraints", cA: true, pathLenConstraint: 0, critical: true },
-      { name: "keyUsage", keyCertSign: true, digitalSignature: true, critical: true },
-    ],
+  const { key, publicKey } = await createKey();
+  const cert = await signAuthority(key, {
+    subjectName: new x509.Name(`CN=decant-ca-${now.getTime()}`),
+    publicKey,
+    notBefore: new Date(now.getTime() - BACKDATE_MS),
+    notAfter: new Date(now.getTime() + lifetimeMs),
   });
-  return { key: made.private, cert: made.cert };
+  return { key, cert };
+}
+
+/** A CA certificate of 0.4.0 or earlier is signed again with the same key, name and dates, so either version verifies what the other has issued. */
+export async function withKeyIdentifier({ key, cert }: KeyPair): Promise<string> {
+  return hasKeyIdentifier(cert) ? cert : await signAuthority(key, new x509.X509Certificate(cert));
+}
+
+export function hasKeyIdentifier(cert: string): boolean {
+  return keyIdentifierOf(new x509.X509Certificate(cert)) !== undefined;
+}
+
+function keyIdentifierOf(cert: x509.X509Certificate): string | undefined {
+  return cert.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
+}
+
+async function signAuthority(
+  key: string,
+  {
+    subjectName,
+    publicKey,
+    notBefore,
+    notAfter,
+  }: Pick<x509.X509Certificate, "subjectName" | "publicKey" | "notBefore" | "notAfter">,
+): Promise<string> {
+  const extensions = [
+    new x509.BasicConstraintsExtension(true, 0, true),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.digitalSignature, true),
+    await x509.SubjectKeyIdentifierExtension.create(publicKey),
+  ];
+  const fields = { subject: subjectName, issuer: subjectName, publicKey, notBefore, notAfter, extensions };
+  return (
+    await x509.X509CertificateGenerator.create({
+      ...fields,
+      signingAlgorithm: ALGORITHM,
+      signingKey: signingKeyOf(key),
+    })
+  ).toString("pem");
 }
 
 /** The certificate serves for server and client authentication. @param names DNS names and IP addresses */
@@ -39,22 +74,39 @@ export async function issueCertificate(
   now: Date,
   lifetimeMs = Infinity,
 ): Promise<KeyPair> {
-  const altNames = names.map((name) =>
-    net.isIP(name) === 0 ? ({ type: DNS_NAME, value: name } as const) : ({ type: IP_ADDRESS, ip: name } as const),
-  );
-  const made = await generate([{ name: "commonName", value: "decant" }], {
-    ...KEY_OPTIONS,
-    ca,
-    notBeforeDate: new Date(now.getTime() - BACKDATE_MS),
-    notAfterDate: new Date(Math.min(now.getTime() + lifetimeMs, expiryOf(ca.cert))),
+  const { key, publicKey } = await createKey();
+  const issuer = new x509.X509Certificate(ca.cert);
+  const issuerId = keyIdentifierOf(issuer);
+  const cert = await x509.X509CertificateGenerator.create({
+    subject: "CN=decant",
+    issuer: issuer.subjectName,
+    publicKey,
+    signingAlgorithm: ALGORITHM,
+    signingKey: signingKeyOf(ca.key),
+    notBefore: new Date(now.getTime() - BACKDATE_MS),
+    notAfter: new Date(Math.min(now.getTime() + lifetimeMs, expiryOf(ca.cert))),
     extensions: [
-      { name: "basicConstraints", cA: false, critical: true },
-      { name: "keyUsage", digitalSignature: true, critical: true },
-      { name: "extKeyUsage", serverAuth: true, clientAuth: true },
-      { name: "subjectAltName", altNames },
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
+      new x509.SubjectAlternativeNameExtension(
+        names.map((value) => ({ type: net.isIP(value) === 0 ? "dns" : "ip", value })),
+      ),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
+      ...(issuerId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(issuerId)]),
     ],
   });
-  return { key: made.private, cert: made.cert };
+  return { key, cert: cert.toString("pem") };
+}
+
+async function createKey(): Promise<{ readonly key: string; readonly publicKey: x509.PublicKey }> {
+  const { privateKey, publicKey } = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
+  const key = KeyObject.from(privateKey).export({ type: "pkcs8", format: "pem" }).toString();
+  return { key, publicKey: await x509.PublicKey.create(publicKey) };
+}
+
+function signingKeyOf(pem: string): webcrypto.CryptoKey {
+  return createPrivateKey(pem).toCryptoKey(ALGORITHM, false, ["sign"]);
 }
 
 export function expiryOf(cert: string): number {

@@ -14,7 +14,15 @@ import { SECRET } from "../api/kinds.ts";
 import type { Secret, StringMap } from "../api/kube.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { replacingPatch } from "../plan/common/replacing-patch.ts";
-import { createAuthority, decodeSecretData, encodeSecretData, expiryOf, issueCertificate } from "./certificates.ts";
+import {
+  createAuthority,
+  decodeSecretData,
+  encodeSecretData,
+  expiryOf,
+  hasKeyIdentifier,
+  issueCertificate,
+  withKeyIdentifier,
+} from "./certificates.ts";
 import type { KeyPair } from "./certificates.ts";
 
 const SECRET_NAME = "decant-ca";
@@ -125,6 +133,10 @@ async function rotated(stored: StringMap, now: Date): Promise<StringMap> {
     delete texts["next-ca.crt"];
   }
   if (leftMs("previous-ca.crt") < 0) delete texts["previous-ca.crt"];
+  for (const name of ["ca", "next-ca"]) {
+    const { [`${name}.key`]: key, [`${name}.crt`]: cert } = texts;
+    if (key !== undefined && cert !== undefined) texts[`${name}.crt`] = await withKeyIdentifier({ key, cert });
+  }
   return texts;
 }
 
@@ -135,6 +147,7 @@ function isUsable(pem: string, caPem: string, names: readonly string[], now: num
   return (
     cert.verify(new X509Certificate(caPem).publicKey) &&
     expiryOf(pem) - now > SERVING_RENEWAL_MS &&
+    hasKeyIdentifier(pem) &&
     names.every(hasName)
   );
 }
