@@ -226,6 +226,7 @@ export interface CdiConfigSpec {
   readonly preallocation?: boolean;
   readonly insecureRegistries?: readonly string[];
   readonly imagePullSecrets?: readonly { readonly name: string }[];
+  readonly tlsSecurityProfile?: object;
   readonly logVerbosity?: number;
 }
 

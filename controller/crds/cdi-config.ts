@@ -63,7 +63,7 @@ const configSpec: Schema = object(
       },
     ),
     dataVolumeTTLSeconds: integer("Ignored."),
-    tlsSecurityProfile: opaque("Ignored."),
+    tlsSecurityProfile: opaque("The TLS versions and ciphers of decant's servers."),
     imagePullSecrets,
     logVerbosity: integer("Ignored: workers use the controller's verbosity."),
   },

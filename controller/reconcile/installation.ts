@@ -2,6 +2,7 @@
  * Keeps the objects of the installation in step with the keys: the CA bundle of the webhook, the APIService and a Gateway, and
  * the upload proxy's Secret. It also registers the populator kinds where their CRD exists.
  */
+import { TLS_PROFILE_FILE } from "../../importer/contract/tls-profile.ts";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
 import { keyOf } from "../api/action.ts";
 import {
@@ -116,7 +117,7 @@ async function publishGatewayCa({ client, namespace }: InstallationOptions, caBu
 }
 
 async function publishProxySecret(
-  { client, keyring, namespace }: InstallationOptions,
+  { client, keyring, namespace, cache }: InstallationOptions,
   hosts: readonly string[],
 ): Promise<void> {
   const secret = (await client.find(SECRET, PROXY_SECRET, namespace)) as Secret | undefined;
@@ -124,7 +125,9 @@ async function publishProxySecret(
   const names = [PROXY_IDENTITY, ...serviceNames(UPLOAD_PROXY_SERVICE, namespace), ...hosts];
   const pair = await keyring.servingCertificate(key && cert ? { key, cert } : undefined, names);
   const { bundle, verifyingKey } = keyring.keys;
+  const profile = cache.configs.get(undefined, CONFIG_NAME)?.spec.tlsSecurityProfile;
   const texts = {
+    ...(profile && { [TLS_PROFILE_FILE]: JSON.stringify(profile) }),
     "tls.key": pair.key,
     "tls.crt": pair.cert,
     "ca.crt": bundle,

@@ -6,7 +6,10 @@ import https from "node:https";
 import tls from "node:tls";
 import { SERVER_LIMITS, listen, requestPath } from "../../importer/contract/upload-http.ts";
 import { limitConnections } from "../../importer/contract/connection-limit.ts";
-import { API_SERVICE_NAME } from "../api/names.ts";
+import { tlsProfileOptions } from "../../importer/contract/tls-profile.ts";
+import type { CdiConfig } from "../api/cdi.ts";
+import { CACHED_KINDS } from "../api/kinds.ts";
+import { API_SERVICE_NAME, CONFIG_NAME } from "../api/names.ts";
 import { ResponseTooLarge, readText } from "../kube/http-exchange.ts";
 import type { Log } from "../kube/log.ts";
 import { serviceNames } from "../pki/certificates.ts";
@@ -42,6 +45,7 @@ export class ExtensionServer {
   #reservedBytes = 0;
   #certificate: KeyPair | undefined;
   #frontProxy: FrontProxy | undefined;
+  #profile: string | undefined;
   #secureContext: tls.SecureContext | undefined;
 
   constructor(options: ExtensionServerOptions) {
@@ -77,18 +81,26 @@ export class ExtensionServer {
     return await listen(this.#server, port);
   }
 
-  /** Renews the certificate when it is due, and follows the API server's CA. @throws ApiError */
+  /** Renews the certificate when it is due, and follows the API server's CA and the TLS profile. @throws ApiError */
   async refresh(): Promise<void> {
     const { keyring, client, namespace } = this.#options;
     const certificate = await keyring.servingCertificate(this.#certificate, serviceNames(API_SERVICE_NAME, namespace));
     const frontProxy = await readFrontProxy(client);
-    if (certificate !== this.#certificate || frontProxy?.ca !== this.#frontProxy?.ca) {
+    const config = (await client.find(CACHED_KINDS.CDIConfig, CONFIG_NAME)) as CdiConfig | undefined;
+    const profile = JSON.stringify(config?.spec?.tlsSecurityProfile);
+    if (profile !== this.#profile || certificate !== this.#certificate || frontProxy?.ca !== this.#frontProxy?.ca) {
       // The front proxy's CA may be an intermediate one.
-      const context = { ...certificate, ca: frontProxy?.ca ?? [], allowPartialTrustChain: true };
+      const context = {
+        ...certificate,
+        ...tlsProfileOptions(profile),
+        ca: frontProxy?.ca ?? [],
+        allowPartialTrustChain: true,
+      };
       this.#secureContext = tls.createSecureContext(context);
       this.#server.setSecureContext(context);
     }
     this.#certificate = certificate;
+    this.#profile = profile;
     this.#frontProxy = frontProxy;
   }
 

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-7b70f2bc4d06
+    decant.dev/schema: 5000-4bb757dc2495
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -139,7 +139,7 @@ spec:
                   description: Ignored.
                 tlsSecurityProfile:
                   type: object
-                  description: Ignored.
+                  description: The TLS versions and ciphers of decant's servers.
                   x-kubernetes-preserve-unknown-fields: true
                 imagePullSecrets:
                   type: array

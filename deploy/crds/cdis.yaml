@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-31c1e70ee40f
+    decant.dev/schema: 5000-c7ad4e8ea823
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -241,7 +241,7 @@ spec:
                       description: Ignored.
                     tlsSecurityProfile:
                       type: object
-                      description: Ignored.
+                      description: The TLS versions and ciphers of decant's servers.
                       x-kubernetes-preserve-unknown-fields: true
                     imagePullSecrets:
                       type: array
@@ -580,7 +580,7 @@ spec:
                       description: Ignored.
                     tlsSecurityProfile:
                       type: object
-                      description: Ignored.
+                      description: The TLS versions and ciphers of decant's servers.
                       x-kubernetes-preserve-unknown-fields: true
                     imagePullSecrets:
                       type: array

@@ -188,6 +188,11 @@ export function allowsNodeIdentity(env: Environment): boolean | undefined {
   return hasOwnController(env) ? false : undefined;
 }
 
+/** JSON, for `tlsProfileOptions`. Works even if the rest of the environment is malformed. */
+export function tlsProfileOf(env: Environment): string | undefined {
+  return env["DECANT_TLS_PROFILE" satisfies SettingName];
+}
+
 /** Whether an error that no restart can fix is reported with exit status 0. */
 export function reportsTerminalErrors(env: Environment): boolean {
   return hasOwnController(env) && env["DECANT_RESTART_ERRORS" satisfies SettingName] !== "1";

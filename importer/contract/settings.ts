@@ -89,6 +89,10 @@ export const settings = {
     meaning: "seconds to keep retrying a server that becomes unavailable mid-transfer",
     default: "300",
   },
+  DECANT_TLS_PROFILE: {
+    meaning: "a tlsSecurityProfile as JSON, for the worker's servers",
+    default: "TLS 1.2 or later",
+  },
   DECANT_STATE_DIR: {
     meaning: "directory for the checkpoint of a block volume",
     default: "no resume on a block volume",

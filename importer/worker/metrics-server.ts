@@ -11,6 +11,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import type { Registry } from "prom-client";
+import { tlsProfileOptions } from "../contract/tls-profile.ts";
 import { CLONE_PROGRESS_METRIC, PROGRESS_METRIC, ProgressScale } from "../contract/progress-metric.ts";
 import type { Certificate } from "./certificate-thread.ts";
 
@@ -20,6 +21,7 @@ export interface MetricsServerOptions {
   /** The progress metric's label; undefined omits the metric. */
   readonly ownerUid: string | undefined;
   readonly isClone?: boolean;
+  readonly tlsProfile?: string | undefined;
   /** Called on each scrape. Both values are in bytes, and the total may be unknown. */
   readonly progress: () => { readonly done: number; readonly total: number | undefined };
 }
@@ -54,6 +56,7 @@ export async function startMetricsServer(options: MetricsServerOptions): Promise
     {
       key,
       cert,
+      ...tlsProfileOptions(options.tlsProfile),
       handshakeTimeout: HEADER_TIMEOUT_MS,
       headersTimeout: HEADER_TIMEOUT_MS,
       requestTimeout: HEADER_TIMEOUT_MS,

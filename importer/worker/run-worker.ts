@@ -11,6 +11,7 @@ import {
   requireSource,
   secretsOf,
   unpacksArchive,
+  tlsProfileOf,
 } from "../contract/config.ts";
 import type { Environment, WorkerConfig } from "../contract/config.ts";
 import type { FailureSite, Stage } from "../contract/failure-text.ts";
@@ -93,6 +94,7 @@ export async function serveMetrics(
       port: paths.metricsPort,
       ownerUid: env["OWNER_UID"] || undefined,
       isClone,
+      tlsProfile: tlsProfileOf(env),
       progress: () => attempt.progress,
     });
   } catch (error) {

@@ -6,10 +6,12 @@ import type { KeyObject } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import tls from "node:tls";
+import { TLS_PROFILE_FILE, tlsProfileOptions } from "../../../importer/contract/tls-profile.ts";
+import type { TlsProfileOptions } from "../../../importer/contract/tls-profile.ts";
 import type { Log } from "../../kube/log.ts";
 
 export interface CredentialPaths {
-  /** Holds tls.key, tls.crt, ca.crt and token.pub. */
+  /** Holds tls.key, tls.crt, ca.crt and token.pub, and perhaps a TLS profile. */
   readonly tlsDir: string;
   /** May hold the administrator's tls.key and tls.crt. */
   readonly servingDir: string;
@@ -21,6 +23,11 @@ export interface KeyPair {
   readonly certificate: X509Certificate;
 }
 
+interface OwnCredentials extends KeyPair {
+  readonly tokenKey: KeyObject;
+  readonly profile: TlsProfileOptions;
+}
+
 const RELOAD_MS = 1000;
 
 /** A change that cannot be used is logged, and the previous credentials stay. */
@@ -28,7 +35,7 @@ export class ProxyCredentials {
   readonly #paths: CredentialPaths;
   readonly #log: Log;
   readonly #seen = new Map<string, string>();
-  #own: KeyPair & { readonly tokenKey: KeyObject };
+  #own: OwnCredentials;
   #custom: KeyPair | undefined;
 
   /** @throws Error if the proxy's own Secret is missing or invalid */
@@ -46,6 +53,11 @@ export class ProxyCredentials {
   /** For connections to workers. */
   get clientContext(): tls.SecureContext {
     return this.#own.context;
+  }
+
+  /** A context that is chosen by name replaces only the certificate in these. */
+  get serverOptions(): tls.SecureContextOptions {
+    return { ...this.serving().pem, ...this.#own.profile };
   }
 
   /** The administrator's certificate, except for a name that only ours covers. */
@@ -84,7 +96,7 @@ export class ProxyCredentials {
   }
 
   #readOwn(): string[] {
-    return readFiles(this.#paths.tlsDir, "tls.key", "tls.crt", "ca.crt", "token.pub");
+    return readFiles(this.#paths.tlsDir, "tls.key", "tls.crt", "ca.crt", "token.pub", TLS_PROFILE_FILE);
   }
 }
 
@@ -99,10 +111,10 @@ function readFiles(directory: string, ...names: string[]): string[] {
   });
 }
 
-function parseOwn([key, cert, ca, tokenKey]: readonly string[]): KeyPair & { readonly tokenKey: KeyObject } {
+function parseOwn([key, cert, ca, tokenKey, profile]: readonly string[]): OwnCredentials {
   // Without a CA, Node.js would trust the public ones.
   if (!key || !cert || !ca || !tokenKey) throw new Error("tls.key, tls.crt, ca.crt or token.pub is missing or empty");
-  return { ...parsePair(key, cert, ca), tokenKey: createPublicKey(tokenKey) };
+  return { ...parsePair(key, cert, ca), tokenKey: createPublicKey(tokenKey), profile: tlsProfileOptions(profile) };
 }
 
 function parsePair(key: string, cert: string, ca?: string): KeyPair {

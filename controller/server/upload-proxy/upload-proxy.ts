@@ -64,7 +64,7 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
   const credentials = new ProxyCredentials(options, log);
   const server = https.createServer({
     ...SERVER_LIMITS,
-    ...credentials.serving().pem,
+    ...credentials.serverOptions,
     SNICallback: (name, use) => use(null, credentials.serving(name).context),
   });
   const proxy = new UploadProxy(options, credentials, limitConnections(server, MAX_CONNECTIONS));
@@ -78,7 +78,7 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
   });
   // Node's own reply leaves the connection open for the rest of the body, which would delay the exit.
   server.on("checkExpectation", (_, response) => reply(response, 417, "unknown expectation", { connection: "close" }));
-  using _ = credentials.watch(() => server.setSecureContext(credentials.serving().pem));
+  using _ = credentials.watch(() => server.setSecureContext(credentials.serverOptions));
   const isReady = (): boolean => server.listening;
   const probes =
     probePort === undefined ? undefined : await serveHealth({ port: probePort, isReady, metrics: proxy.metrics });

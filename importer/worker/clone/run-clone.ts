@@ -1,10 +1,11 @@
 /**
  * The programs of the copy strategy: one pod that mounts both volumes, or a sender and a receiver.
  */
+import { tlsProfileOptions } from "../../contract/tls-profile.ts";
 import type { Worker } from "../run-worker.ts";
 import type { TaskOptions } from "../task.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
-import { readConfig } from "../../contract/config.ts";
+import { readConfig, tlsProfileOf } from "../../contract/config.ts";
 import { diskFit } from "../disk-fit.ts";
 import { VolumeReceiver } from "./receive-volume.ts";
 import { KEEP_ALIVE_MS, SenderConnection } from "./sender-connection.ts";
@@ -60,10 +61,11 @@ async function* localFrames({ source, content }: TaskOptions): AsyncGenerator<Ui
 }
 
 /** Without `options.once` it serves the volume until the pod is deleted, since the receiver may restart. */
-export async function runCloneSource({ log, signal }: Worker, options: TaskOptions): Promise<TerminationMessage> {
+export async function runCloneSource({ env, log, signal }: Worker, options: TaskOptions): Promise<TerminationMessage> {
   const { handshakeTimeout } = SERVER_LIMITS;
   let current: TLSSocket | undefined;
-  const server = tls.createServer({ ...readCredentials(options), requestCert: true, handshakeTimeout }, (socket) => {
+  const security = { ...readCredentials(options), ...tlsProfileOptions(tlsProfileOf(env)) };
+  const server = tls.createServer({ ...security, requestCert: true, handshakeTimeout }, (socket) => {
     socket.on("error", () => undefined);
     if (!isPeer(socket, workerIdentity("receiver", options.uid))) {
       log.warn("refused a client that is not this clone's receiver", { address: socket.remoteAddress });

@@ -1,11 +1,12 @@
 /**
  * The upload worker: an HTTPS server for the proxy, which accepts uploads until one succeeds.
  */
+import { tlsProfileOptions } from "../../contract/tls-profile.ts";
 import { diskFirmware } from "../disk-firmware.ts";
 import type { Worker } from "../run-worker.ts";
 import type { TaskOptions } from "../task.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
-import { readConfig, unpacksArchive } from "../../contract/config.ts";
+import { readConfig, unpacksArchive, tlsProfileOf } from "../../contract/config.ts";
 import { diskFit } from "../disk-fit.ts";
 import { UploadSlot } from "./upload-slot.ts";
 import { readCredentials } from "../task.ts";
@@ -36,7 +37,12 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
   const config = readConfig(env);
   const slot = new UploadSlot(worker);
   // Clients without a certificate get as far as /healthz.
-  const tlsOptions = { ...readCredentials(options), requestCert: true, rejectUnauthorized: false };
+  const tlsOptions = {
+    ...readCredentials(options),
+    ...tlsProfileOptions(tlsProfileOf(env)),
+    requestCert: true,
+    rejectUnauthorized: false,
+  };
   const server = https.createServer({ ...SERVER_LIMITS, ...tlsOptions }, (_, response) => {
     response.on("finish", () => void (server.listening || setImmediate(() => server.closeIdleConnections())));
     serve(response, slot, config).catch((error: unknown) => {

@@ -7,6 +7,7 @@ import { isIP } from "node:net";
 import { describe, it } from "node:test";
 import { CONFIG_MAP, DEPLOYMENT, INGRESS, ROUTE, SERVICE } from "../../../controller/api/kinds.ts";
 import { isWrite, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { cdiConfig, dataVolume } from "../../support/cluster/objects.ts";
 import { startController, until } from "../../support/cluster/run-controller.ts";
 import { manualClock } from "../../support/fakes/manual-clock.ts";
 
@@ -108,6 +109,25 @@ describe("the CDI object's status", () => {
       await advanceUntil(() => server.calls.slice(from).filter(({ kind }) => kind === "Deployment").length >= 6);
       await controller.stop();
       assert.deepEqual(server.calls.slice(from).filter(isWrite), []);
+    });
+  });
+});
+
+describe("the TLS profile", () => {
+  it("reaches the proxy's Secret and new workers", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const value = '{"type":"Modern"}';
+      server.create(cdiConfig({ tlsSecurityProfile: JSON.parse(value) }));
+      server.create(dataVolume());
+      const controller = startController(server.connect());
+      const worker = () => server.calls.find(({ verb, kind }) => verb === "create" && kind === "Pod")?.body;
+      await until(
+        () => worker() !== undefined,
+        () => "no worker",
+      );
+      await controller.stop();
+      assert.deepEqual(worker().spec.containers[0].env.at(-1), { name: "DECANT_TLS_PROFILE", value });
+      assert.equal(atob(server.find("Secret", "decant-upload-proxy", "decant").data["tls-profile.json"]), value);
     });
   });
 });

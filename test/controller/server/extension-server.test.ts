@@ -13,10 +13,11 @@ import { Keyring } from "../../../controller/pki/keyring.ts";
 import { verifyUploadToken } from "../../../controller/pki/tokens.ts";
 import { ExtensionServer } from "../../../controller/server/extension-server.ts";
 import { withFakeCluster } from "../../support/cluster/fake-cluster.ts";
-import { NAME, NAMESPACE, claim, settings } from "../../support/cluster/objects.ts";
+import { NAME, NAMESPACE, cdiConfig, claim, settings } from "../../support/cluster/objects.ts";
 import { silentLog } from "../../support/cluster/silent-log.ts";
 import { makeAuthority, makeIntermediateAuthority } from "../../support/servers/certificates.ts";
 import { openIdle } from "../../support/servers/idle-connections.ts";
+import { TLS_12, shakesHands } from "../../support/servers/tls-handshake.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
@@ -72,11 +73,20 @@ async function withServer(use, configured = {}) {
       const [response] = await once(open(path, options).end(body), "response");
       return { status: response.statusCode, body: JSON.parse(await readText({ body: response }, 1e6)) };
     };
-    await use({ server, keyring, frontCa, port, open, post }).finally(() => api.close());
+    await use({ api, server, keyring, frontCa, port, open, post }).finally(() => api.close());
   });
 }
 
 describe("ExtensionServer", () => {
+  it("follows the TLS profile", async () => {
+    await withServer(async ({ api, server, port }) => {
+      assert.ok(await shakesHands(port, TLS_12));
+      server.create(cdiConfig({ tlsSecurityProfile: { type: "Modern" } }));
+      await api.refresh();
+      assert.deepEqual([await shakesHands(port, TLS_12), await shakesHands(port)], [false, true]);
+    });
+  });
+
   it("keeps an idle connection for longer than the API server's 90 seconds", async () => {
     await withServer(async ({ open }) => {
       const [response] = await once(open("/admit", { headers: { connection: "keep-alive" } }).end("{}"), "response");

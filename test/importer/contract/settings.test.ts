@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { allowsNodeIdentity, readConfig, reportsTerminalErrors } from "../../../importer/contract/config.ts";
+import {
+  allowsNodeIdentity,
+  readConfig,
+  reportsTerminalErrors,
+  tlsProfileOf,
+} from "../../../importer/contract/config.ts";
 import { settings } from "../../../importer/contract/settings.ts";
 import { workerPaths } from "../../../importer/worker/paths.ts";
 
@@ -23,6 +28,7 @@ describe("settings", () => {
     workerPaths(env);
     reportsTerminalErrors(env);
     allowsNodeIdentity(env);
+    tlsProfileOf(env);
     const upperCase = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"];
     for (const name of upperCase) assert.ok(read.delete(name), name);
     assert.ok(read.delete("IMPORTER_EXTRA_HEADER_0"));

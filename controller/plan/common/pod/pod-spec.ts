@@ -29,9 +29,12 @@ export function podSpec(
   { config, settings }: ClusterFacts,
 ): Pod["spec"] {
   const { containers, initContainers = [] } = parts;
+  const profile = config?.spec.tlsSecurityProfile;
+  const tlsProfile = profile && { name: "DECANT_TLS_PROFILE", value: JSON.stringify(profile) };
   const finish = (container: Container): Container => ({
     imagePullPolicy: settings.imagePullPolicy,
     ...container,
+    ...(tlsProfile && { env: [...(container.env ?? []), tlsProfile] }),
     terminationMessagePolicy: "FallbackToLogsOnError",
     securityContext: {
       capabilities: { drop: ["ALL"] },

@@ -39,6 +39,12 @@ describe("status throttling while the work queue is backlogged", () => {
       return { ...running, metadata: { ...running.metadata, creationTimestamp } };
     };
     assert.equal(first(age(5000)), 25_000);
+    const before = { conditions: [{ type: "Ready", status: "False" }] } as const;
+    assert.equal(
+      throttleDelayMs(viewOf({ target: age(5000), cluster }, { before }), "Pending"),
+      25_000,
+      "the CRD's default",
+    );
     assert.equal(first(age(30_000)), undefined);
     assert.equal(first(notYetCreated(running)), 30_000);
     assert.equal(first(undefined), undefined, "a missing PVC is reported at once");

@@ -1,0 +1,68 @@
+/**
+ * tlsSecurityProfile in real handshakes with the upload proxy and the workers.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { TLS_PROFILE_FILE } from "../../importer/contract/tls-profile.ts";
+import { startMetricsServer } from "../../importer/worker/metrics-server.ts";
+import { withUploadCluster } from "../support/cluster/upload-cluster.ts";
+import { until } from "../support/process/start-decant.ts";
+import { TLS_12, shakesHands } from "../support/servers/tls-handshake.ts";
+import { requireTools } from "../support/tools.ts";
+
+const [CBC, GCM] = ["ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-AES128-GCM-SHA256"];
+const CLIENTS = {
+  cbc: { ...TLS_12, ciphers: CBC },
+  gcm: { ...TLS_12, ciphers: GCM },
+  x25519: { minVersion: "TLSv1.3", ecdhCurve: "X25519" },
+  p384: { minVersion: "TLSv1.3", ecdhCurve: "secp384r1" },
+} as const;
+const custom = (fields) => ({ type: "Custom", custom: fields });
+
+describe("a TLS profile", { skip: requireTools("openssl") }, () => {
+  for (const [profile, expected] of [
+    [undefined, "cbc gcm x25519 p384"],
+    [{ type: "Old" }, "cbc gcm x25519 p384"],
+    [{ type: "Intermediate" }, "gcm x25519 p384"],
+    [{ type: "Modern" }, "x25519 p384"],
+    [custom({ ciphers: [CBC, "typo"] }), "cbc x25519 p384"],
+    [custom({ ciphers: [CBC], minTLSVersion: "VersionTLS13" }), "x25519 p384"],
+    [
+      custom({ ciphers: 1, groups: ["secp384r1", "secp256r1", "X25519MLKEM768", "SecP384r1MLKEM1024", "typo"] }),
+      "p384",
+    ],
+  ] as const) {
+    const tlsProfile = JSON.stringify(profile);
+    it(`${tlsProfile} admits ${expected}`, async (t) => {
+      const server = await startMetricsServer({
+        port: 0,
+        ownerUid: "1",
+        tlsProfile,
+        progress: () => ({ done: 0, total: 1 }),
+      });
+      t.after(async () => await server.close());
+      const admitted = [];
+      for (const [name, options] of Object.entries(CLIENTS))
+        if (await shakesHands(server.port, options)) admitted.push(name);
+      assert.equal(admitted.join(" "), expected);
+    });
+  }
+
+  it("applies to a running proxy, an upload worker and a clone's sender", async () => {
+    await withUploadCluster(async (cluster) => {
+      const { site, identity, proxyPort } = cluster;
+      const env = { DECANT_TLS_PROFILE: '{"type":"Modern"}' };
+      assert.ok(await shakesHands(proxyPort, TLS_12));
+      fs.writeFileSync(path.join(identity.directory, TLS_PROFILE_FILE), env.DECANT_TLS_PROFILE);
+      await until(() => cluster.proxy.log().includes("reloaded"));
+      const workers = [await cluster.startWorker(env), await site.sender(site.directory(), "disk", { env })];
+      for (const port of [proxyPort, ...workers.map((one) => one.port)])
+        assert.deepEqual(
+          [await shakesHands(port, { ...identity, ...TLS_12 }), await shakesHands(port, identity)],
+          [false, true],
+        );
+    });
+  });
+});
