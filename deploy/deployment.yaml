@@ -74,6 +74,7 @@ spec:
               path: /readyz
               port: metrics
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
             limits:
               memory: 512Mi

@@ -151,7 +151,10 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
         ? apiProblem
         : "has no CA bundle yet";
   const served = (name: string, problem: string | undefined): Check => {
-    const remedy = problem === "not installed" ? install : `${logs}. The API server must reach them on port 8443`;
+    const remedy =
+      problem === "not installed"
+        ? install
+        : `${logs}. The API server must reach them on port 8443, or the chart's controller.apiPort`;
     return { name, found: problem ?? "available", remedy: problem && remedy };
   };
   const cdis = await listAll(client, CACHED_KINDS.CDI);

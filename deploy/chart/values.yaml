@@ -15,6 +15,12 @@ controller:
   # Flags of `decant controller` in camel case: maxImports, maxImportsPerNode, maxClones, restartTerminalErrors, workerImage,
   # allowNodeIdentity, maxMeasuredSize (a string such as 2Ti), peerNamespaces (a list) and verbosity.
   flags: {}
+  # For an API server that cannot reach pods. Each replica then needs a node on which both ports are free.
+  hostNetwork: false
+  # Of the webhook and the token API.
+  apiPort: 8443
+  # Of the probes and metrics, also of the upload proxy's, since one Service lists both.
+  metricsPort: 8080
   # The permissions that importProxy.trustedCAProxy of CDIConfig needs.
   proxyCaRole: true
   resources:

@@ -148,6 +148,33 @@ describe("the chart", { skip }, () => {
     assert.deepEqual(kinds, ["TLSRoute"]);
   });
 
+  it("puts the controller on the host's network, with ports that its Services and policy follow", async () => {
+    const objects = await render({
+      controller: { hostNetwork: true, apiPort: 9443, metricsPort: 9480 },
+      networkPolicies: { enabled: true },
+    });
+    const podOf = (name: string) => find(objects, "Deployment", name).spec.template.spec;
+    assert.partialDeepStrictEqual(podOf("decant-controller"), {
+      hostNetwork: true,
+      containers: [{ args: ["--metrics-port=9480", "--api-port=9443"] }],
+    });
+    for (const [service, name, port] of [
+      ["decant-api", "decant-controller", 9443],
+      ["decant-metrics", "decant-controller", 9480],
+      ["decant-metrics", "decant-upload-proxy", 9480],
+    ] as const) {
+      const [{ port: served, targetPort = served }] = find(objects, "Service", service).spec.ports;
+      const [{ ports, livenessProbe, readinessProbe }] = podOf(name).containers;
+      assert.equal(ports.find((one) => [one.name, one.containerPort].includes(targetPort)).containerPort, port);
+      assert.ok(find(objects, "NetworkPolicy", name).spec.ingress.some((rule) => rule.ports[0].port === port));
+      assert.deepEqual([livenessProbe.timeoutSeconds, readinessProbe.timeoutSeconds], [5, 5]);
+    }
+    assert.deepEqual(
+      await render({ controller: { hostNetwork: null, apiPort: null, metricsPort: null } }),
+      await render({}),
+    );
+  });
+
   it("takes reused values that lack the gateway and the load balancer", async () => {
     assert.deepEqual(await render({ uploadProxy: { url: null, gateway: null, loadBalancer: null } }), await render({}));
   });

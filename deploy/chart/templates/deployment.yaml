@@ -9,6 +9,11 @@ metadata:
 spec:
   # One is the leader. Both serve the webhook and the token API.
   replicas: {{ .Values.controller.replicas }}
+  {{- if .Values.controller.hostNetwork }}
+  # A new pod may need the ports of an old one.
+  strategy:
+    rollingUpdate: { maxSurge: 0, maxUnavailable: 1 }
+  {{- end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: decant
@@ -22,10 +27,14 @@ spec:
         cdi.kubevirt.io: cdi-deployment
       annotations:
         prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
+        prometheus.io/port: "{{ .Values.controller.metricsPort | default 8080 | int }}"
     spec:
       serviceAccountName: decant-controller
       enableServiceLinks: false
+      {{- if .Values.controller.hostNetwork }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
       {{- include "decant.pod" (list . .Values.controller "controller") | nindent 6 }}
       securityContext:
         runAsNonRoot: true
@@ -36,8 +45,8 @@ spec:
           {{- include "decant.image" . | nindent 10 }}
           command: [/usr/bin/decant, controller]
           args:
-            - --metrics-port=8080
-            - --api-port=8443
+            - --metrics-port={{ .Values.controller.metricsPort | default 8080 | int }}
+            - --api-port={{ .Values.controller.apiPort | default 8443 | int }}
             {{- with .Values.image.pullPolicy }}
             - --image-pull-policy={{ . }}
             {{- end }}
@@ -58,9 +67,9 @@ spec:
                   fieldPath: metadata.name
           ports:
             - name: metrics
-              containerPort: 8080
+              containerPort: {{ .Values.controller.metricsPort | default 8080 | int }}
             - name: api
-              containerPort: 8443
+              containerPort: {{ .Values.controller.apiPort | default 8443 | int }}
           livenessProbe:
             httpGet:
               path: /healthz
@@ -72,6 +81,7 @@ spec:
               path: /readyz
               port: metrics
             periodSeconds: 5
+            timeoutSeconds: 5
           resources:
             {{- toYaml .Values.controller.resources | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError

@@ -14,4 +14,4 @@ spec:
     app.kubernetes.io/name: decant
   ports:
     - name: metrics
-      port: 8080
+      port: {{ .Values.controller.metricsPort | default 8080 | int }}

@@ -2,6 +2,7 @@
 {{- if .enabled }}
 {{- /* The API server calls the controller, and no selector can name it. */}}
 {{- range $component, $clients := dict "controller" list "upload-proxy" .uploadsFrom }}
+{{- $ports := ternary $.Values.controller dict (eq $component "controller") }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -16,11 +17,11 @@ spec:
       {{- include "decant.labels" $component | nindent 6 }}
   policyTypes: [Ingress, Egress]
   ingress:
-    - ports: [{ port: 8443 }]
+    - ports: [{ port: {{ $ports.apiPort | default 8443 | int }} }]
       {{- with $clients }}
       from: {{ toJson . }}
       {{- end }}
-    - ports: [{ port: 8080 }]
+    - ports: [{ port: {{ $.Values.controller.metricsPort | default 8080 | int }} }]
       {{- with $policies.metricsFrom }}
       from: {{ toJson . }}
       {{- end }}

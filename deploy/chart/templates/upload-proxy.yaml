@@ -93,7 +93,7 @@ spec:
         cdi.kubevirt.io: cdi-uploadproxy
       annotations:
         prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
+        prometheus.io/port: "{{ .Values.controller.metricsPort | default 8080 | int }}"
     spec:
       serviceAccountName: decant-upload-proxy
       enableServiceLinks: false
@@ -109,12 +109,12 @@ spec:
         - name: upload-proxy
           {{- include "decant.image" . | nindent 10 }}
           command: [/usr/bin/decant, upload-proxy]
-          args: [--probe-port=8080]
+          args: [--probe-port={{ .Values.controller.metricsPort | default 8080 | int }}]
           ports:
             - name: https
               containerPort: 8443
             - name: probes
-              containerPort: 8080
+              containerPort: {{ .Values.controller.metricsPort | default 8080 | int }}
           livenessProbe:
             httpGet:
               path: /healthz
