@@ -26,6 +26,7 @@ export interface RegistrySource {
   readonly secretRef?: string;
   readonly certConfigMap?: string;
   readonly platform?: { readonly architecture?: string };
+  readonly layer?: { readonly matchAnnotations?: Readonly<Record<string, string>> };
 }
 
 export interface ImageioSource {

@@ -177,6 +177,8 @@ export const ANNOTATIONS = {
   /** Override the image format and the archive member that the worker would detect. */
   format: "decant.dev/format",
   member: "decant.dev/member",
+  /** On the PVC to fill: source.registry.layer.matchAnnotations as JSON. */
+  importRegistryLayer: "decant.dev/layer",
   /** Paths of qcow2 overlays, relative to the source's URL. */
   overlays: "decant.dev/overlays",
   /** Seconds without data before a worker gives up a connection. */

@@ -1,8 +1,9 @@
 /**
  * Where data comes from: the sources of a DataVolume and of a VolumeImportSource, and the rules for each.
  */
+import { MAX_LAYER_ANNOTATIONS } from "../../importer/contract/layer-selector.ts";
 import { countOf, nonEmptyString, isTrue } from "./cel.ts";
-import { MAX_URL, flag, list, nameOf, object, oneOf, text } from "./schema.ts";
+import { MAX_URL, flag, list, map, nameOf, object, oneOf, text } from "./schema.ts";
 import type { Rule, Schema } from "./schema.ts";
 import { immutable } from "./unchanged.ts";
 
@@ -66,6 +67,23 @@ const gcs = object(
   { description: "From Google Cloud Storage.", required: ["url"] },
 );
 
+const layer = object(
+  {
+    matchAnnotations: map(text("An annotation's value."), "Annotations that exactly one layer must have.", {
+      maxProperties: MAX_LAYER_ANNOTATIONS,
+    }),
+  },
+  {
+    description: "Selects a volume of a virtual machine that KubeVirt has exported as an OCI artifact.",
+    rules: [
+      {
+        rule: "has(self.matchAnnotations) && size(self.matchAnnotations) > 0 && !('' in self.matchAnnotations)",
+        message: "give at least one annotation in matchAnnotations, and no empty key",
+      },
+    ],
+  },
+);
+
 const registry = object(
   {
     url: text("docker://host/image:tag, or oci-archive:path.", { maxLength: MAX_URL, rules: [isRegistryUrl] }),
@@ -73,6 +91,7 @@ const registry = object(
     pullMethod: oneOf(["pod", "node"], "Whether the worker pulls the image (pod, the default), or the node does."),
     secretRef,
     certConfigMap,
+    layer: immutable(layer),
     platform: immutable(
       object(
         { architecture: text("The image's architecture, such as amd64.") },
@@ -87,6 +106,10 @@ const registry = object(
       {
         rule: "!has(self.imageStream) || (has(self.pullMethod) && self.pullMethod == 'node')",
         message: "set pullMethod to node for an imageStream",
+      },
+      {
+        rule: "!has(self.layer) || !has(self.pullMethod) || self.pullMethod != 'node'",
+        message: "leave pullMethod out with layer: a node cannot pull an artifact",
       },
     ],
   },

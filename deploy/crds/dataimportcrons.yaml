@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-02f895d29a55
+    decant.dev/schema: 5000-3b15ef777b82
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -229,6 +229,23 @@ spec:
                                   type: string
                                   description: A ConfigMap in the same namespace with CA certificates to trust.
                                   maxLength: 253
+                                layer:
+                                  type: object
+                                  description: Selects a volume of a virtual machine that KubeVirt has exported as an OCI artifact.
+                                  properties:
+                                    matchAnnotations:
+                                      type: object
+                                      description: Annotations that exactly one layer must have.
+                                      maxProperties: 16
+                                      additionalProperties:
+                                        type: string
+                                        description: An annotation's value.
+                                        maxLength: 4096
+                                  x-kubernetes-validations:
+                                    - rule: has(self.matchAnnotations) && size(self.matchAnnotations) > 0 && !('' in self.matchAnnotations)
+                                      message: give at least one annotation in matchAnnotations, and no empty key
+                                    - rule: "self == oldSelf || ((has(self.matchAnnotations) && has(oldSelf.matchAnnotations) ? self.matchAnnotations == oldSelf.matchAnnotations : (!has(self.matchAnnotations) || size(self.matchAnnotations) == 0) && (!has(oldSelf.matchAnnotations) || size(oldSelf.matchAnnotations) == 0)))"
+                                      message: the spec cannot be changed; delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again
                                 platform:
                                   type: object
                                   description: Selects an image from a multi-platform index.
@@ -246,7 +263,9 @@ spec:
                                   message: give exactly one of url and imageStream
                                 - rule: "!has(self.imageStream) || (has(self.pullMethod) && self.pullMethod == 'node')"
                                   message: set pullMethod to node for an imageStream
-                                - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.imageStream) && has(oldSelf.imageStream) ? self.imageStream == oldSelf.imageStream : (!has(self.imageStream) || self.imageStream == '') && (!has(oldSelf.imageStream) || oldSelf.imageStream == '')) && (has(self.pullMethod) && has(oldSelf.pullMethod) ? self.pullMethod == oldSelf.pullMethod : (!has(self.pullMethod) || self.pullMethod == '') && (!has(oldSelf.pullMethod) || oldSelf.pullMethod == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && has(self.platform) == has(oldSelf.platform))"
+                                - rule: "!has(self.layer) || !has(self.pullMethod) || self.pullMethod != 'node'"
+                                  message: "leave pullMethod out with layer: a node cannot pull an artifact"
+                                - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.imageStream) && has(oldSelf.imageStream) ? self.imageStream == oldSelf.imageStream : (!has(self.imageStream) || self.imageStream == '') && (!has(oldSelf.imageStream) || oldSelf.imageStream == '')) && (has(self.pullMethod) && has(oldSelf.pullMethod) ? self.pullMethod == oldSelf.pullMethod : (!has(self.pullMethod) || self.pullMethod == '') && (!has(oldSelf.pullMethod) || oldSelf.pullMethod == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && has(self.layer) == has(oldSelf.layer) && has(self.platform) == has(oldSelf.platform))"
                                   message: the spec cannot be changed; delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again
                             blank:
                               type: object

@@ -9,6 +9,7 @@
 import { parseChecksum } from "../io/checksum.ts";
 import type { Checksum } from "../io/checksum.ts";
 import { UsageError } from "../errors.ts";
+import { LAYER_SUFFIX } from "./layer-selector.ts";
 import { OVERLAYS_SUFFIX } from "./overlay-list.ts";
 import { quantityInBytes } from "./quantity.ts";
 import { settings } from "./settings.ts";
@@ -64,6 +65,8 @@ export interface WorkerConfig {
   readonly member: string | undefined;
   /** Unvalidated: the list of paths. */
   readonly overlays: string | undefined;
+  /** Unvalidated: the selector of an artifact's layer. */
+  readonly layer: string | undefined;
   readonly architecture: string | undefined;
   readonly nodePull: boolean;
   readonly readyFile: string | undefined;
@@ -118,7 +121,9 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
   const text = (name: SettingName): string => env[name] ?? "";
   const given = (name: SettingName): string | undefined => (text(name) === "" ? undefined : text(name));
   const overlays = given("DECANT_OVERLAYS");
-  const named = text("IMPORTER_SOURCE");
+  const layer = given("DECANT_LAYER");
+  const selectsLayer = layer !== undefined && text("IMPORTER_SOURCE") === `registry${LAYER_SUFFIX}`;
+  const named = selectsLayer ? "registry" : text("IMPORTER_SOURCE");
   const source =
     overlays !== undefined && named.endsWith(OVERLAYS_SUFFIX) ? named.slice(0, -OVERLAYS_SUFFIX.length) : named;
   // `echo` ends a Secret's value with a newline. Spaces may belong to a password, but never to an S3 key.
@@ -153,6 +158,7 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
     format: given("DECANT_FORMAT")?.trim().toLowerCase(),
     member: given("DECANT_MEMBER"),
     overlays,
+    layer,
     architecture: given("IMPORTER_REGISTRY_IMAGE_ARCHITECTURE"),
     nodePull: text("IMPORTER_PULL_METHOD") === "node",
     readyFile: given("IMPORTER_READY_FILE"),

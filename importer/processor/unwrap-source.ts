@@ -44,6 +44,7 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
     format: source.format ?? given.format,
     name: source.name,
     verbatim: source.isGuestDisk === true,
+    verbatimOnceDecoded: source.compressesGuestDisk === true && (given.format ?? "raw") === "raw",
   };
   const { asOneStream, wrapStream } = options;
   const { download } = source;

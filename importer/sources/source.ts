@@ -62,6 +62,8 @@ interface HttpCapability {
 interface ContainerCapability {
   /** `--member`, or the start of its path, if that has selected these bytes. The rest applies to an archive in them. */
   readonly selectedBy?: string | undefined;
+  /** Under one layer of compression are a guest's own bytes, which may start like any image or archive. */
+  readonly compressesGuestDisk?: boolean;
   /** `NAME=value` entries from the configuration of a container image. */
   readonly environment?: readonly string[];
   /**

@@ -40,6 +40,8 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions
   readonly archives: boolean;
   /** The bytes are a guest's own: nothing is unwrapped or detected. */
   readonly verbatim?: boolean;
+  /** The same, after the first decompression. */
+  readonly verbatimOnceDecoded?: boolean;
   /** Set when unpacking a tree of files: only compression is removed, and the tar reader validates the rest. */
   readonly isTree?: boolean;
   /** Closing it cancels the search for a member. */
@@ -155,6 +157,7 @@ export async function unwrapStream(
       addWrapper(found, wrapper);
       if ("decode" in wrapper) {
         bytes = wrapper.decode(stream, decoding);
+        if (options.verbatimOnceDecoded === true) options = { ...options, verbatim: true };
         continue;
       }
       const reading = { ...(openIndex && { randomAccess: () => openIndex("required") }), decoding };

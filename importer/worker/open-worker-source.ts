@@ -1,6 +1,7 @@
 /**
  * Translates the worker's configuration into options of the source registry.
  */
+import { parseLayerSelector } from "../contract/layer-selector.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { allowsNodeIdentity, requireChecksum, requireEndpoint } from "../contract/config.ts";
 import type { Environment, SourceKind, WorkerConfig } from "../contract/config.ts";
@@ -139,6 +140,7 @@ export function workerSourceOptions(
     registry: {
       pullSecret: secretKey,
       member: config.member,
+      layer: config.layer === undefined ? undefined : parseLayerSelector(config.layer),
       architecture: config.architecture,
       insecure: config.insecureTls,
       decoding,

@@ -50,13 +50,14 @@ function sourceAnnotations(source: ImportSource): OptionalAnnotations | undefine
   if (s3 !== undefined) return endpointAnnotations("s3", s3);
   if (gcs !== undefined) return endpointAnnotations("gcs", gcs);
   if (registry !== undefined) {
-    const { url, imageStream, pullMethod, platform } = registry;
+    const { url, imageStream, pullMethod, platform, layer } = registry;
     const byUrl = url !== undefined && url !== "";
     return {
       ...endpointAnnotations("registry", { ...registry, url: byUrl ? url : imageStream }),
       [ANNOTATIONS.importRegistryImageStream]: onlyTrue(!byUrl),
       [ANNOTATIONS.importRegistryMethod]: pullMethod,
       [ANNOTATIONS.importRegistryArchitecture]: platform?.architecture,
+      [ANNOTATIONS.importRegistryLayer]: layer && JSON.stringify(layer.matchAnnotations ?? {}),
     };
   }
   if (blank !== undefined) return { [ANNOTATIONS.importSource]: "none" };

@@ -34,6 +34,7 @@ import { isSelected } from "./select-descriptor.ts";
 import { storedLogin } from "./stored-login.ts";
 import type { RegistryLogin } from "./token-auth.ts";
 import { VerifiedStream } from "./verified-stream.ts";
+import { ignoredVolumes, isVolume, matchLayer } from "./vm-artifact.ts";
 import type { Source } from "../source.ts";
 import { withAmbientCredentials } from "../ambient-credentials.ts";
 
@@ -50,6 +51,8 @@ export interface ContainerImageOptions {
   readonly insecure?: boolean;
   /** Selects one of several files: a name or path in an image, or a digest or annotation of a blob. */
   readonly member?: string | undefined;
+  /** Selects a volume of a VM's artifact by its layer's annotations. */
+  readonly layer?: Readonly<Record<string, string>> | undefined;
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -171,7 +174,8 @@ async function openManifest(
   options: ContainerImageOptions,
 ): Promise<ContainerImage> {
   try {
-    if (!isArtifact(manifest)) return await openImage(store, manifest, reference, options);
+    if (options.layer === undefined && !isArtifact(manifest))
+      return await openImage(store, manifest, reference, options);
   } catch (error) {
     if (!isNotALayer(error) || !hasOnlyTitledBlobs(manifest)) throw error;
   }
@@ -190,12 +194,21 @@ async function openArtifact(
   options: ContainerImageOptions,
 ): Promise<ContainerImage> {
   const selectedBy = selectorsOf(options.member).find((one) => manifest.layers.some((blob) => isSelected(blob, one)));
-  const descriptor = await findBlob(store, manifest, selectedBy ?? options.member, decodingOf(options));
+  const { layer, member } = options;
+  const descriptor = layer
+    ? matchLayer(manifest, layer)
+    : await findBlob(store, manifest, selectedBy ?? member, decodingOf(options));
   const { digest, size } = descriptor;
   const blob = await store.blob(descriptor);
   const stream = new VerifiedStream(blob.stream, { digest, size, what: `blob ${digest.text}` });
   const source = sourceOf(store, reference, { size, stream, config: NO_CONFIG, resumes: () => blob.resumes() });
-  return { ...source, selectedBy };
+  const warnings = (layer ?? member) === undefined ? ignoredVolumes(manifest, descriptor) : [];
+  return {
+    ...source,
+    selectedBy,
+    compressesGuestDisk: isVolume(descriptor),
+    choiceWarnings: () => Promise.resolve(warnings),
+  };
 }
 
 async function openImage(

@@ -27,6 +27,7 @@ const CLONE = { pvc: { namespace: "golden", name: "fedora" } };
 const SNAPSHOT_REFERENCE = { apiGroup: "snapshot.storage.k8s.io", kind: "VolumeSnapshot", name: "yesterday" };
 const IMAGEIO = { url: "https://engine.example.org/", diskId: "1", secretRef: "engine", certConfigMap: "engine" };
 const REGISTRY = { registry: { url: "docker://registry.example.org:5000/fedora:41" } };
+const LAYER = { matchAnnotations: { "io.kubevirt.disk.name": "data" } };
 const CHECKPOINTS = [{ previous: "", current: "one" }];
 
 /** Of objects with a source like a DataVolume's. */
@@ -96,6 +97,20 @@ function sourceCases(kind: string): readonly RuleCase[] {
         source({ registry: { pullMethod: "node" } }),
         source({ registry: { ...REGISTRY.registry, imageStream: "fedora", pullMethod: "node" } }),
       ],
+    },
+    {
+      kind,
+      says: "give at least one annotation in matchAnnotations, and no empty key",
+      good: [source({ registry: { ...REGISTRY.registry, layer: LAYER } })],
+      bad: [{}, { matchAnnotations: {} }, { matchAnnotations: { "": "a" } }].map((layer) =>
+        source({ registry: { ...REGISTRY.registry, layer } }),
+      ),
+    },
+    {
+      kind,
+      says: "leave pullMethod out with layer: a node cannot pull an artifact",
+      good: [source({ registry: { ...REGISTRY.registry, layer: LAYER, pullMethod: "pod" } })],
+      bad: [source({ registry: { ...REGISTRY.registry, layer: LAYER, pullMethod: "node" } })],
     },
     {
       kind,

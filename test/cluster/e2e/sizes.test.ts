@@ -8,7 +8,7 @@ import { capacityOf } from "../../../controller/plan/data-volume/target/claim-si
 import { MIB } from "../../../formats/bytes.ts";
 import { backupChain } from "../../support/builders/backup-chain.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
-import { buildImage, buildLayer, file } from "../../support/builders/container-image.ts";
+import { buildImage, buildLayer, buildVmArtifact, file } from "../../support/builders/container-image.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { runPod, volumeFile } from "../objects.ts";
@@ -49,10 +49,11 @@ describe("a DataVolume's size", { skip, concurrency: 3 }, () => {
     });
   });
 
-  it("is measured for a container image, with a pull secret and by node pull", async () => {
+  it("is measured for a container image, with a pull secret and by node pull, and for an artifact's layer", async () => {
     const login = "me:hunter2";
     const run = async ({ forPod, forNode, authority, push }) => {
       await push("disk", "v1", buildImage([buildLayer([file("disk/disk.img", DISK)])]));
+      await push("vm", "v1", buildVmArtifact({ root: baseDisk(8 * MIB), data: DISK }));
       await cluster.withNamespace(async (namespace) => {
         const imports = new Imports(cluster, namespace);
         const stringData = {
@@ -67,7 +68,9 @@ describe("a DataVolume's size", { skip, concurrency: 3 }, () => {
         const registry = { url: `${forPod}/disk:v1`, certConfigMap: "ca", secretRef: "pull" };
         await imports.start("by-pod", { registry }, SIZELESS_BLOCK);
         await imports.start("by-node", { registry: { url: `${forNode}/disk:v1`, pullMethod: "node" } }, SIZELESS_BLOCK);
-        for (const name of ["by-pod", "by-node"]) await assertBlockDisk(imports, name);
+        const layer = { matchAnnotations: { "io.kubevirt.disk.name": "data" } };
+        await imports.start("layer", { registry: { ...registry, url: `${forPod}/vm:v1`, layer } }, SIZELESS_BLOCK);
+        for (const name of ["by-pod", "by-node", "layer"]) await assertBlockDisk(imports, name);
       });
     };
     await withGuestRegistry(cluster, run, { login });

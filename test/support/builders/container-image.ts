@@ -71,6 +71,17 @@ export function buildArtifact(
   });
 }
 
+/** KubeVirt's export of a VM with these volumes. */
+export function buildVmArtifact(volumes: Readonly<Record<string, Buffer>>): BuiltImage {
+  const layers = Object.entries(volumes).map(([name, disk]) => ({
+    bytes: compress(disk, "zstd"),
+    diffId: "",
+    mediaType: "application/vnd.kubevirt.disk.raw+zstd",
+    annotations: { "io.kubevirt.disk.name": name, "io.kubevirt.disk.size": String(disk.length) },
+  }));
+  return buildArtifact(layers, { artifactType: "application/vnd.kubevirt.virtualmachine.v1" });
+}
+
 /** An index of images, each with fields of its descriptor. */
 export function buildIndex(
   images: readonly { readonly image: BuiltImage; readonly fields: Readonly<Record<string, unknown>> }[],

@@ -3,6 +3,7 @@
  * mounted file.
  * Kubernetes expands `$(NAME)` from other variables, including secrets, so each `$` in a user's value is escaped as `$$`.
  */
+import { LAYER_SUFFIX } from "../../../../importer/contract/layer-selector.ts";
 import { OVERLAYS_SUFFIX } from "../../../../importer/contract/overlay-list.ts";
 import type { Claim, EnvironmentVariable, Pod } from "../../../api/kube.ts";
 import { WORKER_ANNOTATIONS } from "../../../api/worker-annotations.ts";
@@ -72,10 +73,12 @@ export function hasOverrides({ spec }: Pod, overrides: Overrides, rows = WORKER_
 }
 
 export function sourceEnvironment(request: WorkerRequest, facts: ClusterFacts): readonly EnvironmentVariable[] {
-  const { nodePull, checkpoint, overlays } = request;
+  const { nodePull, checkpoint, overlays, layer } = request;
+  const suffix = (layer === undefined ? "" : LAYER_SUFFIX) + (overlays === undefined ? "" : OVERLAYS_SUFFIX);
   const proxy = facts.config?.status?.importProxy ?? {};
   return [
-    envVar("IMPORTER_SOURCE", (nodePull ? "http" : request.source) + (overlays === undefined ? "" : OVERLAYS_SUFFIX)),
+    envVar("IMPORTER_SOURCE", (nodePull ? "http" : request.source) + suffix),
+    ...(layer === undefined ? [] : [envVar("DECANT_LAYER", layer)]),
     envVar("IMPORTER_ENDPOINT", nodePull ? `http://localhost:${NODE_PULL_PORT}/disk.img` : request.endpoint),
     envVar("INSECURE_TLS", String(isInsecure(request, facts))),
     envVar("IMPORTER_DISK_ID", request.diskId),

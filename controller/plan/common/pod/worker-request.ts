@@ -3,6 +3,7 @@
  * as in CDI, and text is never interpreted.
  */
 import type { ContentType } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
 import { fingerprint } from "../../../api/fingerprint.ts";
 import { truncate } from "../../../api/truncate.ts";
 import type { Claim, KubeObject, StringMap } from "../../../api/kube.ts";
@@ -31,6 +32,8 @@ export interface WorkerRequest extends Overrides {
   /** The endpoint is the name of an OpenShift image stream. */
   readonly imageStream: boolean;
   readonly architecture: string;
+  /** JSON, which the worker checks. */
+  readonly layer?: string;
   readonly diskId: string;
   readonly uuid: string;
   readonly backingFile: string;
@@ -74,6 +77,7 @@ export function requestFrom(annotations: StringMap): WorkerRequest {
     nodePull: source === "registry" && (imageStream || given(ANNOTATIONS.importRegistryMethod) === "node"),
     imageStream,
     architecture: given(ANNOTATIONS.importRegistryArchitecture),
+    ...defined({ layer: optional(ANNOTATIONS.importRegistryLayer) }),
     diskId: given(ANNOTATIONS.importDiskId),
     uuid: given(ANNOTATIONS.importUuid),
     backingFile: given(ANNOTATIONS.importBackingFile),

@@ -1,0 +1,54 @@
+/**
+ * KubeVirt's export of a VM as an OCI artifact, which has one layer for each volume.
+ * @see KubeVirt's enhancement proposals 256 (export) and 395 (import)
+ */
+import { listed, quoted } from "../../../formats/archives/shown-names.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
+import { FormatError } from "../../../formats/errors.ts";
+import type { Descriptor, ImageManifest } from "./manifest.ts";
+import { nameOf } from "./select-descriptor.ts";
+
+const VOLUME_TYPE = "application/vnd.kubevirt.disk.raw+zstd";
+const VOLUME_NAME = "io.kubevirt.disk.name";
+
+export function isVolume({ mediaType }: Descriptor): boolean {
+  return mediaType === VOLUME_TYPE;
+}
+
+/** The one layer that has all these annotations. @throws FormatError */
+export function matchLayer({ layers }: ImageManifest, selector: Readonly<Record<string, string>>): Descriptor {
+  const pairs = Object.entries(selector);
+  const matches = layers.filter(({ annotations }) => pairs.every(([key, value]) => annotations[key] === value));
+  const wanted = listed(pairs.map(([key, value]) => `${key}=${value}`));
+  const [layer] = matches;
+  if (layer === undefined)
+    throw new FormatError(
+      "FORMAT_UNRECOGNISED",
+      `no layer has the annotations ${wanted}; the layers are ${listed(layers.map(volumeName))}`,
+    );
+  if (matches.length > 1)
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      `${matches.length} layers have the annotations ${wanted}: ${listed(matches.map(volumeName))}`,
+    );
+  if (isVolume(layer)) return layer;
+  throw new FormatError(
+    "FORMAT_UNSUPPORTED",
+    `the selected layer has the media type ${quoted(layer.mediaType)}, not ${VOLUME_TYPE}`,
+    {
+      remedy: "Select a file of any other image or artifact with --member NAME.",
+    },
+  );
+}
+
+/** For a layer that was chosen by its content. */
+export function ignoredVolumes({ layers }: ImageManifest, chosen: Descriptor): Warning[] {
+  const others = layers.filter((layer) => layer !== chosen && isVolume(layer)).map(volumeName);
+  if (others.length === 0) return [];
+  const message = `chose the volume ${quoted(volumeName(chosen))}, and ignored ${listed(others)}, which --member selects`;
+  return [{ code: "IMAGE_DISK_IGNORED", message }];
+}
+
+function volumeName(layer: Descriptor): string {
+  return layer.annotations[VOLUME_NAME] ?? nameOf(layer);
+}
