@@ -3,28 +3,55 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
 import { describe, it } from "node:test";
-import { capacityOf } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { awaitsNodeExpansion, capacityOf } from "../../../controller/plan/data-volume/target/claim-size.ts";
 import { MIB } from "../../../formats/bytes.ts";
 import { backupChain } from "../../support/builders/backup-chain.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { buildImage, buildLayer, buildVmArtifact, file } from "../../support/builders/container-image.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
+import { helm } from "../helm.ts";
 import { runPod, volumeFile } from "../objects.ts";
-import { CSI_WAIT } from "../setup/storage.ts";
+import { helmProgram } from "../programs.ts";
+import { CSI_IMMEDIATE, CSI_WAIT } from "../setup/storage.ts";
 import { clusterWithController } from "./controller.ts";
 import { withGuestRegistry } from "./guest-registry.ts";
 import { assertDisk } from "./import-objects.ts";
 import { conditionOf, Imports } from "./imports.ts";
 import { withServedImages } from "./served-images.ts";
 
-const skip = requireRunningCluster() || requireTools("nginx", "openssl", "docker-registry", "qemu-img", "xz");
+const skip =
+  requireRunningCluster() ||
+  requireTools("nginx", "openssl", "docker-registry", "qemu-img", "xz") ||
+  (await helmProgram()).skip;
 const DISK = baseDisk(24 * MIB);
 const SIZELESS_BLOCK = { size: "", volumeMode: "Block" };
 
 async function resize(imports, name, storage) {
   await imports.patch("datavolumes", name, { spec: { storage: { resources: { requests: { storage } } } } });
+}
+
+function writeDiskChart(folder, url) {
+  const resources = { requests: { storage: "{{ .Values.size }}" } };
+  const storage = {
+    storageClassName: CSI_IMMEDIATE,
+    accessModes: ["ReadWriteOnce"],
+    volumeMode: "Filesystem",
+    resources,
+  };
+  const disk = {
+    apiVersion: "cdi.kubevirt.io/v1beta1",
+    kind: "DataVolume",
+    metadata: { name: "disk" },
+    spec: { source: { http: { url } }, storage },
+  };
+  fs.mkdirSync(path.join(folder, "templates"));
+  fs.writeFileSync(path.join(folder, "Chart.yaml"), "{ apiVersion: v2, name: disk, version: 1.0.0 }");
+  fs.writeFileSync(path.join(folder, "templates", "disk.yaml"), JSON.stringify(disk));
 }
 
 describe("a DataVolume's size", { skip, concurrency: 3 }, () => {
@@ -74,6 +101,27 @@ describe("a DataVolume's size", { skip, concurrency: 3 }, () => {
       });
     };
     await withGuestRegistry(cluster, run, { login });
+  });
+
+  it("is raised and rolled back by Helm, and the guest's data stays", async () => {
+    await withServedImages(cluster, async ({ imports, write, urlOf }) => {
+      write("disk.raw", DISK);
+      const { namespace } = imports;
+      const release = async (...args) => await helm(cluster.kubeconfig, [...args, "-n", namespace, "--wait"]);
+      await withTemporaryFolder(async (chart) => {
+        writeDiskChart(chart, urlOf("disk.raw"));
+        await release("install", "vm", chart, "--set=size=48Mi");
+        assert.equal((await imports.until("disk", () => true)).status.phase, "Succeeded");
+        const script = "printf guest | dd of=/data/disk.img conv=notrunc";
+        await runPod(cluster, namespace, "guest", { script, folders: { "/data": "disk" } });
+        await release("upgrade", "vm", chart, "--set=size=100Mi");
+      });
+      await imports.untilClaim("disk", (one) => capacityOf(one) > 100 * MIB || awaitsNodeExpansion(one));
+      await release("rollback", "vm");
+      await imports.until("disk", (one) => conditionOf(one, "Ready").reason === "SizeKept");
+      await imports.holds("disk", Buffer.from(DISK).fill("guest", 0, 5));
+      await imports.untilClaim("disk", (one) => capacityOf(one) >= 106 * MIB);
+    });
   });
 
   it("is raised to fit the image, and then to expand the disk within a quota", async () => {
