@@ -270,3 +270,20 @@ describe("an upgrade from 4cb5162", () => {
     );
   });
 });
+
+describe("an upgrade from 0.4.0", () => {
+  it("resizes no PVC, restarts no pod and changes no status", async () => {
+    const cluster = await upgradedFrom("8ee90ca");
+    assert.equal(cluster.all("Pod").length, 4);
+    assert.deepEqual(
+      cluster.writes.filter((one) => !/over-quota|CDI/.test(one)),
+      [],
+    );
+  });
+
+  it("applies a size that a quota had held back", async () => {
+    const cluster = await upgradedFrom("8ee90ca");
+    assert.equal(cluster.find(PVC, TEAM, "over-quota").spec.resources.requests.storage, String(20 * 2 ** 30));
+    assert.equal(cluster.find("DataVolume", TEAM, "over-quota").status.appliedSize, undefined);
+  });
+});
