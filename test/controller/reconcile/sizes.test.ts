@@ -3,6 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { findCondition } from "../../../controller/plan/common/condition-times.ts";
 import { requestedBytes, volumeSizeOf } from "../../../controller/plan/data-volume/target/claim-size.ts";
@@ -390,6 +391,20 @@ describe("a lowered size", () => {
     const cluster = await importing("os", { storageClassName: WAITING_CSI_CLASS, ...sizePatch("20Ti") }, {});
     await edit(cluster, "2Gi");
     assert.equal(size(cluster), 2 * GIB);
+  });
+
+  it("is not inferred from a webhook that rounds PVCs up", async () => {
+    for (const generation of [1, 2]) {
+      const cluster = new SimulatedCluster();
+      const store = cluster.api.create.bind(cluster.api);
+      cluster.api.create = async (user, object) =>
+        await store(
+          user,
+          applyPatch(object, object.kind === PVC ? { spec: sizePatch("4Gi") } : { metadata: { generation } }),
+        );
+      await create(cluster, fromUrl("os"));
+      assert.deepEqual([await outcome(cluster), ready(cluster).reason], [done("os"), undefined]);
+    }
   });
 
   it("leaves a running import or upload alone", async () => {

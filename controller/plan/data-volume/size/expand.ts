@@ -52,12 +52,11 @@ function setRequest(draft: DataVolumeDraft, dataVolume: DataVolume, target: Clai
   draft.patch(target, { metadata: { annotations: sizeRecord(dataVolume) }, spec }, { checked: true });
 }
 
-/** The API server's message, if it has just rejected the PVC's new request. */
+/** The API server's message, if it has just rejected the expansion. */
 export function rejectedExpansion(observed: ObservedDataVolume): string | undefined {
   const { rejected, target, dataVolume, name } = observed;
   if (rejected?.do !== "patch" || rejected.kind !== target?.kind || rejected.name !== name) return undefined;
-  const edit = raisedSize(observed) ?? loweredSize(observed);
-  return dataVolume?.status?.phase === "Succeeded" && edit !== undefined ? rejected.message : undefined;
+  return dataVolume?.status?.phase === "Succeeded" && raisedSize(observed) !== undefined ? rejected.message : undefined;
 }
 
 /** Why a finished disk does not get its size, if it does not. */

@@ -31,7 +31,8 @@ export function raisedSize(observed: ObservedDataVolume): SizeEdit | undefined {
 /** Removing the size lowers it to 0. */
 export function loweredSize(observed: ObservedDataVolume): SizeEdit | undefined {
   const edit = sizesOf(observed);
-  if (edit === undefined) return undefined;
+  // If the spec was never edited, a user or an admission webhook has enlarged the PVC.
+  if (edit === undefined || edit.dataVolume.metadata.generation === 1) return undefined;
   const request = sizeRequest(edit.dataVolume);
   // CDI's PVCs have no record, even if they include an overhead or got their source's size.
   const isComparable = recordedSize(edit.target) !== undefined || (request > 0 && edit.wanted === request);
@@ -70,7 +71,11 @@ export function recordSize(draft: DataVolumeDraft): void {
 /** @param spec of a PVC that is being created for the DataVolume */
 export function sizeRecord(dataVolume: DataVolume, spec?: ClaimSpec): StringMap {
   const request = sizeRequest(dataVolume);
-  return spec !== undefined && requestedBytes(spec) === request ? {} : { [ANNOTATIONS.sizedFor]: String(request) };
+  // Without a record, a webhook that rounds the request up would look like another edit.
+  const isEdited = (dataVolume.metadata.generation ?? 1) > 1;
+  return spec !== undefined && requestedBytes(spec) === request && !isEdited
+    ? {}
+    : { [ANNOTATIONS.sizedFor]: String(request) };
 }
 
 /** In bytes; 0 without a size. */
