@@ -243,7 +243,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl") }, (
       const role = ["-f", path.join(EXAMPLES, "through-api-server.yaml")];
       await cluster.kubectl(["apply", ...role]);
       try {
-        const { status, output } = await upload(noise(0, 160 * MIB));
+        const { status, output } = await upload(noise(0, 320 * MIB));
         assert.deepEqual([status, /would work/.test(output)], [4, true], output);
         assertSucceeds(await upload(image));
       } finally {
