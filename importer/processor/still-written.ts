@@ -6,7 +6,7 @@ import { changed, RANGE_STATUSES, showsChange } from "../download/continuation.t
 import { SourceError } from "../errors.ts";
 import type { HttpClient, HttpResponse } from "../http/http-client.ts";
 import type { SourceLocation } from "../http/request/source-location.ts";
-import { pause } from "../http/timing/clock.ts";
+import { pause, systemClock } from "../http/timing/clock.ts";
 import type { Source } from "../sources/source.ts";
 import { trace } from "../system/trace.ts";
 import { reopenWhenStable, STABLE_MS } from "./reopen-when-stable.ts";
@@ -24,7 +24,13 @@ export async function confirmComplete(context: Context, state: Before<"Complete"
   const { source, options, signal, inputs } = context;
   const { wrappers, warnings } = state.input.unwrapped;
   if (options.checksum !== undefined) return;
-  await source.locks?.warnOfChanges(() => givesSameDisk(context, state, source));
+  await source.locks?.warnOfChanges(async () => {
+    // A copy that has set the length first and is writing zeros gives the same disk too, but its date keeps changing.
+    const started = systemClock.now();
+    if (!(await givesSameDisk(context, state, source))) return false;
+    await pause(Math.max(0, started + STABLE_MS - systemClock.now()), systemClock, signal);
+    return true;
+  });
   if (options.hasChanged === true) return await lookAgain(context, RECENT_MS);
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) return await lookAgain(context, STABLE_MS);
   // A wrapper's checksum shows that data is missing. A tar or an image's tables do not, if the copy has set the length first.

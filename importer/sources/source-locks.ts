@@ -50,12 +50,15 @@ export class SourceLocks {
 
   /**
    * Call while the files are still open. A program that copies a file takes no lock.
-   * @param isSame asked if only a date has changed
+   * @param isSame asked if only a date has changed, which must not change again meanwhile
    */
   async warnOfChanges(isSame: () => Promise<boolean>): Promise<void> {
     const changed = this.#files.find(({ fd, version }) => fileVersion(fd) !== version);
-    const keepsSizes = (): boolean => this.#files.every(({ fd, size }) => fs.fstatSync(fd).size === size);
-    if (changed === undefined || (keepsSizes() && (await isSame()) && keepsSizes())) return;
+    if (changed === undefined) return;
+    const versions = (): string => this.#files.map(({ fd }) => fileVersion(fd)).join();
+    const before = versions();
+    const keepsSizes = this.#files.every(({ fd, size }) => fs.fstatSync(fd).size === size);
+    if (keepsSizes && (await isSame()) && versions() === before) return;
     this.#warn(`${changed.name} was written during the conversion`);
   }
 

@@ -43,30 +43,31 @@ describe("--strict", () => {
     );
   });
 
-  it("accepts a local source that is only touched meanwhile", async () => {
-    for (const script of ["cp disk.img out", "gzip < disk.img > out"]) {
-      const source = make(script);
-      let seconds = 0;
-      const options = { strict: true, threads: 1, onProgress: () => fs.utimesSync(source, 0, ++seconds) };
-      for (const target of [`${source}.raw`, "null:"])
-        assert.deepEqual((await convert(source, target, options)).warnings, []);
-      assert.ok(fs.readFileSync(`${source}.raw`).equals(DISK));
-    }
+  /** Calls `change` with the source's path once it has been read. */
+  function convertChanged(script, isKept, change) {
+    const file = make(`${script}; touch -d yesterday out`);
+    const options = { ...plainRun, strict: true, onPhase: (phase) => phase === "Resize" && change(file) };
+    const [source, target] = [openFile(file, new SourceLocks("lock")), openTarget(isKept ? `${file}.raw` : "null:")];
+    return new DataProcessor(source, target, options, new AbortController().signal).run();
+  }
+
+  it("accepts a local source that is touched, but not one whose date keeps changing", async () => {
+    let seconds = 0;
+    const touch = (file) => fs.utimesSync(file, 0, ++seconds);
+    const touched = ["cp disk.img out", "gzip < disk.img > out"].flatMap((script) =>
+      [true, false].map(async (isKept) => assert.deepEqual((await convertChanged(script, isKept, touch)).warnings, [])),
+    );
+    const copied = convertChanged("cp disk.img out", true, (file) => {
+      touch(file);
+      setTimeout(touch, 3000, file);
+    });
+    await Promise.all([...touched, assert.rejects(copied, /SOURCE_IN_USE/)]);
   });
 
   it("refuses a local source that is overwritten after it was read", async () => {
-    for (const isKept of [true, false]) {
-      const file = make("cp disk.img out; touch -d yesterday out");
-      const onPhase = (phase) => phase === "Resize" && fs.writeFileSync(file, "new", { flag: "r+" });
-      const [source, target] = [openFile(file, new SourceLocks("lock")), openTarget(isKept ? `${file}.raw` : "null:")];
-      const run = new DataProcessor(
-        source,
-        target,
-        { ...plainRun, strict: true, onPhase },
-        new AbortController().signal,
-      );
-      await assert.rejects(run.run(), /SOURCE_IN_USE/);
-    }
+    const overwrite = (file) => fs.writeFileSync(file, "new", { flag: "r+" });
+    for (const isKept of [true, false])
+      await assert.rejects(convertChanged("cp disk.img out", isKept, overwrite), /SOURCE_IN_USE/);
   });
 
   it("refuses a lone first piece", async () => {
