@@ -89,7 +89,8 @@ function text(inspection: Inspection): string {
 
 /** An accepted image lacks a size only if it is a stream. */
 function unknownSize(inspection: Inspection): string {
-  if ((inspection.disks?.length ?? 0) > 1) return "depends on the disk; choose one with --member";
+  if ((inspection.disks?.length ?? 0) > 1)
+    return "depends on the disk; give one file to --member, or use convert --all-disks";
   return inspection.refused === null ? "unknown until the stream is read to its end" : "unknown";
 }
 

@@ -26,6 +26,7 @@ const override = (name: string): Choice =>
 
 /** What each audience calls a setting, if it has one. */
 export const OPTION = {
+  allDisks: { command: "--all-disks", library: "convertAllDisks()" },
   cacert: option("--cacert", "cacert", { pod: "certConfigMap" }),
   cert: { command: "--cert and --key", library: "the options cert and key" },
   checksum: option("--checksum", "checksum"),

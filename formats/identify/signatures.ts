@@ -193,7 +193,7 @@ export const TEXT_SIGNATURES: readonly Signature[] = [
     "Fetch the image itself: git lfs pull.",
   ),
   other("an OVF descriptor", /^(?=<).*<(?:\w+:)?Envelope\b.*ovf/s, {
-    local: advise`Use ${OPTION.follow} to read the local disk file that it names, or use that file or the whole OVA.`,
+    local: advise`Use ${OPTION.follow} to read the local disk file that it names, or ${OPTION.allDisks} if it has several.`,
     pod: "Use the disk file that it names, or the whole OVA.",
   }),
   other(

@@ -87,7 +87,7 @@ const sourceTypes = {
     },
   },
   nbd: {
-    pattern: /^nbds?(?:\+unix)?:\/\//i,
+    pattern: /^nbds?(?:\+unix)?:/i,
     open: async (name, options) => await (await import("./nbd/nbd.ts")).openNbd(name, { ...options, ...options.nbd }),
   },
   imageio: {
@@ -120,7 +120,7 @@ export type SourceTypeName = keyof typeof sourceTypes;
  */
 export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTypeName {
   // These prefixes are also the start of a valid file name.
-  if (/^(?:oci|docker-archive):/i.test(name) && existsSync(name)) return "file";
+  if (/^(?:oci|docker-archive|nbds?(?:\+unix)?):/i.test(name) && existsSync(name)) return "file";
   const [type] = Object.entries<SourceType>(sourceTypes).find(([, { pattern }]) => pattern?.test(name)) ?? [];
   if (type !== undefined) return type === "http" ? urlKind : (type as SourceTypeName);
   const scheme = SCHEME.exec(name)?.[1]?.toLowerCase();

@@ -138,6 +138,11 @@ export class OvaReader {
   }
 
   #notAnOva(): FormatError {
+    if (isDescriptor(this.#input.name)) {
+      return new FormatError("FORMAT_UNSUPPORTED", `${this.#input.name} is not a local OVF descriptor`, {
+        remedy: "Download it with the files that it names into one directory, and convert that copy.",
+      });
+    }
     return new FormatError("FORMAT_UNRECOGNISED", `${this.#input.name} has no OVF descriptor that lists its disks`, {
       remedy: "Convert one disk at a time. If an OVA is inside this archive, extract it first.",
     });

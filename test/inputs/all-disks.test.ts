@@ -138,6 +138,19 @@ describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () =>
       }));
   }
 
+  it("are not mixed with the disks of an earlier, larger VM", () =>
+    withTemporaryFolder(async (folder) => {
+      fs.writeFileSync(`${folder}/disk4.raw`, "");
+      await assert.rejects(convertAllDisks(streamOf(OVA), folder, { force: true }), /disk4.raw exists/);
+      assert.deepEqual(fs.readdirSync(folder), ["disk4.raw"]);
+    }));
+
+  it("need a local OVF, without a checksum", () =>
+    withServer({ bytes: Buffer.from(OVF) }, async ({ origin }) => {
+      await assert.rejects(convertAllDisks(`${origin}/vm.ovf`, "null:"), { remedy: /^Download it with the files/ });
+      await assert.rejects(convertAllDisks("vm.ovf", "null:", { checksumFile: "vm.mf" }), { remedy: /manifest/ });
+    }));
+
   it("never replace a file of the source", () =>
     withFiles((cwd) => assert.rejects(convertAllDisks(`${cwd}/vm.ovf`, cwd, { force: true }), /which is read/)));
 

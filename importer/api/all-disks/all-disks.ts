@@ -26,7 +26,16 @@ export async function convertAllDisks(
     throw new UsageError("the directory must be a path");
   const call = new Call(options, CONVERT_RULES, resources);
   refuseSingleDiskOptions(options);
-  checkExclusive(options, call.follows || (typeof pending === "string" && isDescriptor(pending)));
+  checkExclusive(options, call.follows);
+  if (
+    typeof pending === "string" &&
+    isDescriptor(pending) &&
+    (options.checksum ?? options.checksumFile) !== undefined
+  ) {
+    throw new UsageError("one checksum cannot cover the files of an OVF", {
+      remedy: "Omit it: the manifest (.mf) beside the descriptor is verified anyway.",
+    });
+  }
   const output = new DiskDirectory(nameOf(directory), options);
   try {
     const machine = await call.listDisks(pending);

@@ -43,6 +43,14 @@ export class DiskDirectory {
       if (!fs.statSync(osPath(file)).isFile()) throw new UsageError(`${file} exists and is not a regular file`);
       if (this.#options.force !== true) throw targetExists(file);
     }
+    if (fs.existsSync(osPath(this.#fileOf(count)))) {
+      throw new UsageError(
+        `${this.#fileOf(count)} exists and would be taken for a disk of this VM, which has ${count}`,
+        {
+          remedy: "Choose another directory.",
+        },
+      );
+    }
     // A mistyped device must not become a directory in memory.
     for (let folder = absolutePath(this.#name); !fs.existsSync(osPath(folder)); folder = path.dirname(folder))
       if (fs.existsSync(osPath(path.dirname(folder)))) refuseMissingDevice(folder);

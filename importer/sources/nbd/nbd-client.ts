@@ -1,6 +1,7 @@
 /**
  * An NBD client. Several requests may be in flight, and replies may arrive in chunks and in any order.
  */
+import { getSystemErrorMap } from "node:util";
 import { asError, Interrupted, SourceError } from "../../errors.ts";
 import { handshake } from "./handshake.ts";
 import type { Export } from "./handshake.ts";
@@ -239,7 +240,8 @@ export class NbdClient {
   }
 
   #refused(what: string, offset: number, error: number): SourceError {
-    const message = `${this.#wire.name} cannot ${what} at ${offset}: error ${error}`;
+    // The protocol's error numbers are those of Linux.
+    const message = `${this.#wire.name} cannot ${what} at ${offset}: error ${error} (${getSystemErrorMap().get(-error)?.[1] ?? "unknown"})`;
     return new SourceError("SOURCE_UNAVAILABLE", message, { context: { offset, error } });
   }
 }

@@ -26,7 +26,8 @@ const URI = /^([^:]+):\/\/([^/?#]*)([^?#]*)(?:\?([^#]*))?$/;
 export function parseNbdUri(uri: string): NbdUri {
   const [, given, authority = "", path = "", query = ""] = URI.exec(uri) ?? [];
   const scheme = given?.toLowerCase();
-  if (scheme === undefined) throw invalid("a # must be written as %23");
+  if (scheme === undefined)
+    throw invalid(uri.includes("#") ? "a # must be written as %23" : "its scheme is not followed by //");
   if (scheme.startsWith("nbds")) {
     throw new UsageError("NBD over TLS is not supported", { remedy: "Use a Unix socket or an SSH tunnel." });
   }

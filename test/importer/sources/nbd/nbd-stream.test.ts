@@ -91,7 +91,7 @@ describe("NbdStream", { skip: requireTools("nbdkit", "qemu-nbd") }, () => {
         await assert.rejects(readAll(stream), (error) => {
           assert.ok(error instanceof SourceError);
           assert.equal(error.code, "SOURCE_UNAVAILABLE");
-          assert.match(error.message, /cannot read at 0: error 5$/);
+          assert.match(error.message, /cannot read at 0: error 5 \(i\/o error\)$/);
           return true;
         });
       },
