@@ -5,7 +5,10 @@
 const ADVICE: readonly (readonly [options: string, advice: string])[] = [
   ["-C", "Use --reflink for qemu-img's copy offloading, or --resume to continue a download."],
   ["-r", "Use --limit-rate, which limits downloads."],
-  ["--target-is-zero", "Use --assume-zero."],
+  [
+    "--target-is-zero",
+    "Omit it. If the device's unwritten blocks always stay zero, --unwritten-is-zero keeps it thin.",
+  ],
   ["-c", "decant does not compress its output: omit it, or use qemu-img convert."],
   ["-B -b -F", "decant does not write backing files; use qemu-img for that."],
   ["-l --snapshot", "decant reads only an image's current state; qemu-img convert -l extracts a snapshot."],
