@@ -24,6 +24,9 @@ export async function confirmComplete(context: Context, state: Before<"Complete"
   const { source, options, signal, inputs } = context;
   const { wrappers, warnings } = state.input.unwrapped;
   if (options.checksum !== undefined) return;
+  // A wrapper's checksum shows that data is missing. A tar or an image's tables do not, if the copy has set the length first.
+  const isChecksummed = wrappers.some((wrapper) => wrapper !== "tar");
+  if (options.strict && !isChecksummed) await untilQuiet(source, signal);
   await source.locks?.warnOfChanges(async () => {
     // A copy that has set the length first and is writing zeros gives the same disk too, but its date keeps changing.
     const started = systemClock.now();
@@ -33,8 +36,7 @@ export async function confirmComplete(context: Context, state: Before<"Complete"
   });
   if (options.hasChanged === true) return await lookAgain(context, RECENT_MS);
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) return await lookAgain(context, STABLE_MS);
-  // A wrapper's checksum shows that data is missing. A tar or an image's tables do not, if the copy has set the length first.
-  if (wrappers.some((wrapper) => wrapper !== "tar") || source.download?.ageMs === undefined) return;
+  if (isChecksummed || source.download?.ageMs === undefined) return;
   await lookAgain(context, QUIET_MS, async () => {
     // Unless strict mode makes it wait, a restart costs no more than this.
     if (!options.strict || source.reopen === undefined) return false;
@@ -47,12 +49,19 @@ export async function confirmComplete(context: Context, state: Before<"Complete"
 }
 
 /** For an archive that several runs have shared, and that is not read again. @throws SourceError SOURCE_CHANGED */
-export async function confirmUnchanged(source: Source, signal: AbortSignal): Promise<void> {
+export async function confirmUnchanged(source: Source, signal: AbortSignal, strict: boolean): Promise<void> {
+  if (strict) await untilQuiet(source, signal);
   await source.locks?.warnOfChanges(() => Promise.resolve(false));
   if (source.download?.ageMs === undefined) return;
   // Its validator counts as it does when one disk is read from it.
   source.download.usesRanges ||= source.download.prefersRanges;
   await lookAgain({ source, signal }, QUIET_MS);
+}
+
+/** A conversion of a new local file may fit between two writes of a slow copy. */
+async function untilQuiet({ locks }: Source, signal: AbortSignal): Promise<void> {
+  const waitMs = QUIET_MS - Math.max(0, locks?.ageMs ?? Infinity);
+  if (waitMs > 0) await pause(waitMs, systemClock, signal);
 }
 
 /** Called before an error ends the import for good. @throws SourceError SOURCE_CHANGED in its place */

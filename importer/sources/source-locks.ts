@@ -48,6 +48,11 @@ export class SourceLocks {
     this.#warn(use);
   }
 
+  /** The time since any of the files was written. */
+  get ageMs(): number {
+    return Date.now() - this.#files.reduce((last, { fd }) => Math.max(last, fs.fstatSync(fd).mtimeMs), 0);
+  }
+
   /**
    * Call while the files are still open. A program that copies a file takes no lock.
    * @param isSame asked if only a date has changed, which must not change again meanwhile

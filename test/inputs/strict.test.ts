@@ -44,8 +44,8 @@ describe("--strict", () => {
   });
 
   /** Calls `change` with the source's path once it has been read. */
-  function convertChanged(script, isKept, change) {
-    const file = make(`${script}; touch -d yesterday out`);
+  function convertChanged(script, isKept, change, date = "yesterday") {
+    const file = make(`${script}; touch -d ${date} out`);
     const options = { ...plainRun, strict: true, onPhase: (phase) => phase === "Resize" && change(file) };
     const [source, target] = [openFile(file, new SourceLocks("lock")), openTarget(isKept ? `${file}.raw` : "null:")];
     return new DataProcessor(source, target, options, new AbortController().signal).run();
@@ -68,6 +68,12 @@ describe("--strict", () => {
     const overwrite = (file) => fs.writeFileSync(file, "new", { flag: "r+" });
     for (const isKept of [true, false])
       await assert.rejects(convertChanged("cp disk.img out", isKept, overwrite), /SOURCE_IN_USE/);
+  });
+
+  it("refuses a new local source that grows soon after it was read", async () => {
+    const append = (file) => setTimeout(() => fs.appendFileSync(file, "more"), 1000);
+    // Such a date stays new however slowly the test runs.
+    await assert.rejects(convertChanged("cp disk.img out", false, append, "tomorrow"), /SOURCE_IN_USE/);
   });
 
   it("refuses a lone first piece", async () => {

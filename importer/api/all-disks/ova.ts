@@ -75,7 +75,10 @@ export async function convertOva(
   for (const disk of reader.disks.filter(({ href }) => href === undefined))
     await convert(disk, `${BLANK}${disk.capacity}`, { ...OF_ARCHIVE, format: undefined });
 
-  await orInterrupted(checksummed?.verify(reader.wrappers) ?? confirmUnchanged(source, call.signal), call.signal);
+  await orInterrupted(
+    checksummed?.verify(reader.wrappers) ?? confirmUnchanged(source, call.signal, strict),
+    call.signal,
+  );
   const ofSource = [...(source.warnings?.() ?? []), ...((await source.choiceWarnings?.()) ?? [])];
   const warnings = [...call.warnings, ...ofSource, ...reader.warnings];
   checkStrict(warnings, { strict });
