@@ -35,8 +35,10 @@ function sizeOf(claim: string, field = "requests"): string {
   return `string(${claim}.resources.${field}['storage'])`;
 }
 
+/** Only on creation: a forced apply answers a refused edit, such as a forgotten unit, by deleting the disk. */
 const hasMinimumSize: Rule = {
-  rule: `!(${hasSize("self")}) || (isQuantity(${sizeOf("self")}) && !quantity(${sizeOf("self")}).isLessThan(quantity('1Mi')))`,
+  rule: `!(${hasSize("self")}) || (isQuantity(${sizeOf("self")}) && (oldSelf.hasValue() || !quantity(${sizeOf("self")}).isLessThan(quantity('1Mi'))))`,
+  optionalOldSelf: true,
   message: "resources.requests.storage must be at least 1Mi",
 };
 

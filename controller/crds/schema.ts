@@ -14,6 +14,8 @@ const MAX_TEXT = 4096;
 
 export interface Rule {
   readonly rule: string;
+  /** The rule also runs on creation, where `oldSelf` has no value. */
+  readonly optionalOldSelf?: true;
   readonly message: string;
 }
 

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-3b15ef777b82
+    decant.dev/schema: 5000-197a60576794
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -592,7 +592,8 @@ spec:
                               description: The volume attributes class.
                               maxLength: 253
                           x-kubernetes-validations:
-                            - rule: "!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || (isQuantity(string(self.resources.requests['storage'])) && !quantity(string(self.resources.requests['storage'])).isLessThan(quantity('1Mi')))"
+                            - rule: "!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || (isQuantity(string(self.resources.requests['storage'])) && (oldSelf.hasValue() || !quantity(string(self.resources.requests['storage'])).isLessThan(quantity('1Mi'))))"
+                              optionalOldSelf: true
                               message: resources.requests.storage must be at least 1Mi
                             - rule: "!(has(self.dataSource) && has(self.dataSourceRef))"
                               message: give dataSource or dataSourceRef, not both
@@ -755,7 +756,8 @@ spec:
                                 - rule: "!has(self.__namespace__) || self.__namespace__ == ''"
                                   message: "namespace must be empty: cross-namespace references are not supported"
                           x-kubernetes-validations:
-                            - rule: "!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || (isQuantity(string(self.resources.requests['storage'])) && !quantity(string(self.resources.requests['storage'])).isLessThan(quantity('1Mi')))"
+                            - rule: "!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || (isQuantity(string(self.resources.requests['storage'])) && (oldSelf.hasValue() || !quantity(string(self.resources.requests['storage'])).isLessThan(quantity('1Mi'))))"
+                              optionalOldSelf: true
                               message: resources.requests.storage must be at least 1Mi
                             - rule: "!(has(self.dataSource) && has(self.dataSourceRef))"
                               message: give dataSource or dataSourceRef, not both

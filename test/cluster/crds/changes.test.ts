@@ -41,7 +41,7 @@ const CASES: readonly Case[] = [
     title: "accepts any size, or none",
     kind: "DataVolume",
     before: SIZE("10Gi"),
-    allowed: ["11Gi", "10G", "1Mi", null].map(SIZE),
+    allowed: ["11Gi", "10G", "1Mi", "300", null].map(SIZE),
   },
   {
     title: "accepts a smaller size in pvc, and compares its limit by value",
