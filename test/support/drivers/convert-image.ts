@@ -46,6 +46,8 @@ export async function convertImage(image: Uint8Array, options: ConvertImageOptio
   return await withTemporaryFolder(async (folder) => {
     const source = path.join(folder, options.name ?? "image");
     fs.writeFileSync(source, image);
+    // Strict mode waits for a new file.
+    fs.utimesSync(source, 0, 0);
     return await convertFile(source, folder, options);
   }, memoryFolder());
 }
