@@ -85,9 +85,7 @@ export class UploadTarget {
       throw refuse(archive ? "expects a disk image" : "expects an archive (--archive)");
     }
     if (size !== undefined)
-      this.#waiting.notify(
-        `${this.#name} exists, so --size does not apply; to enlarge it, raise its size with kubectl edit, and see kubectl describe for the next step`,
-      );
+      this.#waiting.notify(`${this.#name} exists, so --size does not apply; for another size, choose another name`);
     return true;
   }
 

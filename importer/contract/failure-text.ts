@@ -150,17 +150,18 @@ export function failureText(error: unknown, site: FailureSite): string {
   const asCdi = (cause: string): string =>
     PREFIXES[site.stage](code, site) + (words?.text(cause, context, site) ?? cause);
   if (site.leadsWithCause !== true) return asCdi(own);
-  // The limit of a filesystem on its files has an errno, and no larger volume cures it.
-  if (code === "TARGET_TOO_SMALL" && context["errno"] === undefined) return `${sizeAdvice(error)} (CDI: ${asCdi(own)})`;
+  const size = sizeToRequest(error);
+  if (size !== undefined)
+    return `the disk does not fit on its volume. Raise the DataVolume's size to at least ${size}, in its manifest (CDI: ${asCdi(own)})`;
   // Some causes begin in CDI's words, which are matched together with their prefix.
   const matched = asCdi(CDI_WORDS.exec(own)?.[0] ?? "").replace(/: $/, "");
   return own + (own.includes(matched) ? "" : ` (CDI: ${matched})`);
 }
 
-/** For TARGET_TOO_SMALL, before CDI's text and its byte counts. */
-function sizeAdvice(error: unknown): string {
-  const size = contextOf(error)["claim"] ?? "the disk's uncompressed size";
-  return `the disk does not fit on its volume. Raise the DataVolume's size to at least ${text(size)}, with kubectl edit`;
+/** Undefined unless a larger volume cures the error. It does not cure a filesystem's limit on files, which has an errno. */
+export function sizeToRequest(error: unknown): string | undefined {
+  const { claim = "the disk's uncompressed size", errno } = contextOf(error);
+  return errorCode(error) === "TARGET_TOO_SMALL" && errno === undefined ? text(claim) : undefined;
 }
 
 /** A sentence to append if an archive has no single disk, as a volume of files that KubeVirt exported; otherwise empty. */

@@ -85,7 +85,12 @@ describe("a POST to the upload worker", options, () => {
       const worker = await site.upload(site.place(), { env: { IMPORTER_IMAGE_SIZE: "68Mi" } });
       const gzip = zlib.gzipSync(raw);
       const refusals: [body: Buffer, headers: Record<string, string>, code: string, cause: RegExp][] = [
-        [buildQcow2({ size: 1024 * MIB }), {}, "TARGET_TOO_SMALL", /effective image size .* 1086Mi would work/],
+        [
+          buildQcow2({ size: 1024 * MIB }),
+          {},
+          "TARGET_TOO_SMALL",
+          /effective image size \D* new DataVolume of at least 1086Mi.* 1086Mi would work/,
+        ],
         [zlib.gzipSync(Buffer.alloc(80 * MIB, 1)), {}, "TARGET_TOO_SMALL", /at least .* full uncompressed size/],
         [
           buildTar(["a", "b"].map((name) => ({ name, content: Buffer.from("text") }))),

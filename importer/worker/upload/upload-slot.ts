@@ -10,7 +10,7 @@ import type { UploadRequest } from "./convert-upload.ts";
 import { SourceError } from "../../errors.ts";
 import { readConfig } from "../../contract/config.ts";
 import { convertUpload } from "./convert-upload.ts";
-import { archiveAdvice } from "../../contract/failure-text.ts";
+import { archiveAdvice, sizeToRequest } from "../../contract/failure-text.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
 export interface UploadSession {
@@ -109,6 +109,9 @@ function failureResponse(error: unknown): HttpError {
   // The pod is being replaced, so the client should retry.
   if (code === "INTERRUPTED") return new HttpError(503, "the upload worker is stopping");
   const capacity = CAPACITY_ERRORS.includes(code) ? `${TOO_LARGE}: ` : "";
-  const message = `Saving stream failed: ${capacity}${errorText(error, "upload")}${archiveAdvice(error, "upload")}`;
+  const size = sizeToRequest(error);
+  const advice =
+    size === undefined ? "" : `upload to a new DataVolume of at least ${size}, since this one keeps its volume: `;
+  const message = `Saving stream failed: ${capacity}${advice}${errorText(error, "upload")}${archiveAdvice(error, "upload")}`;
   return new HttpError(CLIENT_ERRORS.test(code) ? 400 : 500, message, { [ERROR_CODE_HEADER]: code });
 }
