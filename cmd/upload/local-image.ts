@@ -67,7 +67,7 @@ export class LocalImage implements Disposable {
     if (archive) return;
     const { refused, virtualSize } = await inspect(this.#path, { format, member, signal });
     if (refused !== null) {
-      const advice = refused.message.includes("--member NAME")
+      const advice = refused.message.includes("one with --member")
         ? " To unpack a tar of files instead, pass --archive."
         : "";
       throw new FormatError(refused.code, refused.message + advice);

@@ -66,11 +66,11 @@ const BROKEN_TRANSFERS: readonly ErrorCode[] = ["SOURCE_TRUNCATED", "SOURCE_CHAN
 const MESSAGE_RULES: readonly MessageRule[] = [
   {
     codes: ["SOURCE_CHECKSUM"],
-    text: (own, { algorithm, expected, actual, of, hashed }) => {
+    text: (own, { algorithm, expected, actual, of }) => {
       const both = `expected ${text(algorithm)}:${text(expected)}, calculated ${text(algorithm)}:${text(actual)}`;
       const words = `checksum validation failed: checksum mismatch: ${both}`;
-      // CDI's words do not say that a layer, or a file before unpacking, was hashed.
-      return of === undefined && hashed === undefined ? words : `${words}: ${own}`;
+      // The user did not supply a layer's digest, so the message must name the layer.
+      return of === undefined ? words : `${words}: ${own}`;
     },
   },
   {

@@ -80,7 +80,7 @@ export class ChecksummedStream implements ByteStream {
       wrapper && `The ${wrapper} file was hashed as it is stored, so a checksum of the unpacked image cannot match. `;
     throw new SourceError("SOURCE_CHECKSUM", `the source's ${algorithm} is ${actual}, not ${hex}`, {
       remedy: `${hashed ?? "The whole source was hashed as it is stored. "}Check the source and the checksum; if both are right, the file is corrupt. No disk was kept.`,
-      context: { algorithm, expected: hex, actual, ...(wrapper && { hashed: wrapper }) },
+      context: { algorithm, expected: hex, actual },
     });
   }
 

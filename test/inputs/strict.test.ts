@@ -2,6 +2,7 @@
  * Strict mode refuses a warning about the disk, but none about the options.
  */
 import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
@@ -45,10 +46,14 @@ describe("--strict", () => {
 
   /** Calls `change` with the source's path once it has been read. */
   function convertChanged(script, isKept, change, date = "yesterday") {
-    const file = make(`${script}; touch -d ${date} out`);
-    const options = { ...plainRun, strict: true, onPhase: (phase) => phase === "Resize" && change(file) };
-    const [source, target] = [openFile(file, new SourceLocks("lock")), openTarget(isKept ? `${file}.raw` : "null:")];
-    return new DataProcessor(source, target, options, new AbortController().signal).run();
+    return withTemporaryFolder((folder) => {
+      fs.writeFileSync(`${folder}/disk.img`, DISK);
+      execSync(`${script}; touch -d ${date} out`, { cwd: folder });
+      const file = `${folder}/out`;
+      const options = { ...plainRun, strict: true, onPhase: (phase) => phase === "Resize" && change(file) };
+      const [source, target] = [openFile(file, new SourceLocks("lock")), openTarget(isKept ? `${file}.raw` : "null:")];
+      return new DataProcessor(source, target, options, new AbortController().signal).run();
+    });
   }
 
   it("accepts a local source that is touched, but not one whose date keeps changing", async () => {
