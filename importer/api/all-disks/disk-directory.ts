@@ -10,8 +10,8 @@ import { refuseMissingDevice } from "../../targets/file-path-checks.ts";
 import { targetExists } from "../../targets/file.ts";
 import { NULL_TARGET } from "../../targets/null.ts";
 import type { PendingSource } from "../call.ts";
-import { convertOne } from "../convert.ts";
-import type { ConvertHooks } from "../convert.ts";
+import { convertOne } from "../convert-one.ts";
+import type { ConvertHooks } from "../convert-one.ts";
 import type { AllDisksOptions, ConvertOptions, ConvertResult, Progress } from "../types.ts";
 
 export class DiskDirectory {

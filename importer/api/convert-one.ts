@@ -1,0 +1,225 @@
+/**
+ * One conversion, for convert() and convertAllDisks(). Its types need Node.js's, so the package's declarations must not import it.
+ */
+import os from "node:os";
+import path from "node:path";
+import { performance } from "node:perf_hooks";
+import { FormatError } from "../../formats/errors.ts";
+import { advise, OPTION, wordRemedy } from "../../formats/remedy.ts";
+import { THIN_ADVICE } from "../contract/thin-advice.ts";
+import { asError, UsageError } from "../errors.ts";
+import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
+import type { Progress } from "../phases.ts";
+import type { ImportEndpoints } from "../processor/attempts.ts";
+import { importOf } from "../processor/overlays/chain-import.ts";
+import type { Import } from "../processor/overlays/chain-import.ts";
+import type { Report } from "../processor/report.ts";
+import type { RunOptions } from "../processor/run-options.ts";
+import { piecesAround } from "../sources/pieces-around.ts";
+import type { Source } from "../sources/source.ts";
+import { Resources } from "../system/resources.ts";
+import { openTarget } from "../targets/open-target.ts";
+import { isSameStorage } from "../system/same-storage.ts";
+import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
+import { Call, nameOf } from "./call.ts";
+import type { PendingSource } from "./call.ts";
+import { CONVERT_RULES } from "./check-options.ts";
+import { defaultThreads } from "./defaults.ts";
+import { checkExclusive } from "./exclusive-options.ts";
+import { growthTo } from "./size.ts";
+import { stagesOf } from "./stages.ts";
+import type { ConvertOptions, ConvertResult } from "./types.ts";
+import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
+
+const PROGRESS_INTERVAL_MS = 100;
+const JOIN_PIECES = advise`If the numbered files beside it are its other pieces, use ${OPTION.join}, else ${OPTION.noJoin}.`;
+const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
+
+/** For a disk that is one of several. */
+export interface ConvertHooks extends Pick<RunOptions, "hold" | "reused"> {
+  readonly warningsOf?: (source: Source) => Call["warnings"];
+}
+
+export async function convertOne(
+  adopt: (resources: Resources) => PendingSource,
+  target: string | URL,
+  options: ConvertOptions,
+  { warningsOf, ...shared }: ConvertHooks = {},
+): Promise<ConvertResult> {
+  const started = performance.now();
+  await using resources = new Resources();
+  const pending = adopt(resources);
+  if (typeof target !== "string" && !(target instanceof URL)) throw new UsageError("the target must be a path");
+  const targetName = nameOf(target);
+  const call = new Call(options, CONVERT_RULES, resources, targetName);
+  const given = toRunOptions(targetName, options, call);
+  const listed =
+    options.checksumFile === undefined
+      ? undefined
+      : await (
+          await import("./checksum-file.ts")
+        ).readChecksumFile(options.checksumFile, pending, (options.overlays ?? []).map(nameOf), call);
+  const overlays =
+    options.overlays?.[0] === undefined
+      ? []
+      : await (await import("./overlays.ts")).probeOverlays(pending, targetName, options, call, given, listed);
+  // With a checksum, a redirect from https to http is safe.
+  const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: (listed ?? given.checksum) !== undefined });
+  const opened = await open();
+  const runOptions = { ...given, ...shared, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
+  call.warnings.push(...(warningsOf?.(opened) ?? []));
+  if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
+  const isPiece =
+    !call.follows && options.join === undefined && opened.path !== undefined && (await mayBePiece(opened.path));
+  if (isPiece)
+    call.warnings.push({
+      code: "SOURCE_MAY_BE_PIECE",
+      message: `only ${opened.name} was read. ${wordRemedy(JOIN_PIECES, "command")}`,
+    });
+  if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path, overlays.length > 0)));
+  const endpoints = openEndpoints(opened, targetName, options, call);
+  if (
+    options.resume === true &&
+    endpoints.target.kind === "block-device" &&
+    endpoints.target.checkpoints === undefined
+  ) {
+    call.warnings.push({
+      code: "NO_CHECKPOINT",
+      message: "--resume has no effect on a device without DECANT_STATE_DIR",
+    });
+  }
+  const { onProgress } = options;
+  const chain = { overlays, reopenBase: open };
+  const attempts = importOf(endpoints, { ...runOptions, warnings: call.warnings }, call.signal, chain);
+  const running = onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress);
+  const report = await running.catch((error: unknown) => {
+    if (!isPiece || !(error instanceof FormatError) || "warnings" in error.context) throw error;
+    throw new FormatError(error.code, error.message, {
+      remedy: JOIN_PIECES,
+      context: error.context,
+      cause: error.cause,
+    });
+  });
+  return {
+    source: opened.name,
+    wrappers: report.wrappers,
+    format: report.format,
+    virtualSize: report.virtualSize,
+    size: report.size,
+    firmware: report.firmware,
+    bytesRead: report.bytesRead,
+    bytesWritten: report.bytesWritten,
+    ...(report.totals.bytesShared === 0 ? {} : { bytesShared: report.totals.bytesShared }),
+    bytesZeroed: report.bytesZeroed,
+    spilledBytes: report.spilledBytes,
+    resumes: report.resumes,
+    seconds: Math.round(performance.now() - started) / 1000,
+    phases: report.phases,
+    stages: stagesOf(report, opened.path !== undefined),
+    warnings: report.warnings,
+    notes: [...(listed?.notes ?? []), ...report.notes],
+    target: endpoints.target.name,
+    ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" }),
+    ...(report.digest === undefined ? {} : { digest: report.digest }),
+  };
+}
+
+async function mayBePiece(file: string): Promise<boolean> {
+  const found = piecesAround(file);
+  if (found === undefined) return false;
+  const { judgePieces } = await import("../sources/piece-evidence.ts");
+  const verdict = await judgePieces(path.dirname(file), found);
+  return verdict !== "whole" && (verdict !== "may-be-whole" || found.style === "split");
+}
+
+function openEndpoints(source: Source, targetName: string, options: ConvertOptions, { env }: Call): ImportEndpoints {
+  if (source.path !== undefined && isSameStorage(source.path, targetName)) {
+    throw new UsageError(`the target ${targetName} is the same as the source`);
+  }
+  const { checksumFile } = options;
+  const others = [...(source.paths?.() ?? []), ...(checksumFile === undefined ? [] : [nameOf(checksumFile)])];
+  const shared = others.find((file) => isSameStorage(file, targetName));
+  if (shared !== undefined) throw new UsageError(`the target ${targetName} is the same as ${shared}, which is read`);
+  const { force = false, preallocate = "off", direct = false, assumeZero = false, resume = false } = options;
+  const stateFolder = env["DECANT_STATE_DIR"] || undefined;
+  const unwrittenIsZero = options.unwrittenIsZero === true;
+  const settings = {
+    format: options.outputFormat,
+    force,
+    preallocate,
+    direct,
+    resume,
+    stateFolder,
+    unwrittenIsZero,
+    thinAdvice: THIN_ADVICE.command,
+  };
+  return {
+    source,
+    target: openTarget(targetName, { ...settings, assumeZero }),
+    // After a failed attempt only what it has not written is still zero.
+    reopenTarget: () => openTarget(targetName, { ...settings, unwrittenIsZero: unwrittenIsZero || assumeZero }),
+  };
+}
+
+async function runWithProgress(
+  attempts: Import,
+  call: Call,
+  onProgress: (progress: Progress) => void,
+): Promise<Report> {
+  let failure: Error | undefined;
+  const tick = (): void => {
+    try {
+      const { signal, isReconnecting, waitingFor } = call;
+      if (!signal.aborted)
+        onProgress({
+          ...attempts.progress,
+          ...(isReconnecting && { reconnecting: true }),
+          ...(waitingFor && { waitingFor }),
+        });
+    } catch (error) {
+      // Thrown from a timer, it would end the process.
+      failure = asError(error);
+      call.cancel();
+    }
+  };
+  using _ = setInterval(tick, PROGRESS_INTERVAL_MS);
+  tick();
+  const report = await attempts.run().catch((error: unknown) => {
+    throw failure ?? error;
+  });
+  onProgress(attempts.progress);
+  return report;
+}
+
+function toRunOptions(
+  targetName: string,
+  options: ConvertOptions,
+  { decoding, warnings, follows, followDirs }: Call,
+): RunOptions {
+  checkExclusive(options, follows);
+  if (options.outputFormat !== "qcow2" && NOT_RAW_SUFFIX.test(targetName)) {
+    warnings.push({
+      code: "TARGET_IS_RAW",
+      message: `${targetName} is a raw disk despite its name; -O qcow2 writes a qcow2`,
+    });
+  }
+  return {
+    ...decoding,
+    finalSize: growthTo(options.size, warnings),
+    format: options.format,
+    member: options.member,
+    archives: true,
+    unwrap: options.unwrap,
+    follow: follows,
+    followDirs,
+    checksum: options.checksum === undefined ? undefined : parseChecksum(withAlgorithm(options.checksum)),
+    verify: options.verify === true,
+    digest: options.digest === true,
+    reflink: options.reflink === true,
+    threads: options.threads ?? defaultThreads(),
+    strict: options.strict === true,
+    spillFolder:
+      options.scratch ??
+      (targetName === "null:" || targetName.startsWith("/dev/") ? os.tmpdir() : path.dirname(targetName)),
+  };
+}
