@@ -76,17 +76,22 @@ const IS_CLONE = ["self.sourceRef", "self.source.pvc", "self.source.snapshot"].m
 const HAS_URL = ["http", "s3", "gcs", "registry"].map((kind) => nonEmptyString(`self.source.${kind}.url`)).join(" || ");
 const IS_MEASURABLE = `!(${isArchive}) && (${HAS_URL})`;
 
+/** A forced apply answers a refused edit by deleting the disk. */
+function onCreation({ rule, message }: Rule): Rule {
+  return { rule: `oldSelf.hasValue() || (${rule})`, optionalOldSelf: true, message };
+}
+
 const rules: readonly Rule[] = [
   { rule: "has(self.pvc) != has(self.storage)", message: "give exactly one of pvc and storage" },
-  {
+  onCreation({
     rule: `!has(self.pvc) || (${hasSize("self.pvc")})`,
     message: "give the size in pvc.resources.requests.storage",
-  },
-  {
+  }),
+  onCreation({
     rule: `!has(self.storage) || (${hasSize("self.storage")}) || ${IS_CLONE} || (${IS_MEASURABLE})`,
     message:
       "give the size in storage.resources.requests.storage; only a clone, or a disk image with a url in http, s3, gcs or registry, may go without",
-  },
+  }),
   {
     rule: `!(${HAS_DATA_SOURCE}) || !(has(self.source) || has(self.sourceRef))`,
     message: "give source or sourceRef, or a dataSource or dataSourceRef in the claim, not both",

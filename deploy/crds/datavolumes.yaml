@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-aeba9dcda83d
+    decant.dev/schema: 5000-7d8bb08dc46d
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -766,9 +766,11 @@ spec:
               x-kubernetes-validations:
                 - rule: has(self.pvc) != has(self.storage)
                   message: give exactly one of pvc and storage
-                - rule: "!has(self.pvc) || (has(self.pvc) && has(self.pvc.resources) && has(self.pvc.resources.requests) && 'storage' in self.pvc.resources.requests)"
+                - rule: oldSelf.hasValue() || (!has(self.pvc) || (has(self.pvc) && has(self.pvc.resources) && has(self.pvc.resources.requests) && 'storage' in self.pvc.resources.requests))
+                  optionalOldSelf: true
                   message: give the size in pvc.resources.requests.storage
-                - rule: "!has(self.storage) || (has(self.storage) && has(self.storage.resources) && has(self.storage.resources.requests) && 'storage' in self.storage.resources.requests) || has(self.sourceRef) || has(self.source) && has(self.source.pvc) || has(self.source) && has(self.source.snapshot) || (!(has(self.contentType) && self.contentType == 'archive') && (has(self.source) && has(self.source.http) && has(self.source.http.url) && self.source.http.url != '' || has(self.source) && has(self.source.s3) && has(self.source.s3.url) && self.source.s3.url != '' || has(self.source) && has(self.source.gcs) && has(self.source.gcs.url) && self.source.gcs.url != '' || has(self.source) && has(self.source.registry) && has(self.source.registry.url) && self.source.registry.url != ''))"
+                - rule: oldSelf.hasValue() || (!has(self.storage) || (has(self.storage) && has(self.storage.resources) && has(self.storage.resources.requests) && 'storage' in self.storage.resources.requests) || has(self.sourceRef) || has(self.source) && has(self.source.pvc) || has(self.source) && has(self.source.snapshot) || (!(has(self.contentType) && self.contentType == 'archive') && (has(self.source) && has(self.source.http) && has(self.source.http.url) && self.source.http.url != '' || has(self.source) && has(self.source.s3) && has(self.source.s3.url) && self.source.s3.url != '' || has(self.source) && has(self.source.gcs) && has(self.source.gcs.url) && self.source.gcs.url != '' || has(self.source) && has(self.source.registry) && has(self.source.registry.url) && self.source.registry.url != '')))
+                  optionalOldSelf: true
                   message: give the size in storage.resources.requests.storage; only a clone, or a disk image with a url in http, s3, gcs or registry, may go without
                 - rule: "!(has(self.pvc) && has(self.pvc.dataSource) || has(self.pvc) && has(self.pvc.dataSourceRef) || has(self.storage) && has(self.storage.dataSource) || has(self.storage) && has(self.storage.dataSourceRef)) || !(has(self.source) || has(self.sourceRef))"
                   message: give source or sourceRef, or a dataSource or dataSourceRef in the claim, not both

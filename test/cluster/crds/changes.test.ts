@@ -44,6 +44,12 @@ const CASES: readonly Case[] = [
     allowed: ["11Gi", "10G", "1Mi", "300", null].map(SIZE),
   },
   {
+    title: "accepts the removal of a size that was required",
+    kind: "DataVolume",
+    before: { spec: { source: { http: null, blank: {} } } },
+    allowed: [SIZE(null), { spec: { storage: { resources: null } } }],
+  },
+  {
     title: "accepts a smaller size in pvc, and compares its limit by value",
     kind: "DataVolume",
     before: {
@@ -55,7 +61,10 @@ const CASES: readonly Case[] = [
         },
       },
     },
-    allowed: [{ spec: { pvc: { resources: { requests: { storage: "1Gi" }, limits: { storage: "2048Mi" } } } } }],
+    allowed: [
+      { spec: { pvc: { resources: { requests: { storage: "1Gi" }, limits: { storage: "2048Mi" } } } } },
+      { spec: { pvc: { resources: { requests: null } } } },
+    ],
     refused: [{ spec: { pvc: { resources: { limits: { storage: "3Gi" } } } } }],
   },
   {

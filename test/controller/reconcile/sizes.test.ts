@@ -393,6 +393,19 @@ describe("a lowered size", () => {
     assert.equal(size(cluster), 2 * GIB);
   });
 
+  it("keeps a finished disk whose size is removed or loses its unit", async () => {
+    for (const source of [{ blank: {} }, { upload: {} }]) {
+      const cluster = await create(new SimulatedCluster(), { source });
+      await cluster.settle();
+      const state = () => [vm(cluster).status.phase, size(cluster), cluster.find(PVC, TEAM, "vm").metadata.uid];
+      const [, ...before] = state();
+      for (const edited of ["20", null, "1Gi"]) {
+        await edit(cluster, edited);
+        assert.deepEqual(state(), ["Succeeded", ...before]);
+      }
+    }
+  });
+
   it("is not inferred from a webhook that rounds PVCs up", async () => {
     for (const generation of [1, 2]) {
       const cluster = new SimulatedCluster();
