@@ -353,6 +353,7 @@ describe("an unfit chain", { skip }, () => {
         ];
         for (const [options, code, message] of rows)
           await assert.rejects(convert(base, device, options), { code, message });
+        await assert.rejects(convert(base, device, { overlays: [one, tooLarge] }), { remedy: /9437184 bytes/ });
         assert.ok(fs.readFileSync(device).equals(before));
         await assert.rejects(convert(base, "null:", { overlays: [one], digest: true }), { code: "USAGE" });
       }),
