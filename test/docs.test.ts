@@ -134,6 +134,17 @@ describe("docs/reference/library.md", () => {
   });
 });
 
+describe("docs/reference/errors.md", () => {
+  it("has a cause and a remedy for every error code, with its exit code and whether it is retried", () => {
+    const row = /^\| `(\w+)` +\| (\d+) +\| (yes|no) +\| [^|\s][^|]+\| [^|\s][^|]+\|$/gm;
+    const rows = [...read("docs/reference/errors.md").matchAll(row)].map(([, code, exit, retried]) => [
+      code,
+      { exit: Number(exit), retry: retried === "yes" ? "transient" : "terminal" },
+    ]);
+    assert.deepEqual(Object.fromEntries(rows), consequences);
+  });
+});
+
 describe("docs/reference/warnings.md", () => {
   it("has every warning and note code, and no other", () => {
     const rows = [...read("docs/reference/warnings.md").matchAll(/^\| `(\w+)`/gm)].map((found) => found[1]);
