@@ -51,7 +51,8 @@ describe("the documentation", () => {
   it("has the current help texts; otherwise run npm run golden", async () => {
     const page = "docs/reference/commands.md";
     let expected = "# Commands\n\n<!-- Generated from the help texts by npm run golden. -->\n";
-    for (const command of [[], ["convert"], ["inspect"], ["map"], ["compare"], ["upload"], ["bench"], ["doctor"]]) {
+    const names = ["convert", "inspect", "map", "compare", "upload", "bench", "doctor", "controller", "upload-proxy"];
+    for (const command of [[], ...names.map((name) => [name])]) {
       const { stdout } = await runDecant([...command, "--help"], { env: { COLUMNS: "110" } });
       expected += `\n## ${["decant", ...command].join(" ")}\n\n\`\`\`text\n${stdout.trim()}\n\`\`\`\n`;
     }
