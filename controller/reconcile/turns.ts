@@ -82,7 +82,7 @@ export class Turns {
       const now = this.#now();
       for (const [other, at] of waiting) if (now - at > WAITING_MS) waiting.delete(other);
       waiting.set(namespace, now);
-      // Of namespaces with equally many, the one that has waited longest comes first in the map.
+      // Break ties by waiting time: the map lists the longest-waiting namespace first, and the sort is stable.
       const [first] = [...waiting.keys()].sort((a, b) => (byNamespace.get(a) ?? 0) - (byNamespace.get(b) ?? 0));
       return first !== namespace;
     };

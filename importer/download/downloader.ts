@@ -95,7 +95,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
       const reading = this.#discard(body, () => (hasData = true));
       rate = (await this.#server.meter.during(Promise.race([reading, this.#sleep(ms)]))).bytesPerMs;
     });
-    // A cold cache is silent while it fetches the file up to that range, and would do so again for every probe.
+    // A caching proxy that lacks the file is silent while it fetches up to that range, and again for every probe.
     this.#mayProbe = refusal === undefined ? hasData : refusal.context.stalled !== true;
     return rate;
   }

@@ -80,7 +80,7 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const unwrapped = await download.tryRanges(
     first,
     async (file, isOnTrial) => {
-      // The first range request is sent alone: a cold cache fetches the whole file for each concurrent one.
+      // The first range request is sent alone: a caching proxy that lacks the file fetches it for each concurrent one.
       const opened = await unwrapFile(file, options);
       if (isOnTrial && !download.isPartial) await cacheTables(file, opened.format);
       return opened;

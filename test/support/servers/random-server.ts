@@ -105,7 +105,7 @@ export function isSound(behaviour: Behaviour): boolean {
   return isDeepStrictEqual({ ...behaviour, refuses }, { ...behaviour, ...SOUND });
 }
 
-/** How long a cold cache takes to answer a range. */
+/** How long a caching proxy that lacks the file takes to answer a range. */
 const FILL_MS = 30;
 
 export function faultsOf(behaviour: Behaviour, versions: readonly [Buffer, Buffer], roll: Dice) {
