@@ -17,6 +17,17 @@ export interface Inflater {
   close(): void;
 }
 
+/** An inflater whose whole state can be compared. */
+export interface InspectableInflater extends Inflater {
+  /** @param maxInput how much of the window it may consume */
+  run(window: InputWindow, into: Uint8Array, maxInput?: number): number;
+  crc: number;
+  /** Remembers everything that later output depends on. */
+  mark(): void;
+  /** True if all of that is as it was at `mark`. */
+  isAtMark(): boolean;
+}
+
 /** Decodes zstd frames, one after the other. */
 export interface FrameDecoder {
   /** Begins a frame, whose header is at the window's start and not consumed. */

@@ -9,6 +9,7 @@ import type { DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import { closedStream } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
+import { ZeroSkippingInflater } from "./gzip/zero-runs.ts";
 import { NodeInflater } from "./node-zlib.ts";
 import { openIsalInflater } from "./system/isal.ts";
 import { openLibdeflate } from "./system/libdeflate.ts";
@@ -22,7 +23,8 @@ const SHORT_OUTPUT = 64 * 1024;
 let shared: { readonly library: Libdeflate | undefined; readonly output: Uint8Array } | undefined;
 
 export function openInflater({ decoders }: DecodeOptions): Inflater {
-  return (decoders === "auto" ? openIsalInflater() : undefined) ?? new NodeInflater();
+  const isal = decoders === "auto" ? openIsalInflater() : undefined;
+  return isal === undefined ? new NodeInflater() : new ZeroSkippingInflater(isal);
 }
 
 /** Ends with the input: the archive's length and CRC tell whether that was the whole stream. */

@@ -24,6 +24,7 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/{hostile/bombs,regressions/{target,s3}-cases}.test.ts", "integration"],
   // Slow, but indifferent to other load, so CI runs them while the cluster tests wait.
   ["test/package/**", "exhaustive"],
+  ["test/formats/codecs/skipped-zeros.test.ts", "exhaustive"],
   ["test/oracle/{convert,map,builders,snapshots}.test.ts", "exhaustive"],
   ["test/hostile/{prefixes,wrappers,path-and-stream,one-byte}.test.ts", "exhaustive"],
 ];

@@ -50,7 +50,7 @@ class GzipDecoder implements Decoder {
         const produced = inflater.run(window, into);
         if (typeof produced !== "number") return this.#later(inflater, window, into, produced);
         this.#account(inflater, window, into, produced);
-        if (produced > 0 || !inflater.done) return produced;
+        if (produced !== 0 || !inflater.done) return produced;
       } else if (!this.#frame(window)) {
         return 0;
       }
@@ -64,12 +64,12 @@ class GzipDecoder implements Decoder {
   async #later(inflater: Inflater, window: InputWindow, into: Uint8Array, pending: Promise<number>): Promise<number> {
     const produced = await pending;
     this.#account(inflater, window, into, produced);
-    return produced > 0 || !inflater.done ? produced : await this.run(window, into);
+    return produced !== 0 || !inflater.done ? produced : await this.run(window, into);
   }
 
   #account(inflater: Inflater, window: InputWindow, into: Uint8Array, produced: number): void {
     if (inflater.crc === undefined) this.#crc = crc32(into.subarray(0, produced), this.#crc);
-    this.#size += produced;
+    this.#size += Math.abs(produced);
     if (inflater.done) {
       this.#crc = inflater.crc ?? this.#crc;
       this.#state = "trailer";

@@ -10,7 +10,7 @@
  */
 import { viewOf } from "../../bytes.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
-import type { Inflater } from "../backends.ts";
+import type { InspectableInflater } from "../backends.ts";
 import type { Crc32, InputWindow } from "../input-window.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
@@ -21,12 +21,20 @@ export const ISAL_SONAMES = ["libisal.so.2"] as const;
 const NEXT_OUT = 0;
 const AVAIL_OUT = 8;
 const NEXT_IN = 16;
+const READ_IN = 24;
 const AVAIL_IN = 32;
 const READ_IN_LENGTH = 36; // bits that were read ahead of what is decoded
 const BLOCK_STATE = 21160;
 const CRC_FLAG = 21172;
 const CRC = 21176;
 const STATE_LENGTH = 128 * 1024;
+
+/** The whole state, except for the arguments of a call, and the count and CRC of earlier output. */
+const DECODING_STATE = [
+  [READ_IN, AVAIL_IN],
+  [READ_IN_LENGTH, CRC],
+  [CRC + 4, STATE_LENGTH],
+] as const;
 
 const ISAL_GZIP_NO_HDR = 2; // raw deflate, computing the CRC-32 of the output
 const ISAL_BLOCK_FINISH = 5;
@@ -41,7 +49,7 @@ interface Isal {
 let bound: Isal | undefined;
 
 /** Undefined if the library or koffi is not installed. */
-export function openIsalInflater(): Inflater | undefined {
+export function openIsalInflater(): InspectableInflater | undefined {
   bound ??= bindIsal();
   return bound && new IsalInflater(bound);
 }
@@ -66,11 +74,12 @@ export function openIsalCrc32(): Crc32 | undefined {
   return update && ((bytes, crc) => update(crc, bytes, bytes.length));
 }
 
-class IsalInflater implements Inflater {
+class IsalInflater implements InspectableInflater {
   done = false;
   readonly #isal: Isal;
   readonly #state = new Uint8Array(new ArrayBuffer(STATE_LENGTH));
   readonly #fields = viewOf(this.#state);
+  #marked: Buffer | undefined;
 
   constructor(isal: Isal) {
     this.#isal = isal;
@@ -80,15 +89,27 @@ class IsalInflater implements Inflater {
     return this.#fields.getUint32(CRC, true);
   }
 
+  set crc(value: number) {
+    this.#fields.setUint32(CRC, value, true);
+  }
+
+  mark(): void {
+    (this.#marked ??= Buffer.allocUnsafeSlow(STATE_LENGTH)).set(this.#state);
+  }
+
+  isAtMark(): boolean {
+    return DECODING_STATE.every(([start, end]) => this.#marked?.compare(this.#state, start, end, start, end) === 0);
+  }
+
   begin(): void {
     this.#isal.init(this.#state);
     this.#fields.setUint32(CRC_FLAG, ISAL_GZIP_NO_HDR, true);
     this.done = false;
   }
 
-  run(window: InputWindow, into: Uint8Array): number {
+  run(window: InputWindow, into: Uint8Array, maxInput = Infinity): number {
     const fields = this.#fields;
-    const available = window.length;
+    const available = Math.min(window.length, maxInput);
     const windowAddress = this.#isal.library.address(window.buffer);
     fields.setBigUint64(NEXT_IN, windowAddress + BigInt(window.start), true);
     fields.setUint32(AVAIL_IN, available, true);

@@ -1,20 +1,27 @@
 /**
  * Decodes zstd frames with libzstd, block by block, into our own ring buffer of the size that libzstd would use.
  *
- * `ZSTD_decompressStream` copies all output from its ring, including zeros that the caller then has to scan for.
- * Working per block avoids both, because zstd stores 128 KiB of zeros as an RLE block. A 10 GiB disk that is 90% zeros
- * decodes in 2.0 s instead of at least 2.6 s.
+ * That lets most blocks of zeros be skipped. libzstd cannot check a frame with such gaps, so the checksum is verified here, and
+ * the content size by the caller.
  *
  * `ZSTD_decompressContinue` is the function that `ZSTD_decompressStream` calls. It needs each part of a frame whole and
  * in a separate call, and its last `windowLength` bytes of output must stay in place.
  * @see zstd.h of libzstd, "Buffer-less streaming decompression"; RFC 8878, 3.1.1.2
  */
-import { copyBytes } from "../../bytes.ts";
+import { copyBytes, isZero, viewOf } from "../../bytes.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
 import type { FrameDecoder } from "../backends.ts";
 import type { InputWindow } from "../input-window.ts";
-import { BLOCK_HEADER_LENGTH, BLOCK_RLE, CHECKSUM_LENGTH, MAX_BLOCK_LENGTH, readBlockHeader } from "../zstd/frame.ts";
+import {
+  BLOCK_HEADER_LENGTH,
+  CHECKSUM_LENGTH,
+  MAX_BLOCK_LENGTH,
+  readBlockHeader,
+  withoutChecks,
+} from "../zstd/frame.ts";
 import type { ZstdFrame } from "../zstd/frame.ts";
+import { Xxh64 } from "../zstd/xxh64.ts";
+import { ZeroBlocks } from "../zstd/zero-blocks.ts";
 import { bindOr } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
 import { createContext, isError } from "./libzstd-context.ts";
@@ -29,9 +36,12 @@ const HEADER_PREFIX_LENGTH = 5;
  */
 const RING_MARGIN = 2 * MAX_BLOCK_LENGTH + 2 * 32;
 
+/** Zeros that are hashed in one step, which takes about a millisecond. */
+const MAX_SKIP = 128 * MAX_BLOCK_LENGTH;
+
 interface BlockFunctions {
   readonly begin: (context: bigint) => Size;
-  readonly proceed: (context: bigint, output: bigint, capacity: number, input: bigint, length: number) => Size;
+  readonly proceed: (context: bigint, output: bigint, capacity: number, input: Uint8Array, length: number) => Size;
 }
 
 export class LibzstdFrames implements FrameDecoder {
@@ -45,6 +55,12 @@ export class LibzstdFrames implements FrameDecoder {
   /** How many bytes before `#at` have not been returned yet, and whether they are zeros. */
   #left = 0;
   #areZeros = false;
+  /** Opened for the first frame that needs it; null if that failed. */
+  #xxh64: Xxh64 | null | undefined;
+  /** Set if this frame's checksum is computed here. */
+  #hash: Xxh64 | undefined;
+  /** Undefined if libzstd checks this frame, and so must see all of it. */
+  #zeroBlocks: ZeroBlocks | undefined;
   #frame: ZstdFrame | undefined;
   #isHeaderTaken = false;
   #isLast = false;
@@ -106,58 +122,101 @@ export class LibzstdFrames implements FrameDecoder {
     if (frame === undefined) return false;
     if (!this.#isHeaderTaken) {
       if (window.length < frame.headerLength) return false;
-      this.#take(window, HEADER_PREFIX_LENGTH);
-      this.#take(window, frame.headerLength - HEADER_PREFIX_LENGTH);
-      this.#isHeaderTaken = true;
+      this.#takeHeader(frame, take(window, frame.headerLength));
     } else if (!this.#isLast) {
-      return this.#proceedBlock(window);
+      return this.#skipZeroBlocks(window) || this.#proceedBlock(window);
     } else {
       const length = frame.hasChecksum ? CHECKSUM_LENGTH : 0;
       if (window.length < length) return false;
-      if (length > 0) this.#take(window, length);
+      if (length > 0) this.#verify(take(window, length));
       this.#frame = undefined;
     }
     return true;
   }
 
+  #takeHeader({ hasChecksum, windowLength }: ZstdFrame, original: Uint8Array): void {
+    let header = withoutChecks(original);
+    this.#hash = undefined;
+    if (header !== undefined && hasChecksum) {
+      if (this.#xxh64 === undefined) this.#xxh64 = Xxh64.open() ?? null;
+      if (this.#xxh64 === null) header = undefined;
+      else (this.#hash = this.#xxh64).reset();
+    }
+    this.#zeroBlocks = header && new ZeroBlocks(this.#ring.length, windowLength);
+    header ??= original;
+    this.#decode(header.subarray(0, HEADER_PREFIX_LENGTH));
+    this.#decode(header.subarray(HEADER_PREFIX_LENGTH));
+    this.#isHeaderTaken = true;
+  }
+
+  #verify(checksum: Uint8Array): void {
+    if (this.#hash === undefined) this.#decode(checksum);
+    else if (Number(BigInt.asUintN(32, this.#hash.digest())) !== viewOf(checksum).getUint32(0, true))
+      throw corruptFrame("the data does not match its checksum");
+  }
+
+  #skipZeroBlocks(window: InputWindow): boolean {
+    while (this.#left < MAX_SKIP) {
+      const [stored, size = 0] = this.#zeroBlocks?.skippable(window.bytes()) ?? [];
+      if (stored === undefined) break;
+      window.consume(stored);
+      this.#left += size;
+    }
+    this.#areZeros = true;
+    this.#hash?.updateZeros(this.#left);
+    return this.#left > 0;
+  }
+
   #proceedBlock(window: InputWindow): boolean {
     const header = readBlockHeader(window.bytes());
     if (header === undefined) return false;
-    const { type, storedLength, isLast } = header;
+    const { storedLength, isLast } = header;
     if (window.length < BLOCK_HEADER_LENGTH + storedLength) return false;
-    this.#take(window, BLOCK_HEADER_LENGTH);
-    this.#areZeros = type === BLOCK_RLE && window.bytes()[0] === 0;
+    const stored = take(window, BLOCK_HEADER_LENGTH + storedLength);
+    this.#decode(stored.subarray(0, BLOCK_HEADER_LENGTH));
     // Wrap around. The history that libzstd still needs stays at the end of the ring.
     if (this.#at + MAX_BLOCK_LENGTH > this.#ring.length) this.#at = 0;
-    this.#left = storedLength === 0 ? 0 : this.#take(window, storedLength);
-    this.#at += this.#left;
+    this.#left = storedLength === 0 ? 0 : this.#decode(stored.subarray(BLOCK_HEADER_LENGTH));
+    const block = this.#ring.subarray(this.#at, (this.#at += this.#left));
+    this.#areZeros = isZero(block);
+    this.#zeroBlocks?.decoded(stored, block.length, this.#areZeros);
+    if (this.#areZeros) this.#hash?.updateZeros(block.length);
+    else this.#hash?.update(block);
     this.#isLast = isLast;
     return true;
   }
 
   /** @returns how many bytes were put at `#at` */
-  #take(window: InputWindow, length: number): number {
+  #decode(input: Uint8Array): number {
     const count = this.#functions.proceed(
       this.#openContext,
       this.#ringAddress + BigInt(this.#at),
       this.#ring.length - this.#at,
-      this.#library.address(window.buffer) + BigInt(window.start),
-      length,
+      input,
+      input.length,
     );
-    window.consume(length);
     return this.#check(count);
   }
 
   #check(size: Size): number {
     if (!isError(size)) return size;
-    const reason = this.#functions.errorName(size);
-    throw new FormatError("FORMAT_CORRUPT", `a zstd frame cannot be decompressed (libzstd: ${reason})`, {
-      remedy: REMEDY.corrupt,
-    });
+    throw corruptFrame(`libzstd: ${this.#functions.errorName(size)}`);
   }
 
   get #openContext(): bigint {
     if (this.#context === undefined) throw new Error("a zstd context was used after it was freed");
     return this.#context;
   }
+}
+
+/** Valid until the window is refilled. */
+function take(window: InputWindow, length: number): Uint8Array {
+  window.consume(length);
+  return window.buffer.subarray(window.start - length, window.start);
+}
+
+function corruptFrame(reason: string): FormatError {
+  return new FormatError("FORMAT_CORRUPT", `a zstd frame cannot be decompressed (${reason})`, {
+    remedy: REMEDY.corrupt,
+  });
 }

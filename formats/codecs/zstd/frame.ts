@@ -34,11 +34,13 @@ const FRAME_MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50; // to …5f
 const LZ4_MAGIC = 0x184d2204;
 
+const SINGLE_SEGMENT = 0x20;
 const DICTIONARY_ID_LENGTHS = [0, 1, 2, 4] as const;
 const CONTENT_SIZE_LENGTHS = [0, 2, 4, 8] as const;
 
 /** The block type for one repeated byte. */
 export const BLOCK_RLE = 1;
+export const BLOCK_COMPRESSED = 2;
 const BLOCK_RESERVED = 3;
 /** Block_Maximum_Size, which limits both the stored and the decompressed content. */
 export const MAX_BLOCK_LENGTH = 128 * 1024;
@@ -50,6 +52,8 @@ export interface BlockHeader {
   readonly type: number;
   /** The length of the data after the header. */
   readonly storedLength: number;
+  /** How often an RLE block repeats its byte. */
+  readonly size: number;
   readonly isLast: boolean;
 }
 
@@ -79,7 +83,7 @@ export function readFrameHeader(bytes: Uint8Array): SkippableFrame | ZstdFrame |
   if (magic !== FRAME_MAGIC) throw notAFrame(magic);
   if (bytes.length < 5) return undefined;
   const descriptor = view.getUint8(4);
-  const isSingleSegment = (descriptor & 0x20) !== 0;
+  const isSingleSegment = (descriptor & SINGLE_SEGMENT) !== 0;
   const dictionaryIdLength = DICTIONARY_ID_LENGTHS[descriptor & 3] ?? 0;
   const contentSizeFlag = descriptor >> 6;
   const contentSizeLength = contentSizeFlag === 0 && isSingleSegment ? 1 : (CONTENT_SIZE_LENGTHS[contentSizeFlag] ?? 0);
@@ -94,6 +98,15 @@ export function readFrameHeader(bytes: Uint8Array): SkippableFrame | ZstdFrame |
   const contentSize = readContentSize(view, contentSizeAt, contentSizeLength);
   const windowLength = isSingleSegment ? (contentSize ?? 0) : windowLengthOf(view.getUint8(5));
   return { kind: "frame", headerLength, windowLength, contentSize, hasChecksum: (descriptor & 0x04) !== 0 };
+}
+
+/**
+ * A frame header with the same window, but neither content size nor checksum.
+ * @returns undefined for a single segment, whose content size is its window
+ */
+export function withoutChecks(header: Uint8Array): Uint8Array | undefined {
+  if (((header[4] ?? 0) & SINGLE_SEGMENT) !== 0) return undefined;
+  return Uint8Array.of(...header.subarray(0, 4), 0, header[5] ?? 0);
 }
 
 /**
@@ -130,7 +143,7 @@ function blockHeaderOf(header: number): BlockHeader {
   if (type === BLOCK_RESERVED) throw new FormatError("FORMAT_CORRUPT", "a zstd block has the reserved type 3");
   if (size > MAX_BLOCK_LENGTH)
     throw new FormatError("FORMAT_CORRUPT", `a zstd block of ${size} bytes exceeds the maximum block size`);
-  return { type, storedLength: type === BLOCK_RLE ? 1 : size, isLast: (header & 1) !== 0 };
+  return { type, storedLength: type === BLOCK_RLE ? 1 : size, size, isLast: (header & 1) !== 0 };
 }
 
 /** Walks the blocks of one frame, in pieces of any size, to find where it ends. */

@@ -22,7 +22,7 @@ describe("ISA-L", { skip: requireLibraries("libisal2") }, () => {
         inflater.begin();
         let filled = 0;
         while (!inflater.done) {
-          const count = inflater.run(window, into.subarray(filled)) as number;
+          const count = inflater.run(window, into.subarray(filled));
           filled += count;
           if (count === 0 && !inflater.done) assert.ok((window.refill() as number) > 0);
         }
