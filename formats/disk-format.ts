@@ -183,8 +183,11 @@ export interface DiskImage {
    * soon as its location is known, which may be before or after the stream has passed its data. One announcement has at
    * most MAX_ANNOUNCED extents. Ranges that are never announced are holes. The generator receives bytes after a Need
    * and undefined after extents. It returns once everything is announced; the driver then reads the remaining data.
+   * @param arrived how much of the stream the driver has read
    */
-  scan(): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined>;
+  scan(
+    arrived?: () => number,
+  ): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined>;
 }
 
 export interface OverlayImage {

@@ -4,7 +4,7 @@
  * The virtual size is the file's length rounded up to 512 bytes. In a stream, the last 512 bytes are held back and
  * dropped if they are the footer of a fixed VHD.
  */
-import { alignUp, MIB, SECTOR } from "./bytes.ts";
+import { alignDown, alignUp, MIB, SECTOR } from "./bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing } from "./disk-format.ts";
 import { FormatError } from "./errors.ts";
 import { FixedImage } from "./vpc/fixed.ts";
@@ -67,14 +67,18 @@ class RawImage implements DiskImage {
     return extents;
   }
 
-  *scan(): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined> {
+  *scan(
+    arrived: () => number = () => 0,
+  ): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined> {
     let announced = 0;
     for (;;) {
       // If a footer's length of data follows the step, the step cannot contain the footer.
       const ahead = yield { offset: announced + STEP, length: FOOTER_LENGTH, shortAtEnd: true, peek: true };
       if (ahead?.length !== FOOTER_LENGTH) break;
-      yield [plainExtent(announced, STEP)];
-      announced += STEP;
+      // A run of zeros arrives all at once.
+      const until = Math.max(announced + STEP, alignDown(arrived() - FOOTER_LENGTH, STEP));
+      yield [plainExtent(announced, until - announced)];
+      announced = until;
     }
     const rest = yield { offset: announced, length: STEP + FOOTER_LENGTH, shortAtEnd: true, peek: true };
     const size = announced + (rest?.length ?? 0);

@@ -97,7 +97,8 @@ export class StreamCopier {
   async copy(image: DiskImage, outlet: DiskOutlet): Promise<"placed" | "spilled"> {
     this.#outlet = outlet;
     this.#checkAliases = aliasCheck(image);
-    this.#scan = image.scan();
+    this.#scan = image.scan(() => this.#buffer.position);
+    this.#buffer.mergesZeros = image.virtualSize === undefined;
     this.#step = this.#scan.next();
     while (!(await this.#scanned()) && !(this.#buffer.ended && this.spilledBytes > 0));
     if (this.#step.done !== true) return "spilled";
@@ -222,6 +223,7 @@ export class StreamCopier {
 
   /** Checked here and not in a job: most of a sparse disk is zeros, and waking a thread for each slot takes longer. */
   #isZero(slot: LiveSlot, hostOffset: number, length: number): boolean {
+    if (slot.end - slot.start > SLOT_LENGTH) return true;
     const start = slot.slabAt + hostOffset - slot.start;
     return length >= MIN_ZERO_RANGE && (slot.isUnwritten || isZero(this.#slab.bytes, start, start + length));
   }

@@ -15,13 +15,17 @@ const RECENT_SLOTS = 4;
 /** The stored length of a compressed cluster is an upper bound, in sectors: so many of its last bytes may be the next one's. */
 export const MAX_SHARED_TAIL = 511;
 
+/** Reported zeros that are taken in at once. */
+const MAX_MERGED_SLOTS = 256;
+
 const ZEROS: Uint8Array = new Uint8Array(4096);
 
 export interface LiveSlot {
   readonly number: number;
   /** Host offset of its first byte. */
   readonly start: number;
-  readonly end: number;
+  /** A slot of merged zeros is longer than its memory. */
+  end: number;
   /** Position of its first byte in the slab. */
   readonly slabAt: number;
   /** Claimed ranges as [start, end, is encoded], by start, since shared clusters may be claimed repeatedly. */
@@ -39,6 +43,8 @@ export class StreamBuffer {
   ended = false;
   /** False once the scan has ended: unclaimed bytes are then dropped. */
   holding = true;
+  /** For a raw disk, whose zeros are all claimed and never read: a long run shares one slot. */
+  mergesZeros = false;
   readonly #stream: ByteStream;
   readonly #slab: Slab;
   readonly #hold: Hold;
@@ -67,7 +73,14 @@ export class StreamBuffer {
       number = this.#slab.take();
     }
     const wanted = Math.min(enough, SLOT_LENGTH);
-    const { count, isUnwritten } = await this.#fill(number, wanted);
+    let { count, isUnwritten } = await this.#fill(number, wanted);
+    const last = this.#recent.at(-1);
+    if (this.mergesZeros && last?.isUnwritten === true) {
+      for (let merged = 0; isUnwritten && count === SLOT_LENGTH && merged < MAX_MERGED_SLOTS; merged++) {
+        last.end = this.position += count;
+        ({ count, isUnwritten } = await this.#fill(number, wanted));
+      }
+    }
     if (count < wanted) this.ended = true;
     if (count === 0) {
       this.#slab.release(number);
@@ -141,6 +154,7 @@ export class StreamBuffer {
   /** Must be called before a slot's memory is read. */
   materialize(slot: LiveSlot): void {
     if (!slot.isUnwritten) return;
+    if (slot.end - slot.start > SLOT_LENGTH) throw new Error("merged zeros have no memory");
     slot.isUnwritten = false;
     fillZeros(this.#slab.view(slot.number), 0, slot.end - slot.start);
   }

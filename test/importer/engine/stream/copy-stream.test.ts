@@ -91,15 +91,30 @@ describe("StreamCopier", () => {
       assert.ok(target.bytes(file.length).equals(file));
       assert.equal(target.jobs.length, 2);
       assert.deepEqual(
-        target.zeros.map(([offset, length]) => [offset / MIB, length / MIB]),
-        [
-          [0, 1],
-          [1, 1],
-          [3, 1],
-        ],
+        target.zeros.flatMap(([offset, length]) => Array.from({ length: length / MIB }, (_, i) => offset / MIB + i)),
+        [0, 1, 3],
       );
     }
   });
+
+  for (const tail of [0, 100, 512, 4096, 3 * MIB]) {
+    it(`takes a long run of reported zeros in a few ranges, with ${tail} more at the end`, async () => {
+      const file = Buffer.alloc(40 * MIB + tail).fill(1, 30 * MIB - 1, 30 * MIB + 1);
+      const slab = new Slab(6);
+      slab.bytes.fill(0xaa);
+      const stream = new StreamCopier(
+        sparseStreamOf(file, () => 300_000),
+        slab,
+        () => assert.fail("a spill"),
+      );
+      const target = memoryDisk(slab.memory);
+      await stream.copy(await stream.drive(raw.open(undefined)), target.outlet);
+      assert.equal(await stream.finish(), Math.ceil(file.length / 512) * 512);
+      assert.ok(target.bytes(file.length).equals(file));
+      assert.ok(target.zeros.length <= 6, `${target.zeros.length} ranges`);
+      assert.ok(target.zeros.reduce((sum, [, length]) => sum + length, 0) >= 38 * MIB);
+    });
+  }
 
   it("writes a short run of zeros that a sparse stream reports", async () => {
     const file = Buffer.alloc(2 * MIB + 4096);
