@@ -219,6 +219,7 @@ class FileTarget implements Target {
   }
 
   nextData(offset: number): number {
+    this.#writer.drain();
     const next = this.#options.kernel?.seek(this.#fd, "data", offset);
     if (next === "ENXIO") return Infinity;
     return typeof next === "number" ? next : offset;

@@ -156,9 +156,12 @@ export class PositionedWriter {
       writeFully(fd, bytes, offset);
       return;
     }
+    if (this.#queue?.isClosed === false) {
+      this.#queue.write(bytes, offset);
+      return;
+    }
     for (let done = 0; done < bytes.length; done += SLOT_BYTES) {
       const piece = bytes.subarray(done, done + SLOT_BYTES);
-      if (this.#queue?.write(piece, offset + done) === true) continue;
       const aligned = (this.#aligned ??= this.#allocate(SLOT_BYTES));
       aligned.set(piece);
       writeFully(fd, aligned.subarray(0, piece.length), offset + done);

@@ -1,5 +1,6 @@
 /**
  * Keeps several O_DIRECT writes in flight, through Linux's asynchronous I/O. That needs neither threads nor an event loop.
+ * There is no page cache to merge adjacent writes, so a few requests stay open for more data until they are full.
  *
  * All threads share one queue, so the main thread can wait for every write. Writes complete in any order, and their errors
  * surface in a later call: drain it before the target is read, flushed, truncated, or written again at the same offset.
@@ -20,6 +21,8 @@ export interface WriteQueueSpec {
 }
 
 const SLOTS = 16;
+/** Each thread writes at its own place, and a qcow2 stores its incompressible clusters slightly out of order. */
+const MAX_OPEN = 6;
 export const SLOT_BYTES = 512 * KIB;
 
 // asm/unistd.h
@@ -39,8 +42,11 @@ const IOCB_CMD_PWRITE = 1n;
 const CONTEXT = 0;
 const FIRST_ERRNO = 1;
 const REQUEST_LIST = 2;
+const WRITE_COUNT = 3;
 const EVENT = 4;
-const REQUESTS = Array.from({ length: SLOTS }, (_, slot) => (slot + 1) * IOCB.words);
+const REQUESTS = Array.from({ length: SLOTS }, (_, slot) => (slot + 1) * (IOCB.words + 1));
+/** The word after a request. While it is open: the WRITE_COUNT of its latest data. Otherwise 0. */
+const LAST_WRITE = IOCB.words;
 
 export class WriteQueue {
   readonly spec: WriteQueueSpec;
@@ -68,42 +74,74 @@ export class WriteQueue {
     this.#address = loadKernel()?.address(this.#bytes) ?? 0n;
   }
 
+  get isClosed(): boolean {
+    return this.#word(CONTEXT) === 0;
+  }
+
   /**
-   * Copies whole sectors, at most SLOT_BYTES, and starts their write.
-   * @returns false if the kernel does not take the request
+   * Copies whole sectors. Their write may start as late as the next `drain`.
    * @throws the first error of any write
    */
-  write(bytes: Uint8Array, offset: number): boolean {
-    return withLock(this.spec.locks, 0, () => {
-      const request = REQUESTS.find((one) => this.#isFree(one)) ?? this.#awaitOne();
-      this.#throwIfFailed();
-      const position = slotPosition(request);
-      this.#bytes.set(bytes, position);
-      const words = this.#words;
-      words[request + IOCB.data] = BigInt(request);
-      words[request + IOCB.command] = IOCB_CMD_PWRITE | (BigInt(this.spec.fd) << 32n);
-      words[request + IOCB.buffer] = this.#address + BigInt(position);
-      words[request + IOCB.length] = BigInt(bytes.length);
-      words[request + IOCB.offset] = BigInt(offset);
-      words[REQUEST_LIST] = this.#addressOf(request);
-      const isQueued = call("submit", this.#word(CONTEXT), 1, this.#addressOf(REQUEST_LIST)) === 1;
-      if (!isQueued) words[request + IOCB.length] = 0n;
-      return isQueued;
-    });
+  write(bytes: Uint8Array, offset: number): void {
+    for (let done = 0; done < bytes.length;)
+      done += withLock(this.spec.locks, 0, () => this.#append(bytes.subarray(done), offset + done));
   }
 
   /** Waits for the writes of all threads. @throws the first error of any write */
   drain(): void {
     withLock(this.spec.locks, 0, () => {
+      for (const request of this.#openRequests()) this.#submit(request);
       while (!REQUESTS.every((one) => this.#isFree(one))) this.#awaitOne();
       this.#throwIfFailed();
     });
   }
 
-  /** Waits too, but ignores errors, and takes no lock, which a terminated thread may hold. */
+  /** Drops open requests, waits for the others, and ignores errors. It takes no lock, which a terminated thread may hold. */
   close(): void {
-    if (this.#word(CONTEXT) !== 0) call("destroy", this.#word(CONTEXT));
+    if (!this.isClosed) call("destroy", this.#word(CONTEXT));
     this.#words.fill(0n);
+  }
+
+  /** @returns how many bytes fitted into one request */
+  #append(bytes: Uint8Array, offset: number): number {
+    const words = this.#words;
+    const request = this.#requestEndingAt(offset);
+    this.#throwIfFailed();
+    const filled = this.#word(request + IOCB.length);
+    const part = bytes.subarray(0, SLOT_BYTES - filled);
+    this.#bytes.set(part, slotPosition(request) + filled);
+    words[request + IOCB.length] = BigInt(filled + part.length);
+    words[request + LAST_WRITE] = words[WRITE_COUNT] = BigInt(this.#word(WRITE_COUNT) + 1);
+    if (filled + part.length === SLOT_BYTES) this.#submit(request);
+    return part.length;
+  }
+
+  /** An open request, or else an empty one. */
+  #requestEndingAt(offset: number): number {
+    const open = this.#openRequests();
+    const adjacent = open.find((one) => this.#word(one + IOCB.offset) + this.#word(one + IOCB.length) === offset);
+    if (adjacent !== undefined) return adjacent;
+    for (const stale of open.slice(MAX_OPEN - 1)) this.#submit(stale);
+    const request = REQUESTS.find((one) => this.#isFree(one)) ?? this.#awaitOne();
+    this.#words[request + IOCB.offset] = BigInt(offset);
+    return request;
+  }
+
+  /** The most recently used first. */
+  #openRequests(): number[] {
+    const lastWrite = (request: number): number => this.#word(request + LAST_WRITE);
+    return REQUESTS.filter((one) => lastWrite(one) > 0).sort((a, b) => lastWrite(b) - lastWrite(a));
+  }
+
+  /** If the kernel does not take the request, it is written at once. */
+  #submit(request: number): void {
+    const words = this.#words;
+    words[request + LAST_WRITE] = 0n;
+    words[request + IOCB.data] = BigInt(request);
+    words[request + IOCB.command] = IOCB_CMD_PWRITE | (BigInt(this.spec.fd) << 32n);
+    words[request + IOCB.buffer] = this.#address + BigInt(slotPosition(request));
+    words[REQUEST_LIST] = this.#addressOf(request);
+    if (call("submit", this.#word(CONTEXT), 1, this.#addressOf(REQUEST_LIST)) !== 1) this.#complete(request, 0);
   }
 
   /** @returns the request that has become free */
@@ -111,11 +149,16 @@ export class WriteQueue {
     let count: number | Errno = 0;
     while (count === 0) count = call("getEvents", this.#word(CONTEXT), 1, 1, this.#addressOf(EVENT));
     if (typeof count === "string") throw kernelError(count, "io_getevents");
-    const [request, result] = [this.#word(EVENT + IO_EVENT.data), this.#word(EVENT + IO_EVENT.result)];
+    const request = this.#word(EVENT + IO_EVENT.data);
+    this.#complete(request, this.#word(EVENT + IO_EVENT.result));
+    return request;
+  }
+
+  /** @param result the bytes written, or a negated error number */
+  #complete(request: number, result: number): void {
     const errno = result < 0 ? -result : this.#writeRest(request, result);
     this.#words[FIRST_ERRNO] ||= BigInt(errno);
     this.#words[request + IOCB.length] = 0n;
-    return request;
   }
 
   /** Continues a short write, as on a filesystem that is nearly full. @returns the error number, or 0 */

@@ -27,6 +27,38 @@ describe("direct writes", { skip: requireLoopDevices() }, () => {
     });
   });
 
+  it("merge adjacent clusters, also of several interleaved runs", async (t) => {
+    await withLoopDevice({ size: 7 * MIB }, (device) => {
+      const [target, disk] = [openTarget(device, { direct: true }), randomBytes(7 * MIB)];
+      target.begin(disk.length);
+      target.writeAt(disk.subarray(0, MIB), 0);
+      const { mock } = t.mock.method(loadKernel(), "syscall");
+      for (let at = MIB; at < 3 * MIB; at += MIB / 16)
+        for (const offset of [at, at + 2 * MIB, at + 4 * MIB])
+          target.writeAt(disk.subarray(offset, offset + MIB / 16), offset);
+      const requests = mock.callCount();
+      target.commit();
+      assert.equal(requests, 12);
+      assertSame(fs.readFileSync(device), disk);
+    });
+  });
+
+  for (const isRefused of [false, true]) {
+    it(`reach the device in any order and length${isRefused ? ", even if the kernel refuses them" : ""}`, async (t) => {
+      await withLoopDevice({ size: 8 * MIB }, (device) => {
+        const [target, disk, piece] = [openTarget(device, { direct: true }), randomBytes(8 * MIB), 83_456];
+        target.begin(disk.length);
+        if (isRefused) t.mock.method(loadKernel(), "syscall", () => "EAGAIN");
+        for (let index = 0; index < 101; index++) {
+          const offset = ((index * 37) % 101) * piece;
+          target.writeAt(disk.subarray(offset, offset + piece), offset);
+        }
+        target.commit();
+        assertSame(fs.readFileSync(device), disk);
+      });
+    });
+  }
+
   it("go one at a time where the kernel refuses asynchronous I/O", async (t) => {
     t.mock.method(loadKernel(), "syscall", () => "EPERM");
     await withLoopDevice({ size: 4 * MIB }, (device) => {
