@@ -85,6 +85,8 @@ function startPool(
     },
     file !== undefined && file.size < SMALL_IMAGE ? 1 : options.threads,
     isSmallOverlay || (local === undefined ? state.input.unwrapped.isSlow === true : local.size < SMALL_PLAIN_IMAGE),
+    // The main thread receives and decodes a raw stream, and the others only write.
+    state.input.image.virtualSize === undefined,
   );
 }
 

@@ -5,7 +5,10 @@ import type { JobPool, PoolSpec } from "./job-pool.ts";
 import { OwnThread } from "./own-thread.ts";
 import { WorkerPool } from "./worker-pool.ts";
 
-/** @param startsLate run jobs on the calling thread until one needs decoding */
-export function openJobPool(spec: PoolSpec, threads: number, startsLate = false): JobPool {
-  return threads === 1 ? new OwnThread(spec) : new WorkerPool(spec, threads, startsLate);
+/**
+ * @param startsLate run jobs on the calling thread until one needs decoding
+ * @param isCallerBusy the calling thread counts as one of `threads`
+ */
+export function openJobPool(spec: PoolSpec, threads: number, startsLate = false, isCallerBusy = false): JobPool {
+  return threads === 1 ? new OwnThread(spec) : new WorkerPool(spec, isCallerBusy ? threads - 1 : threads, startsLate);
 }

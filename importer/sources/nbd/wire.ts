@@ -3,14 +3,11 @@
  */
 import { once } from "node:events";
 import net from "node:net";
-import { readFully } from "../../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../../errors.ts";
-import { BodyReader } from "../../http/response/body-reader.ts";
 import type { Throttle } from "../../http/response/body-reader.ts";
-import { BufferedSocket } from "../../http/connection/buffered-socket.ts";
 import { CONNECT_OPTIONS } from "../../http/connection/local-lookup.ts";
 import { codeOf, plainText } from "../../http/redact.ts";
-import { StallWatch } from "../../http/timing/stall.ts";
+import { ExactSocket } from "./exact-socket.ts";
 import type { NbdServer } from "./uri.ts";
 
 export interface WireOptions {
@@ -24,19 +21,24 @@ export class Wire {
   /** Safe to show. */
   readonly name: string;
   readonly #socket: net.Socket;
-  readonly #reader: BodyReader;
+  readonly #reader: ExactSocket;
   readonly #limitMs: number;
-  #isClosed = false;
+  readonly #throttle: Throttle | undefined;
+  readonly #closing = new AbortController();
+  /** Runs while a read waits. */
+  #stallTimer: NodeJS.Timeout | undefined;
+  #hasStalled = false;
 
   private constructor(server: NbdServer, { stallMs, signal, throttle }: WireOptions) {
     this.name = `the NBD server at ${plainText("path" in server ? server.path : `${server.host} port ${server.port}`)}`;
     this.#limitMs = stallMs;
     const address = "path" in server ? server : { ...server, ...CONNECT_OPTIONS, noDelay: true };
-    const buffered = new BufferedSocket((onread) => net.connect({ ...address, signal, onread }));
-    this.#socket = buffered.socket;
-    const watch = new StallWatch(stallMs, undefined);
-    watch.signal.addEventListener("abort", () => buffered.close(), { once: true });
-    this.#reader = new BodyReader(buffered, watch, throttle);
+    this.#throttle = throttle;
+    this.#reader = new ExactSocket(
+      (onread) => net.connect({ ...address, signal, onread }),
+      () => this.#stallTimer?.refresh(),
+    );
+    this.#socket = this.#reader.socket;
   }
 
   /** @throws SourceError SOURCE_UNAVAILABLE; Interrupted */
@@ -68,9 +70,15 @@ export class Wire {
 
   async readInto(bytes: Uint8Array): Promise<void> {
     try {
-      if ((await readFully(this.#reader, bytes)) === bytes.length) return;
+      const step = this.#throttle?.pieceLength ?? bytes.length;
+      for (let at = 0; at < bytes.length; at += step) {
+        const piece = bytes.subarray(at, at + step);
+        const filling = this.#reader.fill(piece);
+        if (filling !== undefined) await this.#unlessStalled(filling);
+        if (this.#throttle !== undefined) await this.#throttle.taken(piece.length, this.#closing.signal);
+      }
     } catch (error) {
-      if (this.#reader.stalledMs !== undefined) {
+      if (this.#hasStalled) {
         const message = `${this.name} timed out: no data for ${this.#limitMs / 1000} seconds`;
         throw new SourceError("SOURCE_UNAVAILABLE", message, {
           remedy: { local: "Check whether it has another client: without --shared, qemu-nbd serves one at a time." },
@@ -80,8 +88,6 @@ export class Wire {
       if (this.#isClosed) throw new Interrupted();
       throw new SourceError("SOURCE_TRUNCATED", `${this.name} closed the connection`, { cause: error });
     }
-    if (this.#isClosed) throw new Interrupted();
-    throw new SourceError("SOURCE_TRUNCATED", `${this.name} closed the connection`);
   }
 
   write(bytes: Uint8Array): void {
@@ -97,8 +103,23 @@ export class Wire {
   close(finalBytes?: Uint8Array): void {
     if (this.#isClosed) return;
     if (finalBytes !== undefined) this.#socket.write(finalBytes);
-    this.#isClosed = true;
+    this.#closing.abort();
     this.#socket.end();
-    this.#reader.close();
+    this.#socket.destroy();
+  }
+
+  get #isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  #unlessStalled(filling: Promise<void>): Promise<void> {
+    this.#stallTimer = setTimeout(() => {
+      this.#hasStalled = true;
+      this.#socket.destroy();
+    }, this.#limitMs);
+    return filling.finally(() => {
+      clearTimeout(this.#stallTimer);
+      this.#stallTimer = undefined;
+    });
   }
 }
