@@ -12,6 +12,8 @@ import { routeExtent } from "./disk-outlet.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import { JobDownload } from "./remote/download-jobs.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./jobs/planner.ts";
+import { readAhead } from "./jobs/read-ahead.ts";
+import { openBackgroundAccess } from "../io/background-access.ts";
 
 /**
  * @param image its virtual size is known
@@ -50,7 +52,9 @@ async function copyInBatches(
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
     if (download !== undefined) return await download.run(planner.jobs(), pause);
-    for (const job of planner.jobs()) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
+    // Threads overlap their reads and writes by themselves.
+    const jobs = outlet.pool.isInline ? readAhead(planner.jobs(), openBackgroundAccess(file.spec)) : planner.jobs();
+    for await (const job of jobs) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
   };
   const holes = dataRanges(file);
   for await (const extents of extentsAhead(image, file)) {

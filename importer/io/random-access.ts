@@ -85,9 +85,7 @@ class LocalFile implements LocalAccess {
     let done = 0;
     while (done < wanted) {
       const count = this.#readSome(into.subarray(done, wanted), offset + done);
-      if (count === 0) {
-        throw new SourceError("SOURCE_CHANGED", `${this.spec.name} was truncated while it was being read`);
-      }
+      if (count === 0) throw truncatedWhileRead(this.spec.name);
       done += count;
     }
     return done;
@@ -101,9 +99,17 @@ class LocalFile implements LocalAccess {
     try {
       return fs.readSync(this.#fd, into, 0, into.length, position);
     } catch (error) {
-      throw new SourceError("SOURCE_UNAVAILABLE", `cannot read ${this.spec.name} at ${position}`, { cause: error });
+      throw cannotRead(this.spec.name, position, error);
     }
   }
+}
+
+export function truncatedWhileRead(name: string): SourceError {
+  return new SourceError("SOURCE_CHANGED", `${name} was truncated while it was being read`);
+}
+
+export function cannotRead(name: string, position: number, cause: unknown): SourceError {
+  return new SourceError("SOURCE_UNAVAILABLE", `cannot read ${name} at ${position}`, { cause });
 }
 
 /** A view of parts of another file. */

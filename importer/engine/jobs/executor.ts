@@ -17,7 +17,7 @@ import { Counters } from "../threads/counters.ts";
 import { DiskSums } from "../disk-sums.ts";
 import { beyondEnd, decodingFailed } from "../extent-errors.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "./job.ts";
-import type { Job, JobInput, JobResult } from "./job.ts";
+import type { FileJob, Job, JobInput, JobResult } from "./job.ts";
 import { openReflink } from "../reflink.ts";
 import type { Reflink } from "../reflink.ts";
 import { splitZeros } from "../../io/zero-search.ts";
@@ -112,13 +112,17 @@ export class JobExecutor {
       if (this.#slab === undefined) throw new Error("job without a slab");
       return { bytes: this.#slab, base: 0 };
     }
-    const bytes = input.kind === "downloaded" ? input.bytes : this.#read(input.offset, input.length);
+    const bytes = input.kind === "downloaded" ? input.bytes : this.#read(input);
     this.counters.add("bytesRead", bytes.length);
     this.counters.add("reads", 1);
     return { bytes, base: input.offset };
   }
 
-  #read(offset: number, length: number): Uint8Array {
+  #read({ offset, length, ahead }: FileJob["input"]): Uint8Array {
+    if (ahead !== undefined) {
+      this.counters.add("readMs", ahead.waitedMs);
+      return ahead.bytes;
+    }
     if (this.#file === undefined) throw new Error("job without a file");
     // Rounded up: jobs differ by a few bytes, and each larger buffer left an old one to the garbage collector.
     if (this.#readBuffer.length < length) this.#readBuffer = pageAligned(alignUp(length, MIB));

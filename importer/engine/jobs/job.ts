@@ -34,8 +34,13 @@ export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
 ];
 
 export type JobInput =
-  /** Read [offset, offset + length) of the image file. */
-  | { readonly kind: "file"; readonly offset: number; readonly length: number }
+  /** Read [offset, offset + length) of the image file, unless that was done ahead. */
+  | {
+      readonly kind: "file";
+      readonly offset: number;
+      readonly length: number;
+      readonly ahead?: { readonly bytes: Uint8Array; readonly waitedMs: number };
+    }
   /** The image file's bytes from `offset` on, in shared memory. */
   | { readonly kind: "downloaded"; readonly offset: number; readonly bytes: Uint8Array }
   /** Bytes in the slab that all threads share; positions count from its start. */

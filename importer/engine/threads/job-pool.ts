@@ -8,6 +8,8 @@ import type { Job, JobResult } from "../jobs/job.ts";
 export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped">;
 
 export interface JobPool {
+  /** No thread is running, so `submit` runs a job itself. */
+  readonly isInline: boolean;
   /** Starts the threads if they are not running yet. */
   expectDecoding(): void;
   /** Queues the job once a thread has room. `done` is called once it has succeeded. Rejects with the first error of any job. */

@@ -10,6 +10,7 @@ import type { JobPool, PoolSpec } from "./job-pool.ts";
 import type { Job, JobResult } from "../jobs/job.ts";
 
 export class OwnThread implements JobPool {
+  readonly isInline = true;
   readonly #executor: JobExecutor;
   readonly #yielder = new EventLoopYielder();
   #error: Error | undefined;

@@ -56,6 +56,10 @@ export class WorkerPool implements JobPool {
     if (!startsLate) this.expectDecoding();
   }
 
+  get isInline(): boolean {
+    return this.#slots.length === 0;
+  }
+
   expectDecoding(): void {
     while (this.#slots.length < this.#threads && this.#error === undefined) this.#startWorker();
   }

@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, describe, it } from "node:test";
+import { openBackgroundAccess } from "../../../importer/io/background-access.ts";
+import { openRandomAccess } from "../../../importer/io/read-spec.ts";
+
+describe("openBackgroundAccess", () => {
+  const fd = fs.openSync(import.meta.filename, "r");
+  after(() => fs.closeSync(fd));
+  const parts = [0, 30, 60].map((start) => ({ fd, start, size: 30 }));
+  const segments = Float64Array.of(5, 20, 70, 40, 35, 10);
+
+  it("reads the same bytes as a synchronous access, from a file, a member and joined files", async () => {
+    for (const location of [{ fd }, { fd, segments }, { parts }, { parts, segments }]) {
+      const spec = { name: "image", size: location.segments ? 80 : 90, ...location };
+      for (let offset = 0; offset < 100; offset += 7) {
+        const [actual, expected] = [Buffer.alloc(40, 1), Buffer.alloc(40, 1)];
+        const count = await openBackgroundAccess(spec).readAt(actual, offset);
+        assert.deepEqual([count, actual], [openRandomAccess(spec).readAt(expected, offset), expected]);
+      }
+    }
+  });
+
+  it("fails for a file that has become shorter or cannot be read", async () => {
+    const read = (one) => openBackgroundAccess({ fd: one, name: "image", size: 1e6 }).readAt(Buffer.alloc(1e6), 0);
+    await assert.rejects(read(fd), { code: "SOURCE_CHANGED" });
+    await using folder = await fs.promises.open(import.meta.dirname);
+    await assert.rejects(read(folder.fd), { code: "SOURCE_UNAVAILABLE" });
+  });
+});
