@@ -118,7 +118,8 @@ export function requireDeviceAccess(device: string, role: "source" | "target"): 
     const { uid, gid } = stat;
     const message = `cannot open ${device}: Permission denied, it is owned by user ${uid} and group ${gid}`;
     const details = {
-      remedy: "Set device_ownership_from_security_context = true in the node's container runtime (containerd, CRI-O).",
+      remedy:
+        "Set device_ownership_from_security_context = true in the node's container runtime (containerd, CRI-O). On k3s and RKE2, set nonroot-devices instead.",
       context: { path: device, uid, gid },
       cause,
     };
