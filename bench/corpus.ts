@@ -75,7 +75,7 @@ export class Corpus {
   #makeDisk(name: string, file: string): void {
     const share = DISKS[name];
     if (share === undefined) throw new Error(`no recipe makes ${name}`);
-    makeFilesystem(file, this.#size.virtualSize * share, this.#size.contentBytes * share);
+    makeFilesystem(file, this.#size.virtualSize * share[0], this.#size.contentBytes * share[1]);
   }
 }
 

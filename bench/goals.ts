@@ -19,6 +19,8 @@ export interface Row {
   readonly maxRuns: number;
   /** The target is beside the corpus, whatever `--to` says. */
   readonly toDisk?: boolean;
+  /** The source is not in the page cache. */
+  readonly isUncached?: boolean;
   /** Included in --quick. */
   readonly isQuick: boolean;
 }
@@ -52,7 +54,7 @@ const MEMORY_PER_THREAD = 12e6;
 /** The time to convert the sample image, divided by that of `node -e 0`. */
 export const START_RATIO = 2.5;
 
-type Extra = Partial<Pick<Row, "line" | "cpuAtMost" | "window" | "toDisk">>;
+type Extra = Partial<Pick<Row, "line" | "cpuAtMost" | "window" | "toDisk" | "isUncached">>;
 type QuickOrNot = "quick" | "full";
 
 function row(when: QuickOrNot, image: string, place: Place, goal: number | Goal, extra: Extra = {}): Row {
@@ -79,15 +81,19 @@ const MAIN_ROWS: readonly Row[] = [
   row("full", "plain.qcow2", "https 750m", 1),
   row("full", "zlib.qcow2", "https 750m", 2),
   row("quick", "plain.qcow2", "local", 1),
+  row("full", "plain.qcow2", "local", 1, { isUncached: true }),
   row("full", "plain.qcow2", "local", 1.2, { toDisk: true }),
   row("quick", "zlib.qcow2", "local", 2.8),
   row("quick", "zstd.qcow2", "local", 1.6),
   row("quick", "raw.gz", "http", 2, { line: "curl | igzip | dd conv=sparse" }),
 ];
 
-/** They get fewer rounds, so that a full run takes about 20 minutes. */
+/** They get fewer rounds, which shortens a full run. */
 const SECONDARY_ROWS: readonly Row[] = [
   row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
+  row("full", "sparse.raw.gz", "local", 6, { line: "igzip | dd conv=sparse" }),
+  row("full", "sparse-pigz.raw.gz", "local", 6, { line: "igzip | dd conv=sparse" }),
+  row("quick", "sparse.raw.zst", "local", 2, { line: "zstd --sparse", window: WINDOW }),
   row("full", "4k.qcow2", "http 100 ms", 0.8, { line: PIPE }),
   row("full", "aged.qcow2", "http 100 ms", 0.8, { line: PIPE }),
   row("full", "tenfold.qcow2", "local", 1),
@@ -106,8 +112,9 @@ const SECONDARY_ROWS: readonly Row[] = [
 export const ROWS: readonly Row[] = [...MAIN_ROWS, ...SECONDARY_ROWS.map((one) => ({ ...one, maxRuns: 3 }))];
 
 /** As `--only` and the tables have it. */
-export function nameOf({ image, place, line, toDisk }: Pick<Row, "image" | "place" | "line" | "toDisk">): string {
-  return `${image} ${place}${line === HTTP_CHECKSUM ? " checksum" : ""}${toDisk === true ? " to disk" : ""}`;
+export function nameOf({ image, place, line, toDisk, isUncached }: Row): string {
+  const words = [image, place, line === HTTP_CHECKSUM && "checksum", isUncached && "uncached", toDisk && "to disk"];
+  return words.filter(Boolean).join(" ");
 }
 
 /** @param threads decant's */

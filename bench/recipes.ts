@@ -14,8 +14,13 @@ export interface Recipe {
 /** Instead of a disk's name: there is none on it. */
 export const EMPTY = "";
 
-/** A filesystem, and smaller ones for slow decoders, with their share of the corpus size. */
-export const DISKS: Readonly<Record<string, number>> = { "disk.raw": 1, "small.raw": 1 / 4, "tiny.raw": 1 / 16 };
+/** A filesystem, smaller ones for slow decoders, and an almost empty one: their shares of the corpus's size and content. */
+export const DISKS: Readonly<Record<string, readonly [size: number, content: number]>> = {
+  "disk.raw": [1, 1],
+  "small.raw": [1 / 4, 1 / 4],
+  "tiny.raw": [1 / 16, 1 / 16],
+  "sparse.raw": [2, 1 / 6],
+};
 
 /** In so many places of 1 TiB the content of the filesystem's disk lies. */
 const SPREAD_PARTS = 100;
@@ -72,6 +77,9 @@ export const RECIPES: Readonly<Record<string, Recipe>> = {
   "optimized.vmdk": of("disk.raw", convert("vmdk", " -o subformat=streamOptimized")),
   "raw.gz": of("disk.raw", `gzip -6 -c "$FROM" > "$OUT"`),
   "raw.zst": of("disk.raw", `zstd -q -3 -c "$FROM" > "$OUT"`),
+  "sparse.raw.gz": of("sparse.raw", `gzip -6 -c "$FROM" > "$OUT"`),
+  "sparse-pigz.raw.gz": of("sparse.raw", `pigz -6 -c "$FROM" > "$OUT"`),
+  "sparse.raw.zst": of("sparse.raw", `zstd -q -3 -c "$FROM" > "$OUT"`),
   "blocks.raw.xz": of("disk.raw", `xz -2 -T0 -c "$FROM" > "$OUT"`),
   "qcow2.lz4": of("disk.raw", `lz4 -c "$FROM" > "$OUT"`, "plain.qcow2"),
   "small.qcow2": of("small.raw", convert("qcow2")),

@@ -200,6 +200,7 @@ async function benchSource(
   return {
     name,
     file,
+    isUncached: row.isUncached === true,
     expected: await corpus.digestOf(row.image),
     lines: [row.line],
     more: contendersBeside(row, { threads, isDiskKept: disk !== undefined, withLimits: settings.withLimits }),

@@ -35,7 +35,7 @@ export interface BenchmarkOptions {
   readonly command: string;
 }
 
-export interface BenchSource {
+export interface BenchSource extends Pick<BenchCase, "isUncached"> {
   readonly name: string;
   /** The file behind `name`, if a server on this machine serves it. */
   readonly file?: string;

@@ -15,7 +15,7 @@ import type { Contender } from "./peers.ts";
 import { Samples } from "./samples.ts";
 import { allocatedBelow, fileSink } from "./sink.ts";
 import type { Sink } from "./sink.ts";
-import { warmMemory, warmPageCache } from "./warm-memory.ts";
+import { dropPageCache, warmMemory, warmPageCache } from "./warm-memory.ts";
 
 export interface RaceOptions {
   readonly sink: Sink;
@@ -38,6 +38,8 @@ export interface BenchCase {
   readonly name: string;
   /** The image, if it is a file on this machine. */
   readonly file?: string;
+  /** Each run reads that file from its disk. */
+  readonly isUncached?: boolean;
   readonly work: Pick<Work, "source" | "wrappers" | "format" | "storedBytes" | "virtualSize">;
   readonly peers: readonly Contender[];
   readonly leftOut: readonly LeftOut[];
@@ -123,7 +125,8 @@ class CaseRunner {
     fs.mkdirSync(scratch);
     try {
       sink.prepare();
-      if (this.#benchCase.file !== undefined) warmPageCache(this.#benchCase.file);
+      const { file, isUncached } = this.#benchCase;
+      if (file !== undefined) (isUncached === true ? dropPageCache : warmPageCache)(file);
       warmMemory(this.#mostMemory);
       const { run, measured } = await this.#measure(tally.contender, sink, scratch);
       const own = tally.contender.peer === "decant" ? ownFigures(measured.stdout) : null;

@@ -18,6 +18,10 @@ export function warmPageCache(file: string): void {
   if (stats?.isFile() === true && stats.size <= spareMemory()) spawnSync("cat", ["--", file], { stdio: "ignore" });
 }
 
+export function dropPageCache(file: string): void {
+  spawnSync("dd", [`if=${file}`, "iflag=nocache", "count=0"], { stdio: "ignore" });
+}
+
 function spareMemory(): number {
   return process.availableMemory() / 2;
 }
