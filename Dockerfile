@@ -2,19 +2,30 @@
 #
 #   docker build -t decant .        or: buildah build -t decant .
 #
-# BASE is Debian 12 or something made of it. One that has Node.js 24 keeps its own; a bare one gets the version that
-# package-lock.json pins. A machine behind a mirror or a proxy hands its settings in as secrets, which stay in no layer:
+# BASE is Debian 12 or later, or something made of it. decant always runs on the Node.js that package-lock.json pins.
+# A machine behind a mirror or a proxy hands its settings in as secrets, which stay in no layer:
 # `--secret id=apt,src=…` (apt.conf), `--secret id=npmrc,src=…`, `--secret id=ca,src=…` (certificates, PEM).
-ARG BASE=docker.io/library/node:24-bookworm-slim
+ARG BASE=docker.io/library/debian:trixie-slim
+
+# The decoders of the system are faster than the portable ones, and give the same bytes. 107 is qemu's user and group.
+FROM ${BASE} AS runtime
+RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
+    if [ -e /run/secrets/apt ]; then export APT_CONFIG=/run/secrets/apt; fi; \
+    apt-get update -q && \
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
+      ca-certificates libbz2-1.0 libdeflate0 libisal2 liblz4-1 liblzma5 libzstd1 && \
+    apt-get clean && rm -rf /var/lib/apt/lists/* /var/cache/debconf/*-old /var/log/* && \
+    groupadd --gid 107 qemu && \
+    useradd --uid 107 --gid 107 --home-dir / --no-create-home --shell /usr/sbin/nologin qemu
 
 # The build tools.
-FROM ${BASE} AS tools
+FROM runtime AS tools
 RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
     if [ -e /run/secrets/apt ]; then export APT_CONFIG=/run/secrets/apt; fi; \
     command -v npm > /dev/null || npm=npm; \
     apt-get update -q && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
-      ca-certificates gcc golang-go libc6-dev $npm && \
+      gcc golang-go libc6-dev patchelf $npm && \
     apt-get clean && rm -rf /var/lib/apt/lists/*
 WORKDIR /usr/lib/decant
 
@@ -35,7 +46,7 @@ COPY companions/image-server ./
 RUN CGO_ENABLED=0 GOCACHE=/tmp/go-build go build -buildvcs=false -trimpath -ldflags="-s -w" -o image-server . && \
     rm -rf /tmp/go-build
 
-# Removes development packages, declarations, source maps, and Node.js if the base image has it.
+# Removes development packages, declarations, source maps and Node.js's headers.
 FROM packages AS build
 COPY . ./
 RUN npm run -s build && \
@@ -44,23 +55,13 @@ RUN npm run -s build && \
     find node_modules -type f -regex '.*\.\(map\|d\.[cm]?ts\)' -delete && \
     rm -rf bin/*.ts cmd controller formats importer companions dist/types tsconfig*.json package-lock.json node_modules/.bin node_modules/.cache && \
     cd node_modules/node-linux-* && rm -rf include share && \
-    if [ "$(node -p 'process.versions.node.split(".")[0]')" = 24 ]; then ln -sf "$(command -v node)" bin/node; fi && \
     chmod -R a+rX /usr/lib/decant
 
-FROM ${BASE}
+FROM runtime
 LABEL org.opencontainers.image.title="decant" \
       org.opencontainers.image.description="Converts virtual-machine images to raw disks" \
       org.opencontainers.image.version="0.5.0" \
       org.opencontainers.image.licenses="Apache-2.0"
-# The decoders of the system are faster than the portable ones, and give the same bytes. 107 is qemu's user and group.
-RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
-    if [ -e /run/secrets/apt ]; then export APT_CONFIG=/run/secrets/apt; fi; \
-    apt-get update -q && \
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
-      ca-certificates libbz2-1.0 libdeflate0 libisal2 liblz4-1 liblzma5 libzstd1 && \
-    apt-get clean && rm -rf /var/lib/apt/lists/* /var/cache/debconf/*-old /var/log/* && \
-    groupadd --gid 107 qemu && \
-    useradd --uid 107 --gid 107 --home-dir / --no-create-home --shell /usr/sbin/nologin qemu
 COPY --from=image-server /usr/lib/decant/image-server /usr/bin/cdi-containerimage-server
 COPY --from=build /usr/lib/decant /usr/lib/decant
 # Node.js keeps compiled programs for each user, in a folder that nobody can write at run time. What runs here fills it: a

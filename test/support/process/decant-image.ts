@@ -15,7 +15,8 @@ import { withTemporaryFolder } from "../system/temporary-folder.ts";
 import { requireRoot, requireTools, TEST_CACHE } from "../tools.ts";
 import { ROOT } from "./run-decant.ts";
 
-const SUITE = "bookworm";
+/** That of the Dockerfile's default base, which releases use. */
+const [, SUITE] = /^ARG BASE=\S+\/debian:(\w+)-slim$/m.exec(readFileSync(path.join(ROOT, "Dockerfile"), "utf8"));
 const DEFAULT_MIRROR = "http://deb.debian.org/debian";
 /** Named after what it holds; another recipe needs another name. */
 export const BASE = `localhost/decant-base:${SUITE}-minbase-2`;
@@ -133,12 +134,11 @@ async function makeBase(buildah: Buildah): Promise<void> {
   }
 }
 
-/** Where the machine itself has this release of Debian from. */
+/** Where the machine itself has Debian from. */
 async function mirror(): Promise<string> {
-  const format = ["--format", "$(LABEL) $(REPO_URI)", "Created-By: Packages", `Codename: ${SUITE}`];
-  const places = (await run("apt-get", ["indextargets", ...format])).split("\n");
-  const own = places.find((line) => line.startsWith("Debian "))?.slice("Debian ".length);
-  return own?.replace(/\/+$/, "") ?? DEFAULT_MIRROR;
+  const format = ["--format", "$(REPO_URI)", "Created-By: Packages", "Label: Debian"];
+  const [own] = (await run("apt-get", ["indextargets", ...format])).split("\n");
+  return own?.replace(/\/+$/, "") || DEFAULT_MIRROR;
 }
 
 /** How the machine reaches mirrors and registries, for the build alone. */
