@@ -60,6 +60,19 @@ describe("bin/decant", () => {
       assert.equal(tagOf(LAUNCHER, command, "--help"), plain);
   });
 
+  it("finds its files through a linked directory, and with CDPATH set", async () => {
+    await withFolder(async (cwd) => {
+      fs.symlinkSync(path.dirname(LAUNCHER), path.join(cwd, "linked"));
+      const env = { ...process.env, CDPATH: cwd };
+      const { stdout, stderr } = spawnSync(path.join("linked", "decant"), ["--version"], {
+        cwd,
+        env,
+        encoding: "utf8",
+      });
+      assert.match(stdout, /^decant \d/, stderr);
+    });
+  });
+
   it("runs dist/ when there are no sources, as in the container image", async () => {
     assert.equal(await entryOf(at(EARLIER, BUILT)), "dist/decant.cjs");
     assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/importer.cjs");
