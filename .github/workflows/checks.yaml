@@ -5,6 +5,10 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      require-nodes:
+        description: Fail if the runner cannot run Kubernetes nodes
+        type: boolean
 
 permissions:
   contents: read
@@ -45,3 +49,5 @@ jobs:
       # The checkout belongs to the runner's user, and git refuses to read another user's repository.
       - run: chown -R 0:0 . "$HOME"
       - run: .ci/run
+        env:
+          REQUIRE_NODES: ${{ inputs.require-nodes }}
