@@ -25,7 +25,7 @@ RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
     command -v npm > /dev/null || npm=npm; \
     apt-get update -q && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
-      gcc golang-go libc6-dev patchelf $npm && \
+      gcc golang-go libc6-dev libdeflate-tools patchelf $npm && \
     apt-get clean && rm -rf /var/lib/apt/lists/*
 WORKDIR /usr/lib/decant
 
@@ -46,16 +46,25 @@ COPY companions/image-server ./
 RUN CGO_ENABLED=0 GOCACHE=/tmp/go-build go build -buildvcs=false -trimpath -ldflags="-s -w" -o image-server . && \
     rm -rf /tmp/go-build
 
-# Removes development packages, declarations, source maps and Node.js's headers.
+# Removes development packages, declarations, source maps, packages' tests and docs, other runtimes' addons and Node.js's headers.
 FROM packages AS build
 COPY . ./
 RUN npm run -s build && \
     node -e 'for (const [folder, { dev }] of Object.entries(require("./package-lock.json").packages)) \
       if (dev) fs.rmSync(folder, { recursive: true, force: true });' && \
-    find node_modules -type f -regex '.*\.\(map\|d\.[cm]?ts\)' -delete && \
-    rm -rf bin/*.ts cmd controller formats importer companions dist/types tsconfig*.json package-lock.json node_modules/.bin node_modules/.cache && \
+    find node_modules -type f -regex '.*\.\(map\|bare\|d\.[cm]?ts\)' -delete && \
+    rm -rf .ci bin/*.ts cmd controller formats importer companions dist/types tsconfig*.json package-lock.json node_modules/.bin node_modules/.cache && \
+    rm -rf node_modules/[a-z]*/test node_modules/[a-z]*/doc node_modules/[a-z]*/docs node_modules/*/CHANGELOG.md node_modules/@koromix/*/musl_* && \
     cd node_modules/node-linux-* && rm -rf include share && \
     chmod -R a+rX /usr/lib/decant
+
+# The standalone archive, for `.ci/release archive`.
+FROM build AS pack
+COPY .ci/archive /opt/archive
+RUN /opt/archive/pack
+
+FROM scratch AS archive
+COPY --from=pack /out /
 
 FROM runtime
 LABEL org.opencontainers.image.title="decant" \

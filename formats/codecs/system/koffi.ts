@@ -25,11 +25,12 @@ export interface SystemLibrary {
  */
 const OWN_SYMBOLS_FIRST = { deep: true } as const;
 
-/** @returns the first of `sonames` that opens */
+/** @returns the first of `sonames` that opens. The standalone archive's copies go first, but may need a newer glibc. */
 export function openLibrary(sonames: readonly string[]): SystemLibrary | undefined {
   const koffi = loadKoffi();
   if (koffi === undefined) return undefined;
-  for (const soname of sonames) {
+  const bundled = sonames.map((soname) => decodeURIComponent(new URL(`decoders/${soname}`, import.meta.url).pathname));
+  for (const soname of [...bundled, ...sonames]) {
     try {
       return { soname, handle: koffi.load(soname, OWN_SYMBOLS_FIRST), address: (bytes) => koffi.address(bytes) };
     } catch {
