@@ -10,6 +10,8 @@ permissions:
 jobs:
   checks:
     uses: ./.github/workflows/checks.yaml
+    with:
+      require-nodes: true
 
   image:
     strategy:
@@ -24,6 +26,7 @@ jobs:
       - run: .ci/release notes "$GITHUB_REF_NAME"
       - run: sudo apt-get update -q && sudo apt-get install -y -q buildah
       - run: .ci/release image --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+      - run: .ci/release archive
       - uses: actions/upload-artifact@v7
         with:
           name: image-${{ matrix.runner }}
@@ -48,7 +51,9 @@ jobs:
           init-shell: none
       - run: micromamba create -y -p "$RUNNER_TEMP/tools" -c conda-forge kubernetes-helm=4 syft=1
       - run: npm ci
-      - run: PATH="$RUNNER_TEMP/tools/bin:$PATH" .ci/release files "ghcr.io/${GITHUB_REPOSITORY,,}"
+      - run: PATH="$RUNNER_TEMP/tools/bin:$PATH" .ci/release files "ghcr.io/${GITHUB_REPOSITORY,,}" "$TREE_URL"
+        env:
+          TREE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}
       - uses: actions/upload-artifact@v7
         with:
           name: release
@@ -73,8 +78,10 @@ jobs:
           path: release/
       - run: sudo apt-get update -q && sudo apt-get install -y -q buildah
       - run: buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<< "$GH_TOKEN"
+      - run: helm registry login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<< "$GH_TOKEN"
       - name: Refuse to replace the image of a published release
         run: if gh release view "$GITHUB_REF_NAME"; then exit 1; fi
       - run: .ci/release notes "$GITHUB_REF_NAME" > "$RUNNER_TEMP/notes.md"
       - run: .ci/release push "ghcr.io/${GITHUB_REPOSITORY,,}"
+      - run: .ci/release push-chart "ghcr.io/${GITHUB_REPOSITORY,,}"
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" release/*

@@ -19,6 +19,7 @@ import { pushImage, withDockerRegistry } from "../support/servers/docker-registr
 import { withNginx } from "../support/servers/nginx.ts";
 import { withExt4, withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { standaloneArchiveTests } from "./standalone-archive.ts";
 
 const MiB = 1024 * 1024;
 const MAX_IMAGE_SIZE = 400e6;
@@ -80,6 +81,11 @@ describe("container image", { skip }, () => {
     assert.equal(Labels["org.opencontainers.image.title"], "decant");
     assert.equal(Labels["org.opencontainers.image.version"], version);
     assert.equal(Labels["org.opencontainers.image.licenses"], "Apache-2.0");
+  });
+
+  it("has the Node.js that the tests run on", () => {
+    const node = path.join(root, `usr/lib/decant/node_modules/node-linux-${process.arch}/bin/node`);
+    assert.ok(fs.readFileSync(node).equals(fs.readFileSync(process.execPath)));
   });
 
   it("is smaller than 400 MB", () => {
@@ -276,6 +282,8 @@ describe("container image", { skip }, () => {
     });
   });
 });
+
+describe("standalone archive", { skip }, standaloneArchiveTests);
 
 /** A volume with the ownership that the kubelet gives it for fsGroup. */
 async function withVolume(use: (folder: string) => Promise<void>): Promise<void> {

@@ -1,9 +1,11 @@
 /**
- * Installations other than deploy/: the chart in another namespace, and the previous release. deploy/ is back at the end.
+ * Installations other than deploy/: a release's manifest, its chart in another namespace, and the previous release.
+ * deploy/ is back at the end.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
 import { after, before, describe, it } from "node:test";
 import * as doctor from "../../../cmd/doctor.ts";
@@ -11,11 +13,14 @@ import type { Cdi } from "../../../controller/api/cdi.ts";
 import type { Pod } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS, API_VERSION } from "../../../controller/api/names.ts";
 import { VERSION } from "../../../controller/api/version.ts";
+import { withReleaseTree } from "../../release/release-tree.ts";
 import { runCommand } from "../../support/process/command-io.ts";
 import { DECANT_IMAGE, decantTarball } from "../../support/process/decant-tarball.ts";
 import { ROOT } from "../../support/process/run-decant.ts";
+import { withDockerRegistry } from "../../support/servers/docker-registry.ts";
+import { requireTools } from "../../support/tools.ts";
 import { openCluster, requireRunningCluster } from "../cluster.ts";
-import { CHART, RELEASED_MANIFESTS, helm } from "../helm.ts";
+import { RELEASED_MANIFESTS, helm } from "../helm.ts";
 import { importImage } from "../images.ts";
 import { helmProgram } from "../programs.ts";
 import { CSI_IMMEDIATE } from "../setup/storage.ts";
@@ -25,13 +30,13 @@ import { eventually } from "./eventually.ts";
 import { withHeldImages } from "./held-images.ts";
 import { EXAMPLES, PROXY, assertSucceeds, nodePortUrl, withUploader } from "./uploads.ts";
 
-const skip = requireRunningCluster() || (await helmProgram()).skip;
+const skip = requireRunningCluster() || requireTools("docker-registry") || (await helmProgram()).skip;
 
 const NAMESPACE = "virtualization";
 const DECANT = path.join(ROOT, "bin", "decant");
+const TREE_URL = "https://git.test/decant/blob/v1";
 const WAIT = ["--wait", "--timeout=180s"];
 const VALUES = {
-  image: { tag: "test" },
   controller: { replicas: 1 },
   uploadProxy: { nodePort: { enabled: true } },
   networkPolicies: { enabled: true },
@@ -39,17 +44,45 @@ const VALUES = {
 
 describe("releases", { skip }, () => {
   const cluster = openCluster();
+  let folder = "";
+  const released = (file: string): string => path.join(folder, file);
   before(async () => {
+    folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-release-"));
     await cluster.loadDecantImage();
+    await makeRelease();
     await cluster.kubectl(["delete", "--ignore-not-found", "-k", path.join(ROOT, "deploy")]);
   });
   after(() => cluster.close());
+  after(() => fs.rmSync(folder, { recursive: true, force: true }));
 
-  it("the chart in another namespace imports across an upgrade, clones, uploads, and leaves the disks when uninstalled", async (t) => {
+  it("the released files name the released image and runbook", () => {
+    const read = (name: string): string => fs.readFileSync(released(`${name}-${VERSION}.yaml`), "utf8");
+    assert.equal(read("decant").match(/ image: "127\.0\.0\.1:\d+\/decant:/g)?.length, 2);
+    const pages = read("decant-monitoring").match(/(?<=runbook_url: )[^#]+/g);
+    assert.deepEqual(new Set(pages), new Set([`${TREE_URL}/docs/monitoring.md`]));
+  });
+
+  it("the manifest installs with one command, and imports", async (t) => {
+    const manifest = ["-f", released(`decant-${VERSION}.yaml`)];
+    t.after(async () => await cluster.kubectl(["delete", "--ignore-not-found", ...manifest]));
+    await cluster.kubectl(["apply", ...manifest]);
+    await cluster.kubectl(["rollout", "status", "deployment", "-n", CONTROLLER_NAMESPACE, "--timeout=180s"]);
+    await untilHealthy();
+    await withHeldImages(cluster, new Map([["guest.raw", GUEST_DISK]]), async ({ imports, urlOf, release }) => {
+      release();
+      const annotations = { [ANNOTATIONS.format]: "raw" };
+      await imports.start("imported", { http: { url: urlOf("guest.raw") } }, { volumeMode: "Block", annotations });
+      await imports.untilSucceeded("imported");
+      await assertHoldsGuestDisk(cluster, imports, "imported");
+    });
+  });
+
+  it("the pulled chart in another namespace imports across an upgrade, clones, uploads, and leaves the disks when uninstalled", async (t) => {
     const release = async (command: string, ...rest: string[]) =>
       await helm(cluster.kubeconfig, [command, "decant", "-n", NAMESPACE, ...rest, ...WAIT]);
+    const chart = released(`decant-${VERSION}.tgz`);
     const deploy = async (values: object) => {
-      await helm(cluster.kubeconfig, ["upgrade", "--install", "decant", CHART, "-n", NAMESPACE, ...WAIT], values);
+      await helm(cluster.kubeconfig, ["upgrade", "--install", "decant", chart, "-n", NAMESPACE, ...WAIT], values);
       await untilHealthy();
     };
     await cluster.kubectl(["create", "namespace", NAMESPACE]);
@@ -178,15 +211,40 @@ describe("releases", { skip }, () => {
     });
   });
 
+  /** Leaves the manifests in `folder`, with the chart as pulled from a registry. The nodes already have the image. */
+  async function makeRelease(): Promise<void> {
+    await withReleaseTree(async ({ at, run }) => {
+      fs.symlinkSync((await helmProgram()).path, at("bin/helm"));
+      await withDockerRegistry(at("."), {}, async ({ host }) => {
+        const repository = `${host}/decant`;
+        await run(`RELEASE_DIR=${folder}`, ".ci/release", "manifests", repository, TREE_URL);
+        await run(`RELEASE_DIR=${folder}`, ".ci/release", "push-chart", repository, "--plain-http");
+        await run(
+          "helm",
+          "pull",
+          `oci://${repository}/charts/decant`,
+          "--version",
+          VERSION,
+          "--plain-http",
+          "-d",
+          folder,
+        );
+        tagImage(`${repository}:${VERSION}`);
+      });
+    });
+  }
+
+  function tagImage(name: string): void {
+    const tag = ["images", "tag", "--force", `docker.io/library/${DECANT_IMAGE}`, name];
+    for (const { socket } of cluster.nodes) execFileSync("ctr", ["--address", socket, "--namespace", "k8s.io", ...tag]);
+  }
+
   /** Building its image would take minutes, so today's runs under its name and roles, unless RELEASED_IMAGE has the real one. */
   async function installLastRelease(): Promise<void> {
     const { RELEASED_IMAGE: tarball } = process.env;
     const [, image] = /image: (\S+)/.exec(fs.readFileSync(RELEASED_MANIFESTS, "utf8"));
     if (tarball) await importImage(cluster.nodes, tarball);
-    for (const { socket } of cluster.nodes) {
-      const names = [DECANT_IMAGE, image].map((name) => `docker.io/library/${name}`);
-      execFileSync("ctr", ["--address", socket, "--namespace", "k8s.io", "images", "tag", "--force", ...names]);
-    }
+    tagImage(`docker.io/library/${image}`);
     if (tarball) await importImage(cluster.nodes, await decantTarball());
     await cluster.kubectl(["apply", "-f", RELEASED_MANIFESTS]);
     await cluster.kubectl(["rollout", "status", "deployment", "-n", CONTROLLER_NAMESPACE]);

@@ -25,6 +25,7 @@ const IMAGE = "localhost/decant";
 const STAGES = ["tools", "packages", "image-server", "build"];
 /** Of a command that failed. */
 const SHOWN_LINES = 20;
+const ISOLATION = { BUILDAH_ISOLATION: "chroot" };
 const BUILD_TIMEOUT_MS = 15 * 60 * 1000;
 
 export const CACHE = path.join(TEST_CACHE, "containers");
@@ -73,7 +74,7 @@ export async function buildDecantImage(): Promise<BuiltDecantImage> {
   // Addressed by id, because another checkout may reuse the name meanwhile.
   let id = IMAGE;
   await withTemporaryFolder(async (folder) => {
-    const common = ["--layers", "--force-rm", "--build-arg", `BASE=${BASE}`, ...(await writeSecrets(folder)), "."];
+    const common = [...(await buildOptions(folder)), "."];
     for (const stage of STAGES) await buildah("bud", "--target", stage, "-t", `${IMAGE}-${stage}`, ...common);
     const iidFile = path.join(folder, "id");
     await buildah("bud", "-t", IMAGE, "--iidfile", iidFile, ...common);
@@ -91,7 +92,28 @@ export async function buildDecantImage(): Promise<BuiltDecantImage> {
   };
 }
 
-type Buildah = (...args: readonly string[]) => Promise<string>;
+/** Runs `.ci/release archive` on the same base and layers. */
+export async function buildArchive(RELEASE_DIR: string): Promise<void> {
+  const { where } = await openStore();
+  await withTemporaryFolder(async (folder) => {
+    await run(".ci/release", ["archive", ...where, ...(await buildOptions(folder))], { ...ISOLATION, RELEASE_DIR });
+  });
+}
+
+/** Calls `use` with the folder of a bare Debian. */
+export async function withBaseRoot<T>(use: (root: string) => Promise<T>): Promise<T> {
+  return await withRoot(await openStore(), BASE, use);
+}
+
+async function buildOptions(folder: string): Promise<string[]> {
+  return ["--layers", "--force-rm", "--build-arg", `BASE=${BASE}`, ...(await writeSecrets(folder))];
+}
+
+interface Buildah {
+  (...args: readonly string[]): Promise<string>;
+  /** The options that select the store. */
+  readonly where: readonly string[];
+}
 
 async function withRoot<T>(buildah: Buildah, image: string, use: (root: string) => Promise<T>): Promise<T> {
   const container = await buildah("from", "--pull-never", image);
@@ -108,7 +130,7 @@ async function openStore(): Promise<Buildah> {
     const store = path.join(CACHE, driver);
     mkdirSync(store, { recursive: true });
     const where = ["--root", store, "--runroot", path.join(RUN_FOLDER, driver), "--storage-driver", driver];
-    return async (...args) => await run("buildah", [...where, ...args], { BUILDAH_ISOLATION: "chroot" });
+    return Object.assign((...args: readonly string[]) => run("buildah", [...where, ...args], ISOLATION), { where });
   };
   const overlay = withDriver("overlay");
   return (await succeeds(overlay, ["info"])) ? overlay : withDriver("vfs");
