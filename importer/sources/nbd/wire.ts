@@ -27,6 +27,7 @@ export class Wire {
   readonly #closing = new AbortController();
   /** Runs while a read waits. */
   #stallTimer: NodeJS.Timeout | undefined;
+  #stallCheck: NodeJS.Immediate | undefined;
   #hasStalled = false;
 
   private constructor(server: NbdServer, { stallMs, signal, throttle }: WireOptions) {
@@ -36,7 +37,10 @@ export class Wire {
     this.#throttle = throttle;
     this.#reader = new ExactSocket(
       (onread) => net.connect({ ...address, signal, onread }),
-      () => this.#stallTimer?.refresh(),
+      () => {
+        this.#stallTimer?.refresh();
+        clearImmediate(this.#stallCheck);
+      },
     );
     this.#socket = this.#reader.socket;
   }
@@ -86,7 +90,8 @@ export class Wire {
         });
       }
       if (this.#isClosed) throw new Interrupted();
-      throw new SourceError("SOURCE_TRUNCATED", `${this.name} closed the connection`, { cause: error });
+      const details = codeOf(error) === "ERR_STREAM_PREMATURE_CLOSE" ? {} : { cause: error };
+      throw new SourceError("SOURCE_TRUNCATED", `${this.name} closed the connection`, details);
     }
   }
 
@@ -113,10 +118,12 @@ export class Wire {
   }
 
   #unlessStalled(filling: Promise<void>): Promise<void> {
-    this.#stallTimer = setTimeout(() => {
+    const giveUp = (): void => {
       this.#hasStalled = true;
       this.#socket.destroy();
-    }, this.#limitMs);
+    };
+    // The socket is polled first: this process may have been suspended, or blocked by its target.
+    this.#stallTimer = setTimeout(() => (this.#stallCheck = setImmediate(giveUp)), this.#limitMs);
     return filling.finally(() => {
       clearTimeout(this.#stallTimer);
       this.#stallTimer = undefined;

@@ -47,6 +47,19 @@ describe("Wire", () => {
     await fc.assert(property, { seed: 1, numRuns: 40 });
   });
 
+  it("does not time out for data that came while this process was blocked", async () => {
+    await using server = net.createServer();
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const address = { host: "127.0.0.1", port: server.address().port };
+    const connecting = Wire.connect(address, { stallMs: 1000, signal: new AbortController().signal });
+    const [[socket], wire] = await Promise.all([once(server, "connection"), connecting]);
+    await nextTurn();
+    const reading = wire.read(4).finally(() => wire.close());
+    socket.on("error", () => undefined).end("data");
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+    assert.equal(String(await reading), "data");
+  });
+
   it("reports each piece to the rate limit", async () => {
     const counts = [];
     const throttle = { pieceLength: 250_000, taken: (count) => Promise.resolve(counts.push(count)) };
