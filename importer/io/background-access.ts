@@ -3,11 +3,14 @@
  */
 import fs from "node:fs";
 import { promisify } from "node:util";
-import { partAt } from "./joined-files.ts";
-import { cannotRead, FileSegments, truncatedWhileRead } from "./random-access.ts";
-import type { RandomAccess, ReadSpec } from "./random-access.ts";
+import { JoinedFiles, partAt } from "./joined-files.ts";
+import { cannotRead, FileSegments, openLocalAccess, truncatedWhileRead } from "./random-access.ts";
+import type { FilePart, RandomAccess, ReadSpec } from "./random-access.ts";
 
 const read = promisify(fs.read);
+
+/** A shorter read costs less than handing it over, so it is made at once. */
+const MIN_BACKGROUND_READ = 64 * 1024;
 
 export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
   if (spec.remote !== undefined) throw new Error("a remote file has no descriptor");
@@ -29,6 +32,14 @@ export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
     }
     return done;
   };
-  const whole = { spec, size, readAt, close: () => undefined };
+  const joined = spec.parts && new JoinedFiles(spec, spec.parts);
+  const immediate = joined ?? openLocalAccess({ ...(parts[0] as FilePart), name });
+  const whole: RandomAccess = {
+    spec,
+    size,
+    readAt: (into, offset) =>
+      into.length < MIN_BACKGROUND_READ ? immediate.readAt(into, offset) : readAt(into, offset),
+    close: () => undefined,
+  };
   return segments === undefined ? whole : new FileSegments(spec, whole, segments);
 }

@@ -141,7 +141,11 @@ export class FileSegments implements RandomAccess {
       const dataUntil = Math.min(start + (this.#segments[3 * i + 1] ?? 0), end);
       const hostOffset = (this.#segments[3 * i + 2] ?? 0) + at - start;
       const result = this.#file.readAt(into.subarray(at - offset, dataUntil - offset), hostOffset);
-      if (typeof result !== "number") late.push(result);
+      if (typeof result !== "number") {
+        // A later segment may throw before this one is awaited.
+        result.catch(() => undefined);
+        late.push(result);
+      }
       at = dataUntil;
     }
     return late.length === 0 ? wanted : Promise.all(late).then(() => wanted);

@@ -52,6 +52,7 @@ export class WriteQueue {
   readonly spec: WriteQueueSpec;
   readonly #bytes: Buffer;
   readonly #words: BigInt64Array;
+  readonly #halves: Int32Array;
   readonly #address: bigint;
 
   /** Undefined without native calls, or if the kernel refuses. Writes then go one at a time. */
@@ -71,6 +72,7 @@ export class WriteQueue {
     this.spec = spec;
     this.#bytes = Buffer.from(spec.memory, start);
     this.#words = new BigInt64Array(spec.memory, start, PAGE / BigInt64Array.BYTES_PER_ELEMENT);
+    this.#halves = new Int32Array(spec.memory, start, 2 * this.#words.length);
     this.#address = loadKernel()?.address(this.#bytes) ?? 0n;
   }
 
@@ -90,7 +92,7 @@ export class WriteQueue {
   /** Waits for the writes of all threads. @throws the first error of any write */
   drain(): void {
     withLock(this.spec.locks, 0, () => {
-      for (const request of this.#openRequests()) this.#submit(request);
+      for (const request of REQUESTS) if (this.#word(request + LAST_WRITE) > 0) this.#submit(request);
       while (!REQUESTS.every((one) => this.#isFree(one))) this.#awaitOne();
       this.#throwIfFailed();
     });
@@ -118,19 +120,17 @@ export class WriteQueue {
 
   /** An open request, or else an empty one. */
   #requestEndingAt(offset: number): number {
-    const open = this.#openRequests();
-    const adjacent = open.find((one) => this.#word(one + IOCB.offset) + this.#word(one + IOCB.length) === offset);
-    if (adjacent !== undefined) return adjacent;
-    for (const stale of open.slice(MAX_OPEN - 1)) this.#submit(stale);
+    let [open, stalest] = [0, 0];
+    for (const one of REQUESTS) {
+      const lastWrite = this.#word(one + LAST_WRITE);
+      if (lastWrite === 0) continue;
+      if (this.#word(one + IOCB.offset) + this.#word(one + IOCB.length) === offset) return one;
+      if (open++ === 0 || lastWrite < this.#word(stalest + LAST_WRITE)) stalest = one;
+    }
+    if (open === MAX_OPEN) this.#submit(stalest);
     const request = REQUESTS.find((one) => this.#isFree(one)) ?? this.#awaitOne();
     this.#words[request + IOCB.offset] = BigInt(offset);
     return request;
-  }
-
-  /** The most recently used first. */
-  #openRequests(): number[] {
-    const lastWrite = (request: number): number => this.#word(request + LAST_WRITE);
-    return REQUESTS.filter((one) => lastWrite(one) > 0).sort((a, b) => lastWrite(b) - lastWrite(a));
   }
 
   /** If the kernel does not take the request, it is written at once. */
@@ -180,11 +180,12 @@ export class WriteQueue {
   }
 
   #isFree(request: number): boolean {
-    return this.#words[request + IOCB.length] === 0n;
+    return this.#word(request + IOCB.length) === 0;
   }
 
+  /** In two halves, since a BigInt would be allocated. */
   #word(index: number): number {
-    return Number(this.#words[index]);
+    return (this.#halves[2 * index + 1] ?? 0) * 2 ** 32 + ((this.#halves[2 * index] ?? 0) >>> 0);
   }
 
   #addressOf(index: number): bigint {

@@ -5,16 +5,18 @@ import { openBackgroundAccess } from "../../../importer/io/background-access.ts"
 import { openRandomAccess } from "../../../importer/io/read-spec.ts";
 
 describe("openBackgroundAccess", () => {
-  const fd = fs.openSync(import.meta.filename, "r");
+  const fd = fs.openSync(process.execPath, "r");
+  // Reads of seven units or more go to the background.
+  const UNIT = 10_000;
   after(() => fs.closeSync(fd));
-  const parts = [0, 30, 60].map((start) => ({ fd, start, size: 30 }));
-  const segments = Float64Array.of(5, 20, 70, 40, 35, 10);
+  const parts = [0, 30, 60].map((start) => ({ fd, start: start * UNIT, size: 30 * UNIT }));
+  const segments = Float64Array.of(5, 20, 70, 40, 35, 10).map((count) => count * UNIT);
 
   it("reads the same bytes as a synchronous access, from a file, a member and joined files", async () => {
     for (const location of [{ fd }, { fd, segments }, { parts }, { parts, segments }]) {
-      const spec = { name: "image", size: location.segments ? 80 : 90, ...location };
-      for (let offset = 0; offset < 100; offset += 7) {
-        const [actual, expected] = [Buffer.alloc(40, 1), Buffer.alloc(40, 1)];
+      const spec = { name: "image", size: (location.segments ? 80 : 90) * UNIT, ...location };
+      for (let offset = 0; offset < 100 * UNIT; offset += 7 * UNIT) {
+        const [actual, expected] = [Buffer.alloc(40 * UNIT, 1), Buffer.alloc(40 * UNIT, 1)];
         const count = await openBackgroundAccess(spec).readAt(actual, offset);
         assert.deepEqual([count, actual], [openRandomAccess(spec).readAt(expected, offset), expected]);
       }
@@ -22,8 +24,10 @@ describe("openBackgroundAccess", () => {
   });
 
   it("fails for a file that has become shorter or cannot be read", async () => {
-    const read = (one) => openBackgroundAccess({ fd: one, name: "image", size: 1e6 }).readAt(Buffer.alloc(1e6), 0);
+    const read = (one) => openBackgroundAccess({ fd: one, name: "image", size: 2e9 }).readAt(Buffer.alloc(1e6), 1e9);
     await assert.rejects(read(fd), { code: "SOURCE_CHANGED" });
+    const member = { fd, name: "image", size: 1e6, segments: Float64Array.of(0, 9e5, 1e9, 9e5, 10, 2e9) };
+    assert.throws(() => openBackgroundAccess(member).readAt(Buffer.alloc(1e6), 0), { code: "SOURCE_CHANGED" });
     await using folder = await fs.promises.open(import.meta.dirname);
     await assert.rejects(read(folder.fd), { code: "SOURCE_UNAVAILABLE" });
   });
