@@ -34,7 +34,8 @@ export async function withMirror({ size, sectorSize = 512, canUnmap = false, see
     });
     wrap(WriteQueue.prototype, "write", (real, bytes, offset) => {
       complete(64);
-      return real() && inFlight.push([Buffer.from(bytes), offset]) > 0;
+      real();
+      inFlight.push([Buffer.from(bytes), offset]);
     });
     for (const name of ["drain", "close"]) {
       wrap(WriteQueue.prototype, name, (real) => {
