@@ -60,8 +60,14 @@ describe("measuring an image", { concurrency: 2, skip: requireTools("qemu-img", 
   });
 
   it("stops decompressing at the limit", async () => {
-    const { size } = await measure({ bytes: gzipSync(Buffer.alloc(64 * MIB)) }, { IMPORTER_IMAGE_SIZE: "4Mi" });
+    const { size } = await measure({ bytes: gzipSync(Buffer.alloc(64 * MIB, 1)) }, { IMPORTER_IMAGE_SIZE: "4Mi" });
     assert.ok(size > 4 * MIB && size < 16 * MIB, String(size));
+  });
+
+  it("stops within one step of the limit in a run of zeros, which it takes 256 MiB at a time", async () => {
+    const bytes = Buffer.concat(Array(32).fill(gzipSync(Buffer.alloc(64 * MIB))));
+    const { size } = await measure({ bytes }, { IMPORTER_IMAGE_SIZE: "4Mi" });
+    assert.ok(size > 4 * MIB && size < 272 * MIB, String(size));
   });
 
   it("fails terminally for an image that cannot be imported", async () => {
