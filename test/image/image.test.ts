@@ -129,8 +129,9 @@ describe("container image", { skip }, () => {
   });
 
   it("runs without capabilities, on a read-only root filesystem", async () => {
+    // One stream, since pieces of two would interleave.
     const script =
-      "id; grep -E '^(Cap|NoNewPrivs|Seccomp:)' /proc/self/status; touch /x /etc/x /usr/lib/decant/x; touch /tmp/x";
+      "exec 2>&1; id; grep -E '^(Cap|NoNewPrivs|Seccomp:)' /proc/self/status; touch /x /etc/x /usr/lib/decant/x; touch /tmp/x";
     const { status, output } = await run({ command: ["sh", "-c", script] });
     assert.equal(status, 0, output);
     assert.match(output, /^uid=107\(qemu\) gid=107\(qemu\) groups=107\(qemu\)$/m);
