@@ -3,6 +3,7 @@
  */
 import { readFileSync, writeSync } from "node:fs";
 import { constants } from "node:os";
+import { performance } from "node:perf_hooks";
 import { TargetError } from "../../importer/errors.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
 import { consequences } from "../../importer/contract/outcome.ts";
@@ -30,6 +31,9 @@ const EXIT_INTERRUPTED = consequences.INTERRUPTED.exit;
 
 /** What a shell adds to the number of the signal that ended a process. */
 const SIGNALLED = 128;
+
+/** A signal this soon after the first is the same request: `timeout` signals its child, and then its process group. */
+const FORWARDED_SIGNAL_MS = 500;
 
 export function processIo(): CommandIo {
   let stop: AbortController | undefined;
@@ -73,13 +77,14 @@ function endInterrupted(status: number): never {
 
 function stopOnSignals(): AbortController {
   const stop = new AbortController();
-  let signals = 0;
+  let stoppedAt: number | undefined;
   for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(name, () => {
-      signals += 1;
-      stop.abort();
       // A second Ctrl-C does not wait for the clean-up.
-      if (signals > 1) endInterrupted(SIGNALLED + constants.signals[name]);
+      if (stoppedAt !== undefined && performance.now() - stoppedAt > FORWARDED_SIGNAL_MS)
+        endInterrupted(SIGNALLED + constants.signals[name]);
+      stop.abort();
+      stoppedAt ??= performance.now();
     });
   }
   return stop;

@@ -2,6 +2,7 @@
  * A signal at any moment gives either exit 130 and no partial file, or exit 0 and the whole disk.
  */
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -85,6 +86,31 @@ describe("a signal to decant convert", { skip: requireTools("qemu-img") }, () =>
       });
     });
   }
+});
+
+describe("a second signal", () => {
+  function afterTwoSignals(gapMs: number) {
+    const script = `
+      import { processIo } from ${JSON.stringify(import.meta.resolve("../../cmd/output/command-io.ts"))};
+      const { signal } = processIo();
+      const alive = setInterval(() => {}, 1000);
+      for (const now of [0, ${gapMs}]) {
+        performance.now = () => now;
+        await new Promise((resolve) => process.once("SIGINT", resolve).kill(process.pid, "SIGINT"));
+      }
+      clearInterval(alive);
+      if (signal.aborted) console.log("cleaned up");`;
+    return spawnSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" });
+  }
+
+  it("lets the clean-up finish if it comes at once, as from timeout", () => {
+    assert.equal(afterTwoSignals(100).stdout, "cleaned up\n");
+  });
+
+  it("ends the command at once if it comes later", () => {
+    const { status, stdout } = afterTwoSignals(1000);
+    assert.deepEqual([status, stdout], [130, ""]);
+  });
 });
 
 describe("a signal while a device is written", { skip: requireLoopDevices() || requireTools("qemu-img") }, () => {
