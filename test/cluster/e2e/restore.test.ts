@@ -45,7 +45,8 @@ describe("a restore", { skip, concurrency: true }, () => {
         if (kind !== "PersistentVolumeClaim") await imports.remove(pluralOf(kind), metadata.name);
         await imports.untilGone(pluralOf(kind), metadata.name);
       }
-      for (const claim of claims) await patchVolume(claim, { claimRef: null });
+      // Velero keeps the claim's name. Without it, the other test's PVCs could bind these volumes.
+      for (const claim of claims) await patchVolume(claim, { claimRef: { uid: null, resourceVersion: null } });
 
       for (const object of backUp(objects, true)) {
         // The cron has made the DataSource by then, which Velero leaves alone.
