@@ -158,9 +158,12 @@ export function failureText(error: unknown, site: FailureSite): string {
   return own + (own.includes(matched) ? "" : ` (CDI: ${matched})`);
 }
 
+/** For a stream that was not read to its end. The margin is that of `filesystemFor`. */
+const SIZE_OF_STREAM = "the disk's uncompressed size (plus 10 % and 128Mi on a filesystem volume)";
+
 /** Undefined unless a larger volume cures the error. It does not cure a filesystem's limit on files, which has an errno. */
 export function sizeToRequest(error: unknown): string | undefined {
-  const { claim = "the disk's uncompressed size", errno } = contextOf(error);
+  const { claim = SIZE_OF_STREAM, errno } = contextOf(error);
   return errorCode(error) === "TARGET_TOO_SMALL" && errno === undefined ? text(claim) : undefined;
 }
 

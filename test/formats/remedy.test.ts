@@ -33,7 +33,8 @@ describe("a remedy", () => {
     assert.equal(inCluster(failure("Run skopeo copy --format oci.")), "bad. Run skopeo copy --format oci.");
   });
 
-  for (const [known, size] of Object.entries({ exactly: "2Mi", "so far": "the disk's uncompressed size" })) {
+  const withMargin = "the disk's uncompressed size (plus 10 % and 128Mi on a filesystem volume)";
+  for (const [known, size] of Object.entries({ exactly: "2Mi", "so far": withMargin })) {
     it(`comes before the byte counts of a size that is known ${known}`, () => {
       const start = `the disk does not fit on its volume. Raise the DataVolume's size to at least ${size},`;
       assert.throws(
