@@ -48,7 +48,7 @@ const VALIDATING_WEBHOOKS: Kind = {
   kind: "ValidatingWebhookConfiguration",
   plural: "validatingwebhookconfigurations",
 };
-const APPLY = "Run kubectl apply -k deploy/";
+const APPLY = "Apply decant's manifest, or install or upgrade its Helm chart: see docs/start/install.md";
 const SWITCH = "CDI is installed: follow the steps in docs/switching-from-cdi.md, which stop it first";
 
 /** Programs that notice a failed import only by its restarts, each with one of its CRDs. */

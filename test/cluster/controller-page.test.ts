@@ -93,7 +93,7 @@ function shellIn(folder: string, { kubectl, kubeconfig }: ControlPlane): Shell {
   };
 }
 
-/** The lines of the shell blocks under this heading. */
+/** The lines of the shell blocks under this heading, as for an installation from source. */
 function commandsUnder(heading: string): string[] {
   const [, chapter = ""] = page.split(`\n## ${heading}\n`);
   const [text = ""] = chapter.split("\n## ");
@@ -102,7 +102,7 @@ function commandsUnder(heading: string): string[] {
     .join("")
     .trim()
     .split("\n")
-    .map((line) => line.trim());
+    .map((line) => line.trim().replace("-f decant-VERSION.yaml", "-k deploy/"));
 }
 
 async function observedCrds(api: Api): Promise<readonly ObservedCrd[]> {

@@ -86,7 +86,10 @@ describe("checkCluster", () => {
       await controller.started;
       await controller.stop();
       const { checks, problems } = await problemsOf(server);
-      assert.equal(checks[0].remedy, "Run kubectl apply -k deploy/");
+      assert.equal(
+        checks[0].remedy,
+        "Apply decant's manifest, or install or upgrade its Helm chart: see docs/start/install.md",
+      );
       assert.deepEqual([problems.buckets, problems.chosen], [undefined, "not for disks"]);
       assert.equal(
         problems[CSI_CLASS],
