@@ -27,9 +27,12 @@ const EXPORT_LINE =
   `curl -sSfg --url "$EXPORT" -o "$SCRATCH/image" && ` +
   `qemu-img convert -W -m 16 -f vmdk -O raw "$SCRATCH/image" "$TARGET" && sync "$TARGET"`;
 
-/** Needs qemu-block-extra. It cannot be given a CA. It asks for many short ranges, so it runs only where there is no delay. */
+/**
+ * Needs qemu-block-extra. It cannot be given a CA. It asks for many short ranges, so it runs only where there is no delay.
+ * With several requests in flight, qemu-img 10.0 sometimes hangs.
+ */
 const QEMU_URL_LINE =
-  `qemu-img convert -W -m 16 --image-opts "driver=qcow2,file.driver=https,file.url=$SOURCE,file.sslverify=off" ` +
+  `timeout 60 qemu-img convert -m 1 --image-opts "driver=qcow2,file.driver=https,file.url=$SOURCE,file.sslverify=off" ` +
   `-O raw "$TARGET" && sync "$TARGET"`;
 
 const NBDCOPY_LINE = `nbdcopy "$SOURCE" "$TARGET" && sync "$TARGET"`;
@@ -58,7 +61,7 @@ export function contendersBeside(row: Row, options: BesideOptions): Contender[] 
   if (row.line === EXPORT) found.push({ ...limit(EXPORT, EXPORT_LINE), peer: "curl", writesDisk: true });
   if (row.line === NBDCOPY) found.push({ ...limit(NBDCOPY, NBDCOPY_LINE), peer: "nbdcopy", writesDisk: true });
   if (row.place === "https")
-    found.push({ ...limit("qemu-img -W -m 16 from the URL", QEMU_URL_LINE), peer: "qemu-img", writesDisk: true });
+    found.push({ ...limit("qemu-img -m 1 from the URL", QEMU_URL_LINE), peer: "qemu-img", writesDisk: true });
   return withLimits ? [...found, ...limits(row, threads, isDiskKept)] : found;
 }
 

@@ -43,7 +43,7 @@ describe("contendersBeside", () => {
 
   it("omits the baselines that no goal needs without --limits", () => {
     assert.deepEqual(namesFor("zlib.qcow2", "http 100 ms", true, false), []);
-    assert.deepEqual(namesFor("plain.qcow2", "https", true, false), ["qemu-img -W -m 16 from the URL"]);
+    assert.deepEqual(namesFor("plain.qcow2", "https", true, false), ["qemu-img -m 1 from the URL"]);
     assert.deepEqual(namesFor("spread-1t.qcow2", "local", false, false), ["decant over the data alone"]);
   });
 });
