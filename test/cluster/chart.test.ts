@@ -13,6 +13,7 @@ import { manifestFiles } from "../../deploy/manifest-files.ts";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
 import { isolatedEnv } from "../support/isolation.ts";
 import { runCommand } from "../support/process/command-io.ts";
+import { fromSource } from "../support/manual.ts";
 import { ROOT } from "../support/process/run-decant.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { runKubectl, provideApiServer } from "./api-server.ts";
@@ -240,7 +241,7 @@ describe("the chart", { skip }, () => {
     assert.equal(kubectl("get", "namespace", "decant", "-o", "jsonpath={.status.phase}"), "Active");
 
     kubectl("apply", "-k", path.join(ROOT, "deploy"));
-    await runDocumented("From kustomize to Helm");
+    await runDocumented("Moving between the manifest and Helm");
     await helm(controlPlane.kubeconfig, ["uninstall", "decant", "-n", "decant"]);
     assert.equal(installed(), "namespace/decant");
   });
@@ -254,7 +255,7 @@ describe("the chart", { skip }, () => {
     const PATH = [path.dirname(controlPlane.kubectl), path.dirname(program.path), process.env["PATH"]].join(":");
     await withTemporaryFolder(async (HOME) => {
       const env = { ...isolatedEnv(), PATH, HOME, KUBECONFIG: controlPlane.kubeconfig };
-      execFileSync("sh", ["-ec", commands], { cwd: ROOT, env, stdio: "pipe" });
+      execFileSync("sh", ["-ec", fromSource(commands)], { cwd: ROOT, env, stdio: "pipe" });
     });
   }
 });

@@ -11,6 +11,7 @@ import { allCrds } from "../../controller/crds/all-crds.ts";
 import { OWNER_LABEL } from "../../controller/crds/definition.ts";
 import { ensureCrds } from "../../controller/crds/ensure-crds.ts";
 import type { ObservedCrd } from "../../controller/crds/ensure-crds.ts";
+import { fromSource } from "../support/manual.ts";
 import { ROOT } from "../support/process/run-decant.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { openApi } from "./api.ts";
@@ -102,7 +103,7 @@ function commandsUnder(heading: string): string[] {
     .join("")
     .trim()
     .split("\n")
-    .map((line) => line.trim().replace("-f decant-VERSION.yaml", "-k deploy/"));
+    .map((line) => fromSource(line.trim()));
 }
 
 async function observedCrds(api: Api): Promise<readonly ObservedCrd[]> {

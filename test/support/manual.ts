@@ -23,3 +23,11 @@ export function manifests(page: string): string[] {
   const blocks = readPage(page).match(/(?<=(?:```yaml|<<EOF)\n).*?(?=^(?:```|EOF))/gms) ?? [];
   return blocks.filter((block) => /^apiVersion:/m.test(block));
 }
+
+/** The manual's commands for a release, as they are run in a clone and without values. */
+export function fromSource(commands: string): string {
+  return commands
+    .replaceAll("-f decant-VERSION.yaml", "-k deploy/")
+    .replaceAll("oci://REPOSITORY/charts/decant --version VERSION", "deploy/chart")
+    .replaceAll(" -f values.yaml", "");
+}
