@@ -19,7 +19,7 @@ const ZERO = 1;
 
 /**
  * Adds the extents of entries [first, end) until the list has no room.
- * This is a hot loop: it does two 32-bit reads per entry and allocates nothing until an extent ends.
+ * This is a hot loop, and for most images it ends before V8 has optimized it, so it takes runs of entries at once.
  * @param table the L2 table, at least up to entry `end`
  * @param start virtual offset of the table's entry 0
  * @returns the first entry that was not added
@@ -49,14 +49,39 @@ export function addEntries(
           geometry,
           list,
         );
-      else addCluster((low & ZERO) !== 0, host, offset, geometry, list);
+      else {
+        const count = runLength(table, i, range.end, host, geometry);
+        addClusters((low & ZERO) !== 0, host, { offset, length: count * clusterSize }, geometry, list);
+        i += count - 1;
+      }
     }
   }
   return range.end;
 }
 
-function addCluster(zero: boolean, host: number, offset: number, geometry: Geometry, list: ExtentList): void {
-  const { clusterSize } = geometry;
+/**
+ * Counts the standard entries from `first` on that have its flags and map the following clusters of the file, or none.
+ * A cluster that is not wholly in the file is a run of its own, so that an error names it.
+ */
+function runLength(table: DataView, first: number, end: number, host: number, geometry: Geometry): number {
+  const step = host === NOWHERE ? 0 : geometry.clusterSize;
+  const most = step === 0 ? end - first : Math.min(end - first, Math.floor((geometry.hostEnd - host) / step));
+  const high = table.getUint32(first * 8);
+  const low = table.getUint32(first * 8 + 4);
+  let count = 1;
+  for (let at = first * 8 + 8; count < most; count++, at += 8) {
+    if (table.getUint32(at + 4) !== low + count * step || table.getUint32(at) !== high) break;
+  }
+  return count;
+}
+
+function addClusters(
+  zero: boolean,
+  host: number,
+  { offset, length }: { readonly offset: number; readonly length: number },
+  geometry: Geometry,
+  list: ExtentList,
+): void {
   if (zero) {
     if (geometry.version < 3) {
       throw new FormatError(
@@ -64,11 +89,11 @@ function addCluster(zero: boolean, host: number, offset: number, geometry: Geome
         `the cluster at virtual offset ${hex(offset)} is a zero cluster, which version 2 does not allow`,
       );
     }
-    list.add("zero", offset, clusterSize, host);
+    list.add("zero", offset, length, host);
   } else if (host === NOWHERE) {
-    list.add("hole", offset, clusterSize, NOWHERE);
+    list.add("hole", offset, length, NOWHERE);
   } else {
-    if (host + clusterSize > geometry.hostEnd) checkInFile(host, offset, clusterSize, geometry);
-    list.add("data", offset, clusterSize, host);
+    if (host + length > geometry.hostEnd) checkInFile(host, offset, length, geometry);
+    list.add("data", offset, length, host);
   }
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import fc from "fast-check";
 import type { Extent } from "../../../formats/disk-format.ts";
 import { MAX_ANNOUNCED } from "../../../formats/disk-format.ts";
 import { ExtentList } from "../../../formats/extent-list.ts";
@@ -64,6 +65,38 @@ describe("qcow2 L2 table", () => {
     const small = someGeometry({ size: CLUSTER + 1024 }, 0x50000 + 1024);
     assert.deepEqual(decode([0n, 0x50000n], small)[1], data(CLUSTER, 1024, 0x50000));
     assert.equal(decode([0x90001n], someGeometry({}, 0x60000)).length, 1, "zeros need no bytes");
+  });
+
+  it("gives the same extents and errors for runs of entries as for single ones", () => {
+    // Hosts around 4 GiB, where the offset carries into the entry's upper half.
+    const hostAt = (cluster) => 2 ** 32 + cluster * CLUSTER;
+    const run = fc.record({
+      cluster: fc.option(fc.integer({ min: -8, max: 8 }), { freq: 4 }),
+      step: fc.constantFrom(1, 1, 1, 0, 2),
+      length: fc.integer({ min: 1, max: 6 }),
+      flags: fc.constantFrom(0n, 0n, 1n, 1n << 63n, 1n << 32n, 1n << 62n),
+    });
+    const hostSizes = fc.option(fc.integer({ min: hostAt(0), max: hostAt(20) }), { nil: undefined });
+    const outcome = (table, ranges, geometry) => {
+      const list = new ExtentList();
+      try {
+        for (const range of ranges) assert.equal(addEntries(table, { ...range, start: 0 }, geometry, list), range.end);
+      } catch (error) {
+        if (error instanceof assert.AssertionError) throw error;
+        return error.message;
+      }
+      return list.finish();
+    };
+    const property = fc.property(fc.array(run, { maxLength: 6 }), hostSizes, fc.nat(3), (runs, hostSize, unread) => {
+      const entries = runs.flatMap(({ cluster, step, length, flags }) =>
+        Array.from({ length }, (_, i) => BigInt(cluster === null ? 0 : hostAt(cluster + i * step)) ^ flags),
+      );
+      const [table, geometry] = [tableOf(entries), someGeometry({}, hostSize)];
+      const end = Math.max(0, entries.length - unread);
+      const singles = Array.from({ length: end }, (_, first) => ({ first, end: first + 1 }));
+      assert.deepEqual(outcome(table, [{ first: 0, end }], geometry), outcome(table, singles, geometry));
+    });
+    fc.assert(property, { seed: 42, numRuns: 2000 });
   });
 
   it("stops when the extent list is full, and resumes there", () => {
