@@ -93,11 +93,12 @@ export function hasMagic(bytes: Uint8Array, magic: string, at = 0): boolean {
 }
 
 const ZEROS = Buffer.alloc(256 * 1024);
+const PROBE_LENGTH = 16;
 
 /** True if bytes[start, end) are all zero. */
 export function isZero(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
-  // Most non-zero data differs in its first byte.
-  if (start < end && bytes[start] !== 0) return false;
+  // Most data differs in its first bytes, which are quicker to read than a native call is to make.
+  for (let at = start, stop = Math.min(start + PROBE_LENGTH, end); at < stop; at++) if (bytes[at] !== 0) return false;
   for (let at = start; at < end; at += ZEROS.length) {
     const stop = Math.min(at + ZEROS.length, end);
     if (ZEROS.compare(bytes, at, stop, 0, stop - at) !== 0) return false;

@@ -29,6 +29,8 @@ export function splitZeros(
     if (!zero) {
       end = Math.min(at + ZERO_GRAIN - ((offset + at) % ZERO_GRAIN), bytes.length);
       zero = isZero(bytes, at, end);
+      // Most grains of data differ in their first byte, and in this short loop their cache misses overlap.
+      if (!zero) while (end < bytes.length && bytes[end] !== 0) end = Math.min(end + ZERO_GRAIN, bytes.length);
     }
     if (zero !== runZero) {
       if (at > runStart) emit(runStart, at, runZero);

@@ -21,7 +21,7 @@ describe("isZero", () => {
     for (const length of [0, 1, 7, 4096, 65_536, 65_537, 200_000]) {
       const bytes = Buffer.alloc(length);
       assert.equal(isZero(bytes), true);
-      for (const at of [0, 1, length >> 1, length - 1]) {
+      for (const at of [...Array(40).keys(), length >> 1, length - 1]) {
         if (at < 0 || at >= length) continue;
         bytes[at] = 1;
         assert.equal(isZero(bytes), false, `byte ${at} of ${length}`);
