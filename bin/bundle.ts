@@ -15,7 +15,8 @@ const HOME = path.dirname(import.meta.dirname);
 
 /** The programs of cmd/, each with the run whose code is cached. A module that is imported late still runs late. */
 const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
-  decant: (scratch) => ["convert", path.join(HOME, "images/qcow2/two-partitions.qcow2"), path.join(scratch, "disk")],
+  decant: convertSample,
+  converter: convertSample,
   importer: () => ["--help"],
   "size-detection": () => [],
 };
@@ -25,6 +26,8 @@ const THREADS = ["importer/engine/threads/worker-thread.ts", "importer/worker/ce
 
 /** Bundled with all that they need: every command loads commander, and the others import `node:http` (used-exports.ts). */
 const BUNDLED = new Set(["commander", "node-fetch", "http-proxy-agent"]);
+
+const MODULE_KEY = /^(var \w+ = __esm\(\{\s+(?:async )?)"[^"]*"/gm;
 
 const REQUIRED = "required-package";
 
@@ -68,6 +71,10 @@ try {
   fs.rmSync(made, { recursive: true, force: true });
 }
 
+function convertSample(scratch: string): string[] {
+  return ["convert", path.join(HOME, "images/qcow2/two-partitions.qcow2"), path.join(scratch, "disk")];
+}
+
 /** Split: in one module, what is imported late would be loaded at once, node:http for instance, which takes 200 ms of CPU. */
 async function bundle(entryPoints: string[], overrides: BuildOptions = {}): Promise<void> {
   const plugins = [usedExports, packages("import")];
@@ -84,7 +91,8 @@ async function bundleProgram(name: string, training: (scratch: string) => string
     define: { "import.meta": "importMeta" },
     plugins: [usedExports, packages("require")],
   });
-  const code = (outputFiles[0]?.text ?? "").replace(/^#!.*/, "");
+  // esbuild keys each module's function by its path, and V8 would make a hidden class for every key, in 5 ms.
+  const code = (outputFiles[0]?.text ?? "").replace(/^#!.*/, "").replace(MODULE_KEY, "$1init");
   // ASCII takes half the memory. What is not, is in comments and regular expressions.
   const ascii = code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
   fs.mkdirSync(made, { recursive: true });

@@ -23,7 +23,7 @@ const EARLIER = 1_700_000_000;
 const LATER = EARLIER + 60;
 
 /** The entry point that the launcher picks in a tree with these files and times. A stub Node.js prints it. */
-async function entryOf(files: Readonly<Record<string, number>>, name = "decant"): Promise<string> {
+async function entryOf(files: Readonly<Record<string, number>>, name = "decant", first = "--version"): Promise<string> {
   return await withFolder(async (home) => {
     for (const [file, time] of Object.entries(files)) {
       fs.mkdirSync(path.join(home, path.dirname(file)), { recursive: true });
@@ -38,7 +38,7 @@ async function entryOf(files: Readonly<Record<string, number>>, name = "decant")
       'for entry; do case $entry in -*) ;; *) break ;; esac; done; echo "$entry"',
     );
     fs.symlinkSync("decant", path.join(home, "bin", "cdi-importer"));
-    const { stdout, stderr } = spawnSync("sh", [path.join(home, "bin", name), "--version"], { encoding: "utf8" });
+    const { stdout, stderr } = spawnSync("sh", [path.join(home, "bin", name), first], { encoding: "utf8" });
     assert.equal(stderr, "");
     return path.relative(fs.realpathSync(home), stdout.trimEnd());
   });
@@ -76,6 +76,12 @@ describe("bin/decant", () => {
   it("runs dist/ when there are no sources, as in the container image", async () => {
     assert.equal(await entryOf(at(EARLIER, BUILT)), "dist/decant.cjs");
     assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/importer.cjs");
+  });
+
+  it("runs convert from its own program, except under the importer's name", async () => {
+    assert.equal(await entryOf(at(EARLIER, BUILT), "decant", "convert"), "dist/converter.cjs");
+    assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer", "convert"), "dist/importer.cjs");
+    assert.equal(await entryOf(at(EARLIER, SOURCES), "decant", "convert"), "cmd/converter.ts");
   });
 
   it("runs the sources when there is no dist/", async () => {
