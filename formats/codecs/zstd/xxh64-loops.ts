@@ -1,7 +1,7 @@
 /**
  * The two inner loops of XXH64 as a WebAssembly module, since JavaScript has no fast 64-bit multiplication.
  *
- * Its memory holds the four lanes, and then the input. Both functions take a positive multiple of STRIPE bytes.
+ * Its memory holds the four lanes, and from INPUT_START on the input. Both functions take a positive multiple of STRIPE bytes.
  * @see WebAssembly Core Specification, "Binary Format"
  */
 
@@ -10,6 +10,12 @@ export const PRIME_2 = 0xc2b2ae3d27d4eb4fn;
 
 /** Eight bytes for each lane. */
 export const STRIPE = 32;
+
+/**
+ * Far from a page's start, near which large buffers begin. On AMD Zen a copy takes twenty times as long if its destination
+ * lies 1 to 31 bytes further into a page than its source.
+ */
+export const INPUT_START = 2048;
 
 export interface Xxh64Loops {
   readonly memory: { readonly buffer: ArrayBuffer };
@@ -65,7 +71,9 @@ export function openXxh64Loops(): Xxh64Loops | undefined {
 function loop(hasInput: boolean): Code {
   const round = (lane: number, index: number): Code[] => [
     [LOCAL.get, lane],
-    hasInput ? [LOCAL.get, AT, I64.load, ALIGN_8, STRIPE + 8 * index, ...times(PRIME_2), I64.add] : [],
+    hasInput
+      ? [LOCAL.get, AT, I64.load, ALIGN_8, ...leb128(BigInt(INPUT_START + 8 * index)), ...times(PRIME_2), I64.add]
+      : [],
     [I64.constant, 31, I64.rotateLeft, ...times(PRIME_1), LOCAL.set, lane],
   ];
   const lines = [

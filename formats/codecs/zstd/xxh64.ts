@@ -3,7 +3,7 @@
  * @see xxHash fast digest algorithm, "XXH64 Algorithm Description"
  */
 import { alignDown, KIB, MIB, viewOf } from "../../bytes.ts";
-import { openXxh64Loops, PRIME_1, PRIME_2, STRIPE } from "./xxh64-loops.ts";
+import { INPUT_START, openXxh64Loops, PRIME_1, PRIME_2, STRIPE } from "./xxh64-loops.ts";
 import type { Xxh64Loops } from "./xxh64-loops.ts";
 
 const PRIME_3 = 0x165667b19e3779f9n;
@@ -29,7 +29,7 @@ export class Xxh64 {
   private constructor(loops: Xxh64Loops) {
     this.#loops = loops;
     this.#lanes = new BigUint64Array(loops.memory.buffer, 0, 4);
-    this.#input = new Uint8Array(loops.memory.buffer, STRIPE);
+    this.#input = new Uint8Array(loops.memory.buffer, INPUT_START);
     this.reset();
   }
 
