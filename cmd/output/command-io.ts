@@ -20,7 +20,7 @@ export interface CommandIo {
   /** Progress, summaries and errors. A failed write is dropped, since there is nowhere to report it. */
   readonly stderr: TextOutput;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Aborted by SIGINT, SIGTERM and SIGHUP. */
+  /** Aborted by SIGINT, SIGTERM and, except under nohup, SIGHUP. */
   readonly signal: AbortSignal;
   /** Peak resident memory of the process so far, bytes. */
   maxRss(): number;
@@ -37,13 +37,16 @@ const FORWARDED_SIGNAL_MS = 500;
 
 export function processIo(): CommandIo {
   let stop: AbortController | undefined;
+  // Set by the launcher, which can still see that.
+  const ignoresHangUp = process.env["DECANT_SIGHUP_IGNORED"] === "1";
+  if (ignoresHangUp) process.on("SIGHUP", () => undefined);
   return {
     stdout: output(1, process.stdout),
     stderr: output(2, process.stderr),
     env: process.env,
     // Handlers are installed lazily: a command that never uses the signal has no cleanup and can die at once.
     get signal() {
-      stop ??= stopOnSignals();
+      stop ??= stopOnSignals(ignoresHangUp ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"]);
       return stop.signal;
     },
     maxRss: peakMemory,
@@ -75,10 +78,10 @@ function endInterrupted(status: number): never {
   return process.exit(status);
 }
 
-function stopOnSignals(): AbortController {
+function stopOnSignals(names: readonly NodeJS.Signals[]): AbortController {
   const stop = new AbortController();
   let stoppedAt: number | undefined;
-  for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  for (const name of names) {
     process.on(name, () => {
       // A second Ctrl-C does not wait for the clean-up.
       if (stoppedAt !== undefined && performance.now() - stoppedAt > FORWARDED_SIGNAL_MS)

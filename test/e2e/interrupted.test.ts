@@ -2,14 +2,16 @@
  * A signal at any moment gives either exit 130 and no partial file, or exit 0 and the whole disk.
  */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { imageOf } from "../support/builders/qemu-images.ts";
+import { ROOT } from "../support/process/run-decant.ts";
 import { startDecant, until } from "../support/process/start-decant.ts";
 import type { StartedDecant } from "../support/process/start-decant.ts";
 import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
@@ -58,6 +60,32 @@ describe("a signal to decant convert", { skip: requireTools("qemu-img") }, () =>
         decant.child.kill(signal);
         assert.equal((await decant.ended).status, 130);
         assert.deepEqual(readdirSync(folder), []);
+      });
+    });
+  }
+
+  for (const [under, signal, status] of [
+    ["nohup", "SIGHUP", 0],
+    ["nohup", "SIGTERM", 130],
+    ["env", "SIGHUP", 130],
+  ] as const) {
+    it(`${signal} to the launcher under ${under} exits ${status}`, async () => {
+      await withFolder(async (cwd) => {
+        const args = [path.join(ROOT, "bin/decant"), "convert", "-", "disk.raw"];
+        const child = spawn(under, args, {
+          cwd,
+          stdio: ["pipe", "ignore", "ignore"],
+          timeout: 60_000,
+          killSignal: "SIGKILL",
+        });
+        const ended = once(child, "exit");
+        child.stdin.on("error", () => undefined).write(image.subarray(0, -1));
+        await until(() => readdirSync(cwd).includes(PARTIAL));
+        child.kill(signal);
+        if (status === 0) child.stdin.end(await sleep(400, image.subarray(-1)));
+        assert.deepEqual(await ended, [status, null]);
+        assert.deepEqual(readdirSync(cwd), status === 0 ? ["disk.raw"] : []);
+        if (status === 0) assert.ok(readFileSync(path.join(cwd, "disk.raw")).equals(disk));
       });
     });
   }
