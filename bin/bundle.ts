@@ -91,7 +91,7 @@ async function bundleProgram(name: string, training: (scratch: string) => string
     define: { "import.meta": "importMeta" },
     plugins: [usedExports, packages("require")],
   });
-  // esbuild keys each module's function by its path, and V8 would make a hidden class for every key, in 5 ms.
+  // esbuild keys each module's function by its path, and V8 would make a hidden class for every key, which takes 5 ms.
   const code = (outputFiles[0]?.text ?? "").replace(/^#!.*/, "").replace(MODULE_KEY, "$1init");
   // ASCII takes half the memory. What is not, is in comments and regular expressions.
   const ascii = code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);

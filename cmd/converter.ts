@@ -8,7 +8,7 @@ import { processIo } from "./output/command-io.ts";
 import { report } from "./output/report-error.ts";
 
 const io = processIo();
-// The first is the command's name.
+// The first argument is "convert".
 const args = process.argv.slice(2);
 let status: number;
 try {

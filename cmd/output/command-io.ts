@@ -37,7 +37,7 @@ const FORWARDED_SIGNAL_MS = 500;
 
 export function processIo(): CommandIo {
   let stop: AbortController | undefined;
-  // Set by the launcher, which can still see that.
+  // The launcher sets this under nohup, because Node.js resets ignored signals as it starts.
   const ignoresHangUp = process.env["DECANT_SIGHUP_IGNORED"] === "1";
   if (ignoresHangUp) process.on("SIGHUP", () => undefined);
   return {
