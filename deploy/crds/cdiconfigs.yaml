@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-4bb757dc2495
+    decant.dev/schema: 6000-4bb757dc2495
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

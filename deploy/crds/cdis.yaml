@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-c7ad4e8ea823
+    decant.dev/schema: 6000-c7ad4e8ea823
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

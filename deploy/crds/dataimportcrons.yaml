@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-28f1f2f66c3d
+    decant.dev/schema: 6000-28f1f2f66c3d
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

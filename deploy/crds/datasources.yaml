@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-a9eb52400572
+    decant.dev/schema: 6000-a9eb52400572
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

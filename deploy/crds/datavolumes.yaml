@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-7d8bb08dc46d
+    decant.dev/schema: 6000-7d8bb08dc46d
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-27d4a2f4764b
+    decant.dev/schema: 6000-27d4a2f4764b
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

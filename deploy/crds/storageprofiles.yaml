@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-ead0080b8063
+    decant.dev/schema: 6000-ead0080b8063
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-91ae1a6a3ab5
+    decant.dev/schema: 6000-91ae1a6a3ab5
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

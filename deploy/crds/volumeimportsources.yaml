@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-d70ee6eb61a4
+    decant.dev/schema: 6000-d70ee6eb61a4
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

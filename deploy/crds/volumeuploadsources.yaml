@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 5000-bd15286579b0
+    decant.dev/schema: 6000-bd15286579b0
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -287,3 +287,14 @@ describe("an upgrade from 0.4.0", () => {
     assert.equal(cluster.find("DataVolume", TEAM, "over-quota").status.appliedSize, undefined);
   });
 });
+
+describe("an upgrade from 0.5.0", () => {
+  it("imports nothing again, polls nothing early and restarts no pod", async () => {
+    const cluster = await upgradedFrom("977b572");
+    assert.equal(cluster.all("Pod").length, 1);
+    assert.deepEqual(
+      cluster.writes.filter((one) => !/CDI/.test(one)),
+      [],
+    );
+  });
+});

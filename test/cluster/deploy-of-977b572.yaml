@@ -717,7 +717,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        image: decant:0.4.0
+        image: decant:0.5.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -735,6 +735,7 @@ spec:
             path: /readyz
             port: metrics
           periodSeconds: 5
+          timeoutSeconds: 5
         resources:
           limits:
             memory: 512Mi
@@ -795,7 +796,7 @@ spec:
         command:
         - /usr/bin/decant
         - upload-proxy
-        image: decant:0.4.0
+        image: decant:0.5.0
         livenessProbe:
           httpGet:
             path: /healthz
