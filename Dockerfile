@@ -75,7 +75,7 @@ COPY --from=image-server /usr/lib/decant/image-server /usr/bin/cdi-containerimag
 COPY --from=build /usr/lib/decant /usr/lib/decant
 # Node.js keeps compiled programs for each user, in a folder that nobody can write at run time. What runs here fills it: a
 # conversion with worker threads, an import, and the servers' packages.
-RUN for name in decant cdi-importer cdi-image-size-detection; do ln -s ../lib/decant/bin/decant /usr/bin/$name; done && \
+RUN for name in decant cdi-importer cdi-image-size-detection cdi-source-update-poller; do ln -s ../lib/decant/bin/decant /usr/bin/$name; done && \
     cd /usr/lib/decant && install -d -o 107 -g 107 node_modules/.cache/decant /tmp/warm && \
     as_107="setpriv --reuid 107 --regid 107 --clear-groups" && \
     $as_107 decant convert --progress none --threads 2 - null: < images/qcow2/two-partitions.qcow2 && \

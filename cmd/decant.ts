@@ -39,6 +39,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     load: () => import("./import.ts"),
   },
   worker: { summary: "run as a clone, upload or poll pod", load: () => import("./worker.ts") },
+  "poll-cron": { summary: "run as CDI's poller of a DataImportCron", load: () => import("./poll-cron.ts") },
   controller: {
     summary: "run the Kubernetes controller for DataVolumes",
     load: () => import("./controller.ts"),

@@ -27,14 +27,23 @@ const TRUE = ["", "1", "t", "T", "true", "TRUE", "True"];
 
 /** @throws UsageError (exit 2) for an unknown flag or an invalid value */
 export function parseGoFlags(args: readonly string[]): WorkerFlags {
+  return workerFlags(readGoFlags(args));
+}
+
+/** @param more the names of further flags, which take a value @throws UsageError */
+export function readGoFlags(args: readonly string[], more: readonly string[] = []): ReadonlyMap<string, string> {
   const given = new Map<string, string>();
   const rest = [...args];
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
     const [, name = "", , value] = /^--?([a-z][a-z_]*)(=(.*))?$/is.exec(arg) ?? [];
     if (SWITCHES.includes(name)) given.set(name, value ?? "");
-    else if (WITH_VALUE.includes(name)) given.set(name, value ?? rest.shift() ?? missing(name));
+    else if ([...WITH_VALUE, ...more].includes(name)) given.set(name, value ?? rest.shift() ?? missing(name));
     else throw new UsageError(`flag provided but not defined: ${arg.slice(0, 100)}`);
   }
+  return given;
+}
+
+export function workerFlags(given: ReadonlyMap<string, string>): WorkerFlags {
   const isOn = (name: string): boolean => TRUE.includes(given.get(name) ?? "false");
   return { verbosity: readVerbosity(given.get("v")), explain: isOn("explain"), help: isOn("help") || isOn("h") };
 }

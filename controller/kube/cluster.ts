@@ -35,6 +35,8 @@ export interface ConnectionOptions {
   readonly kubeconfig: string | undefined;
   /** The kubeconfig context; by default the current one. */
   readonly context?: string | undefined;
+  /** Replaces the kubeconfig's address. Without a kubeconfig, this server gets no credentials. */
+  readonly server?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
@@ -91,9 +93,13 @@ interface FoundCluster {
   readonly namespace: string | undefined;
 }
 
-async function findCluster({ kubeconfig, context, env }: ConnectionOptions): Promise<FoundCluster> {
-  if (kubeconfig !== undefined && kubeconfig !== "")
-    return await readKubeconfig(kubeconfig.split(path.delimiter), context);
+async function findCluster({ kubeconfig, context, server, env }: ConnectionOptions): Promise<FoundCluster> {
+  if (kubeconfig !== undefined && kubeconfig !== "") {
+    const found = await readKubeconfig(kubeconfig.split(path.delimiter), context);
+    return { ...found, cluster: { ...found.cluster, ...defined({ server }) } };
+  }
+  if (server !== undefined)
+    return { cluster: { name: "", server, skipTLSVerify: false }, user: { name: "" }, namespace: undefined };
   if (context !== undefined) throw new Refusal(`cannot use the context ${context}: no kubeconfig file was found`);
   const [host, port] = [env["KUBERNETES_SERVICE_HOST"], env["KUBERNETES_SERVICE_PORT"]];
   if (host === undefined || port === undefined) {

@@ -10,6 +10,10 @@ import { workerSourceOptions } from "./open-worker-source.ts";
 import { readSourceConfig } from "./source-secret.ts";
 
 export async function runPoll(worker: Worker): Promise<TerminationMessage> {
+  return { message: await pollDigest(worker) };
+}
+
+export async function pollDigest(worker: Worker): Promise<string> {
   const { env, engine, log, signal } = worker;
   const config = readSourceConfig(worker);
   const kind = requireSource(config);
@@ -17,5 +21,5 @@ export async function runPoll(worker: Worker): Promise<TerminationMessage> {
   const options = { config, servedName: undefined, env, decoding: engine, signal, log };
   const digest = await sourceDigest(requireEndpoint(config), workerSourceOptions(kind, options), kind);
   log.info("polled the source", { digest });
-  return { message: digest };
+  return digest;
 }

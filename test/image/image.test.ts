@@ -151,6 +151,12 @@ describe("container image", { skip }, () => {
     });
   });
 
+  it("has cdi-source-update-poller where CDI's CronJobs expect it", async () => {
+    const { status, output } = await run({ command: ["/usr/bin/cdi-source-update-poller", "-h"] });
+    assert.equal(status, 0, output);
+    assert.match(output, /-ns NAMESPACE -cron NAME/);
+  });
+
   /** Runs `use` with the variables of a source that serves the sample. */
   const sources: Record<string, (use: (env: Record<string, string>) => Promise<void>) => Promise<void>> = {
     http: async (use) => {
