@@ -15,6 +15,9 @@ export const OWNER = "decant";
 /** Its value is `<revision>-<hash of the schema>`. */
 export const SCHEMA_ANNOTATION = "decant.dev/schema";
 
+/** The title of each of our schemas. CDI's operator restores its own schema but keeps our label and annotation. */
+export const SCHEMA_TITLE = "decant";
+
 /** An older controller leaves a newer CRD alone. */
 const REVISION = versionNumber(VERSION);
 const HASH_DIGITS = 12;
@@ -128,11 +131,10 @@ function versionOf(name: string, storage: boolean, definition: Definition): Vers
     ...(statusSubresource === undefined ? {} : { subresources: { status: {} } }),
     ...defined({ additionalPrinterColumns: columns }),
     schema: {
-      openAPIV3Schema: object(properties, {
-        description,
-        required: ["spec"],
-        ...defined({ rules }),
-      }),
+      openAPIV3Schema: {
+        title: SCHEMA_TITLE,
+        ...object(properties, { description, required: ["spec"], ...defined({ rules }) }),
+      },
     },
   };
 }

@@ -4,14 +4,16 @@
  * so nothing is changed and the error explains the handover. A CRD written by a newer release is left alone, so that replicas of
  * two releases do not undo each other's work.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { KubeObject } from "../api/kube.ts";
-import { OWNER, OWNER_LABEL, SCHEMA_ANNOTATION } from "./definition.ts";
+import { OWNER, OWNER_LABEL, SCHEMA_ANNOTATION, SCHEMA_TITLE } from "./definition.ts";
 import type { CustomResourceDefinition } from "./definition.ts";
 import { keyOf } from "../api/action.ts";
 import type { Action } from "../api/action.ts";
 
 /** An existing CRD, which may belong to another installation. */
 export interface ObservedCrd extends KubeObject {
+  readonly spec?: Pick<CustomResourceDefinition["spec"], "versions">;
   readonly status?: { readonly conditions?: readonly { readonly type?: string; readonly status?: string }[] };
 }
 
@@ -30,8 +32,13 @@ const SCHEMA = /^(\d{1,9})-[0-9a-f]{1,64}$/;
 /**
  * @param wanted allCrds()
  * @param observed the existing CRDs; those with other names are ignored
+ * @param areWritten this process has written them. They are not compared again, since an API server may store a schema in another form.
  */
-export function ensureCrds(wanted: readonly CustomResourceDefinition[], observed: readonly ObservedCrd[]): CrdDecision {
+export function ensureCrds(
+  wanted: readonly CustomResourceDefinition[],
+  observed: readonly ObservedCrd[],
+  areWritten = false,
+): CrdDecision {
   const pairs = wanted.map((crd) => ({ crd, found: observed.find((one) => one.metadata.name === crd.metadata.name) }));
   const foreign = pairs
     .filter(({ found }) => found !== undefined && !isOurs(found))
@@ -39,7 +46,9 @@ export function ensureCrds(wanted: readonly CustomResourceDefinition[], observed
   if (foreign.length > 0) return { kind: "refused", message: foreignCrdsMessage(foreign) };
   const actions = pairs.flatMap(({ crd, found }): readonly Action[] => {
     if (found === undefined) return [{ do: "create", object: crd }];
-    return found.metadata.deletionTimestamp === undefined && isOlder(found, crd) ? [updateOf(found, crd)] : [];
+    return !areWritten && found.metadata.deletionTimestamp === undefined && isOutdated(found, crd)
+      ? [updateOf(found, crd)]
+      : [];
   });
   return { kind: "accepted", actions, isReady: actions.length === 0 && pairs.every(({ found }) => isServed(found)) };
 }
@@ -56,10 +65,18 @@ function foreignCrdsMessage(names: readonly string[]): string {
   );
 }
 
-/** A different schema at the same revision, as between two builds of one release, counts as older. */
-function isOlder(found: ObservedCrd, crd: CustomResourceDefinition): boolean {
-  const [theirs, ours] = [schemaOf(found), schemaOf(crd)];
-  return theirs !== ours && revisionOf(theirs) <= revisionOf(ours);
+/** Any schema other than this build's is outdated, unless a newer release wrote it. */
+function isOutdated(found: ObservedCrd, crd: CustomResourceDefinition): boolean {
+  const versions = found.spec?.versions ?? [];
+  const isOurSchema = versions.every(({ schema }) => schema.openAPIV3Schema.title === SCHEMA_TITLE);
+  if (isOurSchema && revisionOf(schemaOf(found)) > revisionOf(schemaOf(crd))) return false;
+  return schemaOf(found) !== schemaOf(crd) || !isDeepStrictEqual(asStored(versions), asStored(crd.spec.versions));
+}
+
+/** The API server drops `properties` if it is empty. */
+function asStored(versions: object): unknown {
+  const isDropped = (key: string, value: unknown): boolean => key === "properties" && isDeepStrictEqual(value, {});
+  return JSON.parse(JSON.stringify(versions, (key, value: unknown) => (isDropped(key, value) ? undefined : value)));
 }
 
 function schemaOf({ metadata }: KubeObject): string {

@@ -23,6 +23,7 @@ export async function installCrds(options: InstallOptions): Promise<void> {
   const { client, log, sleep, signal } = options;
   const wanted = allCrds();
   const reported = new Set<string>();
+  let areWritten = false;
   for (;;) {
     signal.throwIfAborted();
     const found = await Promise.all(
@@ -31,7 +32,7 @@ export async function installCrds(options: InstallOptions): Promise<void> {
       ),
     );
     const existing = found.filter((crd) => crd !== undefined);
-    const decision = ensureCrds(wanted, existing);
+    const decision = ensureCrds(wanted, existing, areWritten);
     if (decision.kind === "refused") throw new Refusal(decision.message);
     if (decision.isReady) return;
     for (const name of existing.filter(isTerminating).map(({ metadata }) => metadata.name)) {
@@ -44,6 +45,7 @@ export async function installCrds(options: InstallOptions): Promise<void> {
     if (execution.end === "rejected")
       throw new Refusal(`the API server rejected a CRD: ${execution.rejection.message}`);
     if (execution.end === "failed") throw execution.error;
+    areWritten ||= execution.end === "done";
     await sleep(POLL_MS);
   }
 }

@@ -21,6 +21,7 @@ export interface Rule {
 
 export interface Schema {
   readonly type?: "object" | "array" | "string" | "integer" | "boolean";
+  readonly title?: string;
   readonly description?: string;
   readonly default?: object;
   readonly format?: string;

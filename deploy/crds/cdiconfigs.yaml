@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-4bb757dc2495
+    decant.dev/schema: 6000-c1ed9afe337f
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -21,6 +21,7 @@ spec:
       storage: true
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: Cluster-wide settings. Only the object named config is read.
           required:

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-c7ad4e8ea823
+    decant.dev/schema: 6000-c2c240687ef0
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -33,6 +33,7 @@ spec:
           jsonPath: .status.phase
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: Optional installation settings. Only config, workload and cloneStrategyOverride are read.
           required:
@@ -372,6 +373,7 @@ spec:
           jsonPath: .status.phase
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: Optional installation settings. Only config, workload and cloneStrategyOverride are read.
           required:

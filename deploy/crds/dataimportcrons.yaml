@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-28f1f2f66c3d
+    decant.dev/schema: 6000-95a2d0ea93e2
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -31,6 +31,7 @@ spec:
           description: "The format of imports: pvc or snapshot"
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: Imports each new version of an image, and points a DataSource at the newest.
           required:

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-a9eb52400572
+    decant.dev/schema: 6000-6c8de3320667
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -25,6 +25,7 @@ spec:
       storage: true
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: A stable name for a PVC or VolumeSnapshot that DataVolumes clone.
           required:

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-7d8bb08dc46d
+    decant.dev/schema: 6000-2ac28ef72f89
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -44,6 +44,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: A PVC that is populated with a virtual machine's disk.
           required:

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-27d4a2f4764b
+    decant.dev/schema: 6000-cd58db7d9647
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -33,6 +33,7 @@ spec:
           jsonPath: .status.phase
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: Moves a PVC or DataVolume to another namespace or name. Deprecated and ignored.
           required:

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-ead0080b8063
+    decant.dev/schema: 6000-08783c0464aa
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -23,6 +23,7 @@ spec:
         status: {}
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: Defaults and capabilities of the storage class of the same name.
           required:

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-91ae1a6a3ab5
+    decant.dev/schema: 6000-47c2c852ce90
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -21,6 +21,7 @@ spec:
       storage: true
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: A clone source for PVCs that name it in their dataSourceRef.
           required:

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-d70ee6eb61a4
+    decant.dev/schema: 6000-650382fdc6e1
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -21,6 +21,7 @@ spec:
       storage: true
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: An import source for PVCs that name it in their dataSourceRef.
           required:

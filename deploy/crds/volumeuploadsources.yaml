@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 6000-bd15286579b0
+    decant.dev/schema: 6000-85678d9be305
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -21,6 +21,7 @@ spec:
       storage: true
       schema:
         openAPIV3Schema:
+          title: decant
           type: object
           description: PVCs that name it in their dataSourceRef wait for an upload.
           required:

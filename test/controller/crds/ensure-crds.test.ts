@@ -44,6 +44,21 @@ describe("ensureCrds", () => {
     assert.deepEqual(outline(ensureCrds(wanted, newer)), { do: [], isReady: true });
   });
 
+  it("replaces a schema that CDI has restored, whatever the annotation says", () => {
+    for (const annotations of [wanted[0].metadata.annotations, { [SCHEMA_ANNOTATION]: "999999999-abcdef012345" }]) {
+      const observed = structuredClone(withFirst({ annotations }));
+      observed[0].spec.versions[0].schema = { openAPIV3Schema: { type: "object" } };
+      assert.deepEqual(outline(ensureCrds(wanted, observed)), { do: [`patch ${NAMES[0]}`], isReady: false });
+    }
+  });
+
+  it("repairs an edited schema, but does not write it twice", () => {
+    const observed = structuredClone(wanted.map(served));
+    delete observed[0].spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.source;
+    assert.deepEqual(outline(ensureCrds(wanted, observed)), { do: [`patch ${NAMES[0]}`], isReady: false });
+    assert.deepEqual(outline(ensureCrds(wanted, observed, true)), { do: [], isReady: true });
+  });
+
   it("waits for a terminating CRD without changing it", () => {
     const going = withFirst({ deletionTimestamp: "2026-08-01T00:00:00Z", annotations: {} });
     assert.deepEqual(outline(ensureCrds(wanted, going)), { do: [], isReady: false });
