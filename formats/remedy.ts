@@ -2,7 +2,7 @@
  * What to do about an error, as plain data that each front end words for its own user.
  */
 
-/** `cluster` is a DataVolume's owner, `upload` its client, and `worker` whoever runs a worker under another controller. */
+/** `cluster` is a DataVolume's owner, `upload` its client, and `worker` a DataVolume's owner under CDI, who can set nothing of decant's. */
 export type Audience = "command" | "library" | "cluster" | "upload" | "worker";
 
 /** Advice that differs by audience. `local` stands for the command and the library, and `pod` for the others. */
@@ -21,7 +21,6 @@ const override = (name: string): Choice =>
   option(`--${name}`, name, {
     cluster: `the annotation decant.dev/${name}`,
     upload: `decant upload --${name} or the annotation decant.dev/${name}`,
-    worker: `DECANT_${name.toUpperCase()}`,
   });
 
 /** What each audience calls a setting, if it has one. */
@@ -46,10 +45,7 @@ export const OPTION = {
   resume: option("--resume", "resume"),
   scratch: option("--scratch", "scratch"),
   snapshot: option("--snapshot", "snapshot", { pod: "one final checkpoint" }),
-  stallTimeout: option("--stall-timeout", "stallTimeout", {
-    cluster: "the annotation decant.dev/stall-timeout",
-    worker: "DECANT_STALL_SECONDS",
-  }),
+  stallTimeout: option("--stall-timeout", "stallTimeout", { cluster: "the annotation decant.dev/stall-timeout" }),
   strict: option("--strict", "strict"),
   thumbprint: option("--thumbprint", "thumbprint", { pod: "the source's field thumbprint" }),
 } as const satisfies Readonly<Record<string, Choice>>;
@@ -58,6 +54,16 @@ export const OPTION = {
 export function advise(texts: TemplateStringsArray, ...parts: readonly Remedy[]): Remedy {
   return texts.flatMap((text, at) => [text, parts[at] ?? ""]);
 }
+
+/** For a remedy that needs a setting of decant's. @param instead what a user of CDI can do */
+export function orUnderCdi(remedy: Remedy, instead: string): Remedy {
+  return { local: remedy, pod: remedy, worker: instead };
+}
+
+export const SELECT_MEMBER = orUnderCdi(
+  advise`Select one with ${OPTION.member}.`,
+  "Publish the disk alone, and import that.",
+);
 
 /** @returns undefined if this audience cannot follow it */
 export function wordRemedy(remedy: Remedy | undefined, to: Audience): string | undefined {

@@ -6,15 +6,13 @@ import type { MemberClass } from "./classify-member.ts";
 import type { ArchiveEntry } from "./compressed-archive.ts";
 import type { ClassifiedMember } from "./member-doubts.ts";
 import { listed, quoted } from "./shown-names.ts";
-import { advise, OPTION } from "../remedy.ts";
+import { SELECT_MEMBER } from "../remedy.ts";
 
 /** Names are kept to the end because the descriptor may come last. This allows 65,536 names of 128 characters. */
 const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
 
 /** The maximum number of member names kept for an error message. */
 const MAX_LISTED = 20;
-
-const NAME_IT = advise`Select one with ${OPTION.member}.`;
 
 /** There may be 65,536 of these, so they are small and share one shape. */
 export class IndexedMember implements ClassifiedMember {
@@ -59,7 +57,7 @@ export class MemberIndex {
     if (!this.#members.has(member.name)) this.#namesLength += member.name.length;
     if (this.#namesLength > MAX_NAMES_LENGTH) {
       const message = `the file names in the archive exceed the limit of ${MAX_NAMES_LENGTH} characters in total`;
-      throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: NAME_IT });
+      throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: SELECT_MEMBER });
     }
     this.#members.set(member.name, member);
   }
@@ -96,7 +94,7 @@ export class OtherNames {
 export function ambiguous(what: string, members: readonly IndexedMember[], context: object = {}): FormatError {
   const names = members.map(({ name }) => name);
   return new FormatError("FORMAT_UNSUPPORTED", `${what}: ${listed(names)}`, {
-    remedy: NAME_IT,
+    remedy: SELECT_MEMBER,
     context: { members: names.slice(0, MAX_LISTED), ...context },
   });
 }

@@ -8,7 +8,7 @@ import { isDiskName } from "./classify-member.ts";
 import type { IndexedMember } from "./member-index.ts";
 import { cleaned, isCalled } from "./member-names.ts";
 import { listed, quoted } from "./shown-names.ts";
-import { advise, OPTION } from "../remedy.ts";
+import { advise, OPTION, orUnderCdi } from "../remedy.ts";
 
 /** A name may have 64 KiB. */
 const MAX_LINKS = 64;
@@ -37,7 +37,10 @@ export class MemberLinks {
     if (link.name !== this.#wanted && chosen.isCompanion !== true)
       return [{ code: "ARCHIVE_MEMBER_IGNORED", message: `chose ${quoted(chosen.name)} as the disk; ${what}` }];
     throw new FormatError("FORMAT_UNSUPPORTED", what, {
-      remedy: advise`If the archive has that file, use ${OPTION.member} ${listed([link.target])}; otherwise pack it with tar -h.`,
+      remedy: orUnderCdi(
+        advise`If the archive has that file, use ${OPTION.member} ${listed([link.target])}; otherwise pack it with tar -h.`,
+        "Pack it with tar -h.",
+      ),
     });
   }
 }

@@ -13,12 +13,11 @@ import { isCalled, isManifestOf, spellingsOf } from "./member-names.ts";
 import { parseOvf } from "./ova.ts";
 import type { OvfDisk } from "./ova.ts";
 import { listed, quoted } from "./shown-names.ts";
-import { advise, OPTION } from "../remedy.ts";
+import { SELECT_MEMBER } from "../remedy.ts";
 
 /** Returns the digest in lower-case hex. It is injected because formats/ may not import node:crypto. */
 export type HashBytes = (algorithm: DigestAlgorithm, bytes: Uint8Array) => string;
 
-const NAME_IT = advise`Select one with ${OPTION.member}.`;
 const OR_ALL = {
   command: " To get them all, use convert --all-disks.",
   library: " To get them all, use convertAllDisks().",
@@ -49,7 +48,9 @@ export class OvaPackage {
   addDescriptor(name: string, bytes: Uint8Array): void {
     if (this.#descriptor !== undefined && this.#descriptor.name !== name) {
       const names = listed([this.#descriptor.name, name]);
-      throw new FormatError("FORMAT_UNSUPPORTED", `the archive has two OVF descriptors: ${names}`, { remedy: NAME_IT });
+      throw new FormatError("FORMAT_UNSUPPORTED", `the archive has two OVF descriptors: ${names}`, {
+        remedy: SELECT_MEMBER,
+      });
     }
     this.#descriptor = { name, bytes: Uint8Array.from(bytes), disks: parseOvf(bytes) };
   }
@@ -75,12 +76,12 @@ export class OvaPackage {
     const disks = this.#disks();
     const [disk, ...others] = disks;
     if (disk === undefined) {
-      throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor lists no disk file", { remedy: NAME_IT });
+      throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor lists no disk file", { remedy: SELECT_MEMBER });
     }
     if (others.some((other) => other.href !== disk.href)) {
       const names = [...new Set(disks.map((each) => each.href))];
       throw new FormatError("FORMAT_UNSUPPORTED", `the OVA has ${names.length} disks: ${listed(names)}`, {
-        remedy: [NAME_IT, OR_ALL],
+        remedy: [SELECT_MEMBER, OR_ALL],
         context: { members: names.slice(0, 20) },
       });
     }

@@ -39,7 +39,10 @@ export function memoryLimitExceeded(name: string, required: number, allowed: num
 /** @param library the Debian package */
 export function missingLibrary(name: string, library: string): FormatError {
   return new FormatError("FORMAT_UNSUPPORTED", `decompressing ${name} needs the system library ${library}`, {
-    remedy:
-      "Install it and leave DECANT_DECODERS unset (decant doctor shows what is in use), or decompress the file first.",
+    remedy: {
+      local:
+        "Install it and leave DECANT_DECODERS unset (decant doctor shows what is in use), or decompress the file first.",
+      pod: "Decompress the file first.",
+    },
   });
 }

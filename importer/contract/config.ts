@@ -95,6 +95,10 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 const SECRET_NAME = /auth|cookie|token|secret|key/i;
 
 const EXTRA_HEADER_PREFIX = "IMPORTER_EXTRA_HEADER_";
+const REGISTRY_PREFIX = "IMPORTER_REGISTRY_";
+
+/** The variables that the kubelet adds for each Service of the namespace, such as one named importer-registry. */
+const SERVICE_LINK = /_(?:SERVICE_HOST|PORT)(?:_|$)/;
 
 /** The values that Go's strconv.ParseBool accepts. */
 const TRUTHS: Readonly<Record<string, boolean>> = {
@@ -202,6 +206,30 @@ export function tlsProfileOf(env: Environment): string | undefined {
 /** Whether an error that no restart can fix is reported with exit status 0. */
 export function reportsTerminalErrors(env: Environment): boolean {
   return hasOwnController(env) && env["DECANT_RESTART_ERRORS" satisfies SettingName] !== "1";
+}
+
+/**
+ * False under CDI before 1.65, where a damaged layer or OVA must not exit with 0. CDI defines every variable that it knows, even
+ * if it is empty, and it gained IMPORTER_CHECKSUM together with the reading of a mismatch.
+ */
+export function controllerKnowsChecksums(env: Environment): boolean {
+  const defines = (name: SettingName): boolean => env[name] !== undefined;
+  return defines("IMPORTER_CHECKSUM") || !defines("IMPORTER_FINAL_CHECKPOINT") || hasOwnController(env);
+}
+
+/**
+ * A later CDI may select a disk by a variable that this worker does not know, and ignoring it could import another disk.
+ * @throws UsageError
+ */
+export function refuseUnknownSelectors(env: Environment): void {
+  const unknown = Object.keys(env).find(
+    (name) =>
+      name.startsWith(REGISTRY_PREFIX) && env[name] && !Object.hasOwn(settings, name) && !SERVICE_LINK.test(name),
+  );
+  if (unknown === undefined) return;
+  throw new UsageError(`the setting ${unknown.slice(0, 100)} is not supported by this version of decant`, {
+    remedy: "Import this image with CDI's own importer.",
+  });
 }
 
 /** @throws UsageError if the source does not support archives */

@@ -65,11 +65,11 @@ const WORKER_TERMINATED = 143;
 
 /**
  * The worker's exit status. Pods restart on failure, so 0 means "do not retry" and the termination message has the
- * result. A checksum mismatch exits with 0 under every controller, other terminal errors only under decant's.
+ * result. A checksum mismatch exits with 0 if the controller knows checksums, other terminal errors only under decant's.
  */
-export function workerExit(code: ErrorCode, ownController: boolean): number {
+export function workerExit(code: ErrorCode, ownController: boolean, knowsChecksums = true): number {
   if (code === "INTERRUPTED") return WORKER_TERMINATED;
-  if (code === "SOURCE_CHECKSUM") return EXIT_OK;
+  if (code === "SOURCE_CHECKSUM" && knowsChecksums) return EXIT_OK;
   return ownController && consequences[code].retry === "terminal" ? EXIT_OK : WORKER_FAILED;
 }
 

@@ -37,7 +37,6 @@ export interface DiskFit {
 export interface TerminationMessage extends DiskFit {
   readonly scratchSpaceRequired?: boolean | undefined;
   readonly preallocationApplied?: boolean | undefined;
-  /** Set only by the upload server. */
   readonly deadlinePassed?: boolean | undefined;
   readonly vddkInfo?: { readonly Version: string; readonly Host: string } | undefined;
   readonly firmware?: Firmware | undefined;
@@ -88,14 +87,24 @@ export function blankEnding(
 
 export interface FailureOptions {
   readonly ownController: boolean;
+  /** False if the controller would take the message of a checksum mismatch for success. */
+  readonly knowsChecksums?: boolean;
   /** Strings to redact from the message. */
   readonly secrets: readonly string[];
 }
 
+/**
+ * A pod of decant's controller may outlive it and be adopted by CDI's, which takes exit status 0 for a finished disk. These keys make
+ * CDI replace the pod instead: the first an importer, the second the receiver of an upload or clone. decant's controller looks for a
+ * failure before it reads them.
+ */
+const REPLACE_POD = { scratchSpaceRequired: true, deadlinePassed: true } as const;
+
 /** How an error ends the worker. */
-export function failureEnding(error: unknown, site: FailureSite, { ownController, secrets }: FailureOptions): Ending {
+export function failureEnding(error: unknown, site: FailureSite, options: FailureOptions): Ending {
+  const { ownController, knowsChecksums, secrets } = options;
   const code = errorCode(error);
-  const exit = workerExit(code, ownController);
+  const exit = workerExit(code, ownController, knowsChecksums);
   if (code === "INTERRUPTED") return { exit, message: undefined, droppedLabels: [] };
   const text = withoutSecrets(failureText(error, site), secrets);
   const suffix = ` [${code}]`;
@@ -103,7 +112,7 @@ export function failureEnding(error: unknown, site: FailureSite, { ownController
     return { exit, message: fit(oneLine(text), suffix, (whole) => Buffer.byteLength(whole)), droppedLabels: [] };
   }
   const ours = ownController && consequences[code].retry === "terminal" ? ({ code, terminal: true } as const) : {};
-  return jsonEnding({ message: text, ...ours }, suffix);
+  return jsonEnding({ ...(site.leadsWithCause === true && REPLACE_POD), message: text, ...ours }, suffix);
 }
 
 /**

@@ -6,6 +6,5 @@ const advice = (means: string): string =>
 
 export const THIN_ADVICE = {
   command: advice("--unwritten-is-zero"),
-  worker: advice("DECANT_UNWRITTEN_IS_ZERO=true"),
   cluster: advice("the annotation decant.dev/unwritten-is-zero=true on the StorageClass"),
 } as const;

@@ -5,8 +5,10 @@
  * The order of the steps follows CDI. This module never exits the process, and accesses it only through its parameters.
  */
 import {
+  controllerKnowsChecksums,
   hasOwnController,
   refuseContentType,
+  refuseUnknownSelectors,
   reportsTerminalErrors,
   requireSource,
   secretsOf,
@@ -133,6 +135,7 @@ class Attempt {
     log.hide(secretsOf(config));
     const kind = volumeKind(paths);
     refuseContentType(config);
+    refuseUnknownSelectors(this.#worker.env);
     this.#removeLeftovers(config);
     const volume = probeVolume(kind, paths, config);
     const warning = sizeWarning(volume, config.source === "none");
@@ -156,7 +159,8 @@ class Attempt {
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
     // Restarts with a rejected password would lock the account.
     const ownController = errorCode(error) === "SOURCE_LOGIN" ? hasOwnController(env) : reportsTerminalErrors(env);
-    const ending = failureEnding(error, this.#site(), { ownController, secrets });
+    const knowsChecksums = controllerKnowsChecksums(env);
+    const ending = failureEnding(error, this.#site(), { ownController, knowsChecksums, secrets });
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
     return ending;

@@ -36,7 +36,7 @@ export function openWorkerTarget(
   const kernel = loadKernel();
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
   if (kind === "block") {
-    const thinAdvice = config.ownController ? THIN_ADVICE.cluster : THIN_ADVICE.worker;
+    const thinAdvice = config.ownController ? THIN_ADVICE.cluster : undefined;
     const zeros = { assumeZero: false, unwrittenIsZero: config.unwrittenIsZero, thinAdvice };
     return openBlockDevice(target, { ...common, ...zeros, stateFolder: resume ? paths.state : undefined });
   }

@@ -19,7 +19,7 @@ describe("a remedy", () => {
         "bad. Raise --stall-timeout.",
         "Raise the option stallTimeout.",
         "bad. Raise the annotation decant.dev/stall-timeout.",
-        "bad. Raise DECANT_STALL_SECONDS.",
+        "bad",
       ],
     );
   });
@@ -27,6 +27,10 @@ describe("a remedy", () => {
   it("is left out for a user who lacks its option, or replaced by one that works", () => {
     assert.equal(inCluster(failure(advise`Use ${OPTION.scratch}.`)), "bad");
     assert.equal(wordRemedy(followOr("merge it."), "cluster"), "First merge it.");
+  });
+
+  it("names no setting of decant's to a user of CDI", () => {
+    for (const option of Object.values(OPTION)) assert.doesNotMatch(wordRemedy(option, "worker") ?? "", /decant|--/i);
   });
 
   it("keeps other programs' flags", () => {

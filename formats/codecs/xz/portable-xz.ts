@@ -164,6 +164,6 @@ function checkIntegrityCheck(id: number): void {
 
 function onlyLiblzma(what: string): FormatError {
   return new FormatError("FORMAT_UNSUPPORTED", `${what}, which the portable decoder does not support`, {
-    remedy: "Install liblzma5 and leave DECANT_DECODERS unset.",
+    remedy: { local: "Install liblzma5 and leave DECANT_DECODERS unset." },
   });
 }

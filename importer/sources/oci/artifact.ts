@@ -10,7 +10,7 @@ import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
-import { advise, OPTION } from "../../../formats/remedy.ts";
+import { advise, OPTION, orUnderCdi } from "../../../formats/remedy.ts";
 import { PeekedStream } from "../../io/peeked-stream.ts";
 import type { ImageStore } from "./image-store.ts";
 import type { Descriptor, ImageManifest } from "./manifest.ts";
@@ -95,7 +95,10 @@ export function chooseBlob(manifest: ImageManifest, selector: string | undefined
   if (only !== undefined && blobs.length === 1) return only;
   if (first === undefined) throw noSuchFile(selector ?? "", names);
   throw new FormatError("FORMAT_UNSUPPORTED", `the artifact contains ${fitting.length} files: ${listed(names)}`, {
-    remedy: advise`Select one with ${OPTION.member}, which also accepts a digest or an annotation value.`,
+    remedy: orUnderCdi(
+      advise`Select one with ${OPTION.member}, which also accepts a digest or an annotation value.`,
+      "Push an artifact with a single disk.",
+    ),
     context,
   });
 }

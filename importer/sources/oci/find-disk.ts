@@ -17,7 +17,7 @@ import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
-import { advise, OPTION } from "../../../formats/remedy.ts";
+import { advise, OPTION, orUnderCdi } from "../../../formats/remedy.ts";
 import { PeekedStream } from "../../io/peeked-stream.ts";
 import { concerns, CoveredPaths } from "./covered-paths.ts";
 import { imagePath, isBelow, linkTarget } from "./image-path.ts";
@@ -68,7 +68,10 @@ const MAX_NAMES_LENGTH = 1024 * 1024;
 /** The most names in an error's context. */
 const MAX_NAMES = 20;
 
-const NAME_IT = advise`Select one with ${OPTION.member}, or build an image with a single disk.`;
+const NAME_IT = orUnderCdi(
+  advise`Select one with ${OPTION.member}, or build an image with a single disk.`,
+  "Build an image with a single disk.",
+);
 
 /** The search target: any file in a directory, or one file, in the layer `from` or below. */
 interface Wanted {

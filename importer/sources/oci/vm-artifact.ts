@@ -4,6 +4,7 @@
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
+import { advise, OPTION } from "../../../formats/remedy.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import type { Descriptor, ImageManifest } from "./manifest.ts";
 import { nameOf } from "./select-descriptor.ts";
@@ -36,7 +37,7 @@ export function matchLayer({ layers }: ImageManifest, selector: Readonly<Record<
     "FORMAT_UNSUPPORTED",
     `the selected layer has the media type ${quoted(layer.mediaType)}, not ${VOLUME_TYPE}`,
     {
-      remedy: "Select a file of any other image or artifact with --member NAME.",
+      remedy: advise`Select a file of any other image or artifact with ${OPTION.member}.`,
     },
   );
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
-import { advise, OPTION } from "../../../formats/remedy.ts";
+import { SELECT_MEMBER } from "../../../formats/remedy.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
 import { readConfig, requireChecksum, requireEndpoint, requireSource } from "../../../importer/contract/config.ts";
 import { failureText } from "../../../importer/contract/failure-text.ts";
@@ -326,12 +326,12 @@ describe("failureText", () => {
 
 describe("failureText for an archive without a single disk", () => {
   const error = new FormatError("FORMAT_UNSUPPORTED", "none of the 2 files in the archive looks like a disk image", {
-    remedy: advise`Select one with ${OPTION.member}.`,
+    remedy: SELECT_MEMBER,
     context: { members: ["a", "b"] },
   });
 
   it("suggests contentType: archive, except for a container image", () => {
-    assert.match(failureText(error, at("Transfer")), /DECANT_MEMBER\. .* set contentType: archive\.$/);
+    assert.match(failureText(error, at("Transfer")), /import that\. .* set contentType: archive\.$/);
     assert.doesNotMatch(failureText(error, at("Transfer", { source: "registry" })), /contentType/);
   });
 });
