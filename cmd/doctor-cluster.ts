@@ -20,14 +20,15 @@ export async function doctorCluster(flags: KubectlFlags, io: CommandIo): Promise
         `cannot query the cluster at ${connection.server}: ${asError(cause).message}`,
       );
     });
-    for (const { title, checks } of sections) {
+    for (const { title, checks, isAdvice } of sections) {
       const lines = checks.map(
         ({ name, found, remedy }) =>
-          `${remedy ? "!" : " "} ${name.padEnd(31)} ${found}\n${remedy ? `${" ".repeat(34)}${remedy}.\n` : ""}`,
+          `${remedy && !isAdvice ? "!" : " "} ${name.padEnd(31)} ${found}\n${remedy ? `${" ".repeat(34)}${remedy}.\n` : ""}`,
       );
       io.stdout.write(`${title}\n${lines.join("")}`);
     }
-    return sections.some(({ checks }) => checks.some(({ remedy }) => remedy !== undefined)) ? EXIT_PROBLEMS : EXIT_OK;
+    const checks = sections.flatMap((section) => (section.isAdvice ? [] : section.checks));
+    return checks.some(({ remedy }) => remedy !== undefined) ? EXIT_PROBLEMS : EXIT_OK;
   } finally {
     connection.close();
   }

@@ -37,7 +37,7 @@ type Row = readonly [name: string, value: string];
 export function define(io: CommandIo): Command {
   return newCommand("doctor", "Checks this machine, or a cluster.", HELP, io)
     .argument("[place]", "target directory or block device to check")
-    .option("--cluster", "check a cluster instead: installation, storage, and what blocks a switch from CDI")
+    .option("--cluster", "check a cluster instead: installation, storage, and whether CDI can be swapped or replaced")
     .option("--context <name>", "kubeconfig context; default: the current one")
     .option("--kubeconfig <file>", "kubeconfig file; default: $KUBECONFIG, else ~/.kube/config");
 }

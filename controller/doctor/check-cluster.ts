@@ -3,6 +3,7 @@
  */
 import type { Cdi, CdiConfig, DataImportCron, DataSource, DataVolume, StorageProfile } from "../api/cdi.ts";
 import { directSource, referencedDataSource, resolveDataSource } from "../api/clone-source.ts";
+import { defined } from "../api/defined.ts";
 import {
   API_SERVICE,
   CACHED_KINDS,
@@ -12,7 +13,14 @@ import {
   WEBHOOK_CONFIGURATION,
 } from "../api/kinds.ts";
 import type { Kind } from "../api/kinds.ts";
-import type { ApiService, Deployment, KubeObject, StorageClass, WebhookConfiguration } from "../api/kube.ts";
+import type {
+  ApiService,
+  ClientConfig,
+  Deployment,
+  KubeObject,
+  StorageClass,
+  WebhookConfiguration,
+} from "../api/kube.ts";
 import { annotationsOf, isTerminating } from "../api/metadata.ts";
 import {
   ANNOTATIONS,
@@ -33,6 +41,8 @@ import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
 import { providesDisks } from "../plan/storage-profile/capabilities.ts";
 import { checkBackups } from "./check-backups.ts";
 import { checkCrds } from "./check-crds.ts";
+import { checkGoingBack } from "./check-going-back.ts";
+import { checkImporter, findCdiController, usesDecant } from "./check-importer.ts";
 import { checkManagers } from "./check-managers.ts";
 import { checkSettings } from "./check-settings.ts";
 import { listAll, namesOf } from "./check.ts";
@@ -41,6 +51,8 @@ import type { Check, Client } from "./check.ts";
 export interface CheckSection {
   readonly title: string;
   readonly checks: readonly Check[];
+  /** Its remedies are for an optional step, so its findings are not problems. */
+  readonly isAdvice: boolean;
 }
 
 const VALIDATING_WEBHOOKS: Kind = {
@@ -49,7 +61,8 @@ const VALIDATING_WEBHOOKS: Kind = {
   plural: "validatingwebhookconfigurations",
 };
 const APPLY = "Apply decant's manifest, or install or upgrade its Helm chart: see docs/start/install.md";
-const SWITCH = "CDI is installed: follow the steps in docs/switching-from-cdi.md, which stop it first";
+const SWITCH =
+  "Only a complete switch needs this: follow the steps in docs/switching-from-cdi.md, which stop CDI first";
 
 /** Programs that notice a failed import only by its restarts, each with one of its CRDs. */
 const RESTART_COUNTERS = { Forklift: "plans.forklift.konveyor.io", Tekton: "tasks.tekton.dev" };
@@ -62,16 +75,34 @@ interface CdiTraces {
 }
 
 export async function checkCluster(client: Client, now: Date): Promise<readonly CheckSection[]> {
-  const sections = {
-    Installation: async () => await checkInstallation(client, now),
-    Storage: async () => [...(await checkStorage(client)), ...(await checkBackups(client))],
-    "Ignored settings": async () => await checkSettings(client),
-    "Switching from CDI": async () => await checkSwitch(client, now),
-  };
   const results: CheckSection[] = [];
-  for (const [title, check] of Object.entries(sections))
-    results.push({ title, checks: await check().catch(notPermitted) });
-  return results.filter(({ checks }) => checks.length > 0);
+  const add = async (title: string, check: Promise<readonly Check[]>, isAdvice = false): Promise<void> => {
+    const checks = await check.catch(notPermitted);
+    if (checks.length > 0) results.push({ title, checks, isAdvice });
+  };
+  // A user who may not list Deployments still gets the other checks.
+  const cdi = await findCdiController(client).catch((error: unknown) => void notPermitted(error));
+  if (cdi !== undefined) await add("Trying decant in CDI", checkImporter(client, cdi));
+  // As CDI's importer, decant needs no installation, and the obstacles to a switch are no problem.
+  if (cdi !== undefined && usesDecant(cdi) && (await findTokenApi(client)).own === undefined) {
+    const obstacles = async (): Promise<Check[]> => [...(await checkCrds(client)), ...(await checkSwitch(client, now))];
+    await add("Settings that a complete switch would ignore", checkSettings(client));
+    await add("Before a complete switch, which is optional", obstacles(), true);
+    return results;
+  }
+  const storage = async (): Promise<Check[]> => [...(await checkStorage(client)), ...(await checkBackups(client))];
+  await add("Installation", checkInstallation(client, now));
+  await add("Storage", storage());
+  await add("Ignored settings", checkSettings(client));
+  await add("Switching from CDI", checkSwitch(client, now));
+  await add("Objects that CDI could not take back", checkGoingBack(client));
+  return results;
+}
+
+/** @returns also its Service, if that is decant's */
+async function findTokenApi(client: Client): Promise<{ service?: ApiService; own?: ClientConfig["service"] }> {
+  const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
+  return defined({ service, own: service?.spec.service?.name === API_SERVICE_NAME ? service.spec.service : undefined });
 }
 
 function notPermitted(error: unknown): readonly Check[] {
@@ -119,9 +150,8 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
     () => APPLY,
   );
   const [config] = await listAll<CdiConfig>(client, CACHED_KINDS.CDIConfig);
-  const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
   // The APIService names the namespace even if no controller has started there yet.
-  const own = service?.spec.service?.name === API_SERVICE_NAME ? service.spec.service : undefined;
+  const { service, own } = await findTokenApi(client);
   const namespace = own?.namespace ?? config?.metadata.annotations?.[ANNOTATIONS.namespace] ?? "decant";
   const logs = `See kubectl -n ${namespace} get pods, and their logs`;
   const deployment = async (name: string): Promise<Check> => {

@@ -1,0 +1,31 @@
+/**
+ * Names the objects that rely on a feature which CDI lacks. CDI would ignore it, and import another disk or stop polling.
+ */
+import type { DataImportCron, DataVolume } from "../api/cdi.ts";
+import { CACHED_KINDS } from "../api/kinds.ts";
+import { ANNOTATIONS } from "../api/names.ts";
+import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
+import { listAll, namesOf } from "./check.ts";
+import type { Check, Client } from "./check.ts";
+
+export async function checkGoingBack(client: Client): Promise<readonly Check[]> {
+  const dataVolumes = await listAll<DataVolume>(client, CACHED_KINDS.DataVolume);
+  const crons = await listAll<DataImportCron>(client, CACHED_KINDS.DataImportCron);
+  const rows = {
+    "unfinished DataVolumes": dataVolumes.filter((one) => one.status?.phase !== "Succeeded" && selectsDisk(one)),
+    DataImportCrons: crons.filter(({ spec: { template } }) => {
+      const { registry, pvc } = template.spec.source ?? {};
+      return (registry ?? pvc) === undefined || selectsDisk(template);
+    }),
+  };
+  return Object.entries(rows)
+    .filter(([, objects]) => objects.length > 0)
+    .map(([name, objects]) => ({ name, found: namesOf(objects) }));
+}
+
+function selectsDisk({ metadata, spec }: DataImportCron["spec"]["template"]): boolean {
+  const isAnnotated = WORKER_ANNOTATIONS.some(
+    ({ key, affectsDisk }) => affectsDisk && metadata?.annotations?.[ANNOTATIONS[key]],
+  );
+  return isAnnotated || spec.source?.registry?.layer !== undefined;
+}

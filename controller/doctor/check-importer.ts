@@ -1,0 +1,102 @@
+/**
+ * Whether decant's image can be the importer of a running CDI, and whether it already is.
+ */
+import type { Cdi, DataVolume } from "../api/cdi.ts";
+import { CACHED_KINDS, DEPLOYMENT } from "../api/kinds.ts";
+import type { Kind } from "../api/kinds.ts";
+import type { Deployment, KubeObject } from "../api/kube.ts";
+import { GROUP } from "../api/names.ts";
+import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
+import { listAll, namesOf } from "./check.ts";
+import type { Check, Client } from "./check.ts";
+
+const OPENSTACK_POPULATORS: Kind = {
+  apiVersion: `forklift.${GROUP}/v1beta1`,
+  kind: "OpenstackVolumePopulator",
+  plural: "openstackvolumepopulators",
+  namespaced: true,
+};
+
+/** Forklift creates a warm migration's multi-stage imports only when its plan starts. */
+const FORKLIFT_PLANS: Kind = {
+  apiVersion: "forklift.konveyor.io/v1beta1",
+  kind: "Plan",
+  plural: "plans",
+  namespaced: true,
+};
+
+interface ForkliftPlan extends KubeObject {
+  readonly spec?: { readonly warm?: boolean; readonly type?: string; readonly archived?: boolean };
+}
+
+/** Earlier versions take some of a worker's requests, such as that for scratch space, for success. */
+const OLDEST_MINOR_VERSION = 60;
+
+const IMAGE_NAME = /^[\w.:/@-]{1,400}/;
+
+/** The Deployment of CDI's controller, unless it is stopped. */
+export async function findCdiController(client: Client): Promise<Deployment | undefined> {
+  const found = await listAll<Deployment>(client, DEPLOYMENT, { fieldSelector: "metadata.name=cdi-deployment" });
+  return found.find(({ spec }) => spec?.replicas !== 0);
+}
+
+/** Only the name tells, so a mirror must keep the word `decant` in the last part of it. */
+export function usesDecant(controller: Deployment, variable = "IMPORTER_IMAGE"): boolean {
+  return /decant[^/]*$/.test(imageIn(controller, variable));
+}
+
+function imageIn({ spec }: Deployment, variable: string): string {
+  const env = spec?.template?.spec?.containers?.flatMap((container) => container.env ?? []);
+  return IMAGE_NAME.exec(env?.find(({ name }) => name === variable)?.value ?? "")?.[0] ?? "unknown";
+}
+
+export async function checkImporter(client: Client, controller: Deployment): Promise<readonly Check[]> {
+  const isSwapped = usesDecant(controller);
+  const remedy = isSwapped
+    ? "Give CDI its own importer back, as in docs/try-in-cdi.md"
+    : "Keep CDI's own importer while you need these";
+  const stages = (await listAll<DataVolume>(client, CACHED_KINDS.DataVolume)).filter(
+    ({ spec, status }) => status?.phase !== "Succeeded" && unsupportedSource(spec) !== undefined,
+  );
+  const plans = (await listAll<ForkliftPlan>(client, FORKLIFT_PLANS)).filter(
+    ({ spec }) => (spec?.warm === true || spec?.type === "warm") && spec.archived !== true,
+  );
+  const unsupported = (name: string, objects: readonly KubeObject[]): Check =>
+    objects.length === 0
+      ? { name, found: "not supported; none in use" }
+      : { name, found: `not supported; used by ${namesOf(objects)}`, remedy };
+  const checks = [
+    await checkVersion(client),
+    unsupported("OpenStack populators", await listAll(client, OPENSTACK_POPULATORS)),
+    unsupported("multi-stage (warm) imports", [...stages, ...plans]),
+    ...(usesDecant(controller, "OVIRT_POPULATOR_IMAGE")
+      ? [
+          {
+            name: "oVirt populators",
+            found: "use decant's image",
+            remedy: "Set OVIRT_POPULATOR_IMAGE to CDI's importer image",
+          },
+        ]
+      : []),
+  ];
+  const isSafe = checks.every((check) => check.remedy === undefined);
+  return [
+    {
+      name: "importer image",
+      found: `${imageIn(controller, "IMPORTER_IMAGE")} (${isSwapped ? "decant" : "not decant"})`,
+    },
+    ...checks,
+    { name: "decant as the importer", found: isSafe ? "safe; see docs/try-in-cdi.md" : "not safe" },
+  ];
+}
+
+async function checkVersion(client: Client): Promise<Check> {
+  const [cdi] = await listAll<Cdi>(client, CACHED_KINDS.CDI);
+  const [found = "unknown"] = /^[\w.+-]{1,63}/.exec(cdi?.status?.observedVersion ?? "") ?? [];
+  const needed = `1.${OLDEST_MINOR_VERSION} or later`;
+  const minor = /^v?1\.(\d+)\./.exec(found)?.[1];
+  // A vendor's build has its own numbers.
+  if (minor === undefined) return { name: "CDI version", found: `${found}; check that it is based on ${needed}` };
+  const remedy = `Upgrade CDI to ${needed}. This version can report an empty volume as imported`;
+  return { name: "CDI version", found, remedy: Number(minor) < OLDEST_MINOR_VERSION ? remedy : undefined };
+}

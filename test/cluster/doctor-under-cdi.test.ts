@@ -1,0 +1,144 @@
+/**
+ * decant doctor --cluster on a real API server with the objects of a running CDI, and the manual's handover of the CRDs.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import * as doctor from "../../cmd/doctor.ts";
+import { allCrds } from "../../controller/crds/all-crds.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { ROOT } from "../support/process/run-decant.ts";
+import { provideApiServer, runKubectl } from "./api-server.ts";
+import { requireControlPlane } from "./control-plane.ts";
+import { apiPathOf, changed, createCrds, goodObject } from "./crds/good-objects.ts";
+
+const skip = await requireControlPlane();
+
+const DECANT = "registry.example.org/decant:1";
+
+describe("a cluster with CDI", { skip }, () => {
+  let api;
+  let controlPlane;
+  const kubectl = (line, object?) => runKubectl(controlPlane, line.split(" "), JSON.stringify(object));
+  const setImage = (variable, image) => kubectl(`set env deployment/cdi-deployment ${variable}=${image}`);
+  const setVersion = async (observedVersion) =>
+    await api.request("PATCH", `${apiPathOf("CDI")}/cdi/status`, { status: { observedVersion } });
+  const report = async () => await runCommand(doctor, ["--cluster", "--kubeconfig", controlPlane.kubeconfig]);
+  const create = async (kind, patch) => await api.request("POST", apiPathOf(kind), changed(goodObject(kind), patch));
+
+  provideApiServer(async (server) => {
+    ({ api, controlPlane } = server);
+    await createCrds(api);
+    kubectl("label crd --all decant.dev/owner-");
+    addKind("OpenstackVolumePopulator", "forklift.cdi.kubevirt.io");
+    addKind("Plan", "forklift.konveyor.io");
+    await create("CDI", { metadata: { name: "cdi" } });
+    await setVersion("v1.60.0");
+    kubectl("create deployment cdi-deployment --image=cdi-controller");
+    setImage("IMPORTER_IMAGE", "decant.example.org/cdi-importer:1");
+  });
+
+  function addKind(kind, group) {
+    const plural = `${kind.toLowerCase()}s`;
+    const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
+    const versions = [{ name: "v1beta1", served: true, storage: true, schema }];
+    kubectl("create -f -", {
+      apiVersion: "apiextensions.k8s.io/v1",
+      kind: "CustomResourceDefinition",
+      metadata: { name: `${plural}.${group}` },
+      spec: { group, scope: "Namespaced", names: { kind, plural }, versions },
+    });
+    kubectl(`wait --for=condition=Established crd/${plural}.${group}`);
+  }
+
+  async function assertUnsafe(line) {
+    const { status, stdout } = await report();
+    assert.equal(status, 1, stdout);
+    assert.match(stdout, line);
+    assert.match(stdout, /^ {2}decant as the importer +not safe$/m);
+  }
+
+  it("is told that the swap is safe, and what blocks a switch", async () => {
+    const { status, stdout } = await report();
+    assert.match(stdout, /^ {2}importer image +\S+ \(not decant\)$/m);
+    assert.match(stdout, /^ {2}decant as the importer +safe/m);
+    assert.match(stdout, /^! CRDs of another installation/m);
+    assert.equal(status, 1);
+  });
+
+  it("has no problem once decant is its importer", async () => {
+    setImage("IMPORTER_IMAGE", DECANT);
+    const { status, stdout } = await report();
+    assert.equal(status, 0, stdout);
+    assert.doesNotMatch(stdout, /^!|not installed/m);
+    assert.match(stdout, /^ {2}CRDs of another installation/m);
+  });
+
+  it("is warned of a CDI that is too old, and of decant as the oVirt populator", async () => {
+    await setVersion("v1.58.5");
+    await assertUnsafe(/^! CDI version +v1.58.5$/m);
+    await setVersion("4.18.2");
+    assert.equal((await report()).status, 0);
+    setImage("OVIRT_POPULATOR_IMAGE", DECANT);
+    await assertUnsafe(/^! oVirt populators/m);
+    setImage("OVIRT_POPULATOR_IMAGE", "cdi-importer");
+  });
+
+  it("is told which objects need CDI's own importer", async () => {
+    const add = (group, kind, name, spec) =>
+      kubectl("create -f -", { apiVersion: `${group}/v1beta1`, kind, metadata: { name }, spec });
+    add("forklift.cdi.kubevirt.io", "OpenstackVolumePopulator", "glance", {});
+    for (const [name, spec] of Object.entries({
+      cold: {},
+      done: { warm: true, archived: true },
+      warm: { type: "warm" },
+    }))
+      add("forklift.konveyor.io", "Plan", name, spec);
+    const vddk = {
+      url: "https://vcenter.example.org/sdk",
+      uuid: "u",
+      backingFile: "b",
+      secretRef: "s",
+      thumbprint: "t",
+    };
+    const spec = { source: { http: null, vddk }, checkpoints: [{ previous: "", current: "1" }] };
+    await create("DataVolume", { metadata: { name: "staged" }, spec });
+    await assertUnsafe(/^! OpenStack populators .* default\/glance$/m);
+    await assertUnsafe(/^! multi-stage .* used by default\/staged, default\/warm$/m);
+  });
+
+  it("hands over exactly decant's CRDs with the manual's command", () => {
+    const page = fs.readFileSync(path.join(ROOT, "docs/switching-from-cdi.md"), "utf8");
+    const [command] = /kubectl get crd .*decant\.dev\/owner=decant$/m.exec(page);
+    const PATH = `${path.dirname(controlPlane.kubectl)}:${process.env["PATH"]}`;
+    execFileSync("sh", ["-c", command], { env: { PATH, KUBECONFIG: controlPlane.kubeconfig } });
+    assert.deepEqual(
+      kubectl("get crd -l decant.dev/owner -o jsonpath={.items[*].metadata.name}").split(" "),
+      allCrds()
+        .map(({ metadata }) => metadata.name)
+        .sort(),
+    );
+  });
+
+  it("is told after the switch which objects CDI could not take back", async () => {
+    kubectl("scale deployment/cdi-deployment --replicas=0");
+    const annotated = (name, annotation) => ({ metadata: { name, annotations: { [annotation]: "1" } } });
+    await create("DataVolume", annotated("member", "decant.dev/member"));
+    await create("DataVolume", annotated("patient", "decant.dev/stall-timeout"));
+    const sources = {
+      http: { registry: null, http: { url: "https://example.org/os" } },
+      layer: { registry: { layer: { matchAnnotations: { a: "b" } } } },
+      plain: {},
+    };
+    for (const [name, source] of Object.entries(sources))
+      await create("DataImportCron", { metadata: { name }, spec: { template: { spec: { source } } } });
+    const { stdout } = await report();
+    assert.doesNotMatch(stdout, /importer image/);
+    assert.match(
+      stdout,
+      /take back\n {2}unfinished DataVolumes +default\/member\n {2}DataImportCrons +default\/http, default\/layer\n/,
+    );
+  });
+});
