@@ -92,6 +92,9 @@ export const ANNOTATIONS = {
   legacyStorageClass: "volume.beta.kubernetes.io/storage-class",
   /** `<application>:<group>/<kind>:<namespace>/<name>`. Argo CD deletes an ownerless object that has it with the Application. */
   argoTrackingId: "argocd.argoproj.io/tracking-id",
+  /** Helm adopts an object that names its release in these two. */
+  helmRelease: "meta.helm.sh/release-name",
+  helmNamespace: "meta.helm.sh/release-namespace",
 
   uploadTarget: storage("upload.target"),
   uploadPodName: storage("uploadPodName"),
@@ -162,6 +165,10 @@ export const ANNOTATIONS = {
   requestHash: "decant.dev/request",
   /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
   sizedFor: "decant.dev/sized-for",
+  /** On a pending PVC: why its last temporary PVC got no volume on the selected node. */
+  provisioningError: "decant.dev/provisioning-error",
+  /** On a DataImportCron's import: a hash of the settings that selected its disk from the source. */
+  selection: "decant.dev/selection",
   /** On a PVC: the firmware that its disk seemed to need when it was filled. Nothing acts on it. */
   firmware: "decant.dev/firmware",
   /** On a StorageClass or StorageProfile: unwritten ranges of its block volumes stay zero. */

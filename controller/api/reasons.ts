@@ -25,6 +25,7 @@ export const REASONS = [
   "Bound",
   "NotFound",
   "Pending",
+  "ProvisioningFailed",
   "ClaimLost",
   "ErrClaimNotValid",
   "ErrResourceExists",

@@ -12,7 +12,7 @@ const MAX_NAME_BYTES = 253;
 
 /** The label or annotation in which each tool names what an object belongs to. */
 const MARKS = {
-  "Helm release": "meta.helm.sh/release-name",
+  "Helm release": ANNOTATIONS.helmRelease,
   "Flux HelmRelease": "helm.toolkit.fluxcd.io/name",
   "Flux Kustomization": "kustomize.toolkit.fluxcd.io/name",
   "Argo CD Application": ANNOTATIONS.argoTrackingId,

@@ -18,7 +18,7 @@ import { Turns } from "./turns.ts";
 
 export type UncachedFacts = Pick<
   ObservedDataVolume,
-  "pending" | "workerWarning" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents" | "lostNodes"
+  "pending" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents" | "lostNodes"
 >;
 
 export interface ObserveOptions {

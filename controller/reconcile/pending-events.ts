@@ -69,6 +69,8 @@ export class PendingEvents {
   readonly #listed = new Map<string, ListedEvents>();
   /** By the UID of a prime: its events, and which of them were taken. */
   readonly #copies = new Map<string, Copies>();
+  /** The objects that plans have asked about since the last `refreshAsked`. */
+  readonly #asked = new Set<Claim | Pod>();
   /** The time at which the rate limiter's bucket is full again. */
   #busyUntil = 0;
   /** The current interval between lists. */
@@ -85,6 +87,25 @@ export class PendingEvents {
 
   newestWarning(object: Claim | Pod): EventSummary | undefined {
     return isPending(object) ? this.#listed.get(object.metadata.uid ?? "")?.newestWarning : undefined;
+  }
+
+  /** For a plan, which cannot wait: see `refreshAsked`. */
+  ask(object: Claim | Pod): EventSummary | undefined {
+    this.#asked.add(object);
+    return this.newestWarning(object);
+  }
+
+  /** Call right after a plan. @returns the milliseconds until the plan should be repeated; undefined: never */
+  async refreshAsked(): Promise<number | undefined> {
+    const asked = [...this.#asked];
+    this.#asked.clear();
+    let dueInMs = Infinity;
+    for (const object of asked) {
+      const before = this.newestWarning(object)?.message;
+      const nextMs = (await this.refresh(object)) ?? Infinity;
+      dueInMs = Math.min(dueInMs, this.newestWarning(object)?.message === before ? nextMs : 0);
+    }
+    return dueInMs === Infinity ? undefined : dueInMs;
   }
 
   /** Lists the events if that is due. @returns the milliseconds until the next list; undefined: never */

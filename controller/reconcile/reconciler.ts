@@ -7,7 +7,7 @@ import type { NamespacedName } from "../api/cdi.ts";
 import { cloneObjectNames } from "../api/clone-objects.ts";
 import { directSource, lookUpDataSource } from "../api/clone-source.ts";
 import type { CloneGrant } from "../api/clone-source.ts";
-import type { Claim } from "../api/kube.ts";
+import type { Claim, Pod } from "../api/kube.ts";
 import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
@@ -30,7 +30,6 @@ import { fillPath } from "../plan/data-volume/claim-to-fill.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
 import { selectedNodes } from "../plan/data-volume/prime/deleted-node.ts";
 import { isMeasured } from "../plan/data-volume/size/measure.ts";
-import { findMeasuringPod } from "../plan/data-volume/size/measuring-pod.ts";
 import { nodesOfUnreadyPods } from "../plan/data-volume/stalled-objects.ts";
 import { claimUsingProxyConfigMap } from "../plan/data-volume/worker/proxy-config-map.ts";
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
@@ -100,7 +99,9 @@ export class Reconciler {
     this.#nodes = new LostNodes(client, now);
     this.#certificates = new ProxyCertificates({ client, log, now, namespace });
     this.#copies = new ProxyCopies({ client, log });
-    this.#facts = clusterFacts(cache, settings, this.#certificates, isQueueDeep, this.#turns);
+    this.#facts = Object.assign(clusterFacts(cache, settings, this.#certificates, isQueueDeep, this.#turns), {
+      warningOf: (object: Claim | Pod) => this.#pending.ask(object),
+    });
     this.#pending = new PendingEvents({ client, log, now, isQueueDeep });
   }
 
@@ -126,13 +127,16 @@ export class Reconciler {
       }
       actions = plan();
     }
-    const execution = await execute(actions, this.#executor, rejected).finally(this.#turns.reserve(actions));
+    const [askedDueInMs, execution] = await Promise.all([
+      this.#pending.refreshAsked(),
+      execute(actions, this.#executor, rejected).finally(this.#turns.reserve(actions)),
+    ]);
     if (execution.end === "rejected" && execution.rejection !== rejected)
       return this.#backOff(key, execution.rejection);
     return this.#resultOf(
       key,
       execution,
-      soonest(refreshInMs, isBackingOff ? recent.until - this.#options.now() : undefined),
+      soonest(refreshInMs, askedDueInMs, isBackingOff ? recent.until - this.#options.now() : undefined),
     );
   }
 
@@ -185,7 +189,7 @@ export class Reconciler {
       return observe(cache, { namespace, name, now: new Date(now()), uncached, facts: this.#facts });
     };
     const first = observeWith({});
-    const { dataVolume, target, prime, worker, cloneObjects } = first;
+    const { dataVolume, target, prime, cloneObjects } = first;
     const verified = dataVolume && (await grantOf(dataVolume, target, this.#options));
     const omitted = await readOmitted(observeWith({ grant: verified }), this.#options);
     const plan = (known: Partial<UncachedFacts>) => (): readonly Action[] => {
@@ -198,9 +202,7 @@ export class Reconciler {
     };
     if (target === undefined && dataVolume !== undefined && isMeasured(dataVolume)) {
       await this.#certificates.refresh(this.#facts.config);
-      const pod = findMeasuringPod(first);
-      const refreshInMs = pod && (await this.#pending.refresh(pod));
-      return { plan: plan({ workerWarning: pod && this.#pending.newestWarning(pod) }), refreshInMs };
+      return { plan: plan({}) };
     }
     // A PVC that is not ours to fill needs only the cache.
     if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) return { plan: plan({}) };
@@ -216,15 +218,13 @@ export class Reconciler {
     const proxyCopy = copied === undefined ? undefined : await this.#copies.fetch(copied, this.#certificates.found);
     const claimsDue = await Promise.all(waiting.map(async (claim) => await this.#pending.refresh(claim)));
     const claim = waiting.find((one) => this.#pending.newestWarning(one) !== undefined) ?? prime ?? target;
-    const workerDue = worker === undefined ? undefined : await this.#pending.refresh(worker);
     const event = this.#pending.newestWarning(claim) ?? this.#pending.newest(claim);
     const pending = event === undefined ? undefined : { claim: claim.metadata.name, ...event };
-    const workerWarning = worker === undefined ? undefined : this.#pending.newestWarning(worker);
     const lostNodes = await this.#nodes.among([...selectedNodes(first), ...nodesOfUnreadyPods(first)]);
     const primeEvents = prime === undefined ? [] : await this.#pending.takeNew(prime);
     return {
-      plan: plan({ pending, workerWarning, proxyCopy, primeEvents, lostNodes }),
-      refreshInMs: soonest(...claimsDue, workerDue, certificatesDue),
+      plan: plan({ pending, proxyCopy, primeEvents, lostNodes }),
+      refreshInMs: soonest(...claimsDue, certificatesDue),
     };
   }
 

@@ -119,6 +119,11 @@ export function requireRoom(
   });
 }
 
+/** Laxer than `requireRoom`, for the copy of a volume: a sparse disk that fitted its source must fit a PVC of that size, whatever the overhead. */
+export const requireCapacity: typeof requireRoom = (size, volume, known) => {
+  if (volume.kind === "block" || size > Math.max(volume.free, volume.requested ?? 0)) requireRoom(size, volume, known);
+};
+
 /**
  * The smallest PVC size, in MiB, that fits the disk. It is raised if this filesystem's actual overhead exceeds the
  * configured one, as it does on small volumes.

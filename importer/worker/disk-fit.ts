@@ -11,7 +11,7 @@ import type { WorkerPaths } from "./paths.ts";
 import { probeVolume, volumeKind } from "./volume.ts";
 import { diskPath } from "./worker-target.ts";
 
-/** @param sizing a clone keeps its source's size, so it may be too large; any other disk may be too small */
+/** @param sizing a clone or a VM artifact's layer keeps its source's size, so it may be too large; a grown disk may be too small */
 export function diskFit(
   paths: WorkerPaths,
   config: WorkerConfig,
@@ -25,8 +25,9 @@ export function diskFit(
   if (volume.kind === "block" || volume.requested === undefined) return {};
   const { size, blocks } = fs.statSync(diskPath(volume.kind, paths, config));
   const sharedFilesystem = isShared(volume) || undefined;
-  if (sizing === "grown")
-    return size < usableSpace(volume.overhead, volume.requested) ? { diskSize: size, sharedFilesystem } : {};
+  if (sizing === "grown" && size < usableSpace(volume.overhead, volume.requested))
+    return { diskSize: size, sharedFilesystem };
+  if (sizing === "grown" && config.layer === undefined) return {};
   const requiredSize = claimToFill(size, { ...volume, free: volume.free + blocks * 512 });
   return requiredSize === undefined ? {} : { requiredSize, sharedFilesystem };
 }

@@ -13,7 +13,7 @@ import type { Chain, Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
 import type { Source } from "../sources/source.ts";
-import { finalDiskSize, requireRoom } from "../contract/target-size.ts";
+import { finalDiskSize, requireCapacity, requireRoom } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
 import type { Target } from "../targets/target.ts";
 import { contractLines } from "./log.ts";
@@ -60,14 +60,17 @@ function openTargetOrClose(openTarget: () => Target, source: Source): Target {
 
 function runOptions(source: Source, { config, volume, paths, engine, log }: ImportSettings): RunOptions {
   let diskSize: number | undefined;
+  // A layer is a volume that KubeVirt has exported, and its importer requests exactly that volume's size.
+  const isCopy = config.layer !== undefined && !config.preallocation;
+  const requireFit: typeof requireRoom = isCopy ? requireCapacity : requireRoom;
   return {
     ...readingOptions(config, engine),
     finalSize(virtualSize) {
-      requireRoom(virtualSize, volume);
+      requireFit(virtualSize, volume);
       diskSize = finalDiskSize(virtualSize, volume);
       return diskSize;
     },
-    checkRoom: (leastSize, known) => requireRoom(leastSize, volume, known ?? "at least"),
+    checkRoom: (leastSize, known) => requireFit(leastSize, volume, known ?? "at least"),
     checksum: requireChecksum(config),
     onPhase: (phase) => log.info("phase started", { phase }),
     unpackInto: unpacksArchive(config) ? paths.data : undefined,

@@ -89,7 +89,7 @@ describe("a POST to the upload worker", options, () => {
           buildQcow2({ size: 1024 * MIB }),
           {},
           "TARGET_TOO_SMALL",
-          /effective image size \D* new DataVolume of at least 1086Mi.* 1086Mi would work/,
+          /effective image size \D* size to at least 1086Mi, then delete its PVC.* 1086Mi would work/,
         ],
         [zlib.gzipSync(Buffer.alloc(80 * MIB, 1)), {}, "TARGET_TOO_SMALL", /at least .* full uncompressed size/],
         [

@@ -9,6 +9,7 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { partialPath } from "../../importer/targets/partial-file.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
+import { buildVmArtifact, ociArchive } from "../support/builders/container-image.ts";
 import { buildQcow2, dataFirst } from "../support/builders/qcow2.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { withReadableProject } from "../support/process/start-decant.ts";
@@ -109,6 +110,30 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
       });
     });
   }
+
+  it("fits a VM artifact's sparse layer into a PVC of exactly its size, says what would fill it, and refuses a larger one", async () => {
+    await withFolder(async (folder) => {
+      const archive = path.join(folder, "vm.tar");
+      const root = Buffer.concat([disk, Buffer.alloc(24 * MIB)]);
+      fs.writeFileSync(archive, ociArchive(buildVmArtifact({ root })));
+      const env = {
+        DECANT_CONTROLLER: "1",
+        IMPORTER_SOURCE: "registry+layer",
+        IMPORTER_ENDPOINT: `oci-archive:${archive}`,
+        DECANT_LAYER: '{"io.kubevirt.disk.name":"root"}',
+      };
+      // The filesystem has less room than its PVC requests, as ext4 has.
+      await withTmpfs(30 * MIB, async (data) => {
+        const run = async (size) =>
+          JSON.parse(
+            (await runWorker(workerPlace(folder, { data }), { env: { ...env, IMPORTER_IMAGE_SIZE: size } })).message,
+          );
+        assert.equal((await run("31Mi")).code, "TARGET_TOO_SMALL");
+        assert.ok((await run("32Mi")).requiredSize > 32 * MIB);
+        assert.ok(fs.readFileSync(path.join(data, "disk.img")).equals(root));
+      });
+    });
+  });
 
   it("removes only its own leftovers before it measures the free space", async () => {
     await withFolder(async (folder) => {

@@ -12,7 +12,7 @@ import { POD_ROLES, hasEnded } from "../../api/pods.ts";
 import type { ActionList } from "./action-list.ts";
 import { diskState } from "./claim-state.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import { createHelper, podBlocker } from "./helper-objects.ts";
+import { claimBlocker, createHelper, podBlocker } from "./helper-objects.ts";
 import { taskPod } from "./pod/task-pod.ts";
 import type { Rejection } from "./rejection.ts";
 import { findClass, waitsForFirstConsumer } from "./storage-class.ts";
@@ -37,7 +37,8 @@ export function bindRestoredClaim(list: ActionList, claim: Claim, observed: Obse
   list.requeue(RETRY_MS);
   const pod = lookup.get("Pod", claim.metadata.namespace, podName(claim));
   if (pod !== undefined) {
-    const blocker = podBlocker(list, pod, observed);
+    const unstarted = podBlocker(list, pod, observed);
+    const blocker = claimBlocker(claim, cluster) ?? unstarted;
     // The scheduler is waiting for the provisioner.
     const message = `PVC ${claim.metadata.namespace}/${claim.metadata.name} has no volume yet: see its events`;
     return blocker?.reason === "Pending" ? { reason: "ImportPVCNotReady", message } : blocker;

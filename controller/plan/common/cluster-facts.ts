@@ -2,7 +2,7 @@
  * The cluster-wide state and settings that planners read.
  */
 import type { Cdi, CdiConfig, StorageProfile } from "../../api/cdi.ts";
-import type { ConfigMap, CsiDriver, Pod, SnapshotClass, StorageClass, Volume } from "../../api/kube.ts";
+import type { Claim, ConfigMap, CsiDriver, Pod, SnapshotClass, StorageClass, Volume } from "../../api/kube.ts";
 
 export interface ClusterFacts {
   readonly storageClasses: readonly StorageClass[];
@@ -22,6 +22,8 @@ export interface ClusterFacts {
   readonly workers: WorkerCounts;
   /** Running clones of the copy strategy. */
   readonly copies: CopyCounts;
+  /** The newest warning event of a Pending object, once it is known. Asking has it looked up, and the plan repeated. */
+  readonly warningOf?: (object: Claim | Pod) => { readonly reason: string; readonly message: string } | undefined;
 }
 
 /** A turn is one slot under --max-imports or --max-clones. */

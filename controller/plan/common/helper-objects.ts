@@ -2,13 +2,14 @@
  * Creates pods, PVCs and snapshots that serve a clone or a cron for a short time, and says what holds them up.
  */
 import type { Blocker } from "../../api/clone-source.ts";
-import type { KubeObject, Pod } from "../../api/kube.ts";
+import type { Claim, KubeObject, Pod } from "../../api/kube.ts";
 import { externalReason } from "../../api/reasons.ts";
 import { ageMs } from "../../api/time.ts";
 import type { ActionList } from "./action-list.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { removeIfOutdated } from "./pod/pod-settings.ts";
-import { runningState, schedulerMessage } from "./pod/running-state.ts";
+import { stateWithWarning } from "./pod/pod-warning.ts";
+import { schedulerMessage } from "./pod/running-state.ts";
 import { NEEDS_TEMPORARY_CLAIM, rejectedCreate, rejectionReason, rejectionText } from "./rejection.ts";
 import type { Rejection } from "./rejection.ts";
 
@@ -47,7 +48,7 @@ export function podBlocker(
 ): Blocker | undefined {
   removeIfOutdated(list, pod, cluster);
   const restMs = SLOW_START_MS - ageMs(pod, now);
-  const state = runningState(pod);
+  const state = stateWithWarning(pod, cluster);
   if (restMs > 0 && state?.reason !== "Error") {
     list.requeue(restMs);
     return undefined;
@@ -60,4 +61,16 @@ export function podBlocker(
     reason: externalReason(reason),
     message: `Pod ${pod.metadata.namespace}/${pod.metadata.name}: ${message || "not started yet; see its events"}`,
   };
+}
+
+/** The provisioner's warning about a PVC other than the one to fill, if it is Pending. */
+export function claimBlocker(claim: Claim, cluster: ClusterFacts): Blocker | undefined {
+  const { namespace, name } = claim.metadata;
+  const warning = cluster.warningOf?.(claim);
+  return (
+    warning && {
+      reason: externalReason(warning.reason),
+      message: `PVC ${namespace}/${name} is Pending: ${warning.message}`,
+    }
+  );
 }

@@ -3,7 +3,6 @@
  * never override ours.
  */
 import type { StringMap } from "../../api/kube.ts";
-import { filterKeys } from "../../api/metadata.ts";
 import { APP, COMPONENT, LABELS, MANAGED_BY } from "../../api/names.ts";
 import type { ControllerSettings } from "./cluster-facts.ts";
 
@@ -19,9 +18,4 @@ export function ownLabels({ recommendedLabels }: ControllerSettings): StringMap 
 /** Temporary objects are also excluded from backups. */
 export function temporaryLabels(settings: ControllerSettings): StringMap {
   return { ...ownLabels(settings), [LABELS.excludeFromBackup]: "true" };
-}
-
-/** The labels that an object may pass on to those that are created for it. */
-export function inheritableLabels(labels: StringMap | undefined): StringMap {
-  return filterKeys(labels, (name) => name !== LABELS.applySet);
 }

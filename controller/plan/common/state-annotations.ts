@@ -3,13 +3,12 @@
  * would be stale copies or a tenant's invention.
  */
 import type { StringMap } from "../../api/kube.ts";
-import { ANNOTATIONS, LAST_APPLIED } from "../../api/names.ts";
+import { filterKeys } from "../../api/metadata.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
 import { RECORDED_STATE } from "../../api/recorded-state.ts";
+import { withoutTracking } from "./tracking.ts";
 
 const STATE: ReadonlySet<string> = new Set<string>([
-  // These two describe another object, and would mislead a deployment tool about the new one.
-  LAST_APPLIED,
-  ANNOTATIONS.argoTrackingId,
   ANNOTATIONS.createdForDataVolume,
   ANNOTATIONS.volumeList,
   ANNOTATIONS.externalPopulation,
@@ -44,9 +43,10 @@ const STATE: ReadonlySet<string> = new Set<string>([
   ANNOTATIONS.takenOver,
   ANNOTATIONS.requestHash,
   ANNOTATIONS.sizedFor,
+  ANNOTATIONS.provisioningError,
   ...RECORDED_STATE,
 ]);
 
 export function withoutState(annotations: StringMap = {}): StringMap {
-  return Object.fromEntries(Object.entries(annotations).filter(([name]) => !STATE.has(name)));
+  return filterKeys(withoutTracking(annotations), (name) => !STATE.has(name));
 }

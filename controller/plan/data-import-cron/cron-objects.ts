@@ -11,14 +11,16 @@ import { controllerReference } from "../../api/ownership.ts";
 import { formatTime } from "../../api/time.ts";
 import { firmwareHint } from "../common/firmware-hint.ts";
 import { kubevirtLabels } from "../common/kubevirt-labels.ts";
-import { ownLabels, inheritableLabels } from "../common/own-labels.ts";
+import { ownLabels } from "../common/own-labels.ts";
 import { readOverrides } from "../common/pod/worker-request.ts";
 import { snapshotOf } from "../common/snapshots.ts";
 import { withoutState } from "../common/state-annotations.ts";
 import { findClass, defaultClass, profileOf } from "../common/storage-class.ts";
+import { withoutTracking } from "../common/tracking.ts";
 import type { CronImport } from "./cron-imports.ts";
 import { importProblem } from "./cron-imports.ts";
 import type { ObservedCron } from "./observed-cron.ts";
+import { selectionOf, templateHash } from "./selection.ts";
 
 /** The cron owns what it creates only with the retentionPolicy None. */
 export function cronMetadata({ cron, cluster }: ObservedCron, name: string, labels: StringMap = {}): ObjectMeta {
@@ -59,10 +61,11 @@ export function importDataVolume(observed: ObservedCron, name: string, digest: s
     [ANNOTATIONS.immediateBind]: "true",
     [ANNOTATIONS.desiredDigest]: digest,
     [ANNOTATIONS.requestHash]: templateHash(observed),
+    [ANNOTATIONS.selection]: selectionOf(template),
     [ANNOTATIONS.lastUseTime]: formatTime(observed.now),
   };
   // A new import is not a restore.
-  const { [LABELS.restoreName]: _, ...labels } = inheritableLabels(template.metadata?.labels);
+  const { [LABELS.restoreName]: _, ...labels } = withoutTracking(template.metadata?.labels);
   return {
     apiVersion: API_VERSION,
     kind: "DataVolume",
@@ -89,18 +92,11 @@ export function differsFromTemplate(observed: ObservedCron, one: CronImport): bo
   return importProblem(one) !== undefined && request(dataVolume) !== request(importDataVolume(observed, name, digest));
 }
 
-function templateHash({
-  cron: {
-    spec: { template, serviceAccountName },
-  },
-}: ObservedCron): string {
-  return fingerprint([template.spec, template.metadata?.labels, template.metadata?.annotations, serviceAccountName]);
-}
-
 export function importSnapshot(observed: ObservedCron, { name, dataVolume, claim }: CronImport): Snapshot {
   const profile = profileOf(claim?.spec.storageClassName, observed.cluster);
   const annotations = {
     [ANNOTATIONS.lastUseTime]: formatTime(observed.now),
+    [ANNOTATIONS.selection]: selectionOf(observed.cron.spec.template),
     [ANNOTATIONS.sourceVolumeMode]: claim?.spec.volumeMode ?? "Filesystem",
     ...firmwareHint(claim),
     ...defined({ [ANNOTATIONS.storageClass]: claim?.spec.storageClassName }),

@@ -1,5 +1,6 @@
 /**
- * Names the import that a DataImportCron wants: one for each digest, and another if the default storage class has changed since.
+ * Names the import that a DataImportCron wants: one for each digest, and another if the default storage class has changed since, or if
+ * an earlier cron has imported another disk from that digest.
  */
 import { createHash } from "node:crypto";
 import { annotationsOf } from "../../api/metadata.ts";
@@ -10,12 +11,25 @@ import { objectsOf } from "./cron-imports.ts";
 import type { CronImport } from "./cron-imports.ts";
 import { cronClass } from "./cron-objects.ts";
 import type { ObservedCron } from "./observed-cron.ts";
+import { holdsOtherDisk, selectionOf } from "./selection.ts";
 
 const DIGEST = /^(?:sha256:[0-9a-f]{12,64}|uid:[0-9a-f-]{36})$/;
 
 /** Undefined if the digest is not valid. */
 export function importName(observed: ObservedCron, imports: readonly CronImport[], digest: string): string | undefined {
   if (!DIGEST.test(digest)) return undefined;
+  const plain = nameOnClass(observed, imports, digest);
+  const text = `${digest} ${selectionOf(observed.cron.spec.template)}`;
+  const selected = nameOnClass(observed, imports, `sha256:${createHash("sha256").update(text).digest("hex")}`);
+  // An unfinished import of another template is deleted, which frees its name.
+  const isTaken = (one: CronImport): boolean =>
+    one.name === plain &&
+    holdsOtherDisk(observed, one) &&
+    objectsOf(one).some((object) => mayHaveFinished(object, observed.lookup));
+  return imports.some((one) => one.name === selected || isTaken(one)) ? selected : plain;
+}
+
+function nameOnClass(observed: ObservedCron, imports: readonly CronImport[], digest: string): string {
   const { managedDataSource, template } = observed.cron.spec;
   const named = (text: string): string => `${managedDataSource}-${text.slice(0, 12)}`;
   const find = (name: string): CronImport | undefined => imports.find((one) => one.name === name);

@@ -17,6 +17,7 @@ import { bindRestoredClaim } from "../common/binding-pod.ts";
 import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
 import { conditionsWith, findCondition, isSameState, newCondition } from "../common/condition-times.ts";
 import type { ConditionState } from "../common/condition-times.ts";
+import { SIZE_NOT_VALID, invalidSizeText } from "../common/invalid-size.ts";
 import { rejectedCreate } from "../common/rejection.ts";
 import { snapshotNotReady } from "../common/snapshots.ts";
 import { removeFailed, collectGarbage, removeOutdated } from "./collect-imports.ts";
@@ -27,6 +28,7 @@ import { importName } from "./import-name.ts";
 import { newestFinished, publishedImport, updateDataSource } from "./managed-data-source.ts";
 import type { ObservedCron } from "./observed-cron.ts";
 import { confirmDigest, planPoll, slowPollMessage } from "./poll.ts";
+import { holdsOtherDisk, recordSelection } from "./selection.ts";
 
 /** Why the wanted import is not finished. */
 interface Unfinished {
@@ -65,6 +67,7 @@ export function planCron(observed: ObservedCron): readonly Action[] {
   const finished = wanted?.ready[format] === undefined ? undefined : wanted;
   if (name !== undefined) removeFailed(list, observed, others);
   for (const one of imports) restoreOwnership(list, one);
+  for (const one of imports) recordSelection(list, observed, one);
   removeOutdated(list, observed, imports);
   const unbound = imports.map(({ claim }) => claim && bindRestoredClaim(list, claim, observed));
   let unfinished: Unfinished | undefined;
@@ -73,7 +76,8 @@ export function planCron(observed: ObservedCron): readonly Action[] {
     unfinished = planImport(list, observed, { name, digest, format, annotations }, wanted, others);
 
   const published = publishedImport(observed, imports);
-  const chosen = finished ?? (published === wanted ? wanted : undefined) ?? newestFinished(observed, others, wanted);
+  const earlier = others.filter((one) => !holdsOtherDisk(observed, one));
+  const chosen = finished ?? (published === wanted ? wanted : undefined) ?? newestFinished(observed, earlier, wanted);
   // A snapshot that is not ready for a moment is not exchanged for its PVC.
   const source = chosen && (chosen === published ? chosen.ready[format] : readySource(chosen, format));
   const unmanaged = updateDataSource(list, observed, chosen, source);
@@ -86,13 +90,14 @@ export function planCron(observed: ObservedCron): readonly Action[] {
   const notBound =
     unfinished && wanted && importProblem(wanted) === undefined ? unbound[imports.indexOf(wanted)] : undefined;
   const blocker = pollBlocker(list, observed, annotations) ?? notBound ?? unfinished?.blocker ?? unmanaged;
+  const invalid = invalidSizeText(cron.spec.template.spec);
   const upToDate = blocker
     ? newCondition("UpToDate", "False", blocker.reason, blocker.message)
     : newCondition(
         "UpToDate",
         "True",
         "UpToDate",
-        `Latest import is up to date${held ? `. The outdated import ${held}` : ""}`,
+        ["Latest import is up to date", held && `The outdated import ${held}`, invalid].filter(Boolean).join(". "),
       );
   const running = unfinished?.running;
   const current = running?.metadata.name ?? wanted?.name;
@@ -108,9 +113,9 @@ export function planCron(observed: ObservedCron): readonly Action[] {
   };
   list.patch(cron, { status });
   const isFailure = blocker !== undefined && !["NoDigest", PROGRESSING.reason].includes(blocker.reason);
-  if (isFailure && !isSameState(findCondition(cron.status?.conditions, "UpToDate"), upToDate)) {
-    list.event(cron, "Warning", blocker.reason, blocker.message);
-  }
+  const isChanged = !isSameState(findCondition(cron.status?.conditions, "UpToDate"), upToDate);
+  if (isFailure && isChanged) list.event(cron, "Warning", blocker.reason, blocker.message);
+  if (invalid !== undefined && isChanged) list.event(cron, "Warning", SIZE_NOT_VALID, invalid);
   return list.actions;
 }
 

@@ -19,8 +19,9 @@ import { SHARED_DIR, sourceEnvironment } from "../common/pod/environment.ts";
 import { serveDisk, sharedVolume, withArchitecture } from "../common/pod/node-pull.ts";
 import { readPlacement } from "../common/pod/placement.ts";
 import { removeIfOutdated } from "../common/pod/pod-settings.ts";
+import { stateWithWarning } from "../common/pod/pod-warning.ts";
 import { proxyCertificatesFor, provideProxyCertificates } from "../common/pod/proxy-certificates.ts";
-import { runningState, workerStatus } from "../common/pod/running-state.ts";
+import { runningState, schedulerMessage, workerStatus } from "../common/pod/running-state.ts";
 import { sourceMounts } from "../common/pod/source-mounts.ts";
 import { taskArgs, taskPod } from "../common/pod/task-pod.ts";
 import { parseTermination } from "../common/pod/termination-message.ts";
@@ -117,10 +118,11 @@ export function confirmDigest(list: ActionList, { cron, now }: ObservedCron, ann
 }
 
 /** Why a poll that is under way takes long, if it does. */
-export function slowPollMessage({ cron, lookup, now }: ObservedCron): string | undefined {
+export function slowPollMessage({ cron, lookup, now, cluster }: ObservedCron): string | undefined {
   const pod = lookup.get("Pod", cron.metadata.namespace, podName(cron));
   if (pod?.status?.phase !== "Pending" || ageMs(pod, now) < SLOW_START_MS) return undefined;
-  return `Pod ${pod.metadata.name}, which polls the source, has not started: see its events`;
+  const cause = schedulerMessage(pod) || stateWithWarning(pod, cluster)?.message || "see its events";
+  return `Pod ${pod.metadata.name}, which polls the source, has not started: ${cause}`;
 }
 
 function podName({ metadata }: DataImportCron): string {

@@ -41,8 +41,6 @@ export interface ObservedDataVolume {
   readonly pending:
     | { readonly claim: string; readonly reason: string; readonly message: string; readonly isWarning?: boolean }
     | undefined;
-  /** The kubelet's newest warning about a Pending worker, such as a missing Secret, ConfigMap or volume. */
-  readonly workerWarning?: { readonly reason: string; readonly message: string } | undefined;
   /** The copy of the proxy's certificates beside the claim to fill, if it was looked at in this pass. */
   readonly proxyCopy?: ConfigMap | "none" | undefined;
   /** A recent rejection by the API server. During the backoff the plan reports it instead of retrying. */

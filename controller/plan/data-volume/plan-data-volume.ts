@@ -3,11 +3,11 @@
  * be killed after any action.
  */
 import type { Action } from "../../api/action.ts";
-import { isTerminating, annotationsOf } from "../../api/metadata.ts";
-import { ANNOTATIONS, GROUP, LABELS } from "../../api/names.ts";
+import { isTerminating } from "../../api/metadata.ts";
 import { removeBindingPod } from "../common/binding-pod.ts";
 import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
 import { operationOf } from "../common/claim-state.ts";
+import { dropInheritedTracking } from "../common/tracking.ts";
 import { removeTemporaryObjects, removeUnpermittedObjects, removeCdiCloneSource } from "./clone/clean-up.ts";
 import { narrowGrant, recordGrantUse } from "./clone/grant.ts";
 import { planClone, planCloneEnd } from "./clone/plan-clone.ts";
@@ -48,7 +48,7 @@ const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   // Again, so that the grant has ended before the status says that the clone has.
   recordGrantUse,
   markRecordedState,
-  dropInheritedTracking,
+  untrackTarget,
   planStatus,
   removeTemporaryObjects,
   planSizeDetection,
@@ -84,13 +84,9 @@ function planFill(draft: DataVolumeDraft): void {
   planWorker(draft);
 }
 
-/** CDI and earlier releases copied these from the DataVolume. A PVC that its user created keeps them. */
-function dropInheritedTracking(draft: DataVolumeDraft): void {
+function untrackTarget(draft: DataVolumeDraft): void {
   const { target } = draft.observed;
-  const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.argoTrackingId]: id } = annotationsOf(target);
-  if (target === undefined) return;
-  if (madeFor !== undefined) draft.label(target, { [LABELS.applySet]: undefined });
-  if (id?.includes(`:${GROUP}/`) === true) draft.annotate(target, { [ANNOTATIONS.argoTrackingId]: undefined });
+  if (target !== undefined) dropInheritedTracking(draft, target);
 }
 
 function endBinding(draft: DataVolumeDraft): void {

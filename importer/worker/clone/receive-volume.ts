@@ -6,8 +6,7 @@ import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { MIB, alignUp } from "../../../formats/bytes.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
-import { requireRoom } from "../../contract/target-size.ts";
-import type { Volume } from "../../contract/target-size.ts";
+import { requireCapacity } from "../../contract/target-size.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { unpackArchive } from "../../extract/extract-archive.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
@@ -82,11 +81,6 @@ async function readManifest(wire: ByteStream): Promise<CloneManifest> {
   const isValid = [diskSize, filesSize].every((size = 0) => Number.isSafeInteger(size) && size >= 0);
   if (!isValid) throw new SourceError("SOURCE_UNAVAILABLE", "the sender's manifest is invalid");
   return { diskSize, filesSize };
-}
-
-/** Laxer than an import: a sparse disk that fitted its source must fit a PVC of that size, whatever the overhead. */
-function requireCapacity(size: number, volume: Volume): void {
-  if (volume.kind === "block" || size > Math.max(volume.free, volume.requested ?? 0)) requireRoom(size, volume);
 }
 
 async function writeDisk(stream: SparseDecoder, target: Target, size: number, signal: AbortSignal): Promise<void> {

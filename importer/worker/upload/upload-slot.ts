@@ -111,7 +111,7 @@ function failureResponse(error: unknown): HttpError {
   const capacity = CAPACITY_ERRORS.includes(code) ? `${TOO_LARGE}: ` : "";
   const size = sizeToRequest(error);
   const advice =
-    size === undefined ? "" : `upload to a new DataVolume of at least ${size}, since this one keeps its volume: `;
+    size === undefined ? "" : `raise the DataVolume's size to at least ${size}, then delete its PVC and upload again: `;
   const message = `Saving stream failed: ${capacity}${advice}${errorText(error, "upload")}${archiveAdvice(error, "upload")}`;
   return new HttpError(CLIENT_ERRORS.test(code) ? 400 : 500, message, { [ERROR_CODE_HEADER]: code });
 }

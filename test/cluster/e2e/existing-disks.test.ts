@@ -38,6 +38,18 @@ describe("an existing PVC", { skip, concurrency: true }, () => {
     });
   });
 
+  it("keeps its disk when its owner reference is removed and its DataVolume deleted, as virt-import does", async () => {
+    await withServedImages(cluster, async ({ imports, write, urlOf }) => {
+      write("os.img", disk(1));
+      await imports.start("vm", { http: { url: urlOf("os.img") } });
+      await imports.untilSucceeded("vm");
+      await imports.patch("persistentvolumeclaims", "vm", { metadata: { ownerReferences: null } });
+      await cluster.kubectl(["delete", "dv", "vm", "-n", imports.namespace, "--cascade=foreground"]);
+      await imports.untilClaim("vm", hasFinishedCondition);
+      await imports.holds("vm", disk(1));
+    });
+  });
+
   it("that never got its upload waits for it again", async () => {
     await withServedImages(cluster, async ({ imports }) => {
       await imports.start("vm", { upload: {} }, IN_PLACE);

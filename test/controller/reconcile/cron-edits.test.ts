@@ -4,7 +4,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
-import { PVC, claimSpec, fromClaim, goldenCluster, importOf } from "../../support/cluster/simulation/objects.ts";
+import { deleteOrphaning } from "../../support/cluster/simulation/other-programs.ts";
+import {
+  PVC,
+  claimSpec,
+  fromClaim,
+  goldenCluster,
+  importOf,
+  recreateCron,
+  sizePatch,
+} from "../../support/cluster/simulation/objects.ts";
 
 const cronOf = (cluster) => cluster.all("DataImportCron")[0];
 const imports = (cluster) =>
@@ -45,5 +54,63 @@ describe("an edited DataImportCron", () => {
     cluster.model.remove(cronOf(cluster));
     await cluster.settle();
     assert.deepEqual([imports(cluster), cluster.all("DataSource").length], [[importOf(1)], 1]);
+  });
+});
+
+describe("a DataImportCron that is created again", () => {
+  const registry = (more) => ({ spec: { source: { registry: more } } });
+  const annotated = (key) => ({ metadata: { annotations: { [ANNOTATIONS[key]]: "other" } } });
+  const published = (cluster) => Object.values<any>(cluster.all("DataSource")[0].spec.source)[0].name;
+  const isUpToDate = (cluster) =>
+    cronOf(cluster).status?.conditions.some(({ type, status }) => type === "UpToDate" && status === "True");
+  const OTHER_DISKS = {
+    layer: registry({ layer: { matchAnnotations: { name: "root" } } }),
+    platform: registry({ platform: { architecture: "arm64" } }),
+    member: annotated("member"),
+    format: annotated("format"),
+  };
+
+  for (const format of ["pvc", "snapshot"]) {
+    for (const [what, template] of Object.entries(OTHER_DISKS)) {
+      it(`is never up to date with the ${format} of another ${what}, and imports its own once`, async () => {
+        const cluster = await goldenCluster({ importsToKeep: 1 }, [1], format);
+        await recreateCron(cluster, template);
+        cluster.onStep = () => assert.ok(!isUpToDate(cluster) || published(cluster) !== importOf(1));
+        await cluster.settle();
+        assert.ok(isUpToDate(cluster));
+        assert.equal(cluster.model.created.filter((one) => one.startsWith("DataVolume os-")).length, 2);
+      });
+    }
+
+    it(`keeps its ${format} for another mirror, Secret, timeout or size`, async () => {
+      const cluster = await goldenCluster({}, [1], format);
+      const source = { registry: { url: "docker://mirror.example.org/os", secretRef: "login" } };
+      await recreateCron(cluster, { ...annotated("stallTimeout"), spec: { source, pvc: sizePatch("2Gi") } });
+      await cluster.settle();
+      assert.deepEqual([isUpToDate(cluster), published(cluster)], [true, importOf(1)]);
+    });
+
+    it(`takes an earlier release's ${format} for its own, but its successor with another layer does not`, async () => {
+      const cluster = await goldenCluster({}, [1], format);
+      for (const one of cluster.all("DataVolume")) await deleteOrphaning(cluster, one);
+      for (const one of [...cluster.all(PVC), ...cluster.all("VolumeSnapshot")])
+        await cluster.annotate(one, { [ANNOTATIONS.selection]: null });
+      await cluster.settle();
+      assert.equal(published(cluster), importOf(1));
+      await recreateCron(cluster, OTHER_DISKS.layer);
+      await cluster.settle();
+      assert.notEqual(published(cluster), importOf(1));
+    });
+  }
+
+  it("gives a new DataSource no import of another layer", async () => {
+    const cluster = await goldenCluster({}, [1]);
+    cluster.model.remove(cluster.all("DataSource")[0]);
+    await recreateCron(
+      cluster,
+      registry({ url: "docker://registry.example.org/endless", layer: { matchAnnotations: { a: "b" } } }),
+    );
+    await cluster.settle();
+    assert.deepEqual(cluster.all("DataSource")[0].spec.source, {});
   });
 });

@@ -459,3 +459,43 @@ describe("a DataImportCron", () => {
     assert.deepEqual([(await outcome(cluster, importOf(1)))[0], importSize(cluster, 1)], ["Succeeded", 2 * GIB]);
   });
 });
+
+describe("a corrected size", () => {
+  const warnings = (cluster) => cluster.events.filter((event) => event.includes("SizeNotValid"));
+
+  it("has an image that did not fit measured, if the size is removed", async () => {
+    const cluster = await importing("large");
+    assert.match(messages(cluster), /TARGET_TOO_SMALL/);
+    await edit(cluster, null);
+    assert.deepEqual(await outcome(cluster), done("large"));
+    assert.deepEqual(warnings(cluster), []);
+  });
+
+  for (const name of ["os", "endless"]) {
+    it(`gets one warning if it lacks its unit, while importing ${name}`, async () => {
+      const cluster = await importing(name);
+      await edit(cluster, 20);
+      cluster.restart();
+      await cluster.settle(4);
+      assert.deepEqual(warnings(cluster), ["Warning SizeNotValid DataVolume"]);
+      assert.match(ready(cluster).message, /less than 1Mi/);
+      await edit(cluster, "1Gi");
+      assert.equal(ready(cluster).message, undefined);
+    });
+  }
+
+  it("gets a warning if a blank disk or a cron's template loses it", async () => {
+    const cluster = await create(await goldenCluster({}, [1]), { source: { blank: {} } });
+    await edit(cluster, null);
+    await cluster.patch(cluster.all("DataImportCron")[0], { spec: { template: { spec: { pvc: sizePatch(null) } } } });
+    await cluster.settle(4);
+    assert.deepEqual(warnings(cluster), ["Warning SizeNotValid DataVolume", "Warning SizeNotValid DataImportCron"]);
+  });
+
+  it("is explained by a waiting upload", async () => {
+    const cluster = new SimulatedCluster();
+    cluster.model.imageFor = () => undefined;
+    await create(cluster, { source: { upload: {} } });
+    assert.match(ready(cluster).message, /does not fit, raise the size and delete PVC vm/);
+  });
+});

@@ -22,6 +22,7 @@ import {
   fromClaim,
   importOf,
   publish,
+  recreateCron,
   stateOf,
 } from "../../support/cluster/simulation/objects.ts";
 import { backUp } from "../../support/cluster/simulation/other-programs.ts";
@@ -272,12 +273,12 @@ describe("an upgrade from 4cb5162", () => {
 });
 
 describe("an upgrade from 0.4.0", () => {
-  it("resizes no PVC, restarts no pod and changes no status", async () => {
+  it("resizes no PVC, restarts no pod and changes only an upload's advice", async () => {
     const cluster = await upgradedFrom("8ee90ca");
     assert.equal(cluster.all("Pod").length, 4);
     assert.deepEqual(
       cluster.writes.filter((one) => !/over-quota|CDI/.test(one)),
-      [],
+      ["patch DataVolume upload"],
     );
   });
 
@@ -294,7 +295,22 @@ describe("an upgrade from 0.5.0", () => {
     assert.equal(cluster.all("Pod").length, 1);
     assert.deepEqual(
       cluster.writes.filter((one) => !/CDI/.test(one)),
-      [],
+      ["patch PersistentVolumeClaim helm", "patch PersistentVolumeClaim helm-in-place"],
     );
+  });
+
+  it("takes Helm's marks off the PVCs, and keeps the user's label", async () => {
+    const { labels, annotations } = (await upgradedFrom("977b572")).find(PVC, TEAM, "helm").metadata;
+    assert.deepEqual([labels.backup, Object.keys(annotations).filter((name) => name.includes("helm"))], ["daily", []]);
+  });
+
+  it("imports again for a cron that is then created with another layer", async () => {
+    const cluster = await upgradedFrom("977b572");
+    await recreateCron(cluster, {
+      spec: { source: { registry: { layer: { matchAnnotations: { "io.kubevirt.disk.name": "data" } } } } },
+    });
+    await cluster.settle();
+    const { name } = cluster.find("DataSource", GOLDEN, "os").spec.source.pvc;
+    assert.match(JSON.stringify(cluster.find("DataVolume", GOLDEN, name).spec.source), /"data"/);
   });
 });

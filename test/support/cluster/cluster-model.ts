@@ -73,6 +73,10 @@ export class ClusterModel {
   /** The driver clones and restores only within the class that the data is in. */
   isDriverStrict = false;
   minVolumeSize = 0;
+  /** The provisioner's error for a PVC. It then asks the scheduler for another node, as for a full pool. */
+  provisioningError: (claim: Claim) => string | undefined = () => undefined;
+  /** The kubelet's reason and message for a pod that it cannot start. Only the reason of a failed pull is in the pod's status. */
+  kubeletError: (pod: Pod) => readonly [reason: string, message: string] | undefined = () => undefined;
   /** The driver refuses to expand a volume beyond this. */
   maxExpandedSize = Infinity;
 
@@ -247,15 +251,15 @@ export class ClusterModel {
         this.isDriverStrict &&
         (this.#pools.get(this.#originOf(claim)) ?? spec.storageClassName) !== spec.storageClassName
       ) {
-        if (this.find("Event", name) !== undefined) continue;
-        const event = {
-          type: "Warning",
-          reason: "ProvisioningFailed",
-          message: "the source is in another pool",
-          involvedObject: metadata,
-        };
-        this.#create({ apiVersion: "v1", kind: "Event", metadata: { name, namespace: metadata.namespace }, ...event });
-        return true;
+        if (this.#warn(claim, "ProvisioningFailed", "the source is in another pool")) return true;
+        continue;
+      }
+      const error = this.provisioningError(claim);
+      if (error !== undefined) {
+        const isNew = this.#warn(claim, "ProvisioningFailed", error);
+        if (node !== undefined) this.#patch(claim, { metadata: { annotations: { [ANNOTATIONS.selectedNode]: null } } });
+        if (isNew) return true;
+        continue;
       }
       this.#pools.set(name, spec.storageClassName);
       const { namespace = "", uid = "" } = metadata;
@@ -276,6 +280,15 @@ export class ClusterModel {
       return true;
     }
     return false;
+  }
+
+  /** @returns false if the object has its event already */
+  #warn({ metadata }: KubeObject, reason: string, message: string): boolean {
+    const name = `warning-${metadata.uid}`;
+    if (this.find("Event", name) !== undefined) return false;
+    const event = { type: "Warning", reason, message, involvedObject: metadata };
+    this.#create({ apiVersion: "v1", kind: "Event", metadata: { name, namespace: metadata.namespace }, ...event });
+    return true;
   }
 
   /** Undefined while a CSI provisioner would not make a volume. */
@@ -361,6 +374,8 @@ export class ClusterModel {
       for (const claim of this.#claimsOf(pod)) {
         const isWaiting = this.#classOf(claim).volumeBindingMode === "WaitForFirstConsumer";
         if (!isWaiting || claim.metadata.annotations?.[ANNOTATIONS.selectedNode] !== undefined) continue;
+        // The scheduler backs off after a provisioner's refusal.
+        if (this.provisioningError(claim) && this.find("Event", `warning-${claim.metadata.uid}`)) continue;
         return this.#patch(claim, { metadata: { annotations: { [ANNOTATIONS.selectedNode]: this.nodeName } } });
       }
       if (this.#canStart(pod))
@@ -380,6 +395,12 @@ export class ClusterModel {
         return true;
       }
       if (phase === "Pending" && this.#canStart(pod)) {
+        const [reason, message] = this.kubeletError(pod) ?? [];
+        if (reason !== undefined) {
+          if (!this.#warn(pod, reason, message)) continue;
+          const waiting = reason === "ErrImagePull" ? { reason, message } : { reason: "ContainerCreating" };
+          return this.#patch(pod, { status: { containerStatuses: [container({ waiting })] } });
+        }
         if (writes(pod)) this.#write(pod, "half");
         const containerStatuses = [{ ...container({ running: {} }), ready: true }];
         return this.#patch(pod, {

@@ -8,7 +8,8 @@ import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
 import type { PodRole } from "../../../api/pods.ts";
 import type { ClusterFacts, ControllerSettings } from "../cluster-facts.ts";
 import { DEFAULT_RESOURCES } from "../config-values.ts";
-import { temporaryLabels, inheritableLabels } from "../own-labels.ts";
+import { temporaryLabels } from "../own-labels.ts";
+import { withoutTracking } from "../tracking.ts";
 
 /** The user and group of virtual machines, which must be able to open the disks. */
 const QEMU_ID = 107;
@@ -16,6 +17,7 @@ const QEMU_ID = 107;
 /** Keeps the pod out of a mesh without sidecars, whose proxies cut long transfers; a PVC's labels may override it. */
 const MESH_LABELS: StringMap = { "istio.io/dataplane-mode": "none" };
 
+export const TLS_VOLUME = "tls-config";
 export const TARGET_VOLUME = "cdi-data-vol";
 export const TARGET_PATHS = { directory: "/data", device: "/dev/cdi-block-volume" } as const;
 
@@ -68,7 +70,7 @@ export function podSpec(
 
 /** The pod's own labels select it (metrics, network policies, this controller), so `inherited` cannot replace them. */
 export function podLabels(role: PodRole, inherited: StringMap | undefined, settings: ControllerSettings): StringMap {
-  return { ...MESH_LABELS, ...inheritableLabels(inherited), ...temporaryLabels(settings), [LABELS.workerRole]: role };
+  return { ...MESH_LABELS, ...withoutTracking(inherited), ...temporaryLabels(settings), [LABELS.workerRole]: role };
 }
 
 export interface Mount {

@@ -41,7 +41,11 @@ export function runningState(pod: Pod): RunningState | undefined {
   const statuses = pod.status?.containerStatuses ?? [];
   const init = pod.status?.initContainerStatuses ?? [];
   const unpulled = [...init, ...statuses].find(failsToPull);
-  if (unpulled !== undefined) return stopped(PULL_FAILED, `${PULL_FAILED_TEXT}: ${imageOf(pod, unpulled)}`);
+  if (unpulled !== undefined)
+    return stopped(
+      PULL_FAILED,
+      [PULL_FAILED_TEXT, imageOf(pod, unpulled), pullError(unpulled)].filter(Boolean).join(": "),
+    );
   if (statuses.length === 0) return undefined;
   if (statuses.every(({ state }) => state?.running !== undefined)) {
     return { running: true, message: "", reason: "Pod is running" };
@@ -123,6 +127,14 @@ export function reportedStatus(pod: Pod): ContainerStatus | undefined {
 function failsToPull({ state, started }: ContainerStatus): boolean {
   const reason = state?.waiting?.reason;
   return started !== true && reason !== undefined && PULL_FAILURES.includes(reason);
+}
+
+/** The same text during a back-off as after the attempt, and without a URL's query, which may be a signature. */
+function pullError({ state }: ContainerStatus): string {
+  const message = state?.waiting?.message ?? "";
+  return message
+    .replace(/^Back-off(?: pulling image "[^"]*")?(?:: (?:ErrImagePull: )?)?/, "")
+    .replaceAll(/\?[^\s"]+/g, "");
 }
 
 function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {

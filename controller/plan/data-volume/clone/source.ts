@@ -19,6 +19,7 @@ import { endTime, hasEnded, writtenClaims } from "../../../api/pods.ts";
 import { bindRestoredClaim } from "../../common/binding-pod.ts";
 import { claimProblem, diskState, isPopulated } from "../../common/claim-state.ts";
 import { restoreSizeOf, snapshotNotReady } from "../../common/snapshots.ts";
+import { claimBlocker } from "../../common/helper-objects.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { RENEWAL, checkPermission, unauthorized } from "./permission.ts";
@@ -125,7 +126,7 @@ export function checkPopulated(draft: DataVolumeDraft, source: ClaimSource, isNe
   const isBound = object.status?.phase === "Bound";
   if (isBound && isPopulated(object, lookup)) return undefined;
   const state = isBound || diskState(object, lookup) === "unfinished" ? "populated" : "bound";
-  const message = `The source ${describeSource(source)} is not ${state} yet. ${sourceRemedy(source, lookup)}`;
+  const message = `The source ${describeSource(source)} is not ${state} yet. ${sourceRemedy(source, draft.observed)}`;
   return (
     (isNeeded ? bindRestoredClaim(draft, object, draft.observed) : undefined) ?? {
       reason: "ImportPVCNotReady",
@@ -134,11 +135,11 @@ export function checkPopulated(draft: DataVolumeDraft, source: ClaimSource, isNe
   );
 }
 
-function sourceRemedy({ namespace, name, object }: ClaimSource, lookup: Lookup): string {
+function sourceRemedy({ namespace, name, object }: ClaimSource, { lookup, cluster }: ObservedDataVolume): string {
   if (lookup.get("DataVolume", namespace, name) !== undefined) return "Its DataVolume says what it waits for";
   const trouble = claimProblem(object);
   return trouble === undefined
-    ? "See its events. If it waits for a consumer, start a pod that uses it"
+    ? (claimBlocker(object, cluster)?.message ?? "See its events. If it waits for a consumer, start a pod that uses it")
     : `Repair or replace it (replacing destroys all data on it): ${trouble}`;
 }
 

@@ -43,6 +43,7 @@ const KUBEVIRT_LABEL_PATTERN = /^(?:[a-z0-9.-]+\.)?kubevirt\.io\//;
 export function mirrorPrime(draft: DataVolumeDraft, target: Claim, prime: Claim): void {
   const from = annotationsOf(prime);
   const before = annotationsOf(target);
+  if (prime.status?.phase === "Bound") draft.annotate(target, { [ANNOTATIONS.provisioningError]: undefined });
   if (isTooEarly(draft.observed, from, before)) return;
   const operation = operationOf(target) ?? "import";
   if (operation === "import") draft.label(target, newLabels(target, prime));

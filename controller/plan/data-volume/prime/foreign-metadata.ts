@@ -5,6 +5,7 @@
 import type { Claim, StringMap } from "../../../api/kube.ts";
 import { annotationsOf, filterKeys } from "../../../api/metadata.ts";
 import { LABELS } from "../../../api/names.ts";
+import { withoutTracking } from "../../common/tracking.ts";
 
 export interface ForeignMetadata {
   readonly labels: StringMap;
@@ -33,10 +34,10 @@ export function foreignMetadata(claim: Claim): ForeignMetadata {
   const isForeign = (name: string): boolean => !STATE_DOMAINS.test(name);
   return {
     labels: filterKeys(
-      claim.metadata.labels,
+      withoutTracking(claim.metadata.labels),
       (name) => isForeign(name) && !KUBEVIRT_DOMAINS.test(name) && name !== LABELS.app,
     ),
-    annotations: filterKeys(annotationsOf(claim), isForeign),
+    annotations: filterKeys(withoutTracking(annotationsOf(claim)), isForeign),
   };
 }
 

@@ -23,12 +23,15 @@ import { hasGeneratedSource } from "../target/take-over.ts";
 import { SOURCE_NOT_SUPPORTED, unsupportedSource } from "../target/unsupported.ts";
 import { RESET_WORKER_STATE } from "../worker/retry.ts";
 import { primeClaim } from "./prime-claim.ts";
-import { primeReadiness } from "./readiness.ts";
+import { primeReadiness, refusedNode } from "./readiness.ts";
 
 const REASON = "ErrCreatingPVCPrime";
 
 /** A manifest or a restore may create the PVC before its source. */
 const SOURCE_GRACE_MS = 10_000;
+
+/** How long a prime that has lost its node is kept for its events to be listed. */
+const EVENT_WAIT_MS = 20_000;
 
 export function planPrime(draft: DataVolumeDraft): void {
   const { dataVolume, target, prime, source, cluster } = draft.observed;
@@ -115,23 +118,21 @@ export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: C
   const { uid, deletionTimestamp } = prime.metadata;
   if (uid === undefined || deletionTimestamp !== undefined) return;
   if (prime.status?.phase !== "Pending" || (prime.spec.volumeName ?? "") !== "") return;
-  const readiness = primeReadiness(target, draft.observed.cluster);
+  const node = refusedNode(target, prime, draft.observed.cluster);
   // Without a selected node the worker is the first consumer, and the scheduler tries again by itself.
-  if (readiness.is !== "ready" || readiness.selectedNode === undefined) return;
-  if (annotationsOf(prime)[ANNOTATIONS.selectedNode] !== undefined) return;
+  if (node === undefined) return;
   // The scheduler has placed this worker; a later consumer has selected the target's node.
   const { worker } = draft.observed;
   if (worker !== undefined && worker.spec.nodeName === undefined) return;
-  const { selectedNode } = readiness;
+  // The provisioner's event is the only record of the cause, and it is found by the prime's UID.
+  const { pending, now } = draft.observed;
+  const cause = pending?.claim === prime.metadata.name && pending.isWarning === true ? pending.message : undefined;
+  const restMs = EVENT_WAIT_MS - ageMs(prime, now);
+  if (cause === undefined && restMs > 0) return draft.requeue(restMs);
   if (!discard(draft, prime)) return;
-  draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined });
-  claimEvent(
-    draft,
-    target,
-    "Warning",
-    REASON,
-    `No volume could be provisioned on node ${selectedNode}: another node will be selected`,
-  );
+  const message = `No volume could be provisioned on node ${node}: another node will be selected${cause ? `. The provisioner reports: ${cause}` : ""}`;
+  draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined, [ANNOTATIONS.provisioningError]: message });
+  claimEvent(draft, target, "Warning", REASON, message);
 }
 
 /** Whether we fill the target through a prime, and it is not terminating. */

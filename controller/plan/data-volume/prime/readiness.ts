@@ -57,3 +57,10 @@ function driverOf(target: Claim, { provisioner }: StorageClass): string | undefi
   if (!provisioner.startsWith(IN_TREE_PREFIX)) return provisioner;
   return annotationsOf(target)[ANNOTATIONS.migratedTo];
 }
+
+/** The node that was selected for the target, if its unbound prime no longer names one. */
+export function refusedNode(target: Claim, prime: Claim, facts: ClusterFacts): string | undefined {
+  const readiness = primeReadiness(target, facts);
+  const hasNode = annotationsOf(prime)[ANNOTATIONS.selectedNode] !== undefined;
+  return readiness.is === "ready" && !hasNode ? readiness.selectedNode : undefined;
+}

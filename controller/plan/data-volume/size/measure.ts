@@ -12,6 +12,7 @@ import type { Reason } from "../../../api/reasons.ts";
 import { externalReason } from "../../../api/reasons.ts";
 import { createHelper } from "../../common/helper-objects.ts";
 import { readPlacement } from "../../common/pod/placement.ts";
+import { stateWithWarning } from "../../common/pod/pod-warning.ts";
 import { provideProxyCertificates, proxyCertificatesFor } from "../../common/pod/proxy-certificates.ts";
 import { isUnschedulable, schedulerMessage, workerStatus } from "../../common/pod/running-state.ts";
 import { parseTermination } from "../../common/pod/termination-message.ts";
@@ -20,7 +21,7 @@ import type { DataVolumeDraft } from "../draft.ts";
 import { storageRequest } from "../target/claim-size.ts";
 import type { SourceSize } from "../target/render-claim.ts";
 import { endingOf } from "../worker/ending.ts";
-import { isCorrected, replaceFailedPod, stateWithWarning } from "../worker/pod-lifecycle.ts";
+import { isCorrected, replaceFailedPod } from "../worker/pod-lifecycle.ts";
 import { WAIT_POLL_MS, waitsForTurn } from "../worker/start-worker.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { findMeasuringPod, measuredRequest, measuringPod, measuringPodName } from "./measuring-pod.ts";
@@ -124,6 +125,6 @@ function resultOf(draft: DataVolumeDraft, pod: Pod): number | Blocker | undefine
     return failed(externalReason(pod.status.reason ?? "Error"), pod.status.message ?? "its pod failed");
   }
   if (isUnschedulable(pod)) return failed("Unschedulable", schedulerMessage(pod) ?? "");
-  const state = stateWithWarning(draft, pod);
+  const state = stateWithWarning(pod, cluster);
   return state?.message ? failed(state.reason, state.message) : undefined;
 }

@@ -3,7 +3,7 @@
  * PVC cannot be resized, and not every class can expand a bound one.
  */
 import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
-import type { Claim } from "../../../api/kube.ts";
+import type { Claim, KubeObject } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isFilled, operationOf } from "../../common/claim-state.ts";
@@ -17,7 +17,7 @@ import { dropVolume } from "../temporary-volume.ts";
 import { endingOf } from "../worker/ending.ts";
 import { isFilledOtherwise } from "../worker/plan-worker.ts";
 import { SIZE_REMEDY, isMeasured } from "./measure.ts";
-import { loweredSize, raisedSize } from "./size-edit.ts";
+import { loweredSize, raisedSize, sizesOf } from "./size-edit.ts";
 
 /** @returns whether the PVC is deleted */
 export function replaceTooSmall(draft: DataVolumeDraft): boolean {
@@ -34,7 +34,8 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
     if (isTooSmall) draft.problem("Error", `${cause}. ${remedy}`, { condition: "Running" });
     return false;
   };
-  const target = (raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed)))?.target;
+  const edit = raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed));
+  const target = (edit ?? (isTooSmall ? removedSize(observed) : undefined))?.target;
   if (target === undefined)
     return isMeasured(dataVolume) && advise(`The image may have grown since it was measured. ${SIZE_REMEDY}`);
   if (!isTooSmall && !mayRestart(observed, target, code)) return false;
@@ -49,10 +50,25 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   return true;
 }
 
-/** For the status of an upload that still has its old size. */
-export function deferredSizeText(observed: ObservedDataVolume): string | undefined {
-  if (operationOf(raisedSize(observed)?.target) !== "upload") return undefined;
-  return `The larger size applies after the upload. If the image does not fit, delete PVC ${observed.name}: it is created again at that size, without anything uploaded so far`;
+/** For the status of an unfinished DataVolume: how to apply a size that decant does not apply by itself. */
+export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolean): string | undefined {
+  const { name, target } = observed;
+  const isRaised = raisedSize(observed) !== undefined;
+  if (operationOf(target) === "upload" && (isRunning || isRaised)) {
+    const lost = "it is created again at that size, without anything uploaded so far";
+    // The worker keeps waiting after an image that does not fit, so only its client knows of that.
+    return isRaised
+      ? `The larger size applies after the upload. If the image does not fit, delete PVC ${name}: ${lost}`
+      : `If the uploaded image does not fit, raise the size and delete PVC ${name}: ${lost}`;
+  }
+  if (isRunning || !(isRaised || loweredSize(observed) !== undefined)) return undefined;
+  return `PVC ${name} still has the earlier size. If that size is the obstacle, delete the PVC: it is created again at the new size, and filled from the source again`;
+}
+
+/** The PVC was created for a size that the DataVolume has since lost, so a new PVC would get the measured size. */
+function removedSize(observed: ObservedDataVolume): ReturnType<typeof sizesOf> {
+  const sizes = sizesOf(observed);
+  return sizes !== undefined && sizes.applied > 0 && isMeasured(sizes.dataVolume) ? sizes : undefined;
 }
 
 function mayRestart(observed: ObservedDataVolume, target: Claim, code: ErrorCode | undefined): boolean {
@@ -65,6 +81,10 @@ function mayRestart(observed: ObservedDataVolume, target: Claim, code: ErrorCode
   return code === "TARGET_NO_SPACE" || !hasStarted(observed);
 }
 
+/** A clone's snapshot, or a volume that the storage is filling, may outlast the source. Its pods and an empty PVC hold nothing. */
 function hasStarted({ target, prime, cloneObjects }: ObservedDataVolume): boolean {
-  return Boolean(target?.spec.volumeName || prime?.spec.volumeName) || cloneObjects.length > 0;
+  const isEmptyPrime = (object: KubeObject): boolean =>
+    object.metadata.uid === prime?.metadata.uid && prime?.spec.dataSourceRef === undefined;
+  const mayHoldData = cloneObjects.some((object) => object.kind !== "Pod" && !isEmptyPrime(object));
+  return Boolean(target?.spec.volumeName || prime?.spec.volumeName) || mayHoldData;
 }

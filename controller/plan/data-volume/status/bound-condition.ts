@@ -41,6 +41,9 @@ export function boundCondition(view: StatusView, phase: DataVolumePhase): Condit
       if (isHeldBack)
         return reasonedCondition("Bound", "False", reason, pendingText(view, withPrimeName(view, message)));
       const cause = pendingCause(view);
+      const earlier = annotations[ANNOTATIONS.provisioningError];
+      if (earlier !== undefined && !(cause && observed.pending?.isWarning))
+        return reasonedCondition("Bound", "False", "ProvisioningFailed", earlier);
       if (cause === undefined) return reasonedCondition("Bound", "False", "Pending", `PVC ${observed.name} Pending`);
       return reasonedCondition("Bound", "False", externalReason(cause.reason), pendingText(view, cause.message));
     }

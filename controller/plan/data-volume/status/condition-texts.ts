@@ -35,8 +35,13 @@ export function problemIn(
 }
 
 /** The message of a DataVolume that waits for a consumer. */
-export function consumerText({ path, isPrePopulated }: StatusView, phase: DataVolumePhase): string | undefined {
+export function consumerText(
+  { path, isPrePopulated, annotations }: StatusView,
+  phase: DataVolumePhase,
+): string | undefined {
   if (phase !== "WaitForFirstConsumer" && phase !== "PendingPopulation") return undefined;
+  // The consumer exists, and the scheduler is trying another node.
+  if (annotations[ANNOTATIONS.provisioningError] !== undefined) return undefined;
   const text = "Waiting for a first consumer, which decides the node: start a VM or pod that uses the PVC";
   // The annotation takes a worker, which then is the consumer.
   const hasWorker = path !== "none" && !isPrePopulated;

@@ -4,6 +4,7 @@
 import type { Condition } from "../../../api/cdi.ts";
 import { conditionsWith, newCondition } from "../../common/condition-times.ts";
 import type { ConditionState } from "../../common/condition-times.ts";
+import { invalidSizeText } from "../../common/invalid-size.ts";
 import { EXPANSION_FAILED, SIZE_KEPT, expansionProblem, keptSizeText } from "../size/expand.ts";
 import { deferredSizeText } from "../size/replace-too-small.ts";
 import { unappliedOverrides } from "../worker/current-request.ts";
@@ -17,7 +18,9 @@ export function conditionsOf(view: StatusView, phase: DataVolumePhase): readonly
   const bound = boundCondition(view, phase);
   const running = runningCondition(view, phase);
   const ready = readyCondition(view, phase, { bound, running });
-  return conditionsWith([bound, ready, running], view.before.conditions, view.observed.now);
+  const invalid = invalidSizeText(view.dataVolume.spec);
+  const warned = invalid && newCondition("Ready", ready.status, ready.reason, sentences(invalid, ready.message));
+  return conditionsWith([bound, warned || ready, running], view.before.conditions, view.observed.now);
 }
 
 function readyCondition(
@@ -34,11 +37,16 @@ function readyCondition(
     return newCondition("Ready", "True", "ChangeIgnored", `${cause}. Create another DataVolume to apply it`);
   }
   if (phase === "Unknown") return newCondition("Ready", "Unknown");
-  if (running.status === "True")
-    return newCondition("Ready", "False", "TransferRunning", deferredSizeText(view.observed));
+  const isRunning = running.status === "True";
+  const sizeText = deferredSizeText(view.observed, isRunning);
+  if (isRunning) return newCondition("Ready", "False", "TransferRunning", sizeText);
   return claim === undefined
     ? { ...bound, type: "Ready" }
-    : newCondition("Ready", "False", "", consumerText(view, phase));
+    : newCondition("Ready", "False", "", sentences(consumerText(view, phase), sizeText));
+}
+
+function sentences(...texts: readonly (string | undefined)[]): string | undefined {
+  return texts.filter(Boolean).join(". ") || undefined;
 }
 
 function readyWithSize({ observed }: StatusView): ConditionState {

@@ -6,6 +6,7 @@
 import type { Condition } from "../../../api/cdi.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { findCondition, isSameState } from "../../common/condition-times.ts";
+import { SIZE_NOT_VALID, invalidSizeText } from "../../common/invalid-size.ts";
 import { SIZE_KEPT } from "../size/expand.ts";
 import { WORDING } from "../wording.ts";
 import type { DataVolumePhase } from "./phase.ts";
@@ -40,7 +41,7 @@ export function eventsOf(
   return [
     bound === undefined ? undefined : boundEvent(view, bound, ofPhase !== undefined),
     ofPhase,
-    ready && readyEvent(ready),
+    invalidSizeEvent(view) ?? (ready && readyEvent(ready)),
     running === undefined || running.message === oldMessage || phase === "Succeeded"
       ? undefined
       : runningEvent(running),
@@ -96,6 +97,14 @@ function boundEvent(view: StatusView, bound: Condition, hasPhaseEvent: boolean):
       ? !ROUTINE_WAITS.includes(reason)
       : observed.pending?.reason === reason && observed.pending.isWarning === true;
   return isWarning ? warning(reason, message) : normal(reason, message);
+}
+
+/** The message of Ready records that the event was sent. */
+function invalidSizeEvent({ dataVolume, before }: StatusView): StatusEvent | undefined {
+  const text = invalidSizeText(dataVolume.spec);
+  if (text === undefined || findCondition(before.conditions, "Ready")?.message?.startsWith(text) === true)
+    return undefined;
+  return warning(SIZE_NOT_VALID, text);
 }
 
 function readyEvent({ status, reason = "", message = "" }: Condition): StatusEvent | undefined {

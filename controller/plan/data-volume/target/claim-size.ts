@@ -7,9 +7,7 @@ import { requiredSpace } from "../../../../importer/contract/target-size.ts";
 import type { Claim, ClaimSpec, Resources, PodCondition } from "../../../api/kube.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { overheadOf } from "../../common/config-values.ts";
-
-/** A smaller request is refused; it usually lacks its suffix. */
-export const SMALLEST_REQUEST = 1024 * 1024;
+import { SMALLEST_REQUEST } from "../../common/invalid-size.ts";
 
 export type ClaimSize = { readonly request: string } | { readonly refused: string };
 

@@ -9,10 +9,11 @@ import type { ClaimSpec, StorageClass } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { SMALLEST_REQUEST } from "../../common/invalid-size.ts";
 import { defaultClass, findClass, profileOf } from "../../common/storage-class.ts";
 import { chooseProperties, forContent } from "./claim-properties.ts";
 import type { ChosenProperties } from "./claim-properties.ts";
-import { claimSize, SMALLEST_REQUEST } from "./claim-size.ts";
+import { claimSize } from "./claim-size.ts";
 import { firstAvailableVolume } from "./static-volumes.ts";
 
 /** `refused` is a message for the user. */

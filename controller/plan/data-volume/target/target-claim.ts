@@ -19,9 +19,9 @@ import { controllerReference } from "../../../api/ownership.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { preallocationFor } from "../../common/config-values.ts";
 import { importAnnotations } from "../../common/import-annotations.ts";
-import { inheritableLabels } from "../../common/own-labels.ts";
 import { withoutState } from "../../common/state-annotations.ts";
 import { honorsWaitForFirstConsumer } from "../../common/storage-class.ts";
+import { withoutTracking } from "../../common/tracking.ts";
 import { requestedOperation } from "../claim-to-fill.ts";
 import { sizeRecord } from "../size/size-edit.ts";
 import { contentTypeOf } from "./render-claim.ts";
@@ -82,7 +82,7 @@ function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: Clu
     [LABELS.component]: COMPONENT,
     ...facts.settings.recommendedLabels,
     // The spec is complete, and the webhook would add the overhead a second time.
-    ...filterKeys(inheritableLabels(dataVolume.metadata.labels), (name) => name !== LABELS.applyProfile),
+    ...filterKeys(withoutTracking(dataVolume.metadata.labels), (name) => name !== LABELS.applyProfile),
   };
 }
 

@@ -7,6 +7,7 @@ import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../../api/ownership.ts";
 import { diskState } from "../../common/claim-state.ts";
+import { claimBlocker } from "../../common/helper-objects.ts";
 import { stopped } from "../../common/pod/running-state.ts";
 import { rejectedCreate, rejectionReason } from "../../common/rejection.ts";
 import { warnOnce } from "../claim-events.ts";
@@ -130,6 +131,8 @@ function planScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean
     draft.create(scratchClaim(claim, worker, isPrime, cluster), "scratch");
     return true;
   }
+  const unbound = claimBlocker(scratch, cluster);
+  if (unbound !== undefined) draft.problem(unbound.reason, unbound.message, { condition: "Running" });
   if (scratch.metadata.uid === undefined || (isControlledBy(scratch, worker) && !isTerminating(scratch))) return true;
   // The scratch PVC belongs to another pod, or cannot be deleted while this one mounts it.
   removeWorker(draft, worker);

@@ -9,6 +9,7 @@ import { ANNOTATIONS, APP, LABELS } from "../../../api/names.ts";
 import { externalReason } from "../../../api/reasons.ts";
 import { sinceMs } from "../../../api/time.ts";
 import type { MapChange } from "../../common/action-list.ts";
+import { stateWithWarning } from "../../common/pod/pod-warning.ts";
 import {
   COMPLETE,
   runningState,
@@ -29,7 +30,7 @@ import { requestHash } from "./current-request.ts";
 import { endingOf } from "./ending.ts";
 import type { Ending } from "./ending.ts";
 import { podNameAnnotation } from "./object-name.ts";
-import { replaceFailedPod, stateWithWarning } from "./pod-lifecycle.ts";
+import { replaceFailedPod } from "./pod-lifecycle.ts";
 import { recordState } from "./record-state.ts";
 import { reportDiskFit } from "./report-disk-fit.ts";
 import { removeEndedWorker, removeWorker } from "./worker-removal.ts";
@@ -48,7 +49,7 @@ export function reportWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): vo
   const counts = operationOfFilled(claim) !== "clone" && (ending?.how === "complete" || ending?.how === "terminal");
   if (isTerminating(pod) && !counts) return;
   if (ending !== undefined) return reportEnding(draft, claim, pod, ending);
-  const state = stateWithWarning(draft, pod);
+  const state = keepingPullError(stateWithWarning(pod, draft.observed.cluster), claim);
   if (isStarting(claim, pod, state)) {
     // The pod cannot start before its PVC is bound, which the Bound condition reports.
     if (claim.status?.phase !== "Bound") return;
@@ -65,6 +66,13 @@ export function reportWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): vo
   };
   if (state === undefined) return draft.annotate(claim, annotations);
   recordState(draft, claim, state, { annotations, ...(hasCrashed(pod) ? { event: "ErrImportFailed" } : {}) });
+}
+
+/** Between two attempts to pull, a kubelet before 1.32 reports only that it backs off. */
+function keepingPullError(state: RunningState | undefined, claim: Claim): RunningState | undefined {
+  const recorded = annotationsOf(claim)[ANNOTATIONS.runningMessage] ?? "";
+  const hasCause = state?.reason === "ImagePullFailed" && recorded.startsWith(`${state.message}: `);
+  return hasCause ? { ...state, message: recorded } : state;
 }
 
 /** What a finished import leaves on its claim, whether a pod was needed for it or not. */

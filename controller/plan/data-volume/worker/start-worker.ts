@@ -26,6 +26,7 @@ import {
 import { operationOfFilled } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { refusedNode } from "../prime/readiness.ts";
 import { currentRequest, requestHash } from "./current-request.ts";
 import { workerName, workerNameOf } from "./object-name.ts";
 import { provideProxyCopy } from "./proxy-config-map.ts";
@@ -46,6 +47,8 @@ export function mayFill(claim: Claim, { cluster, target }: ObservedDataVolume): 
   if (phase !== "Pending") return phase === "Bound";
   // A kubelet that gets the pod before its PVC is bound backs off for ten seconds.
   if (pinnedNode(claim, target) !== undefined) return false;
+  // That prime is about to be replaced, and a worker would bind it on another node than the consumer's.
+  if (target !== undefined && refusedNode(target, claim, cluster) !== undefined) return false;
   return !honorsWaitForFirstConsumer(cluster) || bindsImmediately(claim);
 }
 

@@ -9,7 +9,7 @@ import { isTerminating } from "../../../api/metadata.ts";
 import { controllerReference } from "../../../api/ownership.ts";
 import { temporaryLabels } from "../../common/own-labels.ts";
 import { podAnnotations } from "../../common/pod/pod-annotations.ts";
-import { TARGET_PATHS, TARGET_VOLUME } from "../../common/pod/pod-spec.ts";
+import { TARGET_PATHS, TARGET_VOLUME, TLS_VOLUME } from "../../common/pod/pod-spec.ts";
 import type { Mount } from "../../common/pod/pod-spec.ts";
 import { workerStatus } from "../../common/pod/running-state.ts";
 import type { Attachment } from "../../common/pod/task-pod.ts";
@@ -17,8 +17,6 @@ import { rejectedCreate, rejectionReason } from "../../common/rejection.ts";
 import { warnOnce } from "../claim-events.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { workerNameOf } from "./object-name.ts";
-
-export const TLS_VOLUME = "tls-config";
 
 /** For a pod that listens on TRANSFER_PORT. On a user-defined network, OVN closes the default one's other ports. */
 export const OPEN_PORT_ANNOTATION = {

@@ -68,6 +68,8 @@ export class SimulatedCluster {
   settings = settings();
   /** `<verb> <kind> <name>` of the controller's writes. */
   readonly writes: string[] = [];
+  /** `<type> <reason> <kind>` of the controller's events. */
+  readonly events: string[] = [];
   /** Called before the controller deletes an object. */
   onDelete: (object: any) => void = () => undefined;
   /** Called after every step of the controller or the model. */
@@ -173,7 +175,7 @@ export class SimulatedCluster {
       cache,
       log,
       now: () => this.model.now.getTime(),
-      events: { write: async () => undefined },
+      events: { write: async ({ type, reason, on }) => void this.events.push(`${type} ${reason} ${on.kind}`) },
       namespace: "decant",
       settings: this.settings,
       keyring: this.keyring,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
-import { claim, dataVolume, populatedClaim, volumeOf } from "../../../../support/cluster/objects.ts";
+import { facts, claim, dataVolume, populatedClaim, volumeOf } from "../../../../support/cluster/objects.ts";
 import {
   exitedWith,
   inPlaceTarget,
@@ -136,6 +136,14 @@ describe("an import's worker pod", () => {
       });
       assert.deepEqual(outline, ["create PersistentVolumeClaim fedora-scratch", "requeue"]);
       assert.equal(after.scratch?.metadata.ownerReferences?.[0]?.uid, "pod-uid");
+    });
+
+    it("reports why the scratch PVC gets no volume", () => {
+      const scratch = scratchOf({ owner: made });
+      const warningOf = (object) =>
+        object.kind === "Pod" ? undefined : { reason: "ProvisioningFailed", message: "full" };
+      const { problem } = planWith({ target, worker: made, scratch, cluster: facts({ warningOf }) });
+      assert.match(problem?.message ?? "", /fedora-scratch is Pending: full$/);
     });
 
     it("does not create the scratch PVC twice", () => {

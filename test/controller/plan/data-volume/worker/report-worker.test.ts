@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import type { Pod } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { diskIdentity, readRequest } from "../../../../../controller/plan/common/pod/worker-request.ts";
-import { dataVolume, volumeOf } from "../../../../support/cluster/objects.ts";
+import { facts, dataVolume, volumeOf } from "../../../../support/cluster/objects.ts";
 import {
   exitedWith,
   inPlaceTarget,
@@ -96,10 +96,27 @@ describe("the worker status on a PVC", () => {
     });
   });
 
+  it("keeps the cause of a failed pull through the back-off of any kubelet, without a URL's query", () => {
+    const pulling = (claim, reason, message) =>
+      planWith({ target: claim, worker: workerIn(target, "Pending", { state: { waiting: { reason, message } } }) });
+    const cause = 'Get "https://cdn.example.org/blob?signature=secret": timeout';
+    const first = pulling(target, "ErrImagePull", cause);
+    assert.match(first.annotations[ANNOTATIONS.runningMessage], /: Get "https:\/\/cdn.example.org\/blob": timeout$/);
+    for (const more of ["", `: ErrImagePull: ${cause}`])
+      assert.deepEqual(
+        pulling(first.after.target, "ImagePullBackOff", `Back-off pulling image "a"${more}`).changed,
+        {},
+      );
+  });
+
   it("includes the kubelet's FailedMount message", () => {
     const message = `MountVolume.SetUp failed for volume "cdi-cert-vol" : configmap "ca" not found`;
     const workerWarning = { reason: "FailedMount", message };
-    const { changed } = planWith({ target, worker: workerIn(target, "Pending", CREATING, YOUNG), workerWarning });
+    const { changed } = planWith({
+      target,
+      worker: workerIn(target, "Pending", CREATING, YOUNG),
+      cluster: facts({ warningOf: () => workerWarning }),
+    });
     assert.deepEqual(changed, {
       ...SEEN,
       ...running("false", message, "ContainerCreating"),
@@ -126,14 +143,14 @@ describe("the worker status on a PVC", () => {
   it("ignores a FailedScheduling event once the pod is scheduled", () => {
     const worker = workerIn(target, "Pending", { state: { waiting: { reason: "ContainerCreating" } } }, YOUNG);
     const workerWarning = { reason: "FailedScheduling", message: "0/2 nodes are available" };
-    assert.deepEqual(planWith({ target, worker, workerWarning }).changed, {});
+    assert.deepEqual(planWith({ target, worker, cluster: facts({ warningOf: () => workerWarning }) }).changed, {});
   });
 
   it('ignores a transient "PVC is not bound" mount failure', () => {
     const worker = workerIn(target, "Pending", { state: { waiting: { reason: "ContainerCreating" } } }, YOUNG);
     const message = "failed to process volumes=[cdi-data-vol]: error processing PVC ns/fedora: PVC is not bound";
     const workerWarning = { reason: "FailedMount", message };
-    assert.deepEqual(planWith({ target, worker, workerWarning }).changed, {});
+    assert.deepEqual(planWith({ target, worker, cluster: facts({ warningOf: () => workerWarning }) }).changed, {});
   });
 
   it("is ImagePullFailed at once, and not rewritten during the back-off", () => {
@@ -427,9 +444,11 @@ describe("a FailedMount warning", () => {
         reason: "FailedMount",
         message: `MountVolume.SetUp failed for volume "${volume}" : not found`,
       };
-      return planWith({ target, worker: workerIn(target, "Pending", CREATING), workerWarning }).annotations[
-        ANNOTATIONS.runningMessage
-      ];
+      return planWith({
+        target,
+        worker: workerIn(target, "Pending", CREATING),
+        cluster: facts({ warningOf: () => workerWarning }),
+      }).annotations[ANNOTATIONS.runningMessage];
     };
     assert.equal(messageFor("tls-config"), "");
     assert.match(messageFor("cdi-cert-vol"), /not found/);

@@ -1,5 +1,5 @@
 /**
- * Only what a user has applied belongs to an ApplySet or an Argo CD Application, since the tool deletes every other member.
+ * Only what a user has applied carries a deployment tool's marks, since the tool may prune or adopt any object that has them.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,6 +11,7 @@ import {
   GOLDEN,
   PVC,
   TEAM,
+  cdiObject,
   claimIn,
   claimSpec,
   dataVolumeIn,
@@ -81,5 +82,59 @@ describe("Argo CD's tracking annotation", () => {
     cluster.restart();
     await cluster.settle();
     assert.deepEqual(tracked(cluster), [`${PVC} secret`]);
+  });
+});
+
+describe("the marks of other tools", () => {
+  const marks = {
+    labels: {
+      "kustomize.toolkit.fluxcd.io/name": "vms",
+      "helm.toolkit.fluxcd.io/name": "vm",
+      "kapp.k14s.io/app": "1",
+      "objectset.rio.cattle.io/hash": "a",
+    },
+    annotations: {
+      "meta.helm.sh/release-name": "vm",
+      "meta.helm.sh/release-namespace": TEAM,
+      "kapp.k14s.io/identity": "v1",
+      "objectset.rio.cattle.io/id": "default-vm",
+      "config.k8s.io/owning-inventory": "1",
+    },
+  };
+  const names = Object.keys({ ...marks.labels, ...marks.annotations });
+  const marksOf = ({ metadata }) => names.filter((name) => name in { ...metadata.labels, ...metadata.annotations });
+  const markedKinds = (cluster) =>
+    cluster.model
+      .all()
+      .filter((one) => marksOf(one).length > 0)
+      .map(({ kind }) => kind);
+
+  it("never leave a DataVolume, unlike a mark that protects its disk", async () => {
+    const cluster = await goldenCluster();
+    const dataVolume = dataVolumeIn(TEAM, "vm", fromUrl("endless"), CSI_CLASS, { "helm.sh/resource-policy": "keep" });
+    await cluster.api.create(ADMIN, applyPatch(dataVolume, { metadata: marks }));
+    cluster.onStep = () => assert.deepEqual(markedKinds(cluster), ["DataVolume"]);
+    await cluster.settle();
+    assert.equal(cluster.find(PVC, TEAM, "vm").metadata.annotations["helm.sh/resource-policy"], "keep");
+  });
+
+  it("are removed from a DataVolume's PVC, but stay on one that its user has handed to a tool", async () => {
+    const cluster = await goldenCluster();
+    await deleteOrphaning(cluster, cluster.find("DataVolume", GOLDEN, "base"));
+    for (const claim of cluster.all(PVC)) await cluster.patch(claim, { metadata: marks });
+    await cluster.settle();
+    assert.deepEqual(
+      ["secret", "base"].map((name) => marksOf(cluster.find(PVC, GOLDEN, name))),
+      [[], names],
+    );
+  });
+
+  it("do not reach the temporary PVC of a PVC that a tool has applied", async () => {
+    const cluster = await goldenCluster();
+    await cluster.api.create(ADMIN, cdiObject("VolumeImportSource", TEAM, "os", fromUrl("endless")));
+    const dataSourceRef = { apiGroup: "cdi.kubevirt.io", kind: "VolumeImportSource", name: "os" };
+    await cluster.api.create(ADMIN, claimIn(TEAM, "vm", claimSpec(CSI_CLASS, { dataSourceRef }), marks));
+    await cluster.settle();
+    assert.deepEqual([cluster.all(PVC, TEAM).length, markedKinds(cluster)], [2, [PVC]]);
   });
 });

@@ -1,0 +1,28 @@
+/**
+ * The API accepts every edit of a size, because deployment tools answer a refusal with a deletion. It checks these rules only on creation.
+ */
+import { quantityInBytes } from "../../../importer/contract/quantity.ts";
+import type { DataVolume } from "../../api/cdi.ts";
+
+export const SIZE_NOT_VALID = "SizeNotValid";
+
+/** A smaller request is refused; it usually lacks its suffix. */
+export const SMALLEST_REQUEST = 1024 * 1024;
+
+/** Undefined if a new DataVolume with this spec would be accepted. */
+export function invalidSizeText({
+  pvc,
+  storage,
+  source,
+  sourceRef,
+  contentType,
+}: DataVolume["spec"]): string | undefined {
+  // A custom resource may hold a plain number.
+  const size = (pvc ?? storage)?.resources?.requests?.["storage"]?.toString();
+  const isClone = (sourceRef ?? source?.pvc ?? source?.snapshot) !== undefined;
+  const hasUrl = Boolean((source?.http ?? source?.s3 ?? source?.gcs ?? source?.registry)?.url);
+  const isOptional = pvc === undefined && (isClone || (hasUrl && contentType !== "archive"));
+  if (size === undefined ? isOptional : (quantityInBytes(size) ?? 0) >= SMALLEST_REQUEST) return undefined;
+  const fault = size === undefined ? "The size is missing" : "The size is less than 1Mi, and may lack its unit";
+  return `${fault}. Correct it: a new DataVolume with this spec would be refused, in a restore for example`;
+}

@@ -1,0 +1,49 @@
+/**
+ * The labels and annotations by which deployment tools recognise their objects. Nothing that we create inherits them: the tool would
+ * take it for its own, and could prune it, or adopt it and then delete its owner. Marks that protect an object, such as
+ * helm.sh/resource-policy, are inherited.
+ */
+import type { StringMap } from "../../api/kube.ts";
+import { annotationsOf, filterKeys } from "../../api/metadata.ts";
+import { ANNOTATIONS, GROUP, LABELS, LAST_APPLIED } from "../../api/names.ts";
+import type { Claim } from "../../api/kube.ts";
+import { controllerOf } from "../../api/ownership.ts";
+import type { ActionList, MapChange } from "./action-list.ts";
+
+const prefixed = (prefix: string, ...names: string[]): string[] => names.map((name) => `${prefix}/${name}`);
+
+const TRACKING_BY_TOOL = {
+  kubectl: [LABELS.applySet, LAST_APPLIED],
+  // Helm also needs the label app.kubernetes.io/managed-by, which users select by.
+  Helm: [ANNOTATIONS.helmRelease, ANNOTATIONS.helmNamespace],
+  // Its older method tracks by app.kubernetes.io/instance, which is also a user's own label.
+  "Argo CD": [ANNOTATIONS.argoTrackingId, "argocd.argoproj.io/installation-id"],
+  Flux: ["kustomize", "helm"].flatMap((part) => prefixed(`${part}.toolkit.fluxcd.io`, "name", "namespace")),
+  kapp: prefixed("kapp.k14s.io", "app", "association", "identity", "original", "original-diff-md5"),
+  Fleet: prefixed("objectset.rio.cattle.io", "hash", "id", "applied", "owner-gvk", "owner-name", "owner-namespace"),
+  kpt: ["config.k8s.io/owning-inventory"],
+};
+
+const TRACKING: readonly string[] = Object.values(TRACKING_BY_TOOL).flat();
+
+/** @param metadata labels or annotations */
+export function withoutTracking(metadata: StringMap | undefined): StringMap {
+  return filterKeys(metadata, (name) => !TRACKING.includes(name));
+}
+
+/**
+ * CDI and earlier releases copied the marks from a DataVolume to its PVC. A user may hand a PVC that has left its DataVolume to a
+ * tool, so such a PVC only loses the marks that would get it pruned.
+ */
+export function dropInheritedTracking(list: ActionList, claim: Claim): void {
+  const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.argoTrackingId]: id } = annotationsOf(claim);
+  // Argo CD's mark names the kind of its object.
+  if (id?.includes(`:${GROUP}/`) === true) list.annotate(claim, { [ANNOTATIONS.argoTrackingId]: undefined });
+  if (madeFor === undefined) return;
+  const isOwned = controllerOf(claim)?.kind === "DataVolume";
+  const names = isOwned ? TRACKING.filter((name) => !name.startsWith("argocd.")) : [LABELS.applySet];
+  const removal = (found: StringMap = {}): MapChange =>
+    Object.fromEntries(names.filter((name) => name in found).map((name) => [name, undefined]));
+  list.label(claim, removal(claim.metadata.labels));
+  list.annotate(claim, removal(claim.metadata.annotations));
+}

@@ -1,0 +1,52 @@
+/**
+ * A digest names a version of the source, and the template selects a disk from it: by layer, platform, member or format, for example.
+ * A cron that is created again under its name must not adopt an import of another disk.
+ */
+import type { DataImportCron } from "../../api/cdi.ts";
+import { fingerprint } from "../../api/fingerprint.ts";
+import { annotationsOf } from "../../api/metadata.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { WORKER_ANNOTATIONS } from "../../api/worker-annotations.ts";
+import type { ActionList } from "../common/action-list.ts";
+import { objectsOf } from "./cron-imports.ts";
+import type { CronImport } from "./cron-imports.ts";
+import type { ObservedCron } from "./observed-cron.ts";
+
+/** It is stored on imports. The URL is left out: a registry's digest names the content wherever it is, and any other digest covers the URL. */
+export function selectionOf({ metadata, spec }: DataImportCron["spec"]["template"]): string {
+  const { registry } = spec.source ?? {};
+  const overrides = WORKER_ANNOTATIONS.filter(({ affectsDisk }) => affectsDisk).map(
+    ({ key }) => [key, metadata?.annotations?.[ANNOTATIONS[key]]] as const,
+  );
+  return fingerprint({
+    layer: registry?.layer,
+    architecture: registry?.platform?.architecture,
+    archive: spec.contentType === "archive",
+    ...Object.fromEntries(overrides),
+  });
+}
+
+export function holdsOtherDisk(observed: ObservedCron, one: CronImport): boolean {
+  const wanted = selectionOf(observed.cron.spec.template);
+  return (knownSelection(observed, one) ?? wanted) !== wanted;
+}
+
+/** A PVC or snapshot that CDI or an earlier release left without its DataVolume counts as made from the current template. */
+export function recordSelection(list: ActionList, observed: ObservedCron, one: CronImport): void {
+  if (knownSelection(observed, one) !== undefined) return;
+  for (const object of objectsOf(one))
+    list.annotate(object, { [ANNOTATIONS.selection]: selectionOf(observed.cron.spec.template) });
+}
+
+function knownSelection(observed: ObservedCron, one: CronImport): string | undefined {
+  const recorded = objectsOf(one).flatMap((object) => annotationsOf(object)[ANNOTATIONS.selection] ?? []);
+  if (recorded.length > 0 || one.dataVolume === undefined) return recorded[0];
+  // A user may have corrected the annotations of a DataVolume that this template made.
+  const isOurs = annotationsOf(one.dataVolume)[ANNOTATIONS.requestHash] === templateHash(observed);
+  return selectionOf(isOurs ? observed.cron.spec.template : one.dataVolume);
+}
+
+export function templateHash({ cron }: ObservedCron): string {
+  const { template, serviceAccountName } = cron.spec;
+  return fingerprint([template.spec, template.metadata?.labels, template.metadata?.annotations, serviceAccountName]);
+}
