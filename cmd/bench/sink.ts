@@ -11,7 +11,7 @@ import { deviceFolder } from "../../importer/system/kernel.ts";
 import { absolutePath } from "../../importer/system/os-path.ts";
 import { NULL_TARGET } from "../../importer/targets/null.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";
-import { partialPath } from "../../importer/targets/partial-file.ts";
+import { partialPath } from "../../importer/targets/file/partial-file.ts";
 import { isSameStorage } from "../../importer/system/same-storage.ts";
 import { digestContent } from "./content-digest.ts";
 

@@ -21,7 +21,7 @@ import { checkFulfilled, checkNeed } from "../io/drive-parser.ts";
 import { errnoName, Interrupted, toTargetError } from "../errors.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { StreamWindow } from "../io/stream-window.ts";
-import { refusalOf } from "../targets/refused-attributes.ts";
+import { refusalOf } from "../targets/file/refused-attributes.ts";
 import { WRITE_BEHIND_WINDOW } from "../targets/write-behind.ts";
 import { bytesOf, namesOf } from "./entry-path.ts";
 import { FileWriter } from "./file-writer.ts";

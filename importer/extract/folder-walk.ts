@@ -7,7 +7,7 @@
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { errnoName, toTargetError } from "../errors.ts";
-import { refusalOf } from "../targets/refused-attributes.ts";
+import { refusalOf } from "../targets/file/refused-attributes.ts";
 import { bytesOf } from "./entry-path.ts";
 import { HeldFolder } from "./held-folder.ts";
 import type { Attributes } from "./held-folder.ts";

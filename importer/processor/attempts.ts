@@ -4,7 +4,7 @@
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { DataProcessor } from "./data-processor.ts";
-import { reopenWhenStable } from "./reopen-when-stable.ts";
+import { reopenWhenStable } from "../sources/reopen-when-stable.ts";
 import type { Report } from "./report.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { SourceError } from "../errors.ts";

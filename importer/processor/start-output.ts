@@ -10,7 +10,7 @@ import type { JobPool } from "../engine/threads/job-pool.ts";
 import { openJobPool } from "../engine/threads/open-job-pool.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { EarlyFlush } from "../targets/early-flush.ts";
-import { oldSignatureWarnings } from "../targets/old-signatures.ts";
+import { oldSignatureWarnings } from "../targets/device/old-signatures.ts";
 import { resumeKey } from "./resume.ts";
 import type { Context, Input, Output, StateOf } from "./state.ts";
 import { checkWarnings } from "./warnings.ts";

@@ -9,7 +9,7 @@ import type { SourceLocation } from "../http/request/source-location.ts";
 import { pause, systemClock } from "../http/timing/clock.ts";
 import type { Source } from "../sources/source.ts";
 import { trace } from "../system/trace.ts";
-import { reopenWhenStable, STABLE_MS } from "./reopen-when-stable.ts";
+import { reopenWhenStable, STABLE_MS } from "../sources/reopen-when-stable.ts";
 import { givesSameDisk } from "./same-disk.ts";
 import type { Before, Context } from "./state.ts";
 

@@ -8,10 +8,10 @@ import path from "node:path";
 import { errnoName, toTargetError, UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { absolutePath, osPath, realPath } from "../system/os-path.ts";
-import { refuseMissingDevice } from "./file-path-checks.ts";
-import { openFileTarget, targetExists } from "./file.ts";
+import { refuseMissingDevice } from "./file/file-path-checks.ts";
+import { openFileTarget, targetExists } from "./file/file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
-import { openBlockDevice } from "./open-device.ts";
+import { openBlockDevice } from "./device/open-device.ts";
 import { Qcow2Target } from "./qcow2/qcow2.ts";
 import type { Preallocation, Target } from "./target.ts";
 

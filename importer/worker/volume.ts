@@ -12,7 +12,7 @@ import { errnoName, SourceError, TargetError, toTargetError } from "../errors.ts
 import { deviceSize, loadKernel } from "../system/kernel.ts";
 import type { Volume } from "../contract/target-size.ts";
 import { removeCheckpoint } from "../targets/checkpoint-store.ts";
-import { checkpointPath, partialPath, removeLeftover } from "../targets/partial-file.ts";
+import { checkpointPath, partialPath, removeLeftover } from "../targets/file/partial-file.ts";
 import { TEMPORARY_NAME } from "../io/temporary-file.ts";
 import { commitRemovals, filesystemSpace, freeSpace, waitForSpace } from "./free-space.ts";
 import { DISK_NAME } from "./paths.ts";

@@ -8,7 +8,7 @@ import path from "node:path";
 import { it } from "node:test";
 import { convert } from "../../importer/index.ts";
 import type { Progress } from "../../importer/index.ts";
-import { checkpointPath } from "../../importer/targets/partial-file.ts";
+import { checkpointPath } from "../../importer/targets/file/partial-file.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildStreamOptimized } from "../support/builders/vmdk.ts";
 import {

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { workerIdentity } from "../../importer/contract/transfer.ts";
-import { partialPath } from "../../importer/targets/partial-file.ts";
+import { partialPath } from "../../importer/targets/file/partial-file.ts";
 import { noise } from "../support/builders/noise.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { makeSparseDisk } from "../support/builders/sparse-disk.ts";

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { partialPath } from "../../importer/targets/partial-file.ts";
+import { partialPath } from "../../importer/targets/file/partial-file.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildVmArtifact, ociArchive } from "../support/builders/container-image.ts";
 import { buildQcow2, dataFirst } from "../support/builders/qcow2.ts";

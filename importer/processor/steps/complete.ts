@@ -6,7 +6,7 @@ import type { Firmware } from "../../../formats/firmware.ts";
 import { readFirmware } from "../../../formats/firmware.ts";
 import { Counters } from "../../engine/threads/counters.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
-import { oldSignatureWarnings } from "../../targets/old-signatures.ts";
+import { oldSignatureWarnings } from "../../targets/device/old-signatures.ts";
 import type { Target } from "../../targets/target.ts";
 import { digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";

@@ -14,7 +14,7 @@ import { storageFolders } from "../../extract/storage-folders.ts";
 import { packTree, walkTree } from "./pack-tree.ts";
 import { encodeSparse, errorFrame } from "../../io/sparse-stream.ts";
 import { sparseChunks } from "../../sources/sparse-chunks.ts";
-import { partialPath } from "../../targets/partial-file.ts";
+import { partialPath } from "../../targets/file/partial-file.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
 export interface CloneManifest {

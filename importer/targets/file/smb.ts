@@ -2,8 +2,8 @@
  * Where a file on SMB differs from a local one.
  */
 import fs from "node:fs";
-import type { Kernel } from "../system/kernel.ts";
-import { osPath } from "../system/os-path.ts";
+import type { Kernel } from "../../system/kernel.ts";
+import { osPath } from "../../system/os-path.ts";
 
 const DOS_ATTRIBUTES = "user.cifs.dosattrib";
 const HIDDEN = 0x02;

@@ -2,9 +2,9 @@
  * Gives a finished file its mode, or the whole access rights of the file that it replaces.
  */
 import fs from "node:fs";
-import type { Warning } from "../../formats/disk-format.ts";
-import type { Kernel } from "../system/kernel.ts";
-import { osPath } from "../system/os-path.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
+import type { Kernel } from "../../system/kernel.ts";
+import { osPath } from "../../system/os-path.ts";
 import { aclForOwner, aclOfMode, POSIX_ACL } from "./posix-acl.ts";
 import type { Owner } from "./posix-acl.ts";
 import { refusalOf } from "./refused-attributes.ts";

@@ -2,10 +2,10 @@
  * What a new disk means for the partition tables of its device: the old backup GPT, and the kernel's copy.
  */
 import fs from "node:fs";
-import type { Warning } from "../../formats/disk-format.ts";
-import { readGptHeader, readPartitionTable, SECTOR_SIZES } from "../../formats/partition-table.ts";
-import { deviceFolder } from "../system/kernel.ts";
-import type { Kernel } from "../system/kernel.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
+import { readGptHeader, readPartitionTable, SECTOR_SIZES } from "../../../formats/partition-table.ts";
+import { deviceFolder } from "../../system/kernel.ts";
+import type { Kernel } from "../../system/kernel.ts";
 import { partitionsOf } from "./device-use.ts";
 
 export const MAX_SECTOR_SIZE = Math.max(...SECTOR_SIZES);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { poolZeroesChunks } from "../../../importer/targets/thin-pool.ts";
+import { poolZeroesChunks } from "../../../../importer/targets/device/thin-pool.ts";
 
 const THIN = "0 65536 thin 254:2 1";
 const POOL = "0 81920 thin-pool 254:0 254:1 128 0";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { describe, it } from "node:test";
-import { loadKernel } from "../../../importer/system/kernel.ts";
-import { openTarget } from "../../../importer/targets/open-target.ts";
-import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
-import { requireRoot, requireTools } from "../../support/tools.ts";
+import { loadKernel } from "../../../../importer/system/kernel.ts";
+import { openTarget } from "../../../../importer/targets/open-target.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
+import { requireRoot, requireTools } from "../../../support/tools.ts";
 
 /** Replaces a file that `script` has prepared. User 1001 has the group 1001, and is also in 2000. */
 function replace(script: string, user = 0, kernelCalls = true) {

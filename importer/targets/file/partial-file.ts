@@ -8,11 +8,11 @@
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { errnoName, TargetError, toTargetError } from "../errors.ts";
-import { isUnsupported } from "../system/kernel.ts";
-import type { Kernel } from "../system/kernel.ts";
-import { osPath } from "../system/os-path.ts";
-import { isOwnFile } from "./own-file.ts";
+import { errnoName, TargetError, toTargetError } from "../../errors.ts";
+import { isUnsupported } from "../../system/kernel.ts";
+import type { Kernel } from "../../system/kernel.ts";
+import { osPath } from "../../system/os-path.ts";
+import { isOwnFile } from "../own-file.ts";
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
 

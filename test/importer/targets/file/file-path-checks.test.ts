@@ -3,10 +3,10 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { refuseMissingDevice } from "../../../importer/targets/file-path-checks.ts";
-import { openTarget } from "../../../importer/targets/open-target.ts";
-import { unmount, withFolder } from "../../support/system/loop-device.ts";
-import { requireRoot, requireTools } from "../../support/tools.ts";
+import { refuseMissingDevice } from "../../../../importer/targets/file/file-path-checks.ts";
+import { openTarget } from "../../../../importer/targets/open-target.ts";
+import { unmount, withFolder } from "../../../support/system/loop-device.ts";
+import { requireRoot, requireTools } from "../../../support/tools.ts";
 
 describe("a file target's path", () => {
   it("is rejected in /dev, also through a symlink, but not in /dev/shm", async () => {

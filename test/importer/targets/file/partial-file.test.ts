@@ -5,17 +5,17 @@ import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { loadKernel } from "../../../importer/system/kernel.ts";
-import { openTarget } from "../../../importer/targets/open-target.ts";
-import { createPartial, leadsTo, partialPath } from "../../../importer/targets/partial-file.ts";
-import { writeDisk } from "../../suites/target.ts";
-import { withFolder } from "../../support/system/loop-device.ts";
+import { loadKernel } from "../../../../importer/system/kernel.ts";
+import { openTarget } from "../../../../importer/targets/open-target.ts";
+import { createPartial, leadsTo, partialPath } from "../../../../importer/targets/file/partial-file.ts";
+import { writeDisk } from "../../../suites/target.ts";
+import { withFolder } from "../../../support/system/loop-device.ts";
 
 const kernel = loadKernel();
 
 /** Starts a process that opens `name` as its target and then waits. */
 async function startWriter(name: string, kernelCalls: boolean): Promise<ChildProcess> {
-  const module = new URL("../../../importer/targets/open-target.ts", import.meta.url).href;
+  const module = new URL("../../../../importer/targets/open-target.ts", import.meta.url).href;
   const script = `
     const { openTarget } = await import(${JSON.stringify(module)});
     openTarget(${JSON.stringify(name)}, { kernelCalls: ${kernelCalls} }).begin(4096);

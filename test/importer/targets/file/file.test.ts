@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { openTarget } from "../../../importer/targets/open-target.ts";
-import type { TargetOptions } from "../../../importer/targets/open-target.ts";
-import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../suites/target.ts";
-import { withExt2, withExt4, withFolder, withRamfs, withTmpfs } from "../../support/system/loop-device.ts";
-import { requireLoopDevices, requireRoot, requireTools } from "../../support/tools.ts";
+import { openTarget } from "../../../../importer/targets/open-target.ts";
+import type { TargetOptions } from "../../../../importer/targets/open-target.ts";
+import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../../suites/target.ts";
+import { withExt2, withExt4, withFolder, withRamfs, withTmpfs } from "../../../support/system/loop-device.ts";
+import { requireLoopDevices, requireRoot, requireTools } from "../../../support/tools.ts";
 
 const MIB = 1024 * 1024;
 const skipMounts = requireRoot() || requireTools("mount", "umount");

@@ -2,11 +2,11 @@
  * Looks for data in a device's holes. It reads past the page cache, which may hold zeros of a chunk that was mapped since.
  */
 import fs from "node:fs";
-import { alignDown, alignUp, isZero, MIB } from "../../formats/bytes.ts";
-import { alignedBuffer } from "../system/direct-io.ts";
-import { PAGE } from "../system/page-aligned.ts";
-import { piecesOf } from "./range-set.ts";
-import type { Range } from "./range-set.ts";
+import { alignDown, alignUp, isZero, MIB } from "../../../formats/bytes.ts";
+import { alignedBuffer } from "../../system/direct-io.ts";
+import { PAGE } from "../../system/page-aligned.ts";
+import { piecesOf } from "../range-set.ts";
+import type { Range } from "../range-set.ts";
 
 /** The size of Node.js's thread pool. */
 const READS_IN_FLIGHT = 4;

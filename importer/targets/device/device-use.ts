@@ -4,7 +4,7 @@
  * The exclusive open is the authoritative check; this only names the user.
  */
 import fs from "node:fs";
-import { deviceFolder, deviceNumber } from "../system/kernel.ts";
+import { deviceFolder, deviceNumber } from "../../system/kernel.ts";
 
 /**
  * Returns a phrase such as `mounted at /data`, or undefined if no use is found.

@@ -3,8 +3,8 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { TargetError, UsageError } from "../errors.ts";
-import { absolutePath, osPath, realPath } from "../system/os-path.ts";
+import { TargetError, UsageError } from "../../errors.ts";
+import { absolutePath, osPath, realPath } from "../../system/os-path.ts";
 
 const O_PATH = 0o10000000; // asm-generic/fcntl.h
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { performance } from "node:perf_hooks";
 import { describe, it } from "node:test";
-import { MIB } from "../../../formats/bytes.ts";
-import { DeviceZeroing } from "../../../importer/targets/device-zeroing.ts";
+import { MIB } from "../../../../formats/bytes.ts";
+import { DeviceZeroing } from "../../../../importer/targets/device/device-zeroing.ts";
 
 /** Requests are logged in MiB. */
 function deviceWith(commands, found) {

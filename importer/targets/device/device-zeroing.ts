@@ -6,11 +6,11 @@
  * encryption may show data in them.
  */
 import { performance } from "node:perf_hooks";
-import { MIB } from "../../formats/bytes.ts";
-import { piecesOf } from "./range-set.ts";
-import type { Range } from "./range-set.ts";
-import { BOOT_AREA } from "./target.ts";
-import { MAX_COMMAND_LENGTH } from "./zero-commands.ts";
+import { MIB } from "../../../formats/bytes.ts";
+import { piecesOf } from "../range-set.ts";
+import type { Range } from "../range-set.ts";
+import { BOOT_AREA } from "../target.ts";
+import { MAX_COMMAND_LENGTH } from "../zero-commands.ts";
 
 /** The kernel runs a device's zeroing commands one at a time, while writes overlap. So shorter ranges are written. */
 const MIN_COMMAND_LENGTH = MIB;

@@ -2,15 +2,15 @@
  * Opens a block device exclusively, or says what prevents that.
  */
 import fs from "node:fs";
-import { errnoName, TargetError, toTargetError } from "../errors.ts";
-import { canUseDirectIo } from "../system/direct-io.ts";
-import { deviceNumber } from "../system/kernel.ts";
-import { osPath } from "../system/os-path.ts";
+import { errnoName, TargetError, toTargetError } from "../../errors.ts";
+import { canUseDirectIo } from "../../system/direct-io.ts";
+import { deviceNumber } from "../../system/kernel.ts";
+import { osPath } from "../../system/os-path.ts";
 import { BlockDeviceTarget } from "./block-device.ts";
 import type { BlockDeviceOptions } from "./block-device.ts";
 import { deviceUse } from "./device-use.ts";
-import { lockTarget } from "./target-locks.ts";
-import type { Target } from "./target.ts";
+import { lockTarget } from "../target-locks.ts";
+import type { Target } from "../target.ts";
 import { poolZeroesChunks } from "./thin-pool.ts";
 
 const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import { openTarget } from "../../../importer/targets/open-target.ts";
-import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../suites/target.ts";
-import { withExt4, withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
-import { requireLoopDevices, requireTools } from "../../support/tools.ts";
+import { openTarget } from "../../../../importer/targets/open-target.ts";
+import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../../suites/target.ts";
+import { withExt4, withFolder, withLoopDevice } from "../../../support/system/loop-device.ts";
+import { requireLoopDevices, requireTools } from "../../../support/tools.ts";
 
 const MIB = 1024 * 1024;
 const skip = requireLoopDevices();
@@ -185,7 +185,7 @@ describe("block device target in use", { skip: skipMounts }, () => {
 
   it("names the device's owner if permission is denied", async () => {
     await withLoopDevice({ size: DISK_SIZE }, (device) => {
-      const module = new URL("../../../importer/targets/open-target.ts", import.meta.url).href;
+      const module = new URL("../../../../importer/targets/open-target.ts", import.meta.url).href;
       const script = `
         const { openTarget } = await import(${JSON.stringify(module)});
         process.setegid(65534); process.seteuid(65534);
@@ -201,8 +201,8 @@ describe("block device target in use", { skip: skipMounts }, () => {
 function traceWrites(device: string, log: string): (readonly [length: number, offset: number])[] {
   const moduleOf = (name: string): string => JSON.stringify(new URL(name, import.meta.url).href);
   const script = `
-    const { openTarget } = await import(${moduleOf("../../../importer/targets/open-target.ts")});
-    const { writeDisk } = await import(${moduleOf("../../suites/target.ts")});
+    const { openTarget } = await import(${moduleOf("../../../../importer/targets/open-target.ts")});
+    const { writeDisk } = await import(${moduleOf("../../../suites/target.ts")});
     await writeDisk(openTarget(${JSON.stringify(device)}, { kernelCalls: false }));`;
   const args = ["-f", "-qq", "-e", "trace=pwrite64", "-s", "0", "-P", device, "-o", log, process.execPath];
   execFileSync("strace", [...args, "--no-warnings", "--input-type=module", "-e", script]);

@@ -3,13 +3,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { Readable } from "node:stream";
 import { describe, it } from "node:test";
-import { MIB } from "../../../formats/bytes.ts";
-import { convert } from "../../../importer/index.ts";
-import type { ConvertOptions } from "../../../importer/index.ts";
-import { openTarget } from "../../../importer/targets/open-target.ts";
-import { partitionedDisk } from "../../support/builders/partitioned-disk.ts";
-import { addPartition, withLoopDevice } from "../../support/system/loop-device.ts";
-import { requireLoopDevices, requireTools } from "../../support/tools.ts";
+import { MIB } from "../../../../formats/bytes.ts";
+import { convert } from "../../../../importer/index.ts";
+import type { ConvertOptions } from "../../../../importer/index.ts";
+import { openTarget } from "../../../../importer/targets/open-target.ts";
+import { partitionedDisk } from "../../../support/builders/partitioned-disk.ts";
+import { addPartition, withLoopDevice } from "../../../support/system/loop-device.ts";
+import { requireLoopDevices, requireTools } from "../../../support/tools.ts";
 
 const SIZE = 12 * MIB;
 

@@ -2,7 +2,7 @@
  * Reopens a source for another attempt. A remote file that is still being written would give half a disk, so it waits for that.
  */
 import { SourceError } from "../errors.ts";
-import type { Source } from "../sources/source.ts";
+import type { Source } from "./source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { trace } from "../system/trace.ts";
 

@@ -1,7 +1,7 @@
 /**
  * On SMB and FAT the mount decides owner and mode, and attempts to set attributes fail.
  */
-import { errnoName } from "../errors.ts";
+import { errnoName } from "../../errors.ts";
 
 const REFUSALS = ["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"];
 
