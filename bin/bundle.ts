@@ -16,7 +16,6 @@ const HOME = path.dirname(import.meta.dirname);
 /** The programs of cmd/, each with the run whose code is cached. A module that is imported late still runs late. */
 const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
   decant: convertSample,
-  converter: convertSample,
   importer: () => ["--help"],
   "size-detection": () => [],
 };
@@ -26,8 +25,6 @@ const THREADS = ["importer/engine/threads/worker-thread.ts", "importer/worker/ce
 
 /** Bundled with all that they need: every command loads commander, and the others import `node:http` (used-exports.ts). */
 const BUNDLED = new Set(["commander", "node-fetch", "http-proxy-agent"]);
-
-const MODULE_KEY = /^(var \w+ = __esm\(\{\s+(?:async )?)"[^"]*"/gm;
 
 const REQUIRED = "required-package";
 
@@ -91,8 +88,7 @@ async function bundleProgram(name: string, training: (scratch: string) => string
     define: { "import.meta": "importMeta" },
     plugins: [usedExports, packages("require")],
   });
-  // esbuild keys each module's function by its path, and V8 would make a hidden class for every key, which takes 5 ms.
-  const code = (outputFiles[0]?.text ?? "").replace(/^#!.*/, "").replace(MODULE_KEY, "$1init");
+  const code = (outputFiles[0]?.text ?? "").replace(/^#!.*/, "");
   // ASCII takes half the memory. What is not, is in comments and regular expressions.
   const ascii = code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
   fs.mkdirSync(made, { recursive: true });

@@ -13,9 +13,6 @@ const HOME = path.dirname(import.meta.dirname);
 
 const BUILTIN = new RegExp(`^(?:node:)?(?:${builtinModules.join("|").replaceAll("/", "\\/")})$`);
 
-/** Functions whose module is loaded by their first call, which saves most conversions 5 ms. */
-const LOADED_ON_CALL = new Set(["createHash", "createCipheriv", "randomBytes", "randomUUID"]);
-
 /** A namespace for each way to ask: who requires a module gets it as it is. */
 const IMPORTED = "imported-builtin";
 const REQUIRED = "required-builtin";
@@ -38,13 +35,9 @@ export const usedExports: Plugin = {
 
 /** A module of the same exports, of which esbuild leaves out those that nobody imports. */
 function moduleOf(name: string): string {
-  const valueOf = (key: string): string =>
-    name === "node:crypto" && LOADED_ON_CALL.has(key)
-      ? `(...args) => ${taken(name)}.${key}(...args)`
-      : `/* @__PURE__ */ (() => ${taken(name)}.${key})()`;
   const constants = Object.keys(process.getBuiltinModule(name) ?? {})
     .filter((key) => key !== "default")
-    .map((key) => `export const ${key} = ${valueOf(key)};`);
+    .map((key) => `export const ${key} = /* @__PURE__ */ (() => ${taken(name)}.${key})();`);
   return [`export default /* @__PURE__ */ (() => ${taken(name)})();`, ...constants].join("\n");
 }
 

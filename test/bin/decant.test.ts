@@ -78,12 +78,6 @@ describe("bin/decant", () => {
     assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/importer.cjs");
   });
 
-  it("runs convert from its own program, except under the importer's name", async () => {
-    assert.equal(await entryOf(at(EARLIER, BUILT), "decant", "convert"), "dist/converter.cjs");
-    assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer", "convert"), "dist/importer.cjs");
-    assert.equal(await entryOf(at(EARLIER, SOURCES), "decant", "convert"), "cmd/converter.ts");
-  });
-
   it("runs the sources when there is no dist/", async () => {
     assert.equal(await entryOf(at(EARLIER, SOURCES)), "cmd/decant.ts");
     assert.equal(await entryOf(at(EARLIER, SOURCES), "cdi-importer"), "cmd/importer.ts");

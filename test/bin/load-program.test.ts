@@ -7,7 +7,7 @@ import { compileProgram } from "../../bin/load-program.ts";
 import { ROOT } from "../support/process/run-decant.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
-const [BUNDLE, CONVERTER] = ["decant", "converter"].map((name) => path.join(ROOT, `dist/${name}.bundle.js`));
+const BUNDLE = path.join(ROOT, "dist/decant.bundle.js");
 
 /** Runs `dist/decant.cjs --version` in a copy whose files are replaced as given. */
 async function runWith(files: Record<string, string>) {
@@ -22,7 +22,7 @@ async function runWith(files: Record<string, string>) {
 
 describe("a bundled program", () => {
   it("has a code cache that V8 accepts", () => {
-    for (const bundle of [BUNDLE, CONVERTER]) assert.equal(compileProgram(bundle).cachedDataRejected, false);
+    assert.equal(compileProgram(BUNDLE).cachedDataRejected, false);
   });
 
   it("runs without a code cache, and with one that V8 rejects", async () => {

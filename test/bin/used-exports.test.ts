@@ -37,10 +37,4 @@ describe("the usedExports esbuild plugin", () => {
       console.log(read === fs.readFileSync, os.tmpdir === process.getBuiltinModule("os").tmpdir, require("fs") === fs);`;
     assert.equal(await printed(program, [usedExports]), "true true true");
   });
-
-  it("load node:crypto only when createHash is called", async () => {
-    const loaded = `console.log(process.moduleLoadList.includes("NativeModule crypto"));`;
-    const program = `import { createHash } from "node:crypto"; ${loaded} console.log(createHash("md5").digest("hex"));`;
-    assert.equal(await printed(program, [usedExports]), "false\nd41d8cd98f00b204e9800998ecf8427e");
-  });
 });
