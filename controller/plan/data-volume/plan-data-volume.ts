@@ -30,34 +30,30 @@ import { planTarget } from "./target/target.ts";
 import { planUpload } from "./upload/plan-upload.ts";
 import { planWorker } from "./worker/plan-worker.ts";
 
-/** Each step sees the effects of the earlier ones. */
-const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
-  copyPrimeEvents,
-  removeUnpermittedObjects,
-  recordGrantUse,
-  repairAnnotations,
-  dropCopiedState,
-  planTarget,
-  // After planTarget, whose refusal later steps must see.
-  reportStalledObjects,
-  passImmediateBinding,
-  planFill,
-  reportMissingVolume,
-  planHandover,
-  planCloneEnd,
-  // Again, so that the grant has ended before the status says that the clone has.
-  recordGrantUse,
-  markRecordedState,
-  untrackTarget,
-  planStatus,
-  removeTemporaryObjects,
-  planSizeDetection,
-  endBinding,
-  releaseFromCdi,
-  recordFinishedDisk,
-  removeMeasuringPod,
-  planExpansion,
-];
+/** Each step sees the effects of the earlier ones, so both the stages and their steps run in this order. */
+const STAGES: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void)[]>> = {
+  // A prime's events are copied before a lost permission removes the prime.
+  permission: [copyPrimeEvents, removeUnpermittedObjects, recordGrantUse],
+  repair: [repairAnnotations, dropCopiedState],
+  // A refusal by planTarget takes precedence over a stalled object.
+  target: [planTarget, reportStalledObjects, passImmediateBinding],
+  fill: [planFill, reportMissingVolume],
+  // The grant is recorded again, so that it has ended before the status says that the clone has.
+  handover: [planHandover, planCloneEnd, recordGrantUse, markRecordedState, untrackTarget],
+  status: [planStatus],
+  // These act on the new status. They also start and end the helper pods that measure or expand a disk.
+  cleanup: [
+    removeTemporaryObjects,
+    planSizeDetection,
+    endBinding,
+    releaseFromCdi,
+    recordFinishedDisk,
+    removeMeasuringPod,
+    planExpansion,
+  ],
+};
+
+const STEPS = Object.values(STAGES).flat();
 
 /** Kinds whose rejected changes the steps handle themselves. */
 const HANDLED_KINDS = ["PersistentVolume", "ConfigMap", "VolumeCloneSource", "VolumeSnapshotContent"];
