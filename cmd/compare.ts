@@ -5,14 +5,7 @@ import type { Command } from "commander";
 import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
-import {
-  followDirOption,
-  followOption,
-  forceShareOption,
-  joinOption,
-  memoryLimitOption,
-  noJoinOption,
-} from "./options/image-options.ts";
+import { addFileOptions, forceShareOption, memoryLimitOption } from "./options/image-options.ts";
 import { adviceFor } from "./options/other-tools.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
@@ -36,11 +29,8 @@ Exit codes:
 export function define(io: CommandIo): Command {
   const command = newCommand("compare", "Compares the decoded contents of two images.", HELP, io)
     .argument("<a>", "an image, or - for standard input")
-    .argument("<b>", "another")
-    .addOption(followOption())
-    .addOption(followDirOption())
-    .addOption(joinOption())
-    .addOption(noJoinOption())
+    .argument("<b>", "another");
+  addFileOptions(command)
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")

@@ -15,15 +15,12 @@ import { addConnectionOptions, libraryOptions, printWarnings } from "./options/c
 import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import {
+  addFileOptions,
   exitCodesHelp,
-  followDirOption,
-  followOption,
   forceShareOption,
   formatOption,
-  joinOption,
   memberOption,
   memoryLimitOption,
-  noJoinOption,
   snapshotOption,
   threadsOption,
 } from "./options/image-options.ts";
@@ -77,11 +74,8 @@ export function define(io: CommandIo): Command {
     .addOption(memberOption())
     .option("--all-disks", "convert every disk of an OVA, an OVF or a vi:// VM; the target is a directory")
     .addOption(snapshotOption())
-    .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one")
-    .addOption(followOption())
-    .addOption(followDirOption())
-    .addOption(joinOption())
-    .addOption(noJoinOption())
+    .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one");
+  addFileOptions(command)
     .option(
       "--overlay <source>",
       "apply a qcow2 overlay, such as an incremental backup; repeat it for several, oldest first",

@@ -11,17 +11,12 @@ import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions } from "./options/connection-options.ts";
 import {
+  addChoiceOptions,
+  addFileOptions,
   exitCodesHelp,
-  followDirOption,
-  followOption,
   forceShareOption,
-  formatOption,
-  joinOption,
-  memberOption,
   memoryLimitOption,
-  noJoinOption,
   outputOption,
-  snapshotOption,
 } from "./options/image-options.ts";
 import { showBytes } from "./output/units.ts";
 
@@ -34,15 +29,11 @@ For a VM or an OVA, it lists the disks. An image that convert would refuse is de
 ${exitCodesHelp()}`;
 
 export function define(io: CommandIo): Command {
-  const command = newCommand("inspect", "Shows an image's format, size and features.", HELP, io)
-    .argument("<source>", "image to read, or - for standard input")
-    .addOption(formatOption())
-    .addOption(memberOption())
-    .addOption(snapshotOption())
-    .addOption(followOption())
-    .addOption(followDirOption())
-    .addOption(joinOption())
-    .addOption(noJoinOption())
+  const command = newCommand("inspect", "Shows an image's format, size and features.", HELP, io).argument(
+    "<source>",
+    "image to read, or - for standard input",
+  );
+  addFileOptions(addChoiceOptions(command))
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption())

@@ -14,17 +14,12 @@ import { addConnectionOptions, libraryOptions, printWarnings } from "./options/c
 import { drawMap } from "./output/draw-map.ts";
 import { checkOutputFile, writeOutputFile } from "./output/output-file.ts";
 import {
+  addChoiceOptions,
+  addFileOptions,
   exitCodesHelp,
-  followDirOption,
-  followOption,
   forceShareOption,
-  formatOption,
-  joinOption,
-  memberOption,
   memoryLimitOption,
-  noJoinOption,
   outputOption,
-  snapshotOption,
 } from "./options/image-options.ts";
 
 const HELP = `Without --json or --svg, prints a table of the ranges that hold data. A compressed image or compressed
@@ -40,14 +35,8 @@ export function define(io: CommandIo): Command {
   const command = newCommand("map", "Lists the disk's allocated extents.", HELP, io)
     .argument("<source>", "image to read, or - for standard input")
     .option("--json", "print what `qemu-img map --output=json` prints")
-    .option("--svg <file>", "write the map as an SVG image")
-    .addOption(formatOption())
-    .addOption(memberOption())
-    .addOption(snapshotOption())
-    .addOption(followOption())
-    .addOption(followDirOption())
-    .addOption(joinOption())
-    .addOption(noJoinOption())
+    .option("--svg <file>", "write the map as an SVG image");
+  addFileOptions(addChoiceOptions(command))
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption());

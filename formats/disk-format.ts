@@ -6,6 +6,7 @@
  * an array. Host offsets are positions in the image file; virtual offsets (plain `offset`) are positions on the guest's
  * disk. All are in bytes, and ranges are half open.
  */
+import type { Remedy } from "./remedy.ts";
 import type { WarningCode } from "./warning-codes.ts";
 
 /** How many bytes at the start and at the end of a file are used to detect its format. */
@@ -73,10 +74,12 @@ export type Extent = {
   | { readonly kind: "data"; readonly offset: number; readonly length: number; readonly stored: Stored }
 );
 
-/** An irregularity that occurs in real images. It is always reported, and is an error with --strict. */
+/** An irregularity that occurs in real images. It is always reported, and is an error in strict mode. */
 export interface Warning {
   readonly code: WarningCode;
   readonly message: string;
+  /** Continues the message, for the audiences that can follow it. */
+  readonly advice?: Remedy | undefined;
 }
 
 /** As qemu-img names them. */

@@ -23,11 +23,15 @@ const override = (name: string): Choice =>
     upload: `decant upload --${name} or the annotation decant.dev/${name}`,
   });
 
+const UNWRITTEN_IS_ZERO = "the annotation decant.dev/unwritten-is-zero=true on the StorageClass";
+
 /** What each audience calls a setting, if it has one. */
 export const OPTION = {
   allDisks: { command: "--all-disks", library: "convertAllDisks()" },
+  assumeZero: option("--assume-zero", "assumeZero"),
   cacert: option("--cacert", "cacert", { pod: "certConfigMap" }),
-  cert: { command: "--cert and --key", library: "the options cert and key" },
+  cert: option("--cert", "cert"),
+  certAndKey: { command: "--cert and --key", library: "the options cert and key" },
   checksum: option("--checksum", "checksum"),
   checksumFile: option("--checksum", "checksumFile"),
   digest: option("--digest", "digest"),
@@ -36,18 +40,31 @@ export const OPTION = {
   force: option("--force", "force"),
   forceShare: option("--force-share", "forceShare"),
   format: override("format"),
+  ignoreExcess: option("--ignore-excess", "ignoreExcess"),
+  insecure: option("--insecure", "insecure"),
   insecureRegistry: option("--insecure", "insecure", { pod: "insecureRegistries in the CDI object" }),
   join: option("--join", "join"),
+  key: option("--key", "key"),
   member: override("member"),
   memoryLimit: option("--memory-limit", "memoryLimit"),
   noJoin: option("--no-join", "join: false"),
+  noUnwrap: option("--no-unwrap", "unwrap: false"),
+  overlay: option("--overlay", "overlays"),
   preallocate: option("--preallocate", "preallocate"),
+  qcow2: option("-O qcow2", 'outputFormat: "qcow2"'),
+  reflink: option("--reflink", "reflink"),
   resume: option("--resume", "resume"),
   scratch: option("--scratch", "scratch"),
+  size: option("--size", "size"),
   snapshot: option("--snapshot", "snapshot", { pod: "one final checkpoint" }),
   stallTimeout: option("--stall-timeout", "stallTimeout", { cluster: "the annotation decant.dev/stall-timeout" }),
   strict: option("--strict", "strict"),
   thumbprint: option("--thumbprint", "thumbprint", { pod: "the source's field thumbprint" }),
+  unwrittenIsZero: option("--unwritten-is-zero", "unwrittenIsZero", {
+    cluster: UNWRITTEN_IS_ZERO,
+    upload: UNWRITTEN_IS_ZERO,
+  }),
+  verify: option("--verify", "verify"),
 } as const satisfies Readonly<Record<string, Choice>>;
 
 /** Builds a remedy from a template: advise`Raise ${OPTION.stallTimeout}.` */
@@ -64,6 +81,21 @@ export const SELECT_MEMBER = orUnderCdi(
   advise`Select one with ${OPTION.member}.`,
   "Publish the disk alone, and import that.",
 );
+
+export const MEMBER_SELECTS = advise`, which ${OPTION.member} selects`;
+
+export const KEEP_THIN = orUnderCdi(
+  advise` If unwritten blocks always stay zero on this storage, as in a thin pool with zeroing on, ${OPTION.unwrittenIsZero} keeps new volumes thin.`,
+  "",
+);
+
+/** Warnings or notes as they are shown: each message with its advice for this audience. */
+export function wordWarnings(
+  warnings: readonly { readonly code: string; readonly message: string; readonly advice?: Remedy | undefined }[],
+  to: Audience = "command",
+): { code: string; message: string }[] {
+  return warnings.map(({ code, message, advice }) => ({ code, message: message + (wordRemedy(advice, to) ?? "") }));
+}
 
 /** @returns undefined if this audience cannot follow it */
 export function wordRemedy(remedy: Remedy | undefined, to: Audience): string | undefined {

@@ -8,6 +8,7 @@
 import os from "node:os";
 import { CodedError } from "../formats/errors.ts";
 import type { ErrorDetails, ErrorContext } from "../formats/errors.ts";
+import { wordRemedy } from "../formats/remedy.ts";
 import type { Remedy } from "../formats/remedy.ts";
 
 /**
@@ -81,8 +82,18 @@ export class TargetError extends CodedError<TargetErrorCode> {
 export class UsageError extends CodedError<"USAGE"> {
   override name = "UsageError";
 
-  constructor(message: string, details: ErrorDetails = {}) {
-    super("USAGE", message, details);
+  /** @param message names options as the command does */
+  constructor(message: Remedy, details: ErrorDetails = {}) {
+    super("USAGE", wordRemedy(message, "command") ?? "", details);
+  }
+}
+
+/** Runs a system call on a target. @throws TargetError, or the action's UsageError */
+export function targetCall<T>(doing: string, path: string, action: () => T): T {
+  try {
+    return action();
+  } catch (error) {
+    throw error instanceof UsageError ? error : toTargetError(error, doing, path);
   }
 }
 

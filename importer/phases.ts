@@ -5,15 +5,9 @@
 export type Phase = "Info" | "Transfer" | "Convert" | "Resize" | "Complete";
 
 export const transitions = {
-  Info: {
-    stream: "Transfer",
-    "random-access": "Convert",
-    archive: "Transfer",
-    blank: "Resize",
-    "needs-scratch": "Complete",
-  },
-  Transfer: { "on-target": "Resize", spilled: "Convert", unpacked: "Complete", "needs-scratch": "Complete" },
-  Convert: { converted: "Resize", "needs-scratch": "Complete" },
+  Info: { stream: "Transfer", "random-access": "Convert", archive: "Transfer", blank: "Resize" },
+  Transfer: { "on-target": "Resize", spilled: "Convert", unpacked: "Complete" },
+  Convert: { converted: "Resize" },
   Resize: { resized: "Complete" },
   Complete: {},
 } as const satisfies Record<Phase, Record<string, Phase>>;

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { OPTION } from "../formats/remedy.ts";
 import { fixturesOf } from "./runner/prepare.ts";
 import { tierOf } from "./runner/tiers.ts";
 import { goProgramsNamedIn, listedPrograms } from "./support/servers/go-programs.ts";
@@ -90,6 +91,21 @@ describe("layout", () => {
     const used = sources("test/**/*.test.ts").flatMap((file) => goProgramsNamedIn(read(file)));
     const unused = listedPrograms().filter((name) => !used.includes(name));
     assert.deepEqual(unused, [], list("are listed in test/support/servers/go-programs.ts and used nowhere", unused));
+  });
+
+  it("names the command's flags outside cmd/ only in remedies", () => {
+    const flags = Object.values(OPTION).flatMap(({ command }) => command.match(/--[a-z-]+/g) ?? []);
+    const named = new RegExp(`(?:${flags.join("|")})(?![a-z-])`);
+    // Comments, a remedy's wording for the command, and the flags of other programs.
+    const exempt = /^\s*(?:\/?\*|\/\/)|command: |skopeo |diskutil |gpg |--allow-node-identity/;
+    const naming = sources("{importer,formats}/**/*.ts")
+      .filter((file) => !["formats/remedy.ts", "importer/contract/settings.ts"].includes(file))
+      .filter((file) =>
+        read(file)
+          .split("\n")
+          .some((line) => named.test(line) && !exempt.test(line)),
+      );
+    assert.deepEqual(naming, [], list("name a flag instead of using OPTION", naming));
   });
 });
 

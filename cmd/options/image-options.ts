@@ -2,11 +2,30 @@
  * Options shared by every command that opens an image.
  */
 import { InvalidArgumentError, Option } from "commander";
+import type { Command } from "commander";
 import { diskFormats } from "../../formats/registry.ts";
 import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 import { osPath } from "../../importer/system/os-path.ts";
+
+/** The options that choose a disk in a source. */
+export function addChoiceOptions(command: Command): Command {
+  return command.addOption(formatOption()).addOption(memberOption()).addOption(snapshotOption());
+}
+
+/** The options for the local files that an image consists of. */
+export function addFileOptions(command: Command): Command {
+  return command
+    .option("--follow", "read parent images, VMDK extents, an OVF's disk or numbered pieces from the image's directory")
+    .option(
+      "--follow-dir <dir>",
+      "like --follow, and also allow files in and below this directory; may be repeated",
+      (folder: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), folder],
+    )
+    .option("--join", "join the source with the numbered files after it, whatever they hold")
+    .option("--no-join", "never treat numbered files as pieces of the source");
+}
 
 export function formatOption(): Option {
   const names: readonly string[] = diskFormats.map((format) => format.name);
@@ -29,28 +48,6 @@ export function memberOption(): Option {
 
 export function snapshotOption(): Option {
   return new Option("--snapshot <name>", "the snapshot of a vi:// VM to read: its name, path or ID");
-}
-
-export function followOption(): Option {
-  return new Option(
-    "--follow",
-    "read parent images, VMDK extents, an OVF's disk or numbered pieces from the image's directory",
-  );
-}
-
-export function followDirOption(): Option {
-  return new Option(
-    "--follow-dir <dir>",
-    "like --follow, and also allow files in and below this directory; may be repeated",
-  ).argParser((folder, earlier: readonly string[] | undefined) => [...(earlier ?? []), folder]);
-}
-
-export function joinOption(): Option {
-  return new Option("--join", "join the source with the numbered files after it, whatever they hold");
-}
-
-export function noJoinOption(): Option {
-  return new Option("--no-join", "never treat numbered files as pieces of the source");
 }
 
 export function forceShareOption(): Option {

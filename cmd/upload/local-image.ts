@@ -4,9 +4,12 @@
 import { createHash, randomUUID } from "node:crypto";
 import { FormatError } from "../../formats/errors.ts";
 import { MIB } from "../../formats/bytes.ts";
+import { SELECT_MEMBER } from "../../formats/remedy.ts";
+import { inspectOr } from "../../importer/api/inspect.ts";
+import { errorText } from "../../importer/contract/outcome.ts";
 import type { UploadOptions } from "../../importer/contract/upload-http.ts";
 import { SourceError, UsageError } from "../../importer/errors.ts";
-import { convert, inspect } from "../../importer/index.ts";
+import { convert } from "../../importer/index.ts";
 import type { ImageOptions } from "../../importer/index.ts";
 import { encodeSparse } from "../../importer/io/sparse-stream.ts";
 import type { SparseChunk } from "../../importer/io/sparse-stream.ts";
@@ -65,13 +68,11 @@ export class LocalImage implements Disposable {
   async check(signal: AbortSignal): Promise<void> {
     const { format, member, archive } = this.#flags;
     if (archive) return;
-    const { refused, virtualSize } = await inspect(this.#path, { format, member, signal });
-    if (refused !== null) {
-      const advice = refused.message.includes("one with --member")
-        ? " To unpack a tar of files instead, pass --archive."
-        : "";
-      throw new FormatError(refused.code, refused.message + advice);
-    }
+    const { virtualSize } = await inspectOr(this.#path, { format, member, signal }, (error) => {
+      const hasMembers = [error.advice].flat().includes(SELECT_MEMBER);
+      const advice = hasMembers ? " To unpack a tar of files instead, pass --archive." : "";
+      throw new FormatError(error.code, errorText(error) + advice);
+    });
     this.#virtualSize = virtualSize ?? undefined;
   }
 

@@ -124,7 +124,7 @@ export class MemberChoice {
 
   /** Why `finish` chose its member. */
   get reason(): string {
-    if (this.#rule instanceof MemberByName) return "--member selects it";
+    if (this.#rule instanceof MemberByName) return "it was asked for by name";
     if (this.#ova.hasDescriptor) return "the OVF descriptor names it";
     return this.#count === 1 ? "it is the only file" : `of ${this.#count} files, its content looks most like a disk`;
   }

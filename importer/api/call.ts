@@ -2,6 +2,7 @@
  * What all API functions share: validated options, cancellation, and the opening and cleanup of sources.
  */
 import fs from "node:fs";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { fileURLToPath } from "node:url";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { Warning } from "../../formats/disk-format.ts";
@@ -76,7 +77,7 @@ export class Call {
     this.followDirs = [options.followDir ?? []].flat();
     this.follows = options.follow ?? this.followDirs.length > 0;
     const invalid = this.followDirs.find((folder) => folder === "" || !fs.existsSync(`${folder}/`));
-    if (invalid !== undefined) throw new UsageError(`--follow-dir ${invalid} is not a directory`);
+    if (invalid !== undefined) throw new UsageError(advise`${OPTION.followDir} ${invalid} is not a directory`);
     this.resources = resources;
     this.#target = target;
     // A dependent signal adds no listener to the caller's, which many calls may share.
@@ -115,7 +116,7 @@ export class Call {
     locking: Locking = this.options.forceShare === true ? "share" : "lock",
   ): Promise<Source> {
     if (this.options.snapshot !== undefined && !isVirtualMachine(pending)) {
-      throw new UsageError("--snapshot applies only to vi:// sources", {
+      throw new UsageError(advise`${OPTION.snapshot} applies only to vi:// sources`, {
         remedy: "decant reads only an image's current state; qemu-img convert -l extracts a snapshot.",
       });
     }
@@ -160,7 +161,7 @@ export class Call {
   async #withSiblings(source: Source, join: boolean | undefined, allDisks = false): Promise<Source> {
     const { path, file } = source;
     if (path?.isWellFormed() !== true || file === undefined) {
-      if (join === true) throw new UsageError(`--join needs local files, which ${source.name} is not`);
+      if (join === true) throw new UsageError(advise`${OPTION.join} needs local files, which ${source.name} is not`);
       return source;
     }
     const { resources, follows, followDirs: folders } = this;

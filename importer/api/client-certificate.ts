@@ -1,7 +1,10 @@
 /**
  * Reads the options `cert` and `key`.
  */
+import { advise, OPTION } from "../../formats/remedy.ts";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { MIB } from "../../formats/bytes.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import type { ClientCertificate } from "../http/connection/tls-trust.ts";
 import { readSmallFile } from "./small-file.ts";
@@ -12,27 +15,26 @@ const MAX_PEM_LENGTH = MIB;
 /** @throws UsageError */
 export function readClientCertificate(paths: CommonOptions): ClientCertificate | undefined {
   if (paths.cert === undefined && paths.key === undefined) return undefined;
-  if (paths.cert === undefined) throw new UsageError("--key needs --cert");
-  const cert = readPem("--cert", paths.cert);
-  const key = paths.key === undefined ? cert : readPem("--key", paths.key);
-  // Loaded here, since most conversions do without it.
-  const { createPrivateKey, X509Certificate } = process.getBuiltinModule("node:crypto");
-  const certificate = parsed(() => new X509Certificate(cert), "--cert has no certificate in PEM format");
+  if (paths.cert === undefined) throw new UsageError(advise`${OPTION.key} needs ${OPTION.cert}`);
+  const cert = readPem(OPTION.cert, paths.cert);
+  const key = paths.key === undefined ? cert : readPem(OPTION.key, paths.key);
+  const certificate = parsed(() => new X509Certificate(cert), advise`${OPTION.cert} has no certificate in PEM format`);
   // Without a passphrase OpenSSL may prompt for one.
   const privateKey = parsed(
     () => createPrivateKey({ key, passphrase: "" }),
     "found no unencrypted private key in PEM format",
   );
-  if (!certificate.checkPrivateKey(privateKey)) throw new UsageError("the private key does not belong to --cert");
+  if (!certificate.checkPrivateKey(privateKey))
+    throw new UsageError(advise`the private key does not belong to ${OPTION.cert}`);
   return { cert, key };
 }
 
 /** The path is not shown: it may be curl's FILE:PASSWORD, or the key itself. */
-function readPem(option: string, file: string): string {
-  return parsed(() => readSmallFile(file, MAX_PEM_LENGTH).bytes.toString(), `cannot read the file of ${option}`);
+function readPem(option: Remedy, file: string): string {
+  return parsed(() => readSmallFile(file, MAX_PEM_LENGTH).bytes.toString(), advise`cannot read the file of ${option}`);
 }
 
-function parsed<T>(parse: () => T, message: string): T {
+function parsed<T>(parse: () => T, message: Remedy): T {
   try {
     return parse();
   } catch {

@@ -1,6 +1,7 @@
 /**
  * compare(): whether two images of any format hold the same disk.
  */
+import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
 import { readPieces } from "../engine/disk-reader.ts";
 import { firstDifference } from "../engine/first-difference.ts";
 import { UsageError } from "../errors.ts";
@@ -21,7 +22,7 @@ export async function compare(a: ImageSource, b: ImageSource, options: CompareOp
   const [first, second] = [adoptSource(a, resources), adoptSource(b, resources)];
   const call = new Call(options, COMPARE_RULES, resources);
   if (options.strict === true && options.ignoreExcess === true) {
-    throw new UsageError("--strict and --ignore-excess are mutually exclusive");
+    throw new UsageError(advise`${OPTION.strict} and ${OPTION.ignoreExcess} are mutually exclusive`);
   }
   return await orInterrupted(compareImages(call, first, second, options), call.signal);
 }
@@ -35,7 +36,7 @@ async function compareImages(
   const a = await openImage(call, first);
   const b = await openImage(call, second, false);
   const sizes = [a.virtualSize, b.virtualSize] as const;
-  const warnings = [...call.warnings, ...a.warnings, ...b.warnings];
+  const warnings = wordWarnings([...call.warnings, ...a.warnings, ...b.warnings]);
   if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };
   // Disposal frees the decoders when a difference ends the reading early.
   await using left = interruptible(readPieces(a.image, a.file, call.decoding.decoders), call.signal);

@@ -2,6 +2,7 @@
  * HTTP settings from the options of a call and the environment.
  */
 import fs from "node:fs";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { Environment } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
@@ -40,7 +41,7 @@ export async function checkCertificates({ files = [], folders, insecure }: Trust
       files.includes(entry) ? { files: [entry], folders: [] } : { folders: [entry] },
     );
     if (certificates.length > 0) continue;
-    throw new UsageError(`--cacert ${entry} has no usable certificate`, {
+    throw new UsageError(advise`${OPTION.cacert} ${entry} has no usable certificate`, {
       remedy: "It must hold certificates in PEM or DER format.",
       context: { warnings },
     });
@@ -52,7 +53,7 @@ function trustSettings({ cacert = [], insecure }: CommonOptions): TrustSettings 
   const folders: string[] = [];
   for (const entry of [cacert].flat()) {
     const stat = fs.statSync(entry, { throwIfNoEntry: false });
-    if (stat === undefined) throw new UsageError(`--cacert ${entry} does not exist`);
+    if (stat === undefined) throw new UsageError(advise`${OPTION.cacert} ${entry} does not exist`);
     (stat.isDirectory() ? folders : files).push(entry);
   }
   return { files, folders, insecure: insecure === true };

@@ -5,8 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { performance } from "node:perf_hooks";
 import { FormatError } from "../../formats/errors.ts";
-import { advise, OPTION, wordRemedy } from "../../formats/remedy.ts";
-import { THIN_ADVICE } from "../contract/thin-advice.ts";
+import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
 import { asError, UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import type { Progress } from "../phases.ts";
@@ -14,18 +13,23 @@ import type { ImportEndpoints } from "../processor/attempts.ts";
 import { importOf } from "../processor/overlays/chain-import.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
+import type { Role } from "../processor/role.ts";
 import type { RunOptions } from "../processor/run-options.ts";
 import { piecesAround } from "../sources/pieces-around.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
+import type { TargetOptions } from "../targets/open-target.ts";
+import type { Target } from "../targets/target.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import { Call, nameOf } from "./call.ts";
 import type { PendingSource } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
+import { readChecksumFile } from "./checksum-file.ts";
 import { defaultThreads } from "./defaults.ts";
 import { checkExclusive } from "./exclusive-options.ts";
+import { probeOverlays } from "./overlays.ts";
 import { growthTo } from "./size.ts";
 import { stagesOf } from "./stages.ts";
 import type { ConvertOptions, ConvertResult } from "./types.ts";
@@ -36,7 +40,10 @@ const JOIN_PIECES = advise`If the numbered files beside it are its other pieces,
 const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
 
 /** For a disk that is one of several. */
-export interface ConvertHooks extends Pick<RunOptions, "hold" | "reused"> {
+export interface ConvertHooks {
+  readonly role?: Role;
+  /** Is given each target that is opened, for a role that leaves the commit to the caller. */
+  readonly onTarget?: (target: Target) => void;
   readonly warningsOf?: (source: Source) => Call["warnings"];
 }
 
@@ -44,7 +51,7 @@ export async function convertOne(
   adopt: (resources: Resources) => PendingSource,
   target: string | URL,
   options: ConvertOptions,
-  { warningsOf, ...shared }: ConvertHooks = {},
+  { warningsOf, role, onTarget }: ConvertHooks = {},
 ): Promise<ConvertResult> {
   const started = performance.now();
   await using resources = new Resources();
@@ -53,20 +60,14 @@ export async function convertOne(
   const targetName = nameOf(target);
   const call = new Call(options, CONVERT_RULES, resources, targetName);
   const given = toRunOptions(targetName, options, call);
+  const { checksumFile, overlays: names = [] } = options;
   const listed =
-    options.checksumFile === undefined
-      ? undefined
-      : await (
-          await import("./checksum-file.ts")
-        ).readChecksumFile(options.checksumFile, pending, (options.overlays ?? []).map(nameOf), call);
-  const overlays =
-    options.overlays?.[0] === undefined
-      ? []
-      : await (await import("./overlays.ts")).probeOverlays(pending, targetName, options, call, given, listed);
+    checksumFile === undefined ? undefined : await readChecksumFile(checksumFile, pending, names.map(nameOf), call);
+  const overlays = names.length === 0 ? [] : await probeOverlays(pending, targetName, options, call, given, listed);
   // With a checksum, a redirect from https to http is safe.
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: (listed ?? given.checksum) !== undefined });
   const opened = await open();
-  const runOptions = { ...given, ...shared, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
+  const runOptions = { ...given, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
   call.warnings.push(...(warningsOf?.(opened) ?? []));
   if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
   const isPiece =
@@ -74,10 +75,11 @@ export async function convertOne(
   if (isPiece)
     call.warnings.push({
       code: "SOURCE_MAY_BE_PIECE",
-      message: `only ${opened.name} was read. ${wordRemedy(JOIN_PIECES, "command")}`,
+      message: `only ${opened.name} was read. `,
+      advice: JOIN_PIECES,
     });
   if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path, overlays.length > 0)));
-  const endpoints = openEndpoints(opened, targetName, options, call);
+  const endpoints = openEndpoints(opened, targetName, options, call, onTarget);
   if (
     options.resume === true &&
     endpoints.target.kind === "block-device" &&
@@ -85,12 +87,13 @@ export async function convertOne(
   ) {
     call.warnings.push({
       code: "NO_CHECKPOINT",
-      message: "--resume has no effect on a device without DECANT_STATE_DIR",
+      message: "",
+      advice: advise`${OPTION.resume} has no effect on a device without DECANT_STATE_DIR`,
     });
   }
   const { onProgress } = options;
   const chain = { overlays, reopenBase: open };
-  const attempts = importOf(endpoints, { ...runOptions, warnings: call.warnings }, call.signal, chain);
+  const attempts = importOf(endpoints, { ...runOptions, warnings: call.warnings }, call.signal, chain, role);
   const running = onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress);
   const report = await running.catch((error: unknown) => {
     if (!isPiece || !(error instanceof FormatError) || "warnings" in error.context) throw error;
@@ -116,8 +119,8 @@ export async function convertOne(
     seconds: Math.round(performance.now() - started) / 1000,
     phases: report.phases,
     stages: stagesOf(report, opened.path !== undefined),
-    warnings: report.warnings,
-    notes: [...(listed?.notes ?? []), ...report.notes],
+    warnings: wordWarnings(report.warnings),
+    notes: wordWarnings([...(listed?.notes ?? []), ...report.notes]),
     target: endpoints.target.name,
     ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" }),
     ...(report.digest === undefined ? {} : { digest: report.digest }),
@@ -132,7 +135,13 @@ async function mayBePiece(file: string): Promise<boolean> {
   return verdict !== "whole" && (verdict !== "may-be-whole" || found.style === "split");
 }
 
-function openEndpoints(source: Source, targetName: string, options: ConvertOptions, { env }: Call): ImportEndpoints {
+function openEndpoints(
+  source: Source,
+  targetName: string,
+  options: ConvertOptions,
+  { env }: Call,
+  onTarget: ConvertHooks["onTarget"],
+): ImportEndpoints {
   if (source.path !== undefined && isSameStorage(source.path, targetName)) {
     throw new UsageError(`the target ${targetName} is the same as the source`);
   }
@@ -143,21 +152,17 @@ function openEndpoints(source: Source, targetName: string, options: ConvertOptio
   const { force = false, preallocate = "off", direct = false, assumeZero = false, resume = false } = options;
   const stateFolder = env["DECANT_STATE_DIR"] || undefined;
   const unwrittenIsZero = options.unwrittenIsZero === true;
-  const settings = {
-    format: options.outputFormat,
-    force,
-    preallocate,
-    direct,
-    resume,
-    stateFolder,
-    unwrittenIsZero,
-    thinAdvice: THIN_ADVICE.command,
+  const open = (zeros: TargetOptions): Target => {
+    const format = options.outputFormat;
+    const target = openTarget(targetName, { format, force, preallocate, direct, resume, stateFolder, ...zeros });
+    onTarget?.(target);
+    return target;
   };
   return {
     source,
-    target: openTarget(targetName, { ...settings, assumeZero }),
+    target: open({ unwrittenIsZero, assumeZero }),
     // After a failed attempt only what it has not written is still zero.
-    reopenTarget: () => openTarget(targetName, { ...settings, unwrittenIsZero: unwrittenIsZero || assumeZero }),
+    reopenTarget: (aborted) => open({ aborted, unwrittenIsZero: unwrittenIsZero || assumeZero }),
   };
 }
 
@@ -200,7 +205,8 @@ function toRunOptions(
   if (options.outputFormat !== "qcow2" && NOT_RAW_SUFFIX.test(targetName)) {
     warnings.push({
       code: "TARGET_IS_RAW",
-      message: `${targetName} is a raw disk despite its name; -O qcow2 writes a qcow2`,
+      message: `${targetName} is a raw disk despite its name`,
+      advice: advise`; ${OPTION.qcow2} writes a qcow2`,
     });
   }
   return {

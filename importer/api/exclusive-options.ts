@@ -1,35 +1,44 @@
 /**
  * The options of convert() that cannot be combined.
  */
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import type { ConvertOptions } from "./types.ts";
 
 /** @throws UsageError */
 export function checkExclusive(options: ConvertOptions, follows: boolean): void {
-  const onlyRaw = {
-    "--resume": options.resume,
-    "--reflink": options.reflink,
-    preallocation: (options.preallocate ?? "off") !== "off",
-  };
-  const [refused] = Object.entries(onlyRaw).find(([, isSet]) => isSet === true) ?? [];
+  const onlyRaw = [
+    [OPTION.resume, options.resume],
+    [OPTION.reflink, options.reflink],
+    ["preallocation", (options.preallocate ?? "off") !== "off"],
+  ] as const;
+  const [refused] = onlyRaw.find(([, isSet]) => isSet === true) ?? [];
   if (options.outputFormat === "qcow2" && refused !== undefined) {
-    throw new UsageError(`${refused} is not supported for qcow2 output`, { remedy: "Omit it, or write a raw disk." });
+    throw new UsageError(advise`${refused} is not supported for qcow2 output`, {
+      remedy: "Omit it, or write a raw disk.",
+    });
   }
   if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
-    throw new UsageError("--reflink and --preallocate are mutually exclusive: shared blocks cannot be preallocated");
+    throw new UsageError(
+      advise`${OPTION.reflink} and ${OPTION.preallocate} are mutually exclusive: shared blocks cannot be preallocated`,
+    );
   }
   if (options.checksum !== undefined && options.checksumFile !== undefined) {
     throw new UsageError('the options "checksum" and "checksumFile" are mutually exclusive');
   }
   if (follows && (options.checksum ?? options.checksumFile) !== undefined) {
-    throw new UsageError("--follow and --checksum are mutually exclusive: one checksum cannot cover several files");
+    throw new UsageError(
+      advise`${OPTION.follow} and ${OPTION.checksum} are mutually exclusive: one checksum cannot cover several files`,
+    );
   }
   if (options.unwrap === false && options.member !== undefined) {
-    throw new UsageError("--no-unwrap and --member are mutually exclusive: a member is part of an archive");
+    throw new UsageError(
+      advise`${OPTION.noUnwrap} and ${OPTION.member} are mutually exclusive: a member is part of an archive`,
+    );
   }
   if (options.resume === true && options.assumeZero === true) {
     throw new UsageError(
-      "--resume and --assume-zero are mutually exclusive: an interrupted run leaves data on the device",
+      advise`${OPTION.resume} and ${OPTION.assumeZero} are mutually exclusive: an interrupted run leaves data on the device`,
     );
   }
 }

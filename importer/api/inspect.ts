@@ -1,6 +1,7 @@
 /**
  * inspect(): describes an image from its headers.
  */
+import { wordWarnings } from "../../formats/remedy.ts";
 import { listedDisks } from "../../formats/archives/ovf-machine.ts";
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
@@ -37,6 +38,15 @@ const SLOTS = 12;
  * @throws SourceError, UsageError, Interrupted
  */
 export async function inspect(source: ImageSource, options: ImageOptions = {}): Promise<Inspection> {
+  return await inspectOr(source, options, () => undefined);
+}
+
+/** @param onRefusal is given the error that `refused` describes, and may throw */
+export async function inspectOr(
+  source: ImageSource,
+  options: ImageOptions,
+  onRefusal: (error: FormatError) => void,
+): Promise<Inspection> {
   await using resources = new Resources();
   const pending = adoptSource(source, resources);
   const call = new Call(options, IMAGE_RULES, resources);
@@ -53,18 +63,24 @@ export async function inspect(source: ImageSource, options: ImageOptions = {}): 
   let count = 0;
   // Of several descriptors, none describes the whole archive.
   const onDescriptor = (xml: Uint8Array): void => void (descriptor = ++count === 1 ? xml : undefined);
-  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor), call.signal);
+  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal), call.signal);
   const disks = listedDisks(descriptor).map(listEntryOf);
   return disks.length === 0 ? inspection : { ...inspection, disks };
 }
 
-async function inspectSource(call: Call, source: Source, onDescriptor: (xml: Uint8Array) => void): Promise<Inspection> {
+async function inspectSource(
+  call: Call,
+  source: Source,
+  onDescriptor: (xml: Uint8Array) => void,
+  onRefusal: (error: FormatError) => void,
+): Promise<Inspection> {
   let unwrapped: Unwrapped | undefined;
   try {
     unwrapped = await unwrapImage(call, source, onDescriptor);
     return describe(source, unwrapped, await readHeaders(unwrapped, call, source), null, call.warnings);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
+    onRefusal(error);
     const refused = { code: error.code, message: errorText(error) };
     const virtualSize = unwrapped === undefined ? null : await linkedSize(unwrapped);
     return { ...describe(source, unwrapped, {}, refused, call.warnings), virtualSize };
@@ -118,7 +134,7 @@ function describeMachine(
     firmware: "unknown",
     features: [],
     disks,
-    warnings: [...connectionWarnings, ...warnings],
+    warnings: wordWarnings([...connectionWarnings, ...warnings]),
     refused: null,
   };
 }
@@ -134,12 +150,12 @@ function describe(
     source: source.name,
     wrappers: unwrapped?.wrappers ?? [],
     format: unwrapped?.format.name ?? null,
-    virtualSize: image?.virtualSize ?? (source.isGuestDisk === true ? source.size : undefined) ?? null,
+    virtualSize: image?.virtualSize ?? (source.guestDisk === "plain" ? source.size : undefined) ?? null,
     storedSize: source.size ?? null,
     firmware,
     features: image?.features ?? [],
     ...(unwrapped?.chain && { chain: unwrapped.chain }),
-    warnings: [...connectionWarnings, ...(source.warnings?.() ?? []), ...(image?.warnings ?? [])],
+    warnings: wordWarnings([...connectionWarnings, ...(source.warnings?.() ?? []), ...(image?.warnings ?? [])]),
     refused,
   };
 }

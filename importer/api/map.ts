@@ -1,6 +1,7 @@
 /**
  * map() and openMap(): the allocation map of a disk.
  */
+import { wordWarnings } from "../../formats/remedy.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
 import { adoptSource, Call } from "./call.ts";
@@ -38,7 +39,7 @@ export async function openMap(source: ImageSource, options: ImageOptions = {}): 
       source: opened.name,
       format: opened.image.format,
       virtualSize: opened.virtualSize,
-      warnings: [...call.warnings, ...opened.warnings],
+      warnings: wordWarnings([...call.warnings, ...opened.warnings]),
       rows: interruptible(mapRows(opened), call.signal),
       close: () => resources.close(),
     };

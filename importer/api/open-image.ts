@@ -57,9 +57,7 @@ export async function openImage(call: Call, pending: PendingSource, isFirst = tr
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
   // The end of a stream may show that it is a fixed VHD.
   const format =
-    unwrapped.file === undefined &&
-    (source.isGuestDisk ?? source.compressesGuestDisk) !== true &&
-    ["raw", "vpc"].includes(unwrapped.format.name)
+    unwrapped.file === undefined && source.guestDisk === undefined && ["raw", "vpc"].includes(unwrapped.format.name)
       ? await detectInFile(file, unwrapped.head, { format: call.options.format })
       : unwrapped.format;
   const image = await driveParser(format.open(file.size), file);

@@ -48,14 +48,18 @@ function checkExclusions(target: string, { checksum, verify, resume, digest }: C
     ],
     [
       verify,
-      "--verify compares the disk with one image",
+      advise`${OPTION.verify} compares the disk with one image`,
       advise`Use ${OPTION.digest} to get the SHA-256 of the restored disk.`,
     ],
     [resume, "a checkpoint covers one image", advise`Omit ${OPTION.resume}.`],
-    [digest === true && target === NULL_TARGET, "--digest reads the disk back", "Specify a file or a block device."],
+    [
+      digest === true && target === NULL_TARGET,
+      advise`${OPTION.digest} reads the disk back`,
+      "Specify a file or a block device.",
+    ],
   ] as const;
   for (const [applies, reason, remedy] of exclusions) {
-    if (applies === true) throw new UsageError(`cannot use --overlay here: ${reason}`, { remedy });
+    if (applies === true) throw new UsageError(advise`cannot use ${OPTION.overlay} here: ${reason}`, { remedy });
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * Parses sizes: Kubernetes quantities, and qemu-img's spellings where the two do not conflict.
  */
+import { OPTION } from "../../formats/remedy.ts";
 import { alignUp, SECTOR } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { quantityInBytes } from "../contract/quantity.ts";
@@ -43,6 +44,9 @@ export function growthTo(size: string | number | undefined, warnings: Warning[])
   return (virtualSize) => {
     const wanted = alignUp(bytes + (isRelative ? virtualSize : 0), SECTOR);
     if (wanted >= virtualSize) return wanted;
-    throw new UsageError(`--size ${bytes} is smaller than the disk (${virtualSize} bytes); shrinking is not supported`);
+    throw new UsageError([
+      OPTION.size,
+      ` ${bytes} is smaller than the disk (${virtualSize} bytes); shrinking is not supported`,
+    ]);
   };
 }

@@ -7,10 +7,14 @@
 import { STATUS_CODES } from "node:http";
 import type { ErrorContext } from "../../formats/errors.ts";
 import { FormatError } from "../../formats/errors.ts";
+import { KEEP_THIN, wordRemedy } from "../../formats/remedy.ts";
 import { SourceError, TargetError } from "../errors.ts";
 import { errorCode, errorText } from "./outcome.ts";
 import type { ErrorCode } from "./outcome.ts";
 import type { Phase } from "../phases.ts";
+
+/** For the controller's event about a volume that zeros have filled. */
+export const THIN_ADVICE = wordRemedy(KEEP_THIN, "cluster");
 
 /**
  * A phase, or one of the worker's stages outside the phases:

@@ -5,6 +5,7 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { SourceError } from "../errors.ts";
 import { proxyFor } from "../http/connection/proxies.ts";
+import { versionOf } from "../http/response/representation.ts";
 import { MAX_ATTEMPTS } from "../http/timing/retry-delay.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { CachedAccess } from "./cached-access.ts";
@@ -22,6 +23,10 @@ const MIN_LENGTH_FOR_RANGES = 4 * MIB;
 export class Download {
   readonly file: RemoteFile;
   readonly openedMs: number;
+  /** As the first response stated it. */
+  readonly size: number | undefined;
+  /** The service shows a file only once it is complete, as object stores do. */
+  readonly isAtomic: boolean;
   /** Whether the image depends on range requests, so that a single GET may succeed where they fail. */
   usesRanges = false;
   /** The first range requests failed, but only with a transient error. */
@@ -31,7 +36,9 @@ export class Download {
   #downloader: Downloader | undefined;
   #index: RandomAccess | undefined;
 
-  constructor(first: ResumingReader) {
+  constructor(first: ResumingReader, isAtomic = false) {
+    this.isAtomic = isAtomic;
+    this.size = first.file.representation.size;
     this.#first = first;
     this.file = first.file;
     this.openedMs = first.file.client.clock.now();
@@ -61,6 +68,11 @@ export class Download {
     return Number.isNaN(ageMs) ? undefined : ageMs;
   }
 
+  /** Changes when the server's content does; undefined if the server does not tell. */
+  get version(): string | undefined {
+    return this.#first.headers.get("x-goog-generation") ?? versionOf(this.file.representation);
+  }
+
   /** Time spent waiting for data that is read by random access. */
   get waitedMs(): number {
     return this.#connections?.meter.readingMs ?? 0;
@@ -70,8 +82,11 @@ export class Download {
    * Reads the file in order, over several connections once they prove faster. There is only one if just the start is needed,
    * under a rate limit, and through a proxy, which caches a whole GET best.
    * @param body the first GET from its first byte
+   * @param isChecksummed the content's own checksums detect a mix of two versions, so only another size counts as a change
    */
-  inOrder(body: ByteStream): ByteStream {
+  inOrder(body: ByteStream, isChecksummed = false): ByteStream {
+    const { policy } = this.file;
+    if (isChecksummed && policy.refusesChanges === true) this.file.policy = { ...policy, refusesChanges: "of-size" };
     const { rateLimit, proxies } = this.file.client.options;
     const isProxied = proxyFor(this.file.location.current, proxies) !== undefined;
     if (!this.prefersRanges || this.isPartial || rateLimit !== undefined || isProxied) return body;

@@ -31,8 +31,8 @@ export interface DiskOutlet {
   jobDone(result: JobResult): void;
   /** Called between batches, to bound the memory of the collected ranges. */
   settle(): Promise<void>;
-  /** Only for a raw stream, whose size is unknown: the target's function of this name, for as long as it has one. */
-  zeroAhead?(): Target["zeroAhead"];
+  /** Only for a raw stream, whose size is unknown: the target's ranges of zeros. */
+  readonly zeros?: Pick<Target["zeros"], "wantsAhead" | "ahead">;
   /** Estimates the bytes of data on the whole disk, for the progress while tables are unread. */
   expect?(dataBytes: number): void;
 }

@@ -6,7 +6,7 @@
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { errnoName, toTargetError } from "../errors.ts";
+import { errnoName, targetCall } from "../errors.ts";
 import { refusalOf } from "../targets/file/refused-attributes.ts";
 import { bytesOf } from "./entry-path.ts";
 import { HeldFolder } from "./held-folder.ts";
@@ -35,11 +35,7 @@ export class FolderWalk {
   /** @throws TargetError */
   constructor(options: FolderWalkOptions) {
     this.#options = options;
-    try {
-      this.root = HeldFolder.open(options.root);
-    } catch (error) {
-      throw toTargetError(error, "open the directory", options.root);
-    }
+    this.root = targetCall("open the directory", options.root, () => HeldFolder.open(options.root));
     this.#levels.push({ name: "", folder: this.root, attributes: undefined });
   }
 

@@ -87,7 +87,7 @@ const TLS_REMEDY = advise`Pass the certificate of its issuing CA with ${OPTION.c
 
 /** Alerts come from the server. TLS 1.2 has none of its own for a missing certificate. */
 const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;
-const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: advise`pass one that it accepts with ${OPTION.cert}`, pod: "download the image yourself and upload it" }}.`;
+const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: advise`pass one that it accepts with ${OPTION.certAndKey}`, pod: "download the image yourself and upload it" }}.`;
 
 const THUMBPRINT_REMEDY = advise`If the server's console shows that thumbprint, pass it with ${OPTION.thumbprint}; or pass the CA certificate with ${OPTION.cacert}.`;
 

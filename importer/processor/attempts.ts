@@ -4,6 +4,7 @@
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { DataProcessor } from "./data-processor.ts";
+import { expectChanges } from "../sources/changes.ts";
 import { reopenWhenStable } from "../sources/reopen-when-stable.ts";
 import type { Report } from "./report.ts";
 import { FormatError } from "../../formats/errors.ts";
@@ -11,6 +12,7 @@ import { SourceError } from "../errors.ts";
 import { RangesPreferred } from "./open-spill.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
+import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
 import { checkStrict } from "./warnings.ts";
 import type { Source } from "../sources/source.ts";
@@ -23,23 +25,23 @@ export interface ImportEndpoints {
   readonly source: Source;
   readonly target: Target;
   /** Reopens the target after it was aborted. */
-  readonly reopenTarget: () => Target;
+  readonly reopenTarget: (aborted: Target) => Target;
 }
 
 export class ImportAttempts {
   readonly #endpoints: ImportEndpoints;
   readonly #signal: AbortSignal;
   #processor: DataProcessor;
-  #target: Target;
+  #role: Role;
   #options: RunOptions;
   readonly #history: Restart[];
 
-  constructor(endpoints: ImportEndpoints, options: RunOptions, signal: AbortSignal) {
+  constructor(endpoints: ImportEndpoints, options: RunOptions, signal: AbortSignal, role: Role = {}) {
     this.#endpoints = endpoints;
     this.#options = options;
     this.#signal = signal;
-    this.#history = options.asOneStream === true ? [{ cause: "ranges-unusable", isHarmless: true }] : [];
-    this.#target = endpoints.target;
+    this.#history = role.ranges === "unusable" ? [{ cause: "ranges-unusable", isHarmless: true }] : [];
+    this.#role = role;
     this.#processor = this.#processorOf(endpoints.source, endpoints.target);
   }
 
@@ -66,26 +68,17 @@ export class ImportAttempts {
 
   /** Prepares another `run` after one has failed. It keeps what the attempts so far have learned. */
   replace(source: Source, target: Target): void {
-    this.#target = target;
     this.#processor = this.#processorOf(source, target);
   }
 
   #processorOf(source: Source, target: Target): DataProcessor {
     const [history, { checksum, archives }] = [this.#history, this.#options];
-    const asOneStream = hasCause(history, "ranges-unusable");
-    // Later attempts compare a sample instead, so that a server whose paths or dates keep changing can be read.
-    const isFirst = history.every(({ isHarmless }) => isHarmless);
-    if (source.download !== undefined) {
-      source.download.file.policy = {
-        refusesMoves: isFirst && checksum === undefined,
-        // A digest shows a mixed file by itself.
-        refusesChanges: (checksum ?? source.integrity) === undefined && source.reopen !== undefined,
-        allowsOtherDates: !isFirst,
-      };
-    }
-    const access = { asOneStream, waitsForRanges: hasCause(history, "needs-ranges") };
-    const options = { ...this.#options, ...access, archives: archives && !hasCause(history, "tar-without-disk") };
-    return new DataProcessor(source, target, options, this.#signal);
+    const isRetry = history.some(({ isHarmless }) => !isHarmless);
+    expectChanges(source, { hasChecksum: checksum !== undefined, isRetry, canRestart: source.reopen !== undefined });
+    const needed = hasCause(history, "needs-ranges") ? "needed" : undefined;
+    const ranges = hasCause(history, "ranges-unusable") ? "unusable" : needed;
+    const options = { ...this.#options, archives: archives && !hasCause(history, "tar-without-disk") };
+    return new DataProcessor(source, target, options, this.#signal, { ...this.#role, ranges });
   }
 
   /** @throws `error` unless another attempt can help */
@@ -99,7 +92,7 @@ export class ImportAttempts {
       restart.cause === "mixed-versions" && this.progress.phase === "Complete" && error instanceof SourceError;
     if (this.#options.strict && wasComplete) {
       // The file was replaced, or is being written. Only time tells, so strict mode waits where it would have to fail.
-      this.#options = { ...this.#options, hasChanged: true };
+      this.#role = { ...this.#role, hasChanged: true };
     } else if (!restart.isHarmless) {
       const warning: Warning = {
         code: "SOURCE_RESTARTED",
@@ -110,9 +103,7 @@ export class ImportAttempts {
     }
     const source = await reopenWhenStable(reopen, this.#processor.source, this.#signal);
     try {
-      const target = this.#endpoints.reopenTarget();
-      target.takeOver?.(this.#target);
-      this.replace(source, target);
+      this.replace(source, this.#endpoints.reopenTarget(this.#processor.target));
     } catch (failure) {
       source.close();
       throw failure;

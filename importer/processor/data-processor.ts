@@ -1,7 +1,7 @@
 /**
  * Runs the phase machine for one image, from its first byte to a committed disk.
  *
- * There is not an error phase. When a step throws, the processor stops everything and aborts the target.
+ * There is no error phase. When a step throws, the processor stops everything and aborts the target.
  */
 import { performance } from "node:perf_hooks";
 import { nextPhase, transitions } from "../phases.ts";
@@ -12,9 +12,9 @@ import { Meter } from "./meter.ts";
 import type { Completion, Report } from "./report.ts";
 import { reportOf } from "./report.ts";
 import { settleCheckpoint } from "./resume.ts";
+import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Source } from "../sources/source.ts";
-import { ScratchNeeded } from "../engine/stream/spill-file.ts";
 import type { Before, Context, State } from "./state.ts";
 import { complete } from "./steps/complete.ts";
 import { convert } from "./steps/convert.ts";
@@ -22,7 +22,7 @@ import { info } from "./steps/info.ts";
 import { resize } from "./steps/resize.ts";
 import { transfer } from "./steps/transfer.ts";
 import type { Target } from "../targets/target.ts";
-import { confirmDamaged } from "./still-written.ts";
+import { confirmDamaged } from "../sources/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
 
 /** How long a step may take to notice that its resources are closed. */
@@ -34,8 +34,9 @@ export class DataProcessor {
   readonly #backgroundFailure = Promise.withResolvers<never>();
   #phase: Phase = "Info";
 
-  constructor(source: Source, target: Target, options: RunOptions, signal: AbortSignal) {
+  constructor(source: Source, target: Target, options: RunOptions, signal: AbortSignal, role: Role = {}) {
     this.#context = {
+      role,
       source,
       target,
       options,
@@ -44,16 +45,9 @@ export class DataProcessor {
       activities: new Resources(),
       inputs: new Resources(),
       async decodeInto(sums, again) {
-        const plain = {
-          ...options,
-          sums,
-          verify: false,
-          digest: false,
-          reflink: false,
-          strict: false,
-          onPhase: undefined,
-        };
-        return (await new DataProcessor(again, openNullTarget(), plain, signal).run()).virtualSize;
+        const plain = { ...options, verify: false, digest: false, reflink: false, strict: false, onPhase: undefined };
+        const reading = new DataProcessor(again, openNullTarget(), plain, signal, { ...role, sums });
+        return (await reading.run()).virtualSize;
       },
       fail: this.#backgroundFailure.reject,
     };
@@ -61,6 +55,10 @@ export class DataProcessor {
 
   get progress(): Progress {
     return this.#context.meter.progress(this.#phase);
+  }
+
+  get target(): Target {
+    return this.#context.target;
   }
 
   get source(): Source {
@@ -78,12 +76,12 @@ export class DataProcessor {
    * @throws the first error of any step; Interrupted if the signal came first; ScratchNeeded
    */
   async run(): Promise<Report> {
-    const { source, target, signal } = this.#context;
+    const { source, target, signal, role } = this.#context;
     await using inputs = this.#context.inputs;
     await using activities = this.#context.activities;
     inputs.use(source);
     const work = this.#runPhases().catch(async (error: unknown) => {
-      await confirmDamaged(this.#context, error);
+      if (role.sums === undefined) await confirmDamaged(source, error, signal);
       throw error;
     });
     try {
@@ -97,7 +95,7 @@ export class DataProcessor {
       if (source.file === undefined) source.close();
       await settled(work, STOP_GRACE_MS);
       settleCheckpoint(target, error);
-      target.abort();
+      if (role.overlay === undefined) target.abort();
       await source.finish?.(false);
       throw source.explain?.(error) ?? error;
     }
@@ -124,19 +122,10 @@ export class DataProcessor {
     const started = performance.now();
     throwIfInterrupted(this.#context.signal);
     this.#context.options.onPhase?.(phase);
-    try {
-      const next = await step(this.#context, state);
-      this.#record(phase, next.outcome, started);
-      this.#phase = nextPhase(phase, next.outcome);
-      return next;
-    } catch (error) {
-      // It ends the run like a failure, but is a regular outcome of the phase.
-      if (error instanceof ScratchNeeded) {
-        this.#record(phase, "needs-scratch", started);
-        this.#phases.push({ phase: "Complete", outcome: undefined, seconds: 0 });
-      }
-      throw error;
-    }
+    const next = await step(this.#context, state);
+    this.#record(phase, next.outcome, started);
+    this.#phase = nextPhase(phase, next.outcome);
+    return next;
   }
 
   #record(phase: Phase, outcome: string | undefined, started: number): void {

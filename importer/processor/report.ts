@@ -43,21 +43,9 @@ export interface Report {
 }
 
 /** The part of the report that the Complete step produces. */
-export type Completion = Pick<
+export type Completion = Omit<
   Report,
-  | "wrappers"
-  | "format"
-  | "virtualSize"
-  | "bytesWritten"
-  | "spilledBytes"
-  | "resumedBytes"
-  | "warnings"
-  | "notes"
-  | "size"
-  | "firmware"
-  | "totals"
-  | "flushMs"
-  | "digest"
+  "bytesRead" | "bytesZeroed" | "resumes" | "phases" | "waitedForSourceMs" | "unwrapMs"
 >;
 
 export function reportOf(context: Context, completion: Completion, phases: readonly PhaseRecord[]): Report {

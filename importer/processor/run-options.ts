@@ -6,19 +6,8 @@ import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
 import type { SpillLocation } from "../engine/stream/spill-file.ts";
-import type { DiskSums } from "../engine/disk-sums.ts";
-import type { Target } from "../targets/target.ts";
-
-/** What was checked of an overlay before the import. */
-export interface OverlayHeader {
-  readonly virtualSize: number;
-  /** The backing file name. Untrusted. */
-  readonly parent: string | undefined;
-}
 
 export interface RunOptions {
-  /** The source is an overlay: the target has the disk below it, in its final size, and holes leave that as it is. */
-  readonly overlay?: OverlayHeader;
   /**
    * Maps a virtual size to the final disk size, which is never smaller. Called before the first write if the virtual
    * size is known, and again at the end.
@@ -36,10 +25,6 @@ export interface RunOptions {
   readonly checksum: Checksum | undefined;
   /** Read the target back and compare it with the source. */
   readonly verify: boolean;
-  /** Is given all decoded data. */
-  readonly sums?: DiskSums;
-  /** The remote file has changed before, so it must be left alone for longer to count as complete. */
-  readonly hasChanged?: boolean;
   /** SHA-256 of the disk. */
   readonly digest: boolean;
   /** Share blocks with a local image if the filesystem supports it. */
@@ -47,12 +32,6 @@ export interface RunOptions {
   /** Open the files that a local image names. Never set by the worker. */
   readonly follow?: boolean;
   readonly followDirs?: readonly string[];
-  /** Read the image with one GET, because range requests have failed. */
-  readonly asOneStream?: boolean;
-  /** Is given the finished target instead of its commit. The caller then commits or aborts it. */
-  readonly hold?: ((target: Target) => void) | undefined;
-  /** Passes a stream's buffer from one successful run to the next, since V8 is slow to free shared memory. */
-  readonly reused?: { slab?: SharedArrayBuffer };
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;
   readonly threads: number;
@@ -65,8 +44,6 @@ export interface RunOptions {
   readonly memoryLimit: number;
   /** Where a stream's spill file goes, if it needs one. */
   readonly spillFolder: SpillLocation;
-  /** Retry transient range failures instead of falling back to a stream. */
-  readonly waitsForRanges?: boolean;
   /**
    * Called with a lower bound of the disk size, for a stream whose size is unknown until its end.
    * @param known `so far` if the bound is only what has been read, and not the announced length

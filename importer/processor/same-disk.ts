@@ -10,8 +10,8 @@ import type { Before, Context } from "./state.ts";
 import { addTarget } from "./verify.ts";
 
 /** False if the target holds something else than this image alone. */
-export function canReadBack({ target, options }: Context): boolean {
-  return target.kind !== "null" && target.expectsOverlay !== true && options.overlay === undefined;
+export function canReadBack({ target, role }: Context): boolean {
+  return target.kind !== "null" && role.followedBy !== "overlay" && role.overlay === undefined;
 }
 
 /** False also if that cannot be shown. The caller closes `source`. */
@@ -22,8 +22,7 @@ export async function givesSameDisk(context: Context, state: Before<"Complete">,
   trace(`reading ${source.name} again, since it may have changed`);
   const sums = new DiskSums(first?.shared.slice(0));
   try {
-    // The second reading does not look for changes itself.
-    const again = { ...source, locks: undefined, isAtomic: true, close: () => undefined };
+    const again = { ...source, locks: undefined, close: () => undefined };
     if ((await context.decodeInto(sums, again)) !== state.virtualSize) return false;
   } catch (error) {
     if (error instanceof FormatError || error instanceof SourceError) return false;

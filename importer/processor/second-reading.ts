@@ -21,7 +21,7 @@ export async function openSecondReading(
   unwrapping: UnwrapOptions,
 ): Promise<ImageFile | undefined> {
   if (options.verify && target.kind === "null") {
-    throw new UsageError(`--verify reads the target back, but ${target.name} discards its data`);
+    throw new UsageError(advise`${OPTION.verify} reads the target back, but ${target.name} discards its data`);
   }
   const isRequired = options.digest && target.kind === "null";
   if (!isRequired && !(options.verify && source.file !== undefined && source.file.spec.remote === undefined))
@@ -32,7 +32,10 @@ export async function openSecondReading(
   if (file !== undefined) return { image: await driveParser(format.open(file.size), file), file };
   if (again) await unwrapped.stream?.close();
   if (!isRequired) return undefined;
-  throw new UsageError("--digest with null: needs a source that can be read twice: an uncompressed file", {
-    remedy: advise`For other sources, use ${OPTION.checksum} to verify the input, or ${OPTION.digest} with a file or device target to hash the output.`,
-  });
+  throw new UsageError(
+    advise`${OPTION.digest} with null: needs a source that can be read twice: an uncompressed file`,
+    {
+      remedy: advise`For other sources, use ${OPTION.checksum} to verify the input, or ${OPTION.digest} with a file or device target to hash the output.`,
+    },
+  );
 }

@@ -23,7 +23,8 @@ const SMALL_IMAGE = 8 * MIB;
 const SMALL_PLAIN_IMAGE = GIB;
 
 export async function startOutput(context: Context, state: StateOf<"stream" | "random-access">): Promise<Output> {
-  const { target, options, activities } = context;
+  const { target, options, role, activities } = context;
+  const isOverlay = role.overlay !== undefined;
   const stop = new AbortController();
   const signal = AbortSignal.any([context.signal, stop.signal]);
   const { virtualSize } = state.input.image;
@@ -34,13 +35,14 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   const finalSize = virtualSize === undefined ? undefined : options.finalSize(virtualSize);
   // The Complete phase checks the warnings too, but by then the device's old content is gone.
   if (options.strict && finalSize !== undefined) checkWarnings(context, oldSignatureWarnings(target, finalSize));
-  target.begin(finalSize);
+  if (isOverlay) target.zeros.beginOverlay();
+  else target.begin(finalSize);
   // Checkpoints flush as well, and the kernel reports a write error to only one of two flushes.
   const earlyFlush = store !== undefined ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
   // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
   const needsSums = options.verify ? state.input.secondReading === undefined : options.strict && !canReadBack(context);
-  const sums = options.sums ?? (needsSums ? new DiskSums() : undefined);
+  const sums = role.sums ?? (needsSums ? new DiskSums() : undefined);
   const ledger =
     store &&
     new JobLedger({
@@ -52,8 +54,7 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
       signal,
       fail: context.fail,
     });
-  const isOverlay = options.overlay !== undefined;
-  if (finalSize !== undefined) await target.zeroAhead?.([0, finalSize], signal);
+  if (finalSize !== undefined) await target.zeros.ahead([0, finalSize], signal);
   // A scan does not report holes, so all is a hole until its data is announced. Raw streams have neither holes nor a known size.
   if (!isOverlay && state.outcome === "stream") target.zeros.add(0, virtualSize ?? 0);
   throwIfInterrupted(signal);
@@ -65,20 +66,20 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
 }
 
 function startPool(
-  { source, target, options }: Context,
+  { source, target, options, role }: Context,
   state: StateOf<"stream" | "random-access">,
   sums: DiskSums | undefined,
 ): JobPool {
   const file = state.outcome === "random-access" ? state.file : undefined;
   const local = file?.spec.remote === undefined ? file : undefined;
   // Starting threads for each of several increments would take longer than writing them.
-  const isSmallOverlay = options.overlay !== undefined && (source.size ?? Infinity) < SMALL_PLAIN_IMAGE;
+  const isSmallOverlay = role.overlay !== undefined && (source.size ?? Infinity) < SMALL_PLAIN_IMAGE;
   return openJobPool(
     {
       read: local?.spec,
       slab: state.outcome === "stream" ? state.copier.slab : undefined,
       writer: target.writer,
-      startsZeroed: target.startsZeroed,
+      startsZeroed: target.zeros.startsZeroed,
       reflink: options.reflink === true,
       sums: sums?.shared,
       decoders: options.decoders,

@@ -16,11 +16,13 @@ import type { EarlyFlush } from "../targets/early-flush.ts";
 import type { Target } from "../targets/target.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import type { Meter } from "./meter.ts";
+import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
 
 /** What is fixed for a whole run. */
 export interface Context {
   readonly options: RunOptions;
+  readonly role: Role;
   readonly source: Source;
   readonly target: Target;
   readonly signal: AbortSignal;
@@ -65,7 +67,7 @@ export interface Output {
 }
 
 /** All guest data is on the target. */
-interface Written {
+export interface Written {
   readonly input: ImageInput;
   readonly output: Output;
   readonly virtualSize: number;
@@ -75,6 +77,7 @@ interface Written {
 export type State =
   | { readonly outcome: "stream"; readonly input: ImageInput; readonly copier: StreamCopier }
   | { readonly outcome: "random-access"; readonly input: ImageInput; readonly file: RandomAccess }
+  | { readonly outcome: "blank"; readonly input: ImageInput; readonly file: RandomAccess }
   | { readonly outcome: "archive"; readonly input: Input; readonly stream: ByteStream; readonly folder: string }
   | { readonly outcome: "spilled"; readonly input: ImageInput; readonly output: Output; readonly copier: StreamCopier }
   | ({ readonly outcome: "on-target" } & Written)

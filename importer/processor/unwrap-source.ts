@@ -8,6 +8,7 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Wrapper } from "../../formats/wrappers.ts";
 import { UsageError } from "../errors.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
@@ -22,7 +23,7 @@ import { cacheTables } from "../engine/remote/table-prefetch.ts";
 const REMOTE_HEAD_LENGTH = MIB / 2;
 
 /** The checksums of these wrappers detect a mix of two versions, but not a file that is still growing. */
-const CHECKSUMMED: readonly (Wrapper["name"] | undefined)[] = ["gzip", "xz", "bzip2", "zip", "7z"];
+const CHECKSUMMED: readonly Wrapper["name"][] = ["gzip", "xz", "bzip2", "zip", "7z"];
 
 export interface UnwrapSourceOptions extends UnwrapOptions {
   /** Every byte must be read in order, for a checksum. */
@@ -43,8 +44,8 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
     ...given,
     format: source.format ?? given.format,
     name: source.name,
-    verbatim: source.isGuestDisk === true,
-    verbatimOnceDecoded: source.compressesGuestDisk === true && (given.format ?? "raw") === "raw",
+    verbatim: source.guestDisk === "plain",
+    verbatimOnceDecoded: source.guestDisk === "compressed" && (given.format ?? "raw") === "raw",
   };
   const { asOneStream, wrapStream } = options;
   const { download } = source;
@@ -58,7 +59,7 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
     const { follow } = options;
     if (follow === undefined || source.path === undefined) return unwrapped;
     if (!source.path.isWellFormed()) {
-      throw new UsageError(`--follow needs a path in UTF-8, which ${source.path} is not`, {
+      throw new UsageError(advise`${OPTION.follow} needs a path in UTF-8, which ${source.path} is not`, {
         remedy: "Copy the files to such a path.",
       });
     }
@@ -73,9 +74,7 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   if (options.inOrder) return await streamed(check(download.inOrder(unchecked)));
   const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
   const wrapper = wrapperOf(head, options);
-  if (CHECKSUMMED.includes(wrapper?.name) && download.file.policy.refusesChanges === true)
-    download.file.policy = { ...download.file.policy, refusesChanges: "of-size" };
-  if (wrapper !== undefined) return await streamed(check(download.inOrder(stream)));
+  if (wrapper !== undefined) return await streamed(check(download.inOrder(stream, CHECKSUMMED.includes(wrapper.name))));
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
   const unwrapped = await download.tryRanges(
     first,

@@ -17,7 +17,6 @@ const COMPARE_LENGTH = 1024 * 1024;
 
 /** Called after the flush. @throws TargetError TARGET_IO at the first difference */
 export async function verifyTarget(context: Context, { input, output, finalSize }: StateOf<"resized">): Promise<void> {
-  context.target.startVerifying?.();
   if (output.sums !== undefined) await compareWithSums(context, output.sums, finalSize);
   else if (input.secondReading !== undefined) await compareWithImage(context, input.secondReading);
   else throw new Error("nothing to verify the target against");

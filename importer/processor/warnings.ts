@@ -4,9 +4,9 @@
 import { blankDiskNotes } from "../../formats/archives/ovf-machine.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { advise, OPTION } from "../../formats/remedy.ts";
+import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
 import type { Totals } from "../engine/threads/counters.ts";
-import { LOCKED_NOTE } from "../targets/target-locks.ts";
+import type { Finding } from "../targets/findings.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
 
@@ -14,7 +14,6 @@ import type { Context, ImageInput } from "./state.ts";
 const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
   "SIZE_IS_DECIMAL",
   "TARGET_IS_RAW",
-  "TARGET_NOTE",
   "NO_CHECKPOINT",
   "NETRC_OPEN",
   "NETRC_DAMAGED",
@@ -27,13 +26,8 @@ const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
  * @param found those of the image and the disk, which the steps find
  */
 export function allWarnings({ options, source, target }: Context, found: readonly Warning[]): Warning[] {
-  return [
-    ...(options.warnings ?? []),
-    ...(source.warnings?.() ?? []),
-    ...found,
-    ...(target.warnings ?? []),
-    ...target.notes.map((message): Warning => ({ code: "TARGET_NOTE", message })),
-  ];
+  const ofTarget = target.findings.of("warning", "notice");
+  return [...(options.warnings ?? []), ...(source.warnings?.() ?? []), ...found, ...ofTarget];
 }
 
 /** @throws FormatError FORMAT_INVALID in strict mode, if there is a warning */
@@ -43,7 +37,7 @@ export function checkWarnings(context: Context, found: readonly Warning[]): void
 
 /** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
 export function checkStrict(warnings: readonly Warning[], { strict }: Pick<RunOptions, "strict">): void {
-  const first = warnings.find((warning) => !isAboutOptions(warning));
+  const [first] = wordWarnings(warnings.filter((warning) => !isAboutOptions(warning)));
   if (first === undefined || !strict) return;
   throw new FormatError("FORMAT_INVALID", `${first.message} [${first.code}]`, {
     remedy: advise`Without ${OPTION.strict} this is a warning.`,
@@ -51,20 +45,18 @@ export function checkStrict(warnings: readonly Warning[], { strict }: Pick<RunOp
   });
 }
 
-function isAboutOptions({ code, message }: Warning): boolean {
-  // A lock on the target shares its code with the options that a target cannot honour.
-  return ABOUT_OPTIONS.has(code) && !message.includes(LOCKED_NOTE);
+function isAboutOptions({ code, severity }: Warning & Partial<Finding>): boolean {
+  return severity === "notice" || ABOUT_OPTIONS.has(code);
 }
 
 export function imageWarnings({ unwrapped, image }: ImageInput): Warning[] {
   return [...unwrapped.warnings, ...image.warnings];
 }
 
-export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): Warning[] {
+export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): Finding[] {
   if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
-  const message =
-    "no blocks were shared: --reflink needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target";
-  return [{ code: "TARGET_NOTE", message }];
+  const advice = advise`: ${OPTION.reflink} needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target`;
+  return [{ code: "TARGET_NOTE", severity: "notice", message: "no blocks were shared", advice }];
 }
 
 /** Only a bare raw disk cannot tell by itself that its end is missing. */
@@ -72,8 +64,8 @@ export function uncertainEndWarnings({ source, options }: Context, { unwrapped, 
   const isProven = (options.checksum ?? source.integrity ?? source.capacity) !== undefined;
   const isBare = image.format === "raw" && unwrapped.wrappers.length === 0;
   if (source.download?.file.mayBeCut !== true || isProven || !isBare) return [];
-  const message = `${source.name} has no length and its TLS connection ended without close_notify, so the disk may be truncated; --checksum would detect that`;
-  return [{ code: "SOURCE_END_UNCONFIRMED", message }];
+  const message = `${source.name} has no length and its TLS connection ended without close_notify, so the disk may be truncated`;
+  return [{ code: "SOURCE_END_UNCONFIRMED", message, advice: advise`; ${OPTION.checksum} would detect that` }];
 }
 
 /** Notes about what was dropped or overridden. */

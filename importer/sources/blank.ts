@@ -5,6 +5,7 @@ import { UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { quantityInBytes } from "../contract/quantity.ts";
 import { openLocalAccess } from "../io/random-access.ts";
+import type { RandomAccess } from "../io/random-access.ts";
 import type { Source } from "./source.ts";
 
 /** The prefix of a blank source. Write `./blank:…` for a file of that name. */
@@ -21,7 +22,15 @@ export function openBlank(name: string): Source {
       remedy: "Put the size after the colon, e.g. blank:10Gi",
     });
   }
+  return blankSource(size, name);
+}
+
+export function blankSource(size: number, name = `${BLANK}${size}`): Source {
   // The file has no stored segments, so its descriptor is never used.
   const file = openLocalAccess({ fd: -1, name, size, segments: new Float64Array(0) });
   return { name, path: undefined, size, file, stream: () => new FileStream(file), close: () => undefined };
+}
+
+export function isBlank(file: RandomAccess | undefined): boolean {
+  return file?.spec.segments?.length === 0;
 }

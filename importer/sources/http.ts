@@ -13,7 +13,6 @@ import { closeOnFailure } from "../system/or-interrupted.ts";
 import type { ServiceCredentials } from "./service-credentials.ts";
 import { serviceAuthorizer } from "./service-credentials.ts";
 import type { Source } from "./source.ts";
-import { versionOf } from "../http/response/representation.ts";
 
 export interface HttpSource extends Source {
   /** The headers of the first response. */
@@ -22,24 +21,22 @@ export interface HttpSource extends Source {
 }
 
 /** @throws SourceError if the request fails, UsageError for another scheme */
-export async function openHttp(url: string, client: HttpClient): Promise<HttpSource> {
+export async function openHttp(url: string, client: HttpClient, isAtomic = false): Promise<HttpSource> {
   const location = SourceLocation.parse(url);
   const first = await ResumingReader.open(client, location);
   const { file, headers } = first;
-  const download = new Download(first);
+  const download = new Download(first, isAtomic);
   return {
     name: location.name,
     path: undefined,
     size: file.representation.size,
     file: undefined,
     download,
-    contentType: file.representation.contentType,
-    version: headers.get("x-goog-generation") ?? versionOf(file.representation),
     headers,
     stream: () => first,
     resumes: () => file.resumes,
     warnings: () => client.warnings.map((message) => ({ code: "CERTIFICATES_LEFT_OUT", message })),
-    reopen: () => openHttp(url, client),
+    reopen: () => openHttp(url, client, isAtomic),
     close: () => download.close(),
   };
 }
@@ -50,6 +47,8 @@ export interface UrlOptions {
   readonly service?: ServiceCredentials | undefined;
   /** Cancels the first request. */
   readonly signal?: AbortSignal | undefined;
+  /** See Download. */
+  readonly isAtomic?: boolean;
   readonly clock?: Clock | undefined;
 }
 
@@ -60,7 +59,7 @@ export function clientFor({ http, service, clock = systemClock }: UrlOptions): H
 /** Like openHttp, with a client that belongs to the source and is closed with it. */
 export async function openUrl(url: string, options: UrlOptions): Promise<HttpSource> {
   const client = clientFor(options);
-  const source = await closeOnFailure(client, options.signal, () => openHttp(url, client));
+  const source = await closeOnFailure(client, options.signal, () => openHttp(url, client, options.isAtomic));
   return {
     ...source,
     reopen: () => openUrl(url, options),

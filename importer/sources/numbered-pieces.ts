@@ -6,6 +6,7 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import { SourceError, UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { JoinedFiles } from "../io/joined-files.ts";
@@ -30,7 +31,7 @@ export async function joinPieces(
 ): Promise<Source | undefined> {
   const found = piecesAround(first);
   if (found === undefined && options.join === true)
-    throw new UsageError(`--join found no other numbered piece beside ${source.name}`);
+    throw new UsageError(advise`${OPTION.join} found no other numbered piece beside ${source.name}`);
   if (found === undefined) return undefined;
   const { names, gap } = found;
   const verdict = options.join === true ? "pieces" : await judgePieces(path.dirname(first), found);
@@ -40,7 +41,8 @@ export async function joinPieces(
     if (verdict !== "pieces")
       return withDoubt(
         source,
-        `only ${source.name} was read; if it continues ${quoted(start)}, give that as the source with --join, else use --no-join`,
+        `only ${source.name} was read`,
+        advise`; if it continues ${quoted(start)}, give that as the source with ${OPTION.join}, else use ${OPTION.noJoin}`,
       );
     throw new UsageError(`${source.name} is not the first piece`, {
       remedy: advise`Give ${quoted(start)} as the source, or use ${OPTION.noJoin} to read this file alone.`,
@@ -50,7 +52,8 @@ export async function joinPieces(
   if (verdict === "may-be-whole")
     return withDoubt(
       source,
-      `only ${source.name} was read; if ${quoted(second)} continues it, use --join, else --no-join`,
+      `only ${source.name} was read`,
+      advise`; if ${quoted(second)} continues it, use ${OPTION.join}, else ${OPTION.noJoin}`,
     );
   if (verdict === "unclear") {
     throw new UsageError(`cannot tell whether ${quoted(second)} continues ${source.name} or is another disk`, {
@@ -77,11 +80,15 @@ export async function joinPieces(
   const whole = { ...source, name, size, pieces: names, file: joined, stream: () => new FileStream(joined) };
   return verdict === "pieces"
     ? whole
-    : withDoubt(whole, `${name} were joined; use --no-join if they are separate disks, else --join`);
+    : withDoubt(
+        whole,
+        `${name} were joined`,
+        advise`; use ${OPTION.noJoin} if they are separate disks, else ${OPTION.join}`,
+      );
 }
 
-function withDoubt(source: Source, message: string): Source {
-  const doubt: Warning = { code: "SOURCE_MAY_BE_PIECE", message };
+function withDoubt(source: Source, message: string, advice: Remedy): Source {
+  const doubt: Warning = { code: "SOURCE_MAY_BE_PIECE", message, advice };
   return { ...source, warnings: () => [...(source.warnings?.() ?? []), doubt] };
 }
 

@@ -153,8 +153,8 @@ export async function sourceDigest(name: string, options: SourceOptions, type: S
   }
   const source = await openSource(name, options, type);
   source.close();
-  if (source.version !== undefined)
-    return `sha256:${createHash("sha256").update(`${source.name} ${source.version}`).digest("hex")}`;
+  const version = source.download?.version;
+  if (version !== undefined) return `sha256:${createHash("sha256").update(`${source.name} ${version}`).digest("hex")}`;
   throw new SourceError(
     "SOURCE_UNAVAILABLE",
     `${source.name} has neither ETag nor Last-Modified, so a new image cannot be detected`,

@@ -26,6 +26,14 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
   stream(): ByteStream;
   /** Warnings about the connection, available after the first bytes. The image has its own. */
   warnings?(): readonly Warning[];
+  /** The bytes are a guest's own, which may start like any image or archive, or are those under one layer of compression. */
+  readonly guestDisk?: "plain" | "compressed" | undefined;
+  /**
+   * Called before the disk is committed: confirms that the transfer was complete.
+   * @returns warnings about other disks that the source offers
+   * @throws SourceError
+   */
+  confirm?(): Promise<readonly Warning[] | undefined>;
   /** How often the stream has been resumed so far. */
   resumes?(): number;
   /** Reopens the source after it was closed; undefined if it can be read only once. @throws the errors of opening */
@@ -46,12 +54,6 @@ interface LocalCapability {
 interface HttpCapability {
   /** The other ways to read the file whose first GET is the stream. */
   readonly download?: Download;
-  /** The service shows a file only once it is complete, as object stores do. */
-  readonly isAtomic?: boolean;
-  /** The Content-Type of an HTTP response. */
-  readonly contentType?: string | undefined;
-  /** Changes when the server's content does; undefined if the server does not tell. */
-  readonly version?: string | undefined;
   /**
    * The unverified stream, and a function that verifies one, for data that arrives partly by range requests.
    */
@@ -60,10 +62,8 @@ interface HttpCapability {
 
 /** A disk inside a container image. */
 interface ContainerCapability {
-  /** `--member`, or the start of its path, if that has selected these bytes. The rest applies to an archive in them. */
+  /** The member option, or the start of its path, if that has selected these bytes. The rest applies to an archive in them. */
   readonly selectedBy?: string | undefined;
-  /** Under one layer of compression are a guest's own bytes, which may start like any image or archive. */
-  readonly compressesGuestDisk?: boolean;
   /** `NAME=value` entries from the configuration of a container image. */
   readonly environment?: readonly string[];
   /**
@@ -71,14 +71,10 @@ interface ContainerCapability {
    * total, and time spent waiting.
    */
   transferred?(): { readonly bytes: number; readonly total: number; readonly waitedMs: number };
-  /** Called after the transfer: warnings about other disks that the source offers. Strict mode makes them errors. */
-  choiceWarnings?(): Promise<readonly Warning[]>;
 }
 
 /** The disk of a VM, which a hypervisor describes, and locks during the transfer. */
 interface HypervisorCapability {
-  /** A hypervisor serves the guest's own bytes, which may start like any image. */
-  readonly isGuestDisk?: boolean;
   /** The format that a hypervisor exports. Anything else is an error. */
   readonly format?: DiskFormat["name"];
   /** The disk's size in bytes, as a hypervisor states it. An image of another size is an error. */
@@ -87,8 +83,6 @@ interface HypervisorCapability {
   readonly revision?: string;
   /** Which of several ways the source reads the disk, for the log. */
   readonly transport?: string;
-  /** Called before the disk is committed: confirms that the transfer was complete. @throws SourceError */
-  verify?(): Promise<void>;
   /** Called with the error of a failed run. Returns a better one if the source knows the cause, such as an early end. */
   explain?(error: unknown): SourceError | undefined;
   /**

@@ -47,10 +47,10 @@ export function canAlignBuffers(): boolean {
   return (load() ?? loadKernel()) !== undefined;
 }
 
-/** Adds a note if not. */
-export function canUseDirectIo(notes: string[]): boolean {
+/** Adds a notice if not. */
+export function canUseDirectIo(findings: { notice(message: string): void }): boolean {
   if (canAlignBuffers()) return true;
-  notes.push(
+  findings.notice(
     "O_DIRECT needs the package @ronomon/direct-io or koffi, and neither is installed; writing through the page cache",
   );
   return false;

@@ -10,6 +10,7 @@ import { errnoName, toTargetError } from "../errors.ts";
 import { osPath } from "../system/os-path.ts";
 import { isOwnFile } from "./own-file.ts";
 import { syncFolder } from "./sync-folder.ts";
+import type { Findings } from "./findings.ts";
 
 /** Raise it when a field or the meaning of a job changes. Version 1 has no `data`, so it starts from zero. */
 const VERSION = 3;
@@ -37,7 +38,7 @@ export interface CheckpointedTarget {
   readonly length: number;
   /** Distinguishes this unfinished disk from any other at the same path. */
   readonly id: () => string;
-  readonly notes: string[];
+  readonly findings: Findings;
 }
 
 export class CheckpointStore {
@@ -77,7 +78,7 @@ export class CheckpointStore {
 
   /** Syncs the target, then records the checkpoint. One at a time. @throws TargetError if the sync fails */
   async save({ jobs, plan, data }: Checkpoint): Promise<void> {
-    const { name, fd, id, notes } = this.#target;
+    const { name, fd, id, findings } = this.#target;
     const source = this.#source;
     if (source === undefined || this.#isClosed) return;
     await fdatasync(fd).catch((error: unknown) => {
@@ -91,7 +92,7 @@ export class CheckpointStore {
     } catch (error) {
       // The import does not depend on it, and an older checkpoint stays true.
       this.close();
-      notes.push(`cannot write the checkpoint ${this.#file} (${errnoName(error)})`);
+      findings.notice(`cannot write the checkpoint ${this.#file} (${errnoName(error)})`);
     }
   }
 

@@ -2,6 +2,7 @@
  * `null:`, a target that discards its data. It is for checking an image and for benchmarks.
  */
 import { UsageError } from "../errors.ts";
+import { Findings } from "./findings.ts";
 import type { Target } from "./target.ts";
 import { ZeroRanges } from "./zero-ranges.ts";
 
@@ -11,11 +12,10 @@ export function openNullTarget(): Target {
   return {
     kind: "null",
     name: NULL_TARGET,
-    startsZeroed: true,
     sectorSize: 1,
     capacity: undefined,
     writer: undefined,
-    notes: [],
+    findings: new Findings(),
     begin: nothing,
     writeAt: nothing,
     readAt() {

@@ -28,8 +28,8 @@ export interface TargetOptions {
   readonly assumeZero?: boolean;
   /** A device's storage keeps unwritten ranges zero. Default: false. */
   readonly unwrittenIsZero?: boolean;
-  /** A sentence on how to declare that. */
-  readonly thinAdvice?: string;
+  /** If an import restarts: the target of the failed attempt. */
+  readonly aborted?: Target;
   /** Keep a checkpoint, and continue from one. */
   readonly resume?: boolean;
   /** The directory for a device's checkpoint. Without it, a device has none. */
@@ -70,7 +70,7 @@ function openRaw(name: string, options: TargetOptions): Target {
   const stateFolder = resume ? options.stateFolder : undefined;
   const stat = statTarget(name);
   if (stat?.isBlockDevice() === true) {
-    const zeros = { assumeZero, unwrittenIsZero: options.unwrittenIsZero ?? false, thinAdvice: options.thinAdvice };
+    const zeros = { assumeZero, unwrittenIsZero: options.unwrittenIsZero ?? false, aborted: options.aborted };
     return openBlockDevice(name, { ...zeros, preallocate, direct, stateFolder, kernel, rereadsPartitions: true });
   }
   if (stat === undefined) {

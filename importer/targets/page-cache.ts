@@ -2,9 +2,9 @@
  * Makes reads of a flushed target come from its storage.
  */
 import type { Kernel } from "../system/kernel.ts";
+import type { Findings } from "./findings.ts";
 
-export function dropCache(fd: number, name: string, kernel: Kernel | undefined, notes: string[]): void {
+export function dropCache(fd: number, name: string, kernel: Kernel | undefined, findings: Findings): void {
   const failure = kernel === undefined ? "the package koffi is not installed" : kernel.dropCleanPages(fd);
-  const note = `${name} may have been read back from the page cache (${failure})`;
-  if (failure !== undefined && !notes.includes(note)) notes.push(note);
+  if (failure !== undefined) findings.notice(`${name} may have been read back from the page cache (${failure})`);
 }

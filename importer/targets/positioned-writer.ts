@@ -9,11 +9,12 @@
 import fs from "node:fs";
 import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
+import type { Kernel } from "../system/kernel.ts";
 import { TargetError, toTargetError } from "../errors.ts";
 import { piecesOf } from "./range-set.ts";
 import type { Range } from "./range-set.ts";
-import { withLock } from "./shared-locks.ts";
-import { WriteBehind } from "./write-behind.ts";
+import { allocateLocks, withLock } from "./shared-locks.ts";
+import { WriteBehind, writeBehindSpec } from "./write-behind.ts";
 import type { WriteBehindSpec } from "./write-behind.ts";
 import { SLOT_BYTES, WriteQueue } from "./write-queue.ts";
 import type { WriteQueueSpec } from "./write-queue.ts";
@@ -37,6 +38,14 @@ export interface WriterSpec {
   readonly locks: SharedArrayBuffer;
   /** Undefined: dirty pages are not bounded. */
   readonly writeBehind: WriteBehindSpec | undefined;
+}
+
+/** Adds what the writers of one descriptor share. */
+export function writerSpec(place: Omit<WriterSpec, "locks" | "writeBehind">, kernel: Kernel | undefined): WriterSpec {
+  const { fd, direct } = place;
+  const queue = direct ? WriteQueue.open(fd, kernel)?.spec : undefined;
+  const writeBehind = direct ? undefined : writeBehindSpec(fd, kernel !== undefined);
+  return { ...place, queue, writeBehind, locks: allocateLocks() };
 }
 
 /** Memory for O_DIRECT is aligned to a page, which every device accepts. */

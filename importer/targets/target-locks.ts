@@ -6,20 +6,18 @@ import { TargetError } from "../errors.ts";
 import { lockImage } from "../system/image-locks.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
+import type { Findings } from "./findings.ts";
 
 const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = fs.constants;
-
-/** Begins the note about a lock that is not QEMU's. */
-export const LOCKED_NOTE = "another process has locked";
 
 /**
  * The lock lasts until `fd` is closed.
  * @throws TargetError TARGET_BUSY
  */
-export function lockTarget(fd: number, name: string, kernel: Kernel | undefined, notes: string[]): void {
+export function lockTarget(fd: number, name: string, kernel: Kernel | undefined, findings: Findings): void {
   const holder = lockImage(fd, "write", kernel);
-  const note = `${LOCKED_NOTE} ${name}, and may still be using its old content`;
-  if (holder === "other" && !notes.includes(note)) notes.push(note);
+  const message = `another process has locked ${name}, and may still be using its old content`;
+  if (holder === "other") findings.add("warning", { code: "TARGET_NOTE", message });
   if (holder !== "qemu") return;
   throw new TargetError("TARGET_BUSY", `${name} is in use: another process holds QEMU's image lock on it`, {
     remedy: "Shut down the virtual machine or program that has it open (see fuser).",
@@ -36,7 +34,7 @@ export function lockReplaced(
   finalPath: string,
   name: string,
   kernel: Kernel | undefined,
-  notes: string[],
+  findings: Findings,
 ): Disposable | undefined {
   let fd: number;
   try {
@@ -47,6 +45,6 @@ export function lockReplaced(
   }
   using held = new DisposableStack();
   held.defer(() => fs.closeSync(fd));
-  lockTarget(fd, name, kernel, notes);
+  lockTarget(fd, name, kernel, findings);
   return held.move();
 }

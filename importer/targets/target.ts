@@ -7,10 +7,9 @@
  * bytes of the disk. The zeroed and written ranges of one image never overlap.
  */
 import { MIB } from "../../formats/bytes.ts";
-import type { Warning } from "../../formats/disk-format.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
 import type { DiskWriterSpec } from "./disk-writer.ts";
-import type { Range } from "./range-set.ts";
+import type { Findings } from "./findings.ts";
 import type { ZeroRanges } from "./zero-ranges.ts";
 
 /** The area at each end of a disk that booting depends on: partition tables, boot sectors and the backup GPT. */
@@ -19,31 +18,20 @@ export const BOOT_AREA = MIB;
 /** qemu-img's modes. `falloc` reserves the space, and `full` writes the zeros. */
 export type Preallocation = "off" | "falloc" | "full";
 
-export type Zeros = Pick<ZeroRanges, "add" | "remove" | "settle" | "sync" | "finish" | "writtenBytes">;
-
 export interface Target {
   readonly kind: "file" | "block-device" | "null";
   /** Safe to show. */
   readonly name: string;
-  /** Whether unwritten ranges read as zeros. Final once `begin` has returned. */
-  readonly startsZeroed: boolean;
   /** Takes the ranges that must read as zeros. The target decides how and when to zero them. */
-  readonly zeros: Zeros;
-  /**
-   * Zeroes a range of the disk to which nothing was written yet, so that its holes need no requests of their own. Calling it is
-   * optional. Undefined unless the target may gain by it.
-   */
-  readonly zeroAhead?: ((range: Range, signal?: AbortSignal) => Promise<void>) | undefined;
-  /** Another image will be written over this one. */
-  readonly expectsOverlay?: boolean;
+  readonly zeros: ZeroRanges;
   /** Bytes. The disk is padded to a multiple of it: 1 for a file, a device's logical sector (512 or 4096). */
   readonly sectorSize: number;
   /** The capacity in bytes, if known. */
   readonly capacity: number | undefined;
   /** The writer for worker threads; undefined if they need not write. Final once `begin` has returned. */
   readonly writer: DiskWriterSpec | undefined;
-  /** Log messages about options that could not be honoured. */
-  readonly notes: readonly string[];
+  /** Final after commit. */
+  readonly findings: Findings;
   /**
    * Present if resuming was requested. `begin` keeps earlier data only if a checkpoint was restored, `abort` only if
    * one exists.
@@ -57,12 +45,8 @@ export interface Target {
    * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE with both sizes; TARGET_IO
    */
   begin(virtualSize: number | undefined): void;
-  /** Called after `resize`, before an overlay is written: from now on `startsZeroed` is false, and zeros replace data. */
-  beginOverlay?(): void;
   /** If `begin` had no size: the disk has at least this one. Called before those bytes are written. @throws TargetError */
   reach?(size: number): void;
-  /** Called before `begin` when an import restarts, with the target of the failed attempt. */
-  takeOver?(aborted: Target): void;
   /** Writes all of `bytes`, and keeps no reference to them. @throws TargetError */
   writeAt(bytes: Uint8Array, offset: number): void;
   /**
@@ -75,16 +59,14 @@ export interface Target {
   nextData(offset: number): number;
   /** Sets the final length. A device only checks and records it. @throws TargetError as `begin` does */
   resize(size: number): void;
-  /** Syncs everything written, except a device's held first MiB. @throws TargetError */
-  flush(): void;
-  /** Called after `flush`: reads then come from the storage, and commit reads back what it still has to write. */
-  startVerifying?(): void;
+  /**
+   * Syncs everything written, except a device's held first MiB.
+   * @param verifies reads then come from the storage, and the target reads back what only it knows, such as metadata
+   * @throws TargetError
+   */
+  flush(verifies?: boolean): void;
   /** Durably puts the verified disk in place, and closes it. @throws TargetError, UsageError */
   commit(): void;
-  /** What commit could not do, although the disk is complete. */
-  readonly warnings?: readonly Warning[];
-  /** Notes for the report, on effects other than the disk's content. Final after commit. */
-  readonly sideEffects?: readonly Warning[];
   /**
    * Leaves nothing bootable, and closes the target. All writers must have stopped. It never throws, and does nothing
    * after commit.

@@ -21,6 +21,8 @@ export interface Zeroing {
   clear(ranges: readonly Range[]): Steps;
   /** Waits for writes in flight, which complete in any order. */
   drain(): void;
+  /** Present while zeroing ahead of the data is cheap. Yields each range that it has zeroed. */
+  ahead?(): ((range: Range) => Generator<Range>) | undefined;
 }
 
 export class ZeroRanges {
@@ -41,9 +43,19 @@ export class ZeroRanges {
     this.#zeroing = zeroing;
   }
 
+  /** Whether unwritten ranges read as zeros. Final once the target's `begin` has returned. */
+  get startsZeroed(): boolean {
+    return !this.#isOverlay && this.#zeroing.startsZeroed();
+  }
+
+  /** Whether `ahead` may gain anything. */
+  get wantsAhead(): boolean {
+    return !this.startsZeroed && !this.#isOverlay && this.#zeroing.ahead?.() !== undefined;
+  }
+
   /** The range must read as zeros, unless `remove` follows. @param isDue it must do so after the next `sync` */
   add(offset: number, length: number, isDue = false): void {
-    if (this.#zeroing.startsZeroed()) return;
+    if (this.startsZeroed) return;
     // An overlay's zeros cover data. Kept apart, they leave the base's holes unwritten on thin storage.
     const known = this.#isOverlay ? this.#deferred : this.#zeroed;
     const ranges = this.#isOverlay || isDue ? this.#due : this.#deferred;
@@ -73,16 +85,17 @@ export class ZeroRanges {
     await this.#run(this.#zeroing.clear(this.#deferred.take()), signal);
   }
 
-  /** For the target: runs its zeroing ahead of the data, which yields each range that it has zeroed. */
-  runAhead(zeroing: Generator<Range>, signal?: AbortSignal): Promise<void> {
-    const steps = zeroing.map((range) => {
-      this.#zeroed.add(...range);
+  /** Optional: offers a range to which nothing was written yet, so that its holes need no requests of their own. */
+  async ahead(range: Range, signal?: AbortSignal): Promise<void> {
+    const zero = this.wantsAhead ? this.#zeroing.ahead?.() : undefined;
+    const steps = zero?.(range).map((zeroed) => {
+      this.#zeroed.add(...zeroed);
       return 0;
     });
-    return this.#run(steps, signal);
+    if (steps !== undefined) await this.#run(steps, signal);
   }
 
-  /** For the target. */
+  /** Called instead of the target's `begin` for an overlay: from now on zeros replace data. */
   beginOverlay(): void {
     this.#isOverlay = true;
     this.writtenBytes = 0;

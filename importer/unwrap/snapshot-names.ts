@@ -2,6 +2,7 @@
  * Tells a snapshot from other files by its name. A clone's header refers to its template in the same way, but does not outdate it.
  */
 import path from "node:path";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { diskFormats } from "../../formats/registry.ts";
@@ -41,6 +42,7 @@ function hasOtherExtension(name: string, disk: string): boolean {
 
 export function snapshotWarning(snapshot: string, isInArchive = false): Warning {
   const step = isInArchive ? "extract the archive and convert" : "convert";
-  const message = `${quoted(snapshot)} is a snapshot of this disk and was not read; for the VM's current state, ${step} its newest snapshot with --follow`;
-  return { code: "SOURCE_HAS_SNAPSHOT", message };
+  const message = `${quoted(snapshot)} is a snapshot of this disk and was not read`;
+  const advice = advise`; for the VM's current state, ${step} its newest snapshot with ${OPTION.follow}`;
+  return { code: "SOURCE_HAS_SNAPSHOT", message, advice };
 }

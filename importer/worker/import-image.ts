@@ -4,7 +4,7 @@
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { diskFormats } from "../../formats/registry.ts";
-import { advise, OPTION } from "../../formats/remedy.ts";
+import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
 import { requireChecksum, unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
@@ -12,6 +12,7 @@ import { importOf } from "../processor/overlays/chain-import.ts";
 import type { Chain, Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
+import { blankSource } from "../sources/blank.ts";
 import type { Source } from "../sources/source.ts";
 import { finalDiskSize, requireCapacity, requireRoom } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
@@ -39,7 +40,7 @@ export interface ImportSettings {
 
 /** Prepares the import. Running it closes the source and the target. */
 export function importInto(
-  openTarget: () => Target,
+  openTarget: (aborted?: Target) => Target,
   source: Source,
   settings: ImportSettings,
   signal: AbortSignal,
@@ -47,6 +48,22 @@ export function importInto(
 ): Import {
   const target = openTargetOrClose(openTarget, source);
   return importOf({ source, target, reopenTarget: openTarget }, runOptions(source, settings), signal, chain);
+}
+
+export function blankInto(
+  openTarget: () => Target,
+  size: number,
+  { config, engine, log }: ImportSettings,
+  signal: AbortSignal,
+): Import {
+  const options: RunOptions = {
+    ...readingOptions({ ...config, format: "raw", member: undefined }, { ...engine, threads: 1 }),
+    finalSize: () => size,
+    checksum: undefined,
+    spillFolder: undefined,
+    onPhase: (phase) => log.info("phase started", { phase }),
+  };
+  return importOf({ source: blankSource(size), target: openTarget(), reopenTarget: openTarget }, options, signal);
 }
 
 function openTargetOrClose(openTarget: () => Target, source: Source): Target {
@@ -106,10 +123,19 @@ export function namedFormat({ format }: WorkerConfig): RunOptions["format"] {
   });
 }
 
+export function logFindings(
+  { warnings, notes }: Pick<Report, "warnings" | "notes">,
+  config: WorkerConfig,
+  log: Log,
+): void {
+  const to = config.ownController ? "cluster" : "worker";
+  for (const { code, message } of wordWarnings(warnings, to)) log.warn("warning", { code, text: message });
+  for (const { code, message } of wordWarnings(notes, to)) log.info("note", { code, text: message });
+}
+
 /** Logs the result of a finished import. */
 export function logReport(report: Report, source: Source, config: WorkerConfig, log: Log): void {
-  for (const { code, message } of report.warnings) log.warn("warning", { code, text: message });
-  for (const { code, message } of report.notes) log.info("note", { code, text: message });
+  logFindings(report, config, log);
   if (report.resumes > 0) log.info("the connection was interrupted and resumed", { times: report.resumes });
   const checksum = requireChecksum(config);
   if (checksum !== undefined) log.info(contractLines.checksumPassed(checksum.algorithm, checksum.hex));

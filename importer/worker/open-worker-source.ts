@@ -73,7 +73,8 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
   // The kind is explicit, so an endpoint can never select a local file.
   const source = await openSource(endpoint, sourceOptions, kind);
   if (source.transport !== undefined) log.info("transport chosen", { transport: source.transport });
-  const { environment, contentType = "" } = source;
+  const { environment } = source;
+  const contentType = source.download?.file.representation.contentType ?? "";
   if (environment !== undefined) return { source, labels: () => Promise.resolve(labelsFromEnvironment(environment)) };
   if (kind !== "http") return { source };
   if (config.contentType === "kubevirt" && /^\s*text\//i.test(contentType)) {

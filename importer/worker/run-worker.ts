@@ -30,12 +30,11 @@ import type { Report } from "../processor/report.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
-import { makeBlankDisk } from "./blank-disk.ts";
 import { diskFirmware } from "./disk-firmware.ts";
 import { diskFit } from "./disk-fit.ts";
 import { fillDirectory } from "./fill-directory.ts";
 import { fetchLabels } from "./image-labels.ts";
-import { importInto, logReport } from "./import-image.ts";
+import { blankInto, importInto, logReport } from "./import-image.ts";
 import type { EngineChoice } from "./import-image.ts";
 import type { Log } from "./log.ts";
 import { startMetricsServer } from "./metrics-server.ts";
@@ -190,12 +189,14 @@ class Attempt {
   }
 
   async #makeBlank(volume: Volume, config: WorkerConfig): Promise<Ending> {
-    const { paths, signal } = this.#worker;
+    const { paths, engine, log, signal } = this.#worker;
     this.#stage = "blank";
     const size = blankDiskSize(volume, config.preallocation, config.imageSize);
     if (volume.kind === "block" && size === 0) return blankEnding("block", false);
     if (size === 0) requireRoom(config.imageSize ?? 0, volume);
-    await makeBlankDisk(openWorkerTarget(volume.kind, paths, config), size, signal);
+    const settings = { config, volume, paths, engine, log };
+    this.#attempts = blankInto(() => openWorkerTarget(volume.kind, paths, config), size, settings, signal);
+    await this.#attempts.run();
     this.#sync(volume, config);
     return blankEnding(volume.kind, config.preallocation, diskFit(paths, config, "grown"));
   }
@@ -230,7 +231,7 @@ class Attempt {
     this.#stage = "Transfer";
     const settings = { config, volume, paths, engine, log };
     this.#attempts = importInto(
-      () => openWorkerTarget(volume.kind, paths, config, resumes(config)),
+      (aborted) => openWorkerTarget(volume.kind, paths, config, resumes(config), aborted),
       source,
       settings,
       signal,

@@ -3,7 +3,7 @@
  * find its previous message there.
  */
 import fs from "node:fs";
-import { toTargetError } from "../errors.ts";
+import { targetCall } from "../errors.ts";
 
 /** Applies only to a new file. In a pod the kubelet creates it. */
 const MODE = 0o600;
@@ -14,9 +14,5 @@ const MODE = 0o600;
  */
 export function writeTerminationLog(path: string, message: string | undefined): void {
   if (message === undefined) return;
-  try {
-    fs.writeFileSync(path, message, { mode: MODE });
-  } catch (error) {
-    throw toTargetError(error, "write", path);
-  }
+  targetCall("write", path, () => fs.writeFileSync(path, message, { mode: MODE }));
 }

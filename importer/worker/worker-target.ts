@@ -4,7 +4,6 @@
 import path from "node:path";
 import { unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
-import { THIN_ADVICE } from "../contract/thin-advice.ts";
 import { UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import type { Volume } from "../contract/target-size.ts";
@@ -30,14 +29,14 @@ export function openWorkerTarget(
   paths: WorkerPaths,
   config: WorkerConfig,
   resume = false,
+  aborted?: Target,
 ): Target {
   if (unpacksArchive(config)) return openForTree(kind);
   const target = diskPath(kind, paths, config);
   const kernel = loadKernel();
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
   if (kind === "block") {
-    const thinAdvice = config.ownController ? THIN_ADVICE.cluster : undefined;
-    const zeros = { assumeZero: false, unwrittenIsZero: config.unwrittenIsZero, thinAdvice };
+    const zeros = { assumeZero: false, unwrittenIsZero: config.unwrittenIsZero, aborted };
     return openBlockDevice(target, { ...common, ...zeros, stateFolder: resume ? paths.state : undefined });
   }
   return openFileTarget(target, target, { ...common, force: true, resume, mode: DISK_MODE, owner: undefined });

@@ -116,13 +116,12 @@ describe("qcow2 output", { skip: requireTools("qemu-img", "qemu-io") }, () => {
       qemuImg("check", at("out"));
     }));
 
-  it("fails verification if its metadata did not reach the file", () =>
+  it("fails verification if its metadata did not reach the file", (t) =>
     inFolder((at) => {
       const target = openTarget(at("out"), { format: "qcow2" });
       target.begin(MIB);
-      target.flush();
-      fs.writeSync(target.writer.fd, "x", 64 * KIB);
-      assert.throws(() => target.startVerifying(), { code: "TARGET_IO" });
+      t.mock.method(fs, "fsyncSync", (fd) => fs.writeSync(fd, "x", 64 * KIB));
+      assert.throws(() => target.flush(true), { code: "TARGET_IO" });
       target.abort();
     }));
 

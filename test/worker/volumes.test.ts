@@ -376,7 +376,7 @@ describe(
             const asks = '{"scratchSpaceRequired":true,"preallocationApplied":false,"message":"Import Complete"}';
             assert.deepEqual([status, message], [0, asks], log);
             assert.deepEqual(volumeFiles(place), []);
-            assert.match(stdout, /\* Transfer {2}.*\[needs-scratch → Complete\]/);
+            assert.match(stdout, /\[stream → Transfer\].*\n {2}Transfer[^*]*$/);
           });
         });
       });

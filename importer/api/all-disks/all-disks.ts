@@ -1,6 +1,7 @@
 /**
  * convertAllDisks(): writes every disk of an OVA, an OVF or a vSphere VM into a directory.
  */
+import { advise, OPTION } from "../../../formats/remedy.ts";
 import { isDescriptor } from "../../../formats/archives/member-names.ts";
 import { asError, UsageError } from "../../errors.ts";
 import { Resources } from "../../system/resources.ts";
@@ -48,14 +49,14 @@ export async function convertAllDisks(
 }
 
 function refuseSingleDiskOptions({ member, size, overlays, resume, unwrap }: ConvertOptions): void {
-  const given = {
-    "--member": member !== undefined,
-    "--size": size !== undefined,
-    "--overlay": overlays?.[0] !== undefined,
-    "--resume": resume === true,
-    "--no-unwrap": unwrap === false,
-  };
-  const [flag] = Object.entries(given).find(([, isGiven]) => isGiven) ?? [];
+  const given = [
+    [OPTION.member, member !== undefined],
+    [OPTION.size, size !== undefined],
+    [OPTION.overlay, overlays?.[0] !== undefined],
+    [OPTION.resume, resume === true],
+    [OPTION.noUnwrap, unwrap === false],
+  ] as const;
+  const [flag] = given.find(([, isGiven]) => isGiven) ?? [];
   if (flag !== undefined)
-    throw new UsageError(`--all-disks and ${flag} are mutually exclusive: ${flag} applies to one disk`);
+    throw new UsageError(advise`${OPTION.allDisks} and ${flag} are mutually exclusive: ${flag} applies to one disk`);
 }

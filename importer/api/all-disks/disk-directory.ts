@@ -3,7 +3,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { asError, toTargetError, UsageError } from "../../errors.ts";
+import { asError, targetCall, UsageError } from "../../errors.ts";
 import { absolutePath, osPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
 import { refuseMissingDevice } from "../../targets/file/file-path-checks.ts";
@@ -54,11 +54,7 @@ export class DiskDirectory {
     // A mistyped device must not become a directory in memory.
     for (let folder = absolutePath(this.#name); !fs.existsSync(osPath(folder)); folder = path.dirname(folder))
       if (fs.existsSync(osPath(path.dirname(folder)))) refuseMissingDevice(folder);
-    try {
-      fs.mkdirSync(osPath(this.#name), { recursive: true });
-    } catch (error) {
-      throw toTargetError(error, "create", this.#name);
-    }
+    targetCall("create", this.#name, () => fs.mkdirSync(osPath(this.#name), { recursive: true }));
   }
 
   /** @param own replaces options of the whole call */

@@ -2,10 +2,12 @@
  * Converts the disks of an OVA or OVF. None is committed before the end of the archive, where its checksums are known.
  */
 import type { OvfDisk } from "../../../formats/archives/ova.ts";
+import { wordWarnings } from "../../../formats/remedy.ts";
 import { ChecksummedStream, parseChecksum, withAlgorithm } from "../../io/checksum.ts";
-import { confirmUnchanged } from "../../processor/still-written.ts";
+import { checkSource, commit } from "../../processor/steps/complete.ts";
 import { capacityNotes, checkStrict } from "../../processor/warnings.ts";
 import { BLANK } from "../../sources/blank.ts";
+import { expectChanges } from "../../sources/changes.ts";
 import type { Source } from "../../sources/source.ts";
 import { EventLoopYielder } from "../../system/event-loop-yielder.ts";
 import { orInterrupted, throwIfInterrupted } from "../../system/or-interrupted.ts";
@@ -30,11 +32,6 @@ const OF_ARCHIVE: ConvertOptions = {
   key: undefined,
 };
 
-interface HeldDisk {
-  readonly result: ConvertedDisk;
-  readonly target: Target;
-}
-
 export async function convertOva(
   pending: PendingSource,
   call: Call,
@@ -46,25 +43,26 @@ export async function convertOva(
   const stated = given === undefined ? undefined : parseChecksum(withAlgorithm(given));
   const source = await call.open(pending, { allowsDowngrade: (list ?? stated) !== undefined, allDisks: true });
   const checksum = list?.checksumOf(pending, source.pieces) ?? stated;
-  if (source.download !== undefined) source.download.file.policy = { refusesMoves: checksum === undefined };
+  expectChanges(source, { hasChecksum: checksum !== undefined, canRestart: false });
   const checksummed = checksum && new ChecksummedStream(source.stream(), checksum);
   const reader = readerOf(source, call, options);
   const members = reader.members(checksummed ?? source.stream());
   const next = async (): Promise<DiskMember | undefined> => (await orInterrupted(members.next(), call.signal)).value;
 
-  const reused = {};
-  const held: HeldDisk[] = [];
+  const role = { followedBy: "other disks", reused: {} } as const;
+  const targets: Target[] = [];
+  const results: ConvertedDisk[] = [];
   const convert = async (disk: OvfDisk, from: PendingSource, own: ConvertOptions): Promise<void> => {
-    const [index, holding] = [reader.disks.indexOf(disk), Promise.withResolvers<Target>()];
-    const hold = (target: Target): void => {
+    const index = reader.disks.indexOf(disk);
+    const onTarget = (target: Target): void => {
       call.resources.use({ close: () => target.abort() });
-      holding.resolve(target);
+      targets[index] = target;
     };
-    const result = await output.convert(index, from, own, { hold, reused });
+    const result = await output.convert(index, from, own, { role, onTarget });
     const { label, file } = listEntryOf(disk);
     const wrappers = file === "" ? [] : [...reader.wrappers, ...result.wrappers];
     const notes = [...result.notes, ...capacityNotes([disk.capacity ?? result.virtualSize], result.virtualSize)];
-    held[index] = { result: { label, file, ...result, wrappers, notes }, target: await holding.promise };
+    results[index] = { label, file, ...result, wrappers, notes };
   };
   let member = await next();
   output.prepare(
@@ -75,15 +73,18 @@ export async function convertOva(
   for (const disk of reader.disks.filter(({ href }) => href === undefined))
     await convert(disk, `${BLANK}${disk.capacity}`, { ...OF_ARCHIVE, format: undefined });
 
-  await orInterrupted(
-    checksummed?.verify(reader.wrappers) ?? confirmUnchanged(source, call.signal, strict),
-    call.signal,
-  );
-  const ofSource = [...(source.warnings?.() ?? []), ...((await source.choiceWarnings?.()) ?? [])];
-  const warnings = [...call.warnings, ...ofSource, ...reader.warnings];
+  const { signal } = call;
+  const checking = checkSource(source, checksummed, reader.wrappers, { strict, signal, doubt: "usual" });
+  const last = await orInterrupted(checking, signal);
+  const warnings = [...call.warnings, ...(source.warnings?.() ?? []), ...last, ...reader.warnings];
   checkStrict(warnings, { strict });
-  throwIfInterrupted(call.signal);
-  return { source: source.name, disks: held.map((disk) => commit(disk, output)), warnings, notes: list?.notes ?? [] };
+  const before = targets.map(({ findings }) => findings.of("warning").length);
+  commit(targets, signal, ({ name }) => output.complete.push(name));
+  const disks = results.map((result, index) => {
+    const ofCommit = targets[index]?.findings.of("warning").slice(before[index]) ?? [];
+    return { ...result, warnings: [...result.warnings, ...wordWarnings(ofCommit)] };
+  });
+  return { source: source.name, disks, warnings: wordWarnings(warnings), notes: list?.notes ?? [] };
 }
 
 function readerOf(
@@ -111,10 +112,4 @@ function sourceOf({ size, content }: DiskMember, archive: Source): Source {
     stream: () => content,
     close: () => undefined,
   };
-}
-
-function commit({ result, target }: HeldDisk, output: DiskDirectory): ConvertedDisk {
-  target.commit();
-  output.complete.push(result.target);
-  return { ...result, warnings: [...new Set([...result.warnings, ...(target.warnings ?? [])])] };
 }

@@ -28,15 +28,15 @@ export class StreamZeroAhead {
 
   /** Called before the disk is written from `start` on. */
   async before(start: number, outlet: DiskOutlet): Promise<void> {
-    const zeroAhead = outlet.zeroAhead?.();
-    if (zeroAhead === undefined || start < this.#end || !this.#hasShortHole(start)) return;
+    const { zeros } = outlet;
+    if (zeros?.wantsAhead !== true || start < this.#end || !this.#hasShortHole(start)) return;
     const buffer = this.#buffer;
     while (!buffer.ended && buffer.position < start + SLOTS_AHEAD * SLOT_LENGTH)
       await buffer.advance(this.#waitForSlot, SLOT_LENGTH, SLOTS_AHEAD);
     // The last slot may hold a fixed VHD's padding and footer.
     this.#end = Math.max(start, alignDown(Math.max(0, buffer.position - TAIL_LENGTH), SLOT_LENGTH));
     outlet.checkFits(this.#end);
-    await zeroAhead([start, this.#end]);
+    await zeros.ahead([start, this.#end]);
   }
 
   /** Solid data needs no zeroing, and empty slots merge into long ranges. */

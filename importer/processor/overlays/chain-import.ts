@@ -12,10 +12,9 @@ import type { Target } from "../../targets/target.ts";
 import { ImportAttempts } from "../attempts.ts";
 import type { ImportEndpoints } from "../attempts.ts";
 import type { Report } from "../report.ts";
+import type { Role } from "../role.ts";
 import type { RunOptions } from "../run-options.ts";
 import { addOverlayReport } from "./chain-report.ts";
-import { layerTarget } from "./layer-target.ts";
-import type { LayerTarget } from "./layer-target.ts";
 import { checkCovers, checkOrder } from "./order.ts";
 import { inOverlay, isRereadable } from "./overlay.ts";
 import type { Overlay } from "./overlay.ts";
@@ -35,8 +34,15 @@ export interface Chain {
 /** An overlay needs another attempt, but has already changed the disk. */
 class ChainRestart extends SourceError {}
 
-export function importOf(endpoints: ImportEndpoints, options: RunOptions, signal: AbortSignal, chain?: Chain): Import {
-  if (chain === undefined || chain.overlays.length === 0) return new ImportAttempts(endpoints, options, signal);
+/** @param role of an import without overlays */
+export function importOf(
+  endpoints: ImportEndpoints,
+  options: RunOptions,
+  signal: AbortSignal,
+  chain?: Chain,
+  role?: Role,
+): Import {
+  if (chain === undefined || chain.overlays.length === 0) return new ImportAttempts(endpoints, options, signal, role);
   return new ChainImport(endpoints, chain, options, signal);
 }
 
@@ -48,8 +54,6 @@ class ChainImport implements Import {
   /** Only the attempts that restarted the chain are kept, for what they have learned. Each holds its buffers. */
   readonly #restarted = new Map<Overlay, ImportAttempts>();
   #target: Target;
-  /** What the running attempt writes to. */
-  #view: LayerTarget | undefined;
   #attempts: ImportAttempts | undefined;
   /** 0 is the base. */
   #layer = 0;
@@ -128,26 +132,24 @@ class ChainImport implements Import {
       checkCovers(first, virtualSize);
       return this.#options.finalSize((overlays.at(-1) ?? first).virtualSize);
     };
-    const reopenTarget = (): Target => layerTarget(this.#renewTarget(), "base");
-    const endpoints = { source, target: layerTarget(this.#target, "base"), reopenTarget };
+    const endpoints = { source, target: this.#target, reopenTarget: () => this.#renewTarget() };
     const warnings = [...(this.#options.warnings ?? []), ...ofOverlays];
     const options = { ...this.#options, finalSize, digest: false, warnings };
-    this.#attempts = new ImportAttempts(endpoints, options, this.#signal);
+    this.#attempts = new ImportAttempts(endpoints, options, this.#signal, { followedBy: "overlay" });
     return await this.#attempts.run();
   }
 
   async #apply(overlay: Overlay, source: Source, diskSize: number): Promise<Report> {
     const isLast = overlay === this.#chain.overlays.at(-1);
-    const newView = (): Target => (this.#view = layerTarget(this.#target, isLast ? "last overlay" : "overlay"));
-    const reopenTarget = (): Target => {
-      if (this.#view?.hasBegun !== true) return newView();
-      if (this.#attempts !== undefined) this.#restarted.set(overlay, this.#attempts);
+    const reopenTarget = (target: Target): Target => {
+      // Info writes nothing.
+      if (this.#attempts === undefined || this.#attempts.phases.length === 0) return target;
+      this.#restarted.set(overlay, this.#attempts);
       const message = `the overlay ${overlay.name} changed or failed after a part of it was written`;
       throw new ChainRestart("SOURCE_CHANGED", message, { remedy: "Start the import again." });
     };
     const options: RunOptions = {
       ...this.#options,
-      overlay,
       finalSize: () => diskSize,
       checksum: overlay.checksum,
       digest: isLast && this.#options.digest,
@@ -160,9 +162,10 @@ class ChainImport implements Import {
       follow: false,
       reflink: false,
     };
-    const [target, earlier] = [newView(), this.#restarted.get(overlay)];
+    const [target, earlier] = [this.#target, this.#restarted.get(overlay)];
+    const role: Role = { overlay, followedBy: isLast ? undefined : "overlay" };
     earlier?.replace(source, target);
-    this.#attempts = earlier ?? new ImportAttempts({ source, target, reopenTarget }, options, this.#signal);
+    this.#attempts = earlier ?? new ImportAttempts({ source, target, reopenTarget }, options, this.#signal, role);
     try {
       return await this.#attempts.run();
     } catch (error) {
@@ -171,10 +174,7 @@ class ChainImport implements Import {
   }
 
   #renewTarget(): Target {
-    const aborted = this.#target;
-    aborted.abort();
-    this.#target = this.#endpoints.reopenTarget();
-    this.#target.takeOver?.(aborted);
-    return this.#target;
+    this.#target.abort();
+    return (this.#target = this.#endpoints.reopenTarget(this.#target));
   }
 }

@@ -10,7 +10,8 @@ import { driveParser } from "../../io/drive-parser.ts";
 import type { Source } from "../../sources/source.ts";
 import { orInterrupted } from "../../system/or-interrupted.ts";
 import { Resources } from "../../system/resources.ts";
-import type { OverlayHeader, RunOptions } from "../run-options.ts";
+import type { OverlayHeader } from "../role.ts";
+import type { RunOptions } from "../run-options.ts";
 import { unwrapSource } from "../unwrap-source.ts";
 
 export type Decoding = Pick<RunOptions, "decoders" | "memoryLimit" | "threads">;

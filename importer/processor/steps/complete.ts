@@ -1,10 +1,16 @@
 /**
- * Complete: verifies the source's checksum, flushes the target, reads it back if requested, and commits it.
+ * Complete: checks the source and the written disk, and then commits the disk. An import of several disks checks their
+ * common source, and commits them, with the same functions.
  */
 import { performance } from "node:perf_hooks";
+import type { Warning } from "../../../formats/disk-format.ts";
 import type { Firmware } from "../../../formats/firmware.ts";
 import { readFirmware } from "../../../formats/firmware.ts";
 import { Counters } from "../../engine/threads/counters.ts";
+import type { ChecksummedStream } from "../../io/checksum.ts";
+import { confirmUnchanged } from "../../sources/changes.ts";
+import type { ChangeCheck } from "../../sources/changes.ts";
+import type { Source } from "../../sources/source.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import { oldSignatureWarnings } from "../../targets/device/old-signatures.ts";
 import type { Target } from "../../targets/target.ts";
@@ -14,20 +20,23 @@ import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, StateOf } from "../state.ts";
 import { verifyTarget } from "../verify.ts";
 import { checkWarnings, imageWarnings, notesOf, reflinkWarnings, uncertainEndWarnings } from "../warnings.ts";
-import { confirmComplete } from "../still-written.ts";
+import { givesSameDisk } from "../same-disk.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
-  await confirmComplete(context, state);
-  if (state.outcome === "unpacked") return unpackedCompletion(state);
-  const { options, target, signal } = context;
+  const { source, options, role, target, signal } = context;
+  // A second reading does not look for changes itself.
+  const check = role.sums === undefined ? changeCheck(context, state) : undefined;
+  if (state.outcome === "unpacked") {
+    if (check !== undefined && options.checksum === undefined) await confirmUnchanged(source, check);
+    return unpackedCompletion(state);
+  }
   const { input, output, virtualSize, finalSize, spilledBytes } = state;
-  await input.checksummed?.verify(input.unwrapped.wrappers);
-  await context.source.verify?.();
+  const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
   const totals = output.outlet.pool.totals();
   const warnings = [
     // A streamed archive reveals its warnings only at its end.
     ...imageWarnings(input),
-    ...((await context.source.choiceWarnings?.()) ?? []),
+    ...ofSource,
     ...uncertainEndWarnings(context, input),
     ...sectorSizeWarnings(target, virtualSize),
     ...oldSignatureWarnings(target, finalSize),
@@ -37,25 +46,22 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   let started = performance.now();
   await output.earlyFlush?.close();
   throwIfInterrupted(signal);
-  if (target.expectsOverlay !== true) target.flush();
+  if (role.followedBy !== "overlay") target.flush(options.verify);
   const flushMs = performance.now() - started;
   if (options.verify) await verifyTarget(context, state);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
   // Flushing and verifying may have added some.
   checkWarnings(context, warnings);
-  // The last point at which an interrupt leaves no disk.
-  throwIfInterrupted(signal);
   started = performance.now();
-  if (options.hold === undefined) target.commit();
-  else options.hold(target);
+  commit(role.followedBy === undefined ? [target] : [], signal);
   return {
     wrappers: input.unwrapped.wrappers,
     format: input.image.format,
     virtualSize,
     size: finalSize,
     firmware,
-    notes: [...notesOf(input, virtualSize, finalSize), ...(target.sideEffects ?? [])],
+    notes: [...notesOf(input, virtualSize, finalSize), ...target.findings.of("note")],
     bytesWritten: totals.bytesWritten + target.zeros.writtenBytes,
     spilledBytes: spilledBytes + (input.unwrapped.spilledBytes ?? 0),
     resumedBytes: output.outlet.ledger?.skippedBytes ?? 0,
@@ -64,6 +70,41 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     flushMs: flushMs + performance.now() - started,
     digest,
   };
+}
+
+/**
+ * Confirms that the source was read whole: by the user's checksum, or else by looking for changes.
+ * @returns the source's last warnings
+ * @throws SourceError
+ */
+export async function checkSource(
+  source: Source,
+  checksummed: ChecksummedStream | undefined,
+  wrappers: readonly string[],
+  check: ChangeCheck | undefined,
+): Promise<readonly Warning[]> {
+  if (checksummed !== undefined) await checksummed.verify(wrappers);
+  else if (check !== undefined) await confirmUnchanged(source, check);
+  return (await source.confirm?.()) ?? [];
+}
+
+/** The last point at which an interrupt leaves no disk. @throws Interrupted, TargetError */
+export function commit(targets: readonly Target[], signal: AbortSignal, onCommit?: (target: Target) => void): void {
+  throwIfInterrupted(signal);
+  for (const target of targets) {
+    target.commit();
+    onCommit?.(target);
+  }
+}
+
+function changeCheck(context: Context, state: Before<"Complete">): ChangeCheck {
+  const { wrappers, warnings } = state.input.unwrapped;
+  // A tar or an image's tables do not show that data is missing, if the copy has set the length first.
+  let doubt: ChangeCheck["doubt"] = wrappers.some((wrapper) => wrapper !== "tar") ? "none" : "usual";
+  if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
+  if (context.role.hasChanged === true) doubt = "changed";
+  const { options, signal } = context;
+  return { strict: options.strict, signal, doubt, givesSameDisk: (again) => givesSameDisk(context, state, again) };
 }
 
 function firmwareOn(target: Target, virtualSize: number): Firmware {

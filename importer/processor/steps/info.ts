@@ -11,6 +11,7 @@ import { wantedWithin } from "../../../formats/archives/member-names.ts";
 import type { DiskImage } from "../../../formats/disk-format.ts";
 import { FileStream } from "../../io/file-stream.ts";
 import { openSecondReading } from "../second-reading.ts";
+import { isBlank } from "../../sources/blank.ts";
 import type { Source } from "../../sources/source.ts";
 import { openSpill } from "../open-spill.ts";
 import { reopenOverlay } from "../overlays/overlay.ts";
@@ -24,7 +25,7 @@ import { trace } from "../../system/trace.ts";
 const SLOTS = 12;
 
 export async function info(context: Context): Promise<After<"Info">> {
-  const { options, meter, activities } = context;
+  const { options, role, meter, activities } = context;
   const isTree = options.unpackInto !== undefined;
   const unwrapping: UnwrapOptions = {
     decoders: options.decoders,
@@ -56,11 +57,14 @@ export async function info(context: Context): Promise<After<"Info">> {
   trace(
     `reading ${[...unwrapped.wrappers, format.name].join(" > ")} ${file === undefined ? "as a stream" : "with random access"}`,
   );
-  const { overlay } = options;
+  const { overlay, reused } = role;
   const opening = overlay ? reopenOverlay(format, file?.size, overlay, context.source.name) : format.open(file?.size);
-  if (file !== undefined) return { outcome: "random-access", input: inputOf(await driveParser(opening, file)), file };
-  const slab = new Slab(SLOTS, options.reused?.slab);
-  if (options.reused !== undefined) options.reused.slab = slab.memory;
+  if (file !== undefined) {
+    const input = inputOf(await driveParser(opening, file));
+    return { outcome: isBlank(file) ? "blank" : "random-access", input, file };
+  }
+  const slab = new Slab(SLOTS, reused?.slab);
+  if (reused !== undefined) reused.slab = slab.memory;
   const copier = activities.use(new StreamCopier(meter.timeImage(stream), slab, () => openSpill(context)));
   return { outcome: "stream", input: inputOf(await copier.drive(opening)), copier };
 }
@@ -75,15 +79,15 @@ function checkCapacity({ name, capacity }: Source, { virtualSize }: DiskImage): 
 }
 
 async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<Input> {
-  const { options, source, target, meter, activities, inputs } = context;
+  const { options, role, source, target, meter, activities, inputs } = context;
   let descriptor: Uint8Array | undefined;
   let checksummed: ChecksummedStream | undefined;
   const unwrapped = await unwrapSource(source, {
     ...unwrapping,
     // A checksum covers the stored bytes, so they must be read in order.
     inOrder: options.checksum !== undefined || options.unpackInto !== undefined,
-    asOneStream: options.asOneStream === true,
-    waitsForRanges: options.waitsForRanges === true || target.checkpoints?.exists === true,
+    asOneStream: role.ranges === "unusable",
+    waitsForRanges: role.ranges === "needed" || target.checkpoints?.exists === true,
     openSpill: options.spillFolder === undefined ? undefined : () => spillInto(options.spillFolder),
     follow:
       options.follow === true ? { resources: inputs, target: target.name, folders: options.followDirs } : undefined,
@@ -95,7 +99,7 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
     },
   });
   inputs.use(unwrapped.stream);
-  if (unwrapped.head.length === 0) {
+  if (unwrapped.head.length === 0 && !isBlank(source.file)) {
     throw new SourceError("SOURCE_TRUNCATED", `${source.name} is empty`, {
       remedy: "Check the download or command that produced it.",
     });

@@ -2,19 +2,28 @@
  * Resize: sets the target's final size, and zeroes everything that the image did not write.
  */
 import { alignUp } from "../../../formats/bytes.ts";
-import type { After, Before, Context } from "../state.ts";
+import { startOutput } from "../start-output.ts";
+import type { After, Before, Context, StateOf, Written } from "../state.ts";
 import { trace } from "../../system/trace.ts";
 
-export async function resize({ options, target }: Context, state: Before<"Resize">): Promise<After<"Resize">> {
+export async function resize(context: Context, before: Before<"Resize">): Promise<After<"Resize">> {
+  const { options, target, role } = context;
+  const state = before.outcome === "blank" ? await startBlank(context, before) : before;
   const { virtualSize } = state;
   const { signal } = state.output;
   const { zeros } = target;
   const finalSize = options.finalSize(virtualSize);
   // Pads the disk to the device's sector size.
   const end = alignUp(finalSize, target.sectorSize);
-  if (end > virtualSize && options.overlay === undefined) zeros.add(virtualSize, end - virtualSize);
-  await (target.expectsOverlay === true ? zeros.sync(signal) : zeros.finish(signal));
-  if (target.startsZeroed) trace("zeros: skipped, since the target is new or is known to read as zeros");
+  if (end > virtualSize && role.overlay === undefined) zeros.add(virtualSize, end - virtualSize);
+  await (role.followedBy === "overlay" ? zeros.sync(signal) : zeros.finish(signal));
+  if (zeros.startsZeroed) trace("zeros: skipped, since the target is new or is known to read as zeros");
   target.resize(finalSize);
   return { ...state, outcome: "resized", finalSize };
+}
+
+async function startBlank(context: Context, { input, file }: StateOf<"blank">): Promise<Written> {
+  const output = await startOutput(context, { outcome: "random-access", input, file });
+  context.meter.countDisk(output.outlet, file.size).hole(0, file.size);
+  return { input, output, virtualSize: file.size, spilledBytes: 0 };
 }

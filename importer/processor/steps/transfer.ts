@@ -16,7 +16,7 @@ export async function transfer(context: Context, state: Before<"Transfer">): Pro
     context.options.checkRoom?.(end, "so far");
     context.target.reach?.(end);
   };
-  const raw = input.image.virtualSize === undefined ? { zeroAhead: () => context.target.zeroAhead } : {};
+  const raw = input.image.virtualSize === undefined ? { zeros: context.target.zeros } : {};
   const result = await copier.copy(input.image, { ...output.outlet, ...raw, checkFits });
   context.meter.reach(input.image.virtualSize ?? 0);
   if (result === "spilled") return { outcome: "spilled", input, output, copier };

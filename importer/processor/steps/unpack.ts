@@ -23,6 +23,6 @@ export async function unpack(
     if (error instanceof SourceError && error.code === "SOURCE_CHECKSUM") clearFolder(folder, kept);
     throw error;
   }
-  await source.verify?.();
+  await source.confirm?.();
   return { outcome: "unpacked", input, unpacked };
 }

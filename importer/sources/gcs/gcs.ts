@@ -75,8 +75,9 @@ async function openAs(token: GoogleToken | undefined, object: GcsObject, options
     http: { ...http, headers: [...http.headers, ["Accept-Encoding", "gzip"]], auth: undefined },
     service: token && { kind: "google", ...token },
     signal,
+    isAtomic: true,
   });
-  const named = { ...source, name: object.name, isAtomic: true, reopen: () => openAs(token, object, options) };
+  const named = { ...source, name: object.name, reopen: () => openAs(token, object, options) };
   const expected = storedCrc32c(source.headers);
   if (expected === undefined) return named;
   const checked = (bytes: ByteStream): ByteStream => new Crc32cStream(bytes, expected, object.name);

@@ -91,7 +91,7 @@ class ImageioSource implements Source {
   readonly path = undefined;
   readonly size: number | undefined;
   readonly file = undefined;
-  readonly isGuestDisk = true;
+  readonly guestDisk = "plain";
   readonly #parts: Parts;
   readonly #closing = new AbortController();
   #end: Promise<void> | undefined;

@@ -39,7 +39,7 @@ export async function openNbd(uri: string, { http, signal, format }: NbdOptions)
     client.close();
     throw error;
   }
-  return { ...nbdSource(name, client, READ_LENGTH), isGuestDisk: (format ?? "raw") === "raw" };
+  return { ...nbdSource(name, client, READ_LENGTH), guestDisk: (format ?? "raw") === "raw" ? "plain" : undefined };
 }
 
 /** Closing the source closes the client. */
@@ -50,7 +50,7 @@ export function nbdSource(name: string, client: NbdClient, readLength: number): 
     path: undefined,
     size: client.size,
     file: undefined,
-    isGuestDisk: true,
+    guestDisk: "plain",
     stream: () => stream,
     close: () => {
       stream.close();

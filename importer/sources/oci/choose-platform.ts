@@ -4,6 +4,7 @@
  * The OS is always Linux, since it describes the container and not the guest. Among several matches the one without a
  * variant is preferred, then the first. The error texts are CDI's.
  */
+import { MEMBER_SELECTS } from "../../../formats/remedy.ts";
 import { listed } from "../../../formats/archives/shown-names.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
@@ -71,8 +72,8 @@ export function otherManifests(index: ImageIndex, chosen: Descriptor, selector: 
   );
   if (others.length === 0) return [];
   const ignored = listed(others.map((other) => distinctName(other, chosen)));
-  const message = `the index has ${others.length + 1} images for this platform; took the first and ignored ${ignored}, which --member selects`;
-  return [{ code: "IMAGE_MANIFEST_IGNORED", message }];
+  const message = `the index has ${others.length + 1} images for this platform; took the first and ignored ${ignored}`;
+  return [{ code: "IMAGE_MANIFEST_IGNORED", message, advice: MEMBER_SELECTS }];
 }
 
 /** A selector for `manifest` that does not match `other`. */

@@ -5,6 +5,7 @@
  * Opening the source locates the disk, so errors in the image's structure appear then. The disk is streamed without a
  * copy, and the layer's or blob's digest is verified at the end of the stream.
  */
+import { MEMBER_SELECTS } from "../../../formats/remedy.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { DEFAULT_MEMORY_LIMIT } from "../../../formats/codecs/codec.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
@@ -93,7 +94,7 @@ async function openIn(store: ImageStore, text: string, options: ContainerImageOp
     return {
       ...source,
       selectedBy: member === undefined ? options.member : source.selectedBy,
-      choiceWarnings: async () => [...warnings, ...((await source.choiceWarnings?.()) ?? [])],
+      confirm: async () => [...warnings, ...((await source.confirm?.()) ?? [])],
       reopen: () => openContainerImage(text, { ...options, asOneStream: true }),
     };
   });
@@ -206,8 +207,8 @@ async function openArtifact(
   return {
     ...source,
     selectedBy,
-    compressesGuestDisk: isVolume(descriptor),
-    choiceWarnings: () => Promise.resolve(warnings),
+    guestDisk: isVolume(descriptor) ? "compressed" : undefined,
+    confirm: () => Promise.resolve(warnings),
   };
 }
 
@@ -230,7 +231,7 @@ async function openImage(
     resumes: () => reading.resumes,
     transferred: () => ({ bytes: reading.bytes, total: Math.max(total, reading.bytes), waitedMs: reading.waitedMs }),
   });
-  return { ...source, selectedBy, choiceWarnings: () => lowerLayerWarnings(disk) };
+  return { ...source, selectedBy, confirm: () => lowerLayerWarnings(disk) };
 }
 
 /** `member` names a file, or a file in an archive: `vm.ova/d2.img`. */
@@ -266,8 +267,8 @@ async function lowerLayerWarnings(disk: FoundDisk): Promise<Warning[]> {
   try {
     const others = await disk.disksBelow();
     if (others.length === 0) return [];
-    const message = `chose ${quoted(disk.path)} as the disk, and ignored ${listed(others)} in lower layers, which --member selects`;
-    return [{ code: "IMAGE_DISK_IGNORED", message }];
+    const message = `chose ${quoted(disk.path)} as the disk, and ignored ${listed(others)} in lower layers`;
+    return [{ code: "IMAGE_DISK_IGNORED", message, advice: MEMBER_SELECTS }];
   } catch (error) {
     if (!(error instanceof FormatError || error instanceof SourceError)) throw error;
     return [

@@ -31,11 +31,9 @@ export interface LayerOptions {
   readonly decoding: DecodeOptions;
 }
 
-const NOT_A_TAR = "not a tar archive";
-
 /** True for the error of `Layer.open` about a blob that is not a layer. */
 export function isNotALayer(error: unknown): boolean {
-  return error instanceof FormatError && error.code === "FORMAT_UNRECOGNISED" && error.message.endsWith(NOT_A_TAR);
+  return error instanceof FormatError && error.context["isTar"] === false;
 }
 
 export class Layer {
@@ -64,7 +62,8 @@ export class Layer {
       const codec = detectCodec(peeked.head);
       const tar = codec?.decode(peeked.stream, decoding) ?? peeked.stream;
       const { head, stream } = await PeekedStream.peek(tar, HEAD_LENGTH);
-      if (!startsAsLayer(head)) throw new FormatError("FORMAT_UNRECOGNISED", NOT_A_TAR);
+      if (!startsAsLayer(head))
+        throw new FormatError("FORMAT_UNRECOGNISED", "not a tar archive", { context: { isTar: false } });
       return new Layer(descriptor, blob, stream);
     } catch (error) {
       await bytes.close();

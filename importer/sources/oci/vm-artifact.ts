@@ -4,7 +4,7 @@
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
-import { advise, OPTION } from "../../../formats/remedy.ts";
+import { advise, MEMBER_SELECTS, OPTION } from "../../../formats/remedy.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import type { Descriptor, ImageManifest } from "./manifest.ts";
 import { nameOf } from "./select-descriptor.ts";
@@ -46,8 +46,8 @@ export function matchLayer({ layers }: ImageManifest, selector: Readonly<Record<
 export function ignoredVolumes({ layers }: ImageManifest, chosen: Descriptor): Warning[] {
   const others = layers.filter((layer) => layer !== chosen && isVolume(layer)).map(volumeName);
   if (others.length === 0) return [];
-  const message = `chose the volume ${quoted(volumeName(chosen))}, and ignored ${listed(others)}, which --member selects`;
-  return [{ code: "IMAGE_DISK_IGNORED", message }];
+  const message = `chose the volume ${quoted(volumeName(chosen))}, and ignored ${listed(others)}`;
+  return [{ code: "IMAGE_DISK_IGNORED", message, advice: MEMBER_SELECTS }];
 }
 
 function volumeName(layer: Descriptor): string {

@@ -80,8 +80,8 @@ async function openSigned(name: string, first: SignedObject, options: OpenS3Opti
     const service = signing === undefined ? undefined : ({ kind: "aws", ...signing } as const);
     const access = { ...options, http: { ...options.http, auth: undefined }, service };
     try {
-      const source = await openUrl(url, access);
-      return { ...source, name: object.name, isAtomic: true, reopen: () => openS3(name, options) };
+      const source = await openUrl(url, { ...access, isAtomic: true });
+      return { ...source, name: object.name, reopen: () => openS3(name, options) };
     } catch (error) {
       const client = clientFor(access);
       const response = await closeOnFailure(client, options.signal, () => fetchErrorResponse(client, url, error));

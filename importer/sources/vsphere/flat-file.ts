@@ -86,7 +86,7 @@ export async function openFlatFile(
   const download = new Download(first);
   return {
     size: disk.capacity,
-    isGuestDisk: true,
+    guestDisk: "plain",
     download,
     stream: () => first,
     resumes: () => first.file.resumes,

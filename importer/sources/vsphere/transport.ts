@@ -6,5 +6,5 @@ import type { Source } from "../source.ts";
 /** An open transfer. Closing it ends its requests, but nothing on the server. */
 export type Transport = Pick<
   Source,
-  "size" | "stream" | "download" | "isGuestDisk" | "format" | "resumes" | "explain" | "close"
+  "size" | "stream" | "download" | "guestDisk" | "format" | "resumes" | "explain" | "close"
 >;

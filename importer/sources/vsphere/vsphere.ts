@@ -5,6 +5,7 @@
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
+import type { Remedy } from "../../../formats/remedy.ts";
 import { SourceError } from "../../errors.ts";
 import type { BasicAuth } from "../../http/request/basic-auth.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
@@ -46,14 +47,14 @@ export interface VsphereAddress {
   readonly vm: VmAddress;
   readonly login: BasicAuth;
   /** Added to the remedy of a TLS error. */
-  readonly tlsHints?: readonly string[];
+  readonly tlsHints?: readonly Remedy[];
 }
 
 /** A variable that is left over from another tool must not change whom decant trusts. */
 const GOVC_TLS_OPTIONS = {
-  GOVC_INSECURE: "--insecure",
-  GOVC_TLS_CA_CERTS: "--cacert",
-  GOVC_TLS_KNOWN_HOSTS: "--thumbprint",
+  GOVC_INSECURE: OPTION.insecure,
+  GOVC_TLS_CA_CERTS: OPTION.cacert,
+  GOVC_TLS_KNOWN_HOSTS: OPTION.thumbprint,
 };
 
 /** @param http its credentials are those of netrc @throws UsageError */
@@ -64,7 +65,7 @@ export function addressOf(
   const locator = parseLocator(name);
   const tlsHints = Object.entries(GOVC_TLS_OPTIONS)
     .filter(([variable]) => !/^(?:0|false|)$/i.test(env[variable] ?? ""))
-    .map(([variable, option]) => `decant ignores ${variable}; its equivalent is ${option}.`);
+    .map(([variable, option]) => advise`decant ignores ${variable}; its equivalent is ${option}. `);
   return {
     ...locator,
     tlsHints,
@@ -93,7 +94,7 @@ export async function openVsphere(address: VsphereAddress, options: VsphereOptio
       capacity: disk.capacity,
       revision: state.snapshot?.reference.id ?? state.vm.revision,
       transport: how,
-      ...(scope.lease === undefined && { verify: () => requireUnchanged(chosen) }),
+      ...(scope.lease === undefined && { confirm: () => requireUnchanged(chosen) }),
       warnings: () => scope.warnings,
       reopen: () => openVsphere(address, options),
       finish: (succeeded) => scope.end(succeeded),
@@ -150,7 +151,7 @@ function withGovcHint({ tlsHints = [] }: VsphereAddress): (error: unknown) => ne
   return (error) => {
     if (!(error instanceof SourceError) || error.code !== "SOURCE_TLS" || tlsHints.length === 0) throw error;
     const { code, message, advice = "", context } = error;
-    throw new SourceError(code, message, { remedy: advise`${tlsHints.join(" ")} ${advice}`, context });
+    throw new SourceError(code, message, { remedy: [...tlsHints, advice], context });
   };
 }
 
@@ -175,7 +176,7 @@ function refusalOf({ vm, snapshot }: VmState, disk: VirtualDisk): SourceError | 
 }
 
 /** Unlike a lease, reading a file does not keep anybody from starting the VM or deleting the snapshot. */
-async function requireUnchanged({ inventory, state, disk, name }: ChosenDisk): Promise<void> {
+async function requireUnchanged({ inventory, state, disk, name }: ChosenDisk): Promise<undefined> {
   const { vm } = await inventory.readState(state.vm.reference, undefined);
   const now = { ...state, vm };
   const isFrozen =

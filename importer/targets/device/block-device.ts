@@ -9,8 +9,9 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { alignUp, hex, MIB } from "../../../formats/bytes.ts";
-import type { Warning } from "../../../formats/disk-format.ts";
-import { TargetError, toTargetError } from "../../errors.ts";
+import { KEEP_THIN } from "../../../formats/remedy.ts";
+import type { Remedy } from "../../../formats/remedy.ts";
+import { TargetError, targetCall } from "../../errors.ts";
 import { deviceGeometry } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { trace } from "../../system/trace.ts";
@@ -19,16 +20,15 @@ import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { dataFinder } from "./old-content.ts";
 import { dropCache } from "../page-cache.ts";
-import { PositionedWriter, readFully } from "../positioned-writer.ts";
+import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import { allocateLocks } from "../shared-locks.ts";
 import { BOOT_AREA } from "../target.ts";
 import type { Preallocation, Target } from "../target.ts";
-import { writeBehindSpec } from "../write-behind.ts";
-import { WriteQueue } from "../write-queue.ts";
 import { ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
+import type { Findings } from "../findings.ts";
 
 export interface BlockDeviceOptions {
   readonly preallocate: Preallocation;
@@ -36,8 +36,10 @@ export interface BlockDeviceOptions {
   readonly assumeZero: boolean;
   /** The storage keeps unwritten ranges zero. */
   readonly unwrittenIsZero: boolean;
-  /** A sentence on how to declare that. */
-  readonly thinAdvice: string | undefined;
+  /** Replaces the advice to declare that. */
+  readonly thinAdvice?: string;
+  /** The target of the attempt before, which may have removed a backup GPT. */
+  readonly aborted?: Target | undefined;
   /** Keep a checkpoint in this directory, and continue from one. */
   readonly stateFolder?: string | undefined;
   /** Not for the worker: a node's kernel must not parse a tenant's partition table. */
@@ -57,14 +59,11 @@ function newMark(): string {
 export class BlockDeviceTarget implements Target {
   readonly kind = "block-device";
   readonly name: string;
-  startsZeroed: boolean;
   readonly zeros: ZeroRanges;
   readonly sectorSize: number;
   readonly capacity: number;
   readonly writer: WriterSpec;
-  readonly notes: string[];
-  readonly warnings: Warning[] = [];
-  readonly sideEffects: Warning[] = [];
+  readonly findings: Findings;
   readonly checkpoints: CheckpointStore | undefined;
   #mark = "";
   readonly #fd: number;
@@ -82,30 +81,20 @@ export class BlockDeviceTarget implements Target {
   #isVerifying = false;
   #open = true;
 
-  constructor(name: string, fd: number, rdev: number, options: BlockDeviceOptions, notes: string[]) {
+  constructor(name: string, fd: number, rdev: number, options: BlockDeviceOptions, findings: Findings) {
     const geometry = deviceGeometry(fd, rdev, options.kernel);
     const preallocate = options.preallocate !== "off";
     this.name = name;
     this.sectorSize = geometry.logicalSectorSize;
     this.capacity = geometry.size;
-    this.startsZeroed = options.assumeZero && !preallocate;
-    this.notes = notes;
+    this.findings = findings;
     this.#fd = fd;
     this.#rdev = rdev;
     this.#options = options;
     const heldHead = new SharedArrayBuffer(Math.min(BOOT_AREA, this.capacity));
     this.#head = new Uint8Array(heldHead);
-    this.writer = {
-      fd,
-      name,
-      sectorSize: this.sectorSize,
-      capacity: this.capacity,
-      direct: options.direct,
-      queue: options.direct ? WriteQueue.open(fd, options.kernel)?.spec : undefined,
-      heldHead,
-      locks: allocateLocks(),
-      writeBehind: options.direct ? undefined : writeBehindSpec(fd, options.kernel !== undefined),
-    };
+    const { sectorSize, capacity } = this;
+    this.writer = writerSpec({ fd, name, sectorSize, capacity, direct: options.direct, heldHead }, options.kernel);
     this.#writer = new PositionedWriter(this.writer);
     // Separate locks, because a terminated thread may still hold one of the shared ones.
     this.#unheld = new PositionedWriter({
@@ -117,10 +106,16 @@ export class BlockDeviceTarget implements Target {
     });
     this.#zeroing = this.#openZeroing(preallocate);
     this.zeros = new ZeroRanges({
-      startsZeroed: () => this.startsZeroed,
+      startsZeroed: () => options.assumeZero && !preallocate,
       clear: (ranges) => this.#clear(ranges),
       drain: () => this.#writer.drain(),
+      ahead: () =>
+        this.checkpoints?.isRestored !== true && this.#zeroing.canZeroAhead
+          ? (range) => this.#zeroing.ahead(range)
+          : undefined,
     });
+    const { aborted } = options;
+    if (aborted instanceof BlockDeviceTarget && aborted.#rdev === rdev) this.#oldBackup = aborted.#oldBackup;
     if (options.stateFolder === undefined) return;
     this.#mark = Buffer.from(this.#readBefore(0, newMark().length)).toString("latin1");
     const file = path.join(options.stateFolder, `device-${rdev}.decant-resume`);
@@ -129,7 +124,7 @@ export class BlockDeviceTarget implements Target {
       fd,
       length: this.capacity,
       id: () => `${this.#mark} ${options.preallocate}`,
-      notes,
+      findings,
     });
   }
 
@@ -148,16 +143,6 @@ export class BlockDeviceTarget implements Target {
     this.flush();
   }
 
-  beginOverlay(): void {
-    this.startsZeroed = false;
-    this.zeros.beginOverlay();
-  }
-
-  get zeroAhead(): Target["zeroAhead"] {
-    if (this.startsZeroed || this.checkpoints?.isRestored === true || !this.#zeroing.canZeroAhead) return undefined;
-    return (range, signal) => this.zeros.runAhead(this.#zeroing.ahead(range), signal);
-  }
-
   reach(size: number): void {
     const known = this.#end;
     this.#end = Math.max(known, Math.min(alignUp(size, this.sectorSize), this.capacity));
@@ -165,10 +150,6 @@ export class BlockDeviceTarget implements Target {
     if (headEnd <= known) return;
     this.#unheld.zeroes(known, headEnd - known);
     this.flush();
-  }
-
-  takeOver(aborted: Target): void {
-    if (aborted instanceof BlockDeviceTarget && aborted.#rdev === this.#rdev) this.#oldBackup = aborted.#oldBackup;
   }
 
   writeAt(bytes: Uint8Array, offset: number): void {
@@ -181,11 +162,11 @@ export class BlockDeviceTarget implements Target {
     const held = Math.max(0, Math.min(wanted.length, this.#head.length - offset));
     if (held > 0) wanted.set(this.#head.subarray(offset, offset + held));
     if (held === wanted.length) return held;
-    try {
-      return held + this.#readDevice(wanted.subarray(held), offset + held);
-    } catch (error) {
-      throw toTargetError(error, `read at ${offset} from`, this.name);
-    }
+    return targetCall(
+      `read at ${offset} from`,
+      this.name,
+      () => held + this.#readDevice(wanted.subarray(held), offset + held),
+    );
   }
 
   nextData(offset: number): number {
@@ -198,18 +179,11 @@ export class BlockDeviceTarget implements Target {
     this.#end = alignUp(size, this.sectorSize);
   }
 
-  flush(): void {
+  flush(verifies = false): void {
     this.#writer.drain();
-    try {
-      fs.fsyncSync(this.#fd);
-    } catch (error) {
-      throw toTargetError(error, "flush", this.name);
-    }
-  }
-
-  startVerifying(): void {
-    this.#isVerifying = true;
-    dropCache(this.#fd, this.name, this.#options.kernel, this.notes);
+    targetCall("flush", this.name, () => fs.fsyncSync(this.#fd));
+    this.#isVerifying ||= verifies;
+    if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.findings);
   }
 
   commit(): void {
@@ -224,13 +198,12 @@ export class BlockDeviceTarget implements Target {
     this.#noteZeros();
     const { rereadsPartitions, kernel } = this.#options;
     if (rereadsPartitions === true)
-      this.warnings.push(...rereadPartitions({ fd: this.#fd, name: this.name, rdev: this.#rdev, head }, kernel));
+      this.findings.add(
+        "warning",
+        ...rereadPartitions({ fd: this.#fd, name: this.name, rdev: this.#rdev, head }, kernel),
+      );
     this.#open = false;
-    try {
-      fs.closeSync(this.#fd);
-    } catch (error) {
-      throw toTargetError(error, "close", this.name);
-    }
+    targetCall("close", this.name, () => fs.closeSync(this.#fd));
   }
 
   abort(): void {
@@ -266,11 +239,9 @@ export class BlockDeviceTarget implements Target {
     };
     return new DeviceZeroing({
       command: ([start, end], mayAllocate) => {
-        try {
-          return commands.zero(start, end - start, mayAllocate);
-        } catch (error) {
-          throw toTargetError(error, `zero ${end - start} bytes at ${start} of`, this.name);
-        }
+        return targetCall(`zero ${end - start} bytes at ${start} of`, this.name, () =>
+          commands.zero(start, end - start, mayAllocate),
+        );
       },
       write: (range) => this.#writer.zeroInSteps(range),
       findData: unwrittenIsZero && !preallocate ? findData : undefined,
@@ -291,18 +262,18 @@ export class BlockDeviceTarget implements Target {
   #noteZeros(): void {
     const { allocatedBytes } = this.#zeroing;
     const others = this.#options.unwrittenIsZero ? "unmapped, or read on storage that keeps them zero" : "unmapped";
-    if (!this.startsZeroed) trace(`zeros: ${allocatedBytes} bytes written; any other holes were ${others}`);
+    if (!this.zeros.startsZeroed) trace(`zeros: ${allocatedBytes} bytes written; any other holes were ${others}`);
     if (allocatedBytes < MANY_ZEROS || this.#options.preallocate !== "off") return;
     const because = this.#options.unwrittenIsZero
       ? ", because they held data; only a new, unencrypted volume stays thin"
       : "";
-    const message = `filled ${Math.round(allocatedBytes / MIB)} MiB of holes with zeros${because}.${this.#thinAdvice()}`;
-    this.sideEffects.push({ code: "ZEROS_WRITTEN", message });
+    const message = `filled ${Math.round(allocatedBytes / MIB)} MiB of holes with zeros${because}.`;
+    this.findings.add("note", { code: "ZEROS_WRITTEN", message, advice: this.#thinAdvice() });
   }
 
-  #thinAdvice(): string {
+  #thinAdvice(): Remedy {
     const { unwrittenIsZero, thinAdvice, preallocate } = this.#options;
-    return unwrittenIsZero || thinAdvice === undefined || preallocate !== "off" ? "" : ` ${thinAdvice}`;
+    return unwrittenIsZero || preallocate !== "off" ? "" : (thinAdvice ?? KEEP_THIN);
   }
 
   /** Firmware and partitioning tools would restore the old table from it. */
@@ -324,12 +295,12 @@ export class BlockDeviceTarget implements Target {
       return;
     }
     const message = `removed the backup GPT of the previous content from the last sector of ${this.name}`;
-    this.sideEffects.push({ code: "OLD_GPT_REMOVED", message });
+    this.findings.add("note", { code: "OLD_GPT_REMOVED", message });
   }
 
   /** Until now the head was read back from memory. */
   #verifyHead(head: Uint8Array): void {
-    dropCache(this.#fd, this.name, this.#options.kernel, this.notes);
+    dropCache(this.#fd, this.name, this.#options.kernel, this.findings);
     const stored = this.#readBefore(0, head.length);
     if (Buffer.compare(stored, head) === 0) return;
     const offset = head.findIndex((byte, at) => byte !== stored[at]);
@@ -342,11 +313,7 @@ export class BlockDeviceTarget implements Target {
   }
 
   #discardCheckpoint(): void {
-    try {
-      this.checkpoints?.discard();
-    } catch (error) {
-      throw toTargetError(error, "remove the checkpoint of", this.name);
-    }
+    targetCall("remove the checkpoint of", this.name, () => this.checkpoints?.discard());
   }
 
   /** The disk's first and last MiB. */
@@ -359,11 +326,7 @@ export class BlockDeviceTarget implements Target {
 
   #readBefore(offset: number, length: number): Uint8Array {
     const bytes = new Uint8Array(length);
-    try {
-      return bytes.subarray(0, this.#readDevice(bytes, offset));
-    } catch (error) {
-      throw toTargetError(error, `read at ${offset} from`, this.name);
-    }
+    return targetCall(`read at ${offset} from`, this.name, () => bytes.subarray(0, this.#readDevice(bytes, offset)));
   }
 
   #fits(size: number): void {

@@ -12,22 +12,29 @@ import { deviceUse } from "./device-use.ts";
 import { lockTarget } from "../target-locks.ts";
 import type { Target } from "../target.ts";
 import { poolZeroesChunks } from "./thin-pool.ts";
+import { Findings } from "../findings.ts";
 
 const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
 
 /** @throws TargetError TARGET_BUSY (mounted, held by another device, or open in QEMU), TARGET_DENIED, TARGET_IO */
 export function openBlockDevice(name: string, options: BlockDeviceOptions): Target {
-  const notes: string[] = [];
+  const findings = new Findings();
   const { rdev } = fs.statSync(osPath(name));
   const use = deviceUse(rdev);
   if (use !== undefined) throw busy(name, use, undefined);
-  const { fd, direct } = openDescriptor(name, options.direct, notes);
+  const { fd, direct } = openDescriptor(name, options.direct, findings);
   try {
     // QEMU does not open a device exclusively.
-    lockTarget(fd, name, options.kernel, notes);
+    lockTarget(fd, name, options.kernel, findings);
     // The path may have been reassigned between the stat and the open.
     const opened = fs.fstatSync(fd).rdev;
-    return new BlockDeviceTarget(name, fd, opened, { ...withPoolSetting(name, opened, options, notes), direct }, notes);
+    return new BlockDeviceTarget(
+      name,
+      fd,
+      opened,
+      { ...withPoolSetting(name, opened, options, findings), direct },
+      findings,
+    );
   } catch (error) {
     fs.closeSync(fd);
     throw toTargetError(error, "get the size of", name);
@@ -35,17 +42,24 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
 }
 
 /** What a thin pool says of itself overrides what the user has declared. */
-function withPoolSetting(name: string, rdev: number, options: BlockDeviceOptions, notes: string[]): BlockDeviceOptions {
+function withPoolSetting(
+  name: string,
+  rdev: number,
+  options: BlockDeviceOptions,
+  findings: Findings,
+): BlockDeviceOptions {
   const zeroes = poolZeroesChunks(deviceNumber(rdev));
   if (zeroes !== false) return { ...options, unwrittenIsZero: zeroes ?? options.unwrittenIsZero };
   if (options.unwrittenIsZero || options.assumeZero)
-    notes.push(`the thin pool of ${name} has zeroing turned off, so its holes do not stay zero; writing all of them`);
-  const thinAdvice = "The pool has zeroing turned off. After lvchange --zero y VG/POOL, new volumes stay thin.";
+    findings.notice(
+      `the thin pool of ${name} has zeroing turned off, so its holes do not stay zero; writing all of them`,
+    );
+  const thinAdvice = " The pool has zeroing turned off. After lvchange --zero y VG/POOL, new volumes stay thin.";
   return { ...options, unwrittenIsZero: false, assumeZero: false, thinAdvice };
 }
 
-function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { fd: number; direct: boolean } {
-  const direct = wantsDirect && canUseDirectIo(notes);
+function openDescriptor(name: string, wantsDirect: boolean, findings: Findings): { fd: number; direct: boolean } {
+  const direct = wantsDirect && canUseDirectIo(findings);
   try {
     // On a device, O_EXCL fails if it is mounted or another device is stacked on it.
     return { fd: fs.openSync(osPath(name), O_RDWR | O_EXCL | (direct ? O_DIRECT : 0)), direct };
@@ -53,8 +67,8 @@ function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { 
     const errno = errnoName(error);
     if (errno === "EBUSY") throw busy(name, "in use by the system or another process", error);
     if (errno === "EINVAL" && direct) {
-      notes.push(`${name} does not support O_DIRECT; writing through the page cache`);
-      return openDescriptor(name, false, notes);
+      findings.notice(`${name} does not support O_DIRECT; writing through the page cache`);
+      return openDescriptor(name, false, findings);
     }
     if (errno === "EACCES" || errno === "EPERM") throw denied(name, error);
     throw toTargetError(error, "open", name);

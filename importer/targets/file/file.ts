@@ -8,10 +8,9 @@
 import fs from "node:fs";
 import path from "node:path";
 import { isZero } from "../../../formats/bytes.ts";
-import type { Warning } from "../../../formats/disk-format.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { canUseDirectIo } from "../../system/direct-io.ts";
-import { errnoName, TargetError, toTargetError, UsageError } from "../../errors.ts";
+import { errnoName, TargetError, targetCall, toTargetError, UsageError } from "../../errors.ts";
 import { isUnsupported, kernelError } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
@@ -20,20 +19,18 @@ import { keepAccess, setMode } from "./file-access.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
 import { dropCache } from "../page-cache.ts";
 import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
-import { PositionedWriter, readFully } from "../positioned-writer.ts";
+import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
 import { piecesOf } from "../range-set.ts";
 import type { Range } from "../range-set.ts";
-import { allocateLocks } from "../shared-locks.ts";
 import { clearHiddenAttribute, ignoresFallocate } from "./smb.ts";
 import { syncFolder } from "../sync-folder.ts";
 import { lockReplaced } from "../target-locks.ts";
 import { readTarget } from "../target-reader.ts";
 import type { Preallocation, Target } from "../target.ts";
-import { writeBehindSpec } from "../write-behind.ts";
-import { WriteQueue } from "../write-queue.ts";
 import { MAX_COMMAND_LENGTH, ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
+import { Findings } from "../findings.ts";
 
 export interface FileOptions {
   readonly preallocate: Preallocation;
@@ -60,9 +57,9 @@ const DIRECT_BLOCK = 4096;
  * @throws TargetError TARGET_BUSY, TARGET_DENIED, TARGET_NO_SPACE
  */
 export function openFileTarget(name: string, finalPath: string, options: FileOptions): Target {
-  const notes: string[] = [];
+  const findings = new Findings();
   const partial = partialPath(finalPath);
-  const direct = options.direct && canUseDirectIo(notes);
+  const direct = options.direct && canUseDirectIo(findings);
   let target: FileTarget | undefined;
   try {
     refuseIrreplaceable(name, finalPath);
@@ -72,8 +69,8 @@ export function openFileTarget(name: string, finalPath: string, options: FileOpt
       kept === undefined ? openPartial(partial, direct, options.kernel) : { fd: kept, isDirect: direct };
     if (kept === undefined) removeCheckpoint(checkpointPath(finalPath));
     if (direct && !isDirect)
-      notes.push(`the filesystem of ${name} does not support O_DIRECT; writing through the page cache`);
-    target = new FileTarget({ name, finalPath, partial, fd }, { ...options, direct: isDirect }, notes);
+      findings.notice(`the filesystem of ${name} does not support O_DIRECT; writing through the page cache`);
+    target = new FileTarget({ name, finalPath, partial, fd }, { ...options, direct: isDirect }, findings);
     target.lockReplaced();
     return target;
   } catch (error) {
@@ -102,16 +99,16 @@ interface OpenFile {
 }
 
 class FileTarget implements Target {
-  readonly warnings: Warning[] = [];
   readonly kind = "file";
   readonly name: string;
   readonly sectorSize = 1;
   readonly capacity = undefined;
   readonly writer: WriterSpec;
-  readonly notes: string[];
+  readonly findings: Findings;
   readonly checkpoints: CheckpointStore | undefined;
   readonly zeros = new ZeroRanges({
-    startsZeroed: () => this.startsZeroed,
+    // Something else may have written to a kept file.
+    startsZeroed: () => this.#startsZeroed && this.checkpoints?.isRestored !== true,
     clear: (ranges) => piecesOf(ranges, MAX_COMMAND_LENGTH).flatMap((piece) => this.#clear(piece)),
     drain: () => this.#writer.drain(),
   });
@@ -120,57 +117,47 @@ class FileTarget implements Target {
   readonly #options: FileOptions;
   readonly #fd: number;
   readonly #writer: PositionedWriter;
-  #startsZeroed: boolean;
-  #isOverlaid = false;
   /** Punches holes for an overlay, unless the file is preallocated. */
-  #zeroing: ZeroCommands | undefined;
+  readonly #zeroing: ZeroCommands | undefined;
+  #startsZeroed: boolean;
   #reserved = 0;
   #size: number | undefined;
   #open = true;
   #mayBeOnlyCopy = false;
   #replacedLock: Disposable | undefined;
 
-  constructor({ name, finalPath, partial, fd }: OpenFile, options: FileOptions, notes: string[]) {
+  constructor({ name, finalPath, partial, fd }: OpenFile, options: FileOptions, findings: Findings) {
     this.name = name;
-    this.notes = notes;
+    this.findings = findings;
     this.#finalPath = finalPath;
     this.#partial = partial;
     this.#options = options;
     this.#fd = fd;
     this.#startsZeroed = options.preallocate !== "full";
-    this.writer = {
-      fd,
-      name,
-      sectorSize: options.direct ? DIRECT_BLOCK : 1,
-      capacity: undefined,
-      direct: options.direct,
-      queue: options.direct ? WriteQueue.open(fd, options.kernel)?.spec : undefined,
-      heldHead: undefined,
-      locks: allocateLocks(),
-      writeBehind: options.direct ? undefined : writeBehindSpec(fd, options.kernel !== undefined),
-    };
+    const { direct, kernel } = options;
+    const sectorSize = direct ? DIRECT_BLOCK : 1;
+    this.writer = writerSpec({ fd, name, sectorSize, capacity: undefined, direct, heldHead: undefined }, kernel);
     this.#writer = new PositionedWriter(this.writer);
+    if (options.preallocate === "off" && options.resume !== true) {
+      const writeZeros = (offset: number, length: number): void => this.#writer.zeroes(offset, length);
+      this.#zeroing = new ZeroCommands({ fd, sectorSize, capacity: Infinity, preallocate: false, kernel, writeZeros });
+    }
     if (options.resume !== true) return;
     const { ino, birthtimeNs, size } = fs.fstatSync(fd, { bigint: true });
     const id = (): string => `${ino} ${birthtimeNs} ${options.preallocate}`;
-    this.checkpoints = new CheckpointStore(checkpointPath(finalPath), { name, fd, id, length: Number(size), notes });
-  }
-
-  get startsZeroed(): boolean {
-    // Something else may have written to a kept file.
-    return this.#startsZeroed && !this.#isOverlaid && this.checkpoints?.isRestored !== true;
+    this.checkpoints = new CheckpointStore(checkpointPath(finalPath), { name, fd, id, length: Number(size), findings });
   }
 
   /** Locks the file that has the disk's name now. @throws TargetError TARGET_BUSY */
   lockReplaced(): void {
     this.#unlockReplaced();
     if (this.#options.force)
-      this.#replacedLock = lockReplaced(this.#finalPath, this.name, this.#options.kernel, this.notes);
+      this.#replacedLock = lockReplaced(this.#finalPath, this.name, this.#options.kernel, this.findings);
   }
 
   begin(virtualSize: number | undefined): void {
     if (this.checkpoints?.isRestored === false) {
-      this.#try("empty", () => {
+      targetCall("empty", this.name, () => {
         this.checkpoints?.discard();
         fs.ftruncateSync(this.#fd, 0);
       });
@@ -178,20 +165,6 @@ class FileTarget implements Target {
     if (virtualSize !== undefined) this.#setLength(virtualSize);
     // A stream's size is known only at its end. One byte shows now whether its zeros must be written.
     this.#reserve(virtualSize ?? 1);
-  }
-
-  beginOverlay(): void {
-    this.#isOverlaid = true;
-    this.zeros.beginOverlay();
-    if (this.#options.preallocate !== "off") return;
-    this.#zeroing ??= new ZeroCommands({
-      fd: this.#fd,
-      sectorSize: this.writer.sectorSize,
-      capacity: Infinity,
-      preallocate: false,
-      kernel: this.#options.kernel,
-      writeZeros: (offset, length) => this.#writer.zeroes(offset, length),
-    });
   }
 
   writeAt(bytes: Uint8Array, offset: number): void {
@@ -231,19 +204,16 @@ class FileTarget implements Target {
     this.#reserve(size);
   }
 
-  flush(): void {
+  flush(verifies = false): void {
     this.#writer.drain();
-    this.#try("flush", () => fs.fsyncSync(this.#fd));
-  }
-
-  startVerifying(): void {
-    dropCache(this.#fd, this.name, this.#options.kernel, this.notes);
+    targetCall("flush", this.name, () => fs.fsyncSync(this.#fd));
+    if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.findings);
   }
 
   commit(): void {
     this.#writer.drain();
     this.#writer.close();
-    this.#try("finish", () => {
+    targetCall("finish", this.name, () => {
       if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
       this.#adopt();
       fs.fsyncSync(this.#fd);
@@ -282,7 +252,8 @@ class FileTarget implements Target {
   #clear([start, end]: Range): Iterable<number> {
     if (!this.#startsZeroed) return this.#writer.zeroInSteps([start, end]);
     const length = end - start;
-    if (this.#try(`zero ${length} bytes at ${start} of`, () => this.#zeroing?.zero(start, length)) === true) return [0];
+    if (targetCall(`zero ${length} bytes at ${start} of`, this.name, () => this.#zeroing?.zero(start, length)) === true)
+      return [0];
     // A kept or overlaid file: its holes and its preallocation stay.
     for (const piece of readTarget(this, end, start)) {
       if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
@@ -295,11 +266,7 @@ class FileTarget implements Target {
   }
 
   #setLength(size: number): void {
-    try {
-      fs.ftruncateSync(this.#fd, size);
-    } catch (error) {
-      throw toTargetError(error, `create a disk of ${size} bytes in`, this.name);
-    }
+    targetCall(`create a disk of ${size} bytes in`, this.name, () => fs.ftruncateSync(this.#fd, size));
     this.#size = size;
   }
 
@@ -317,7 +284,7 @@ class FileTarget implements Target {
     if (errno === undefined) return;
     if (!isUnsupported(errno))
       throw toTargetError(kernelError(errno, "fallocate"), `preallocate ${size} bytes for`, this.name);
-    this.notes.push(`fallocate is not supported for ${this.name}; preallocating by writing zeros`);
+    this.findings.notice(`fallocate is not supported for ${this.name}; preallocating by writing zeros`);
     this.#startsZeroed = false;
   }
 
@@ -339,7 +306,7 @@ class FileTarget implements Target {
     const { mode, owner, kernel } = this.#options;
     const file = { name: this.name, fd: this.#fd };
     const old = owner && { ...owner, mode, path: this.#finalPath };
-    this.warnings.push(...(old === undefined ? setMode(file, mode) : keepAccess(file, old, kernel)));
+    this.findings.add("warning", ...(old === undefined ? setMode(file, mode) : keepAccess(file, old, kernel)));
   }
 
   /** SMB cannot rename over an open file. Linux then deletes that file, and the rename still fails. */
@@ -369,15 +336,6 @@ class FileTarget implements Target {
       return;
     }
     fs.unlinkSync(osPath(this.#partial));
-  }
-
-  #try<T>(doing: string, action: () => T): T {
-    try {
-      return action();
-    } catch (error) {
-      if (error instanceof UsageError) throw error;
-      throw toTargetError(error, doing, this.name);
-    }
   }
 }
 

@@ -13,7 +13,7 @@ import {
   setEntry,
   TABLE_COVERAGE,
 } from "../../../formats/qcow2/new-image.ts";
-import { toTargetError } from "../../errors.ts";
+import { targetCall } from "../../errors.ts";
 import { PositionedWriter } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
 import { allocateLocks, withLock } from "../shared-locks.ts";
@@ -146,11 +146,7 @@ export class ClusterMap {
   #load(slot: number, hostOffset: number): void {
     this.#evict(slot);
     const slice = this.#sliceIn(slot);
-    try {
-      slice.fill(0, this.#file.readDirect(slice, hostOffset));
-    } catch (error) {
-      throw toTargetError(error, `read at ${hostOffset} from`, this.#name);
-    }
+    targetCall(`read at ${hostOffset} from`, this.#name, () => slice.fill(0, this.#file.readDirect(slice, hostOffset)));
     this.#shared.cached[slot] = hostOffset;
   }
 

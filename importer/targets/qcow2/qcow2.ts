@@ -2,11 +2,11 @@
  * A new qcow2 file as a target. Its order is the header, the L1 table, L2 tables and data, and the refcounts. Zeros stay unallocated.
  */
 import { alignDown, alignUp, hex } from "../../../formats/bytes.ts";
-import type { Warning } from "../../../formats/disk-format.ts";
 import { CLUSTER_SIZE, dataStart, MAX_TABLES, metadataOf, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
 import { openDiskWriter } from "../disk-writer.ts";
 import type { DiskWriter, DiskWriterSpec } from "../disk-writer.ts";
+import type { Findings } from "../findings.ts";
 import { PositionedWriter } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import type { Target } from "../target.ts";
@@ -20,10 +20,8 @@ export class Qcow2Target implements Target {
   readonly sectorSize = 1;
   readonly capacity = MAX_TABLES * TABLE_COVERAGE;
   readonly writer: DiskWriterSpec;
-  readonly notes: readonly string[];
-  readonly warnings: readonly Warning[];
+  readonly findings: Findings;
   readonly zeros: ZeroRanges;
-  startsZeroed = true;
   readonly #file: Target;
   readonly #clusters = clusterMapSpec();
   readonly #map: ClusterMap;
@@ -37,14 +35,13 @@ export class Qcow2Target implements Target {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     this.#file = file;
     this.name = file.name;
-    this.notes = file.notes;
-    this.warnings = file.warnings ?? [];
+    this.findings = file.findings;
     this.writer = { ...file.writer, clusters: this.#clusters };
     this.#map = new ClusterMap(this.#clusters, file.writer);
     this.#writer = openDiskWriter(this.writer);
     const queued = new PositionedWriter(file.writer);
     this.zeros = new ZeroRanges({
-      startsZeroed: () => this.startsZeroed,
+      startsZeroed: () => true,
       clear: (ranges) => ranges.values().map((range) => this.#clear(range)),
       drain: () => queued.drain(),
     });
@@ -54,11 +51,6 @@ export class Qcow2Target implements Target {
     this.#setSize(virtualSize ?? 0);
     this.#file.begin(undefined);
     this.#map.end = dataStart(this.#size);
-  }
-
-  beginOverlay(): void {
-    this.startsZeroed = false;
-    this.zeros.beginOverlay();
   }
 
   writeAt(bytes: Uint8Array, offset: number): void {
@@ -82,7 +74,7 @@ export class Qcow2Target implements Target {
     this.#setSize(size);
   }
 
-  flush(): void {
+  flush(verifies = false): void {
     if (this.#needsCompacting) compact(this.#map, this.#tables, dataStart(this.#size), this.#file);
     this.#map.evictAll();
     let end = 0;
@@ -91,18 +83,8 @@ export class Qcow2Target implements Target {
       end = hostOffset + bytes.length;
     }
     this.#file.resize(end);
-    this.#file.flush();
-  }
-
-  /** Reading the disk covers the L2 tables, and this the rest. */
-  startVerifying(): void {
-    this.#file.startVerifying?.();
-    const stored = Buffer.alloc(CLUSTER_SIZE);
-    for (const [offset, bytes] of this.#metadata()) {
-      if (stored.subarray(0, this.#file.readAt(stored, offset)).equals(bytes)) continue;
-      const message = `verification failed: the qcow2 metadata at ${hex(offset)} of ${this.name} differs from what was written`;
-      throw new TargetError("TARGET_IO", message, { context: { offset } });
-    }
+    this.#file.flush(verifies);
+    if (verifies) this.#verifyMetadata();
   }
 
   commit(): void {
@@ -120,6 +102,16 @@ export class Qcow2Target implements Target {
 
   #metadata(): ReturnType<typeof metadataOf> {
     return metadataOf({ virtualSize: this.#size, tables: this.#tables, end: this.#map.end });
+  }
+
+  /** Reading the disk covers the L2 tables, and this the rest. */
+  #verifyMetadata(): void {
+    const stored = Buffer.alloc(CLUSTER_SIZE);
+    for (const [offset, bytes] of this.#metadata()) {
+      if (stored.subarray(0, this.#file.readAt(stored, offset)).equals(bytes)) continue;
+      const message = `verification failed: the qcow2 metadata at ${hex(offset)} of ${this.name} differs from what was written`;
+      throw new TargetError("TARGET_IO", message, { context: { offset } });
+    }
   }
 
   #setSize(size: number): void {

@@ -58,7 +58,7 @@ export class VolumeReceiver {
         if (filesSize !== undefined)
           await unpackArchive(this.#decode(wire), { folder: paths.data, kernel: loadKernel(), signal });
         target?.commit();
-        this.notes = target?.sideEffects ?? [];
+        this.notes = target?.findings.of("note") ?? [];
       } finally {
         target?.abort();
       }
@@ -85,8 +85,8 @@ async function readManifest(wire: ByteStream): Promise<CloneManifest> {
 
 async function writeDisk(stream: SparseDecoder, target: Target, size: number, signal: AbortSignal): Promise<void> {
   target.begin(size);
-  await target.zeroAhead?.([0, size], signal);
   const { zeros } = target;
+  await zeros.ahead([0, size], signal);
   const buffer = new Uint8Array(MIB);
   for (let offset = 0; ; offset = stream.position) {
     const count = await stream.readSparse(buffer, Infinity);

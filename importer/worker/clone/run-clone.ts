@@ -7,6 +7,7 @@ import type { TaskOptions } from "../task.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
 import { readConfig, tlsProfileOf } from "../../contract/config.ts";
 import { diskFit } from "../disk-fit.ts";
+import { logFindings } from "../import-image.ts";
 import { VolumeReceiver } from "./receive-volume.ts";
 import { KEEP_ALIVE_MS, SenderConnection } from "./sender-connection.ts";
 import { isPeer, workerIdentity } from "../../contract/transfer.ts";
@@ -44,7 +45,7 @@ export async function runClone(worker: Worker, options: TaskOptions): Promise<Te
   try {
     const manifest = await receiver.receive(wire);
     syncDisk(volumeKind(paths) === "block" ? paths.device : paths.data, log);
-    for (const { code, message } of receiver.notes) log.info("note", { code, text: message });
+    logFindings({ warnings: [], notes: receiver.notes }, config, log);
     log.info("clone complete", { ...manifest, bytesReceived: connection?.received });
     const hasDisk = manifest.diskSize !== undefined;
     const fit = hasDisk ? diskFit(paths, config, "cloned", receiver.notes) : {};

@@ -72,7 +72,7 @@ function uploadSource(body: ByteStream, { encoding, length, size }: UploadReques
     size: decoder === undefined ? length : decodedSize,
     file: undefined,
     stream: () => stream,
-    async verify() {
+    async confirm(): Promise<undefined> {
       const rest = new Uint8Array(64 * 1024);
       while ((await readSparse(stream, rest)) !== 0);
       if ((await body.read(rest)) > 0) throw new UsageError("data follows the end of the sparse stream");

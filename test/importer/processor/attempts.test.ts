@@ -39,7 +39,7 @@ function dense(length: number, seed: number): Buffer {
 }
 
 /** The mode that --checksum selects. */
-const AS_STREAM: Partial<RunOptions> = { asOneStream: true };
+const AS_STREAM = { ranges: "unusable" };
 
 interface Scenario extends Partial<ServerSettings> {
   readonly options?: Partial<RunOptions>;
@@ -72,7 +72,7 @@ async function importTo(
         target: openNext(),
         reopenTarget: openNext,
       };
-      const attempts = new ImportAttempts(places, { ...plainRun, ...options }, signal);
+      const attempts = new ImportAttempts(places, { ...plainRun, ...options }, signal, { ranges: options?.ranges });
       const run = attempts.run();
       run.catch(() => undefined);
       await scenario.whileRunning?.(attempts, server);

@@ -146,7 +146,7 @@ describe("DataProcessor", () => {
   it("zeroes the grown tail on a target that does not start zeroed", async () => {
     for (const scenario of [{}, { source: () => streamSource(image) }]) {
       const target = recordingTarget({ size: disk.length + MIB });
-      const writes = { ...target, startsZeroed: false, writer: undefined };
+      const writes = { ...target, writer: undefined };
       await runProcessor(image, { ...scenario, target: () => writes, options: { finalSize: () => disk.length + MIB } });
       // This target has no writer, so only the zero calls are recorded.
       const zeroed = target.calls.filter(([name]) => name === "zero");

@@ -55,8 +55,8 @@ describe("verification of a source that is read once", () => {
         const flush = target.flush.bind(target);
         using stack = new DisposableStack();
         const storage = stack.adopt(fs.openSync(backing, "r+"), fs.closeSync);
-        target.flush = () => {
-          flush();
+        target.flush = (verifies) => {
+          flush(verifies);
           fs.writeSync(storage, Buffer.of(~disk.readUInt8(at)), 0, 1, at);
         };
         const source = openReadable(Readable.from(disk));

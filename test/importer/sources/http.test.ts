@@ -73,7 +73,7 @@ describe("source: http", () => {
 
   it("ignores a Content-Type of text/html", async () => {
     await withSource({ bytes: BYTES, fault: () => ({ headers: { "content-type": "text/html" } }) }, async (source) => {
-      assert.equal(source.contentType, "text/html");
+      assert.equal(source.download.file.representation.contentType, "text/html");
       assert.ok((await readAll(source.stream())).equals(BYTES));
     });
   });

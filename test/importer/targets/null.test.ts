@@ -7,7 +7,7 @@ describe("null target", () => {
     const target = openTarget("null:");
     assert.equal(target.kind, "null");
     assert.equal(target.writer, undefined);
-    assert.equal(target.startsZeroed, true);
+    assert.equal(target.zeros.startsZeroed, true);
     target.begin(2 ** 50);
     target.writeAt(new Uint8Array(10), 2 ** 49);
     target.zeros.add(0, 2 ** 49);

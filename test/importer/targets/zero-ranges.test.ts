@@ -15,6 +15,7 @@ function recorded({ startsZeroed = false, onClear = () => undefined } = {}) {
         yield range[1] - range[0];
       }
     },
+    ahead: () => (range) => [range].values(),
     drain: () => done.push(...inFlight.splice(0)),
   });
   return { zeros, inFlight, cleared: () => done.splice(0) };
@@ -49,7 +50,7 @@ describe("ZeroRanges", () => {
 
   it("skips what was zeroed ahead for the base, but not for an overlay", async () => {
     const { zeros, cleared } = recorded();
-    await zeros.runAhead([[0, 20]].values());
+    await zeros.ahead([0, 20]);
     zeros.add(10, 30);
     zeros.beginOverlay();
     zeros.add(5, 20);

@@ -1,12 +1,31 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Interrupted } from "../../../importer/errors.ts";
-import { makeBlankDisk } from "../../../importer/worker/blank-disk.ts";
+import { blankInto } from "../../../importer/worker/import-image.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 const MIB = 1024 * 1024;
 
-describe("makeBlankDisk", () => {
+function makeBlankDisk(target, size, signal) {
+  const settings = { config: {}, engine: { decoders: "auto", memoryLimit: MIB }, log: { info: () => undefined } };
+  return blankInto(() => target, size, settings, signal).run();
+}
+
+describe("a worker's blank disk", () => {
+  it("goes from Info to Resize, also if it is empty", async () => {
+    for (const size of [0, MIB]) {
+      const target = recordingTarget({ size });
+      const { phases } = await makeBlankDisk(target, size, new AbortController().signal);
+      assert.deepEqual(
+        [phases.map(({ outcome }) => outcome), target.calls.at(-1)],
+        [
+          ["blank", "resized", undefined],
+          ["resize", size, 0],
+        ],
+      );
+    }
+  });
+
   it("writes nothing to a target that starts zeroed", async () => {
     const target = recordingTarget({ size: 4 * MIB, startsZeroed: true });
     await makeBlankDisk(target, 4 * MIB, new AbortController().signal);

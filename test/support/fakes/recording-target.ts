@@ -25,7 +25,6 @@ export function recordingTarget(options: RecordingOptions = {}): RecordingTarget
   return {
     ...openNullTarget(),
     name: `recorded ${NULL_TARGET}`,
-    startsZeroed,
     calls,
     disk,
     writeAt(bytes, offset) {

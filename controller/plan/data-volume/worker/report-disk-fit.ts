@@ -3,7 +3,7 @@
  */
 import { SHARED_ADVICE, usableSpace } from "../../../../importer/contract/target-size.ts";
 import type { DiskFit } from "../../../../importer/contract/termination.ts";
-import { THIN_ADVICE } from "../../../../importer/contract/thin-advice.ts";
+import { THIN_ADVICE } from "../../../../importer/contract/failure-text.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { overheadOf } from "../../common/config-values.ts";
 import type { DataVolumeDraft } from "../draft.ts";
@@ -16,7 +16,7 @@ export function reportDiskFit(draft: DataVolumeDraft, claim: Claim, fit: DiskFit
   const { dataVolume, target, cluster } = draft.observed;
   const subject = dataVolume ?? target ?? claim;
   if (fit.zerosWritten === true) {
-    draft.event(subject, "Normal", "ZerosWritten", `The disk's holes were filled with zeros. ${THIN_ADVICE.cluster}`);
+    draft.event(subject, "Normal", "ZerosWritten", `The disk's holes were filled with zeros.${THIN_ADVICE}`);
   }
   if (requiredSize !== undefined) {
     const risk = "The disk is larger than the room on its filesystem, so the VM will pause before the disk is full";

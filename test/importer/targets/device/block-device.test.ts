@@ -26,7 +26,7 @@ for (const sectorSize of [512, 4096] as const) {
           assert.equal(target.kind, "block-device");
           assert.equal(target.sectorSize, sectorSize);
           assert.equal(target.capacity, DISK_SIZE);
-          assert.equal(target.startsZeroed, false);
+          assert.equal(target.zeros.startsZeroed, false);
           target.abort();
         }
       });
@@ -125,7 +125,7 @@ for (const sectorSize of [512, 4096] as const) {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const before = readDevice(device);
         const target = openTarget(device, { assumeZero: true });
-        assert.equal(target.startsZeroed, true);
+        assert.equal(target.zeros.startsZeroed, true);
         target.begin(DISK_SIZE);
         target.zeros.add(0, DISK_SIZE);
         await target.zeros.finish();
@@ -142,8 +142,8 @@ for (const sectorSize of [512, 4096] as const) {
       for (const preallocate of ["off", "falloc", "full"] as const) {
         await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device, backing) => {
           const target = openTarget(device, { preallocate, assumeZero: preallocate === "full" });
-          assert.equal(target.startsZeroed, false);
-          await target.zeroAhead([0, DISK_SIZE]);
+          assert.equal(target.zeros.startsZeroed, false);
+          await target.zeros.ahead([0, DISK_SIZE]);
           const disk = await writeDisk(target);
           assertSame(readDevice(device), disk);
           const allocated = fs.statSync(backing).blocks * 512;

@@ -79,7 +79,7 @@ describe("partition tables on a block device", { skip: requireLoopDevices() || r
         target.begin(MIB);
         target.commit();
         assert.deepEqual(
-          target.warnings?.map(({ code }) => code),
+          target.findings.of("warning").map(({ code }) => code),
           kernelCalls ? [] : ["PARTITIONS_NOT_REREAD"],
         );
         if (kernelCalls) assert.equal(fs.existsSync(partition), false);

@@ -31,7 +31,7 @@ describe("file target", () => {
       const target = openTarget(name);
       target.begin(4 * 1024 * MIB);
       target.writeAt(Buffer.alloc(MIB, 1), 3 * 1024 * MIB);
-      assert.equal(target.startsZeroed, true);
+      assert.equal(target.zeros.startsZeroed, true);
       target.zeros.add(0, 1024 * MIB);
       await target.zeros.finish();
       assert.equal(target.zeros.writtenBytes, 0);
@@ -132,12 +132,12 @@ describe("file target", () => {
           const name = path.join(folder, `disk-${sizeKnown}.raw`);
           const target = openTarget(name, { preallocate: "falloc" });
           target.begin(sizeKnown ? DISK_SIZE : undefined);
-          assert.equal(target.startsZeroed, true);
+          assert.equal(target.zeros.startsZeroed, true);
           target.writeAt(Buffer.alloc(5000, 9), MIB);
           target.resize(DISK_SIZE);
           target.commit();
           assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
-          assert.deepEqual(target.notes, []);
+          assert.deepEqual(target.findings.of("notice"), []);
           const expected = Buffer.alloc(DISK_SIZE);
           expected.fill(9, MIB, MIB + 5000);
           assertSame(fs.readFileSync(name), expected);
@@ -151,8 +151,8 @@ describe("file target", () => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { preallocate: "falloc" });
       const disk = await writeDisk(target);
-      assert.equal(target.startsZeroed, false);
-      assert.equal(target.notes.length, 1);
+      assert.equal(target.zeros.startsZeroed, false);
+      assert.equal(target.findings.of("notice").length, 1);
       assertSame(fs.readFileSync(name), disk);
       assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
     });
@@ -163,7 +163,7 @@ describe("file target", () => {
       const target = openTarget(path.join(folder, "disk.raw"), { preallocate: "falloc" });
       target.begin(undefined);
       target.abort();
-      assert.equal(target.startsZeroed, false);
+      assert.equal(target.zeros.startsZeroed, false);
     });
   });
 
@@ -213,7 +213,7 @@ describe("file target", () => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { direct: true });
       assert.equal(target.writer?.direct, false);
-      assert.match(target.notes.join(), /O_DIRECT/);
+      assert.match(target.findings.of("notice")[0].message, /O_DIRECT/);
       const disk = await writeDisk(target);
       assertSame(fs.readFileSync(name), disk);
       assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);

@@ -1,0 +1,32 @@
+/**
+ * What a target has to tell its user.
+ */
+import type { Warning } from "../../formats/disk-format.ts";
+
+/**
+ * - `warning`: a doubt about the disk or its use, which fails strict mode
+ * - `notice`: an option could not be honoured; it is reported as a warning, but the disk is right
+ * - `note`: an effect other than the disk's content
+ */
+type Severity = "warning" | "notice" | "note";
+
+export interface Finding extends Warning {
+  readonly severity: Severity;
+}
+
+export class Findings {
+  readonly #all: Finding[] = [];
+
+  add(severity: Severity, ...found: readonly Warning[]): void {
+    for (const one of found)
+      if (this.#all.every(({ message }) => message !== one.message)) this.#all.push({ ...one, severity });
+  }
+
+  notice(message: string): void {
+    this.add("notice", { code: "TARGET_NOTE", message });
+  }
+
+  of(...severities: readonly Severity[]): Finding[] {
+    return this.#all.filter(({ severity }) => severities.includes(severity));
+  }
+}
