@@ -16,9 +16,10 @@ export interface ByteStream {
   /**
    * Like `read`, but can report known zeros so that the caller need not scan for them. Optional; callers fall back to
    * `read`.
+   * @param maxZeros a stream that knows of more zeros than `into` holds may report up to so many: see `zerosAtOnce`
    * @returns `-count` if the next `count` bytes are zeros; they are consumed, and `into` is left untouched
    */
-  readSparse?(into: Uint8Array): number | Promise<number>;
+  readSparse?(into: Uint8Array, maxZeros?: number): number | Promise<number>;
   /** Releases the stream's resources, including its input. Safe to call at any time and more than once. */
   close(): void | Promise<void>;
 }
@@ -52,8 +53,14 @@ export function bytesStream(bytes: Uint8Array): ByteStream {
 }
 
 /** Calls `stream.readSparse`, or `read` if the stream does not implement it. */
-export function readSparse(stream: ByteStream, into: Uint8Array): number | Promise<number> {
-  return stream.readSparse?.(into) ?? stream.read(into);
+export function readSparse(stream: ByteStream, into: Uint8Array, maxZeros?: number): number | Promise<number> {
+  return stream.readSparse?.(into, maxZeros) ?? stream.read(into);
+}
+
+/** How many of the known zeros to report. A long run is cut to a multiple of the buffer, which keeps the reader's blocks aligned. */
+export function zerosAtOnce(known: number, into: Uint8Array, maxZeros = into.length): number {
+  const count = Math.min(known, maxZeros);
+  return count <= into.length ? count : count - (count % into.length);
 }
 
 /** Converts a result of `readSparse` to one of `read` by writing the reported zeros into the buffer. */

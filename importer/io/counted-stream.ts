@@ -19,9 +19,9 @@ export class CountedStream implements ByteStream {
     return asRead(this.readSparse(into), into);
   }
 
-  readSparse(into: Uint8Array): number | Promise<number> {
+  readSparse(into: Uint8Array, maxZeros?: number): number | Promise<number> {
     const started = performance.now();
-    const result = readSparse(this.#stream, into);
+    const result = readSparse(this.#stream, into, maxZeros);
     return typeof result === "number" ? this.#counted(result, started) : result.then((n) => this.#counted(n, started));
   }
 

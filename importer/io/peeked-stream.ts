@@ -33,8 +33,8 @@ export class PeekedStream implements ByteStream {
     return count;
   }
 
-  readSparse(into: Uint8Array): number | Promise<number> {
-    return this.#peeked.length === 0 ? readSparse(this.#stream, into) : this.read(into);
+  readSparse(into: Uint8Array, maxZeros?: number): number | Promise<number> {
+    return this.#peeked.length === 0 ? readSparse(this.#stream, into, maxZeros) : this.read(into);
   }
 
   close(): void | Promise<void> {

@@ -4,7 +4,7 @@
  * A frame starts with a 16-bit type and a 48-bit length, big-endian. Data frames carry their bytes and zero frames none. The
  * end frame carries a digest of everything before it. An error frame carries the sender's message.
  */
-import { readFully } from "../../formats/byte-stream.ts";
+import { readFully, zerosAtOnce } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { createCipheriv } from "node:crypto";
 import { splitZeros } from "./zero-search.ts";
@@ -109,13 +109,13 @@ export class SparseDecoder implements ByteStream {
   }
 
   /** @throws SourceError */
-  async readSparse(into: Uint8Array, maxZeros = into.length): Promise<number> {
+  async readSparse(into: Uint8Array, maxZeros?: number): Promise<number> {
     while (this.#left === 0) {
       if (this.#type === FRAME.end) return 0;
       await this.#nextFrame();
     }
     const isZeros = this.#type === FRAME.zeros;
-    const count = Math.min(this.#left, isZeros ? maxZeros : into.length);
+    const count = isZeros ? zerosAtOnce(this.#left, into, maxZeros) : Math.min(this.#left, into.length);
     if (!isZeros) this.#hash.update(await this.#fill(into.subarray(0, count)));
     this.#left -= count;
     this.position += count;

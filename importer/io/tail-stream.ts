@@ -20,8 +20,8 @@ export function withTailCheck(stream: ByteStream, check: (tail: Uint8Array, size
     }
     return count;
   };
-  const sparse = (into: Uint8Array): number | Promise<number> => {
-    const result = readSparse(stream, into);
+  const sparse = (into: Uint8Array, maxZeros?: number): number | Promise<number> => {
+    const result = readSparse(stream, into, maxZeros);
     return typeof result === "number" ? passed(into, result) : result.then((count) => passed(into, count));
   };
   return { read: (into) => asRead(sparse(into), into), readSparse: sparse, close: () => stream.close() };

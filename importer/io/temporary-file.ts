@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { randomUUID } from "node:crypto";
 import { isZero } from "../../formats/bytes.ts";
-import { readFully } from "../../formats/byte-stream.ts";
+import { asRead, readFully, readSparse } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { toTargetError } from "../errors.ts";
 import { osPath } from "../system/os-path.ts";
@@ -29,8 +29,13 @@ export async function copyToTemporary(stream: ByteStream, folder: string): Promi
     const block = Buffer.allocUnsafe(BLOCK);
     let size = 0;
     for (;;) {
-      const count = await readFully(stream, block);
-      if (count === 0) break;
+      const first = await readSparse(stream, block, Infinity);
+      if (first === 0) break;
+      if (-first >= BLOCK) {
+        size -= first;
+        continue;
+      }
+      const count = (await asRead(first, block)) + (await readFully(stream, block.subarray(Math.abs(first))));
       if (!isZero(block, 0, count)) write(fd, block.subarray(0, count), size, folder);
       size += count;
     }

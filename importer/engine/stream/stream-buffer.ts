@@ -15,8 +15,9 @@ const RECENT_SLOTS = 4;
 /** The stored length of a compressed cluster is an upper bound, in sectors: so many of its last bytes may be the next one's. */
 export const MAX_SHARED_TAIL = 511;
 
-/** Reported zeros that are taken in at once. */
-const MAX_MERGED_SLOTS = 256;
+/** Reports of zeros that are taken in at once, and the longest of them. */
+const MAX_MERGED_REPORTS = 256;
+const MAX_REPORTED_ZEROS = 1024 * SLOT_LENGTH;
 
 const ZEROS: Uint8Array = new Uint8Array(4096);
 
@@ -76,9 +77,9 @@ export class StreamBuffer {
     let { count, isUnwritten } = await this.#fill(number, wanted);
     const last = this.#recent.at(-1);
     if (this.mergesZeros && last?.isUnwritten === true) {
-      for (let merged = 0; isUnwritten && count === SLOT_LENGTH && merged < MAX_MERGED_SLOTS; merged++) {
+      for (let merged = 0; isUnwritten && count >= SLOT_LENGTH && merged < MAX_MERGED_REPORTS; merged++) {
         last.end = this.position += count;
-        ({ count, isUnwritten } = await this.#fill(number, wanted));
+        ({ count, isUnwritten } = await this.#fill(number, wanted, MAX_REPORTED_ZEROS));
       }
     }
     if (count < wanted) this.ended = true;
@@ -134,13 +135,17 @@ export class StreamBuffer {
   }
 
   /** Reads until the slot has `wanted` bytes or the stream ends. A slot of reported zeros is left unwritten. */
-  async #fill(slot: number, wanted: number): Promise<{ readonly count: number; readonly isUnwritten: boolean }> {
+  async #fill(
+    slot: number,
+    wanted: number,
+    maxZeros?: number,
+  ): Promise<{ readonly count: number; readonly isUnwritten: boolean }> {
     const view = this.#slab.view(slot);
     let count = 0;
     let isUnwritten = true;
     while (count < wanted) {
       const rest = view.subarray(count);
-      const result = readSparse(this.#stream, rest);
+      const result = readSparse(this.#stream, rest, count === 0 ? maxZeros : undefined);
       const read = typeof result === "number" ? result : await result;
       if (read === 0) break;
       if (read < 0 && !isUnwritten) fillZeros(rest, 0, -read);

@@ -1,35 +1,18 @@
 /**
- * The NBD handshake: fixed newstyle negotiation, structured replies and block status if the server supports them, then
- * the export. TLS and oldstyle servers are not supported.
+ * The NBD handshake: structured replies and block status if the server supports them, then the export. Older servers are asked
+ * as far as they understand. TLS is not supported.
  */
-import { quoted } from "../../../formats/archives/shown-names.ts";
+import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError } from "../../errors.ts";
 import { plainText } from "../../http/redact.ts";
-import {
-  FLAG_FIXED_NEWSTYLE,
-  FLAG_NO_ZEROES,
-  IHAVEOPT,
-  INFO_BLOCK_SIZE,
-  INFO_EXPORT,
-  lengthAnd,
-  NBDMAGIC,
-  OPT_GO,
-  OPT_REPLY_MAGIC,
-  OPT_SET_META_CONTEXT,
-  OPT_STRUCTURED_REPLY,
-  optionRequest,
-  REP_ACK,
-  REP_ERR_TLS_REQD,
-  REP_ERR_UNKNOWN,
-  REP_FLAG_ERROR,
-  REP_INFO,
-  REP_META_CONTEXT,
-} from "./protocol.ts";
+import * as nbd from "./protocol.ts";
 import type { Wire } from "./wire.ts";
 
 export interface Export {
   /** Bytes. */
   readonly size: number;
+  /** Requests must be aligned to this, and no longer than `maxReadLength`, which is a multiple of it. */
+  readonly blockSize: number;
   readonly maxReadLength: number;
   readonly isStructured: boolean;
   /** The ID of the base:allocation context, if the server has one. */
@@ -39,58 +22,113 @@ export interface Export {
 /** The longest option reply. Real ones are below 100 bytes. */
 const MAX_REPLY_LENGTH = 64 * 1024;
 
-/** The most replies to one option. Real servers send four. */
-const MAX_REPLIES = 64;
+/** The most replies to one option. Real servers send four, or one for each export. */
+const MAX_REPLIES = 256;
 
 /** What every server accepts unless it states a limit, and the lowest limit that it may state. */
 const DEFAULT_MAX_PAYLOAD = 32 * 1024 * 1024;
 const LOWEST_MAX_PAYLOAD = 512;
 
+/** The largest minimum block size that a server may state. */
+export const MAX_BLOCK_SIZE = 64 * 1024;
+
+/** Ends an old handshake, unless both sides have agreed to leave it out. */
+const PADDING_LENGTH = 124;
+
+const DEFAULTS = { blockSize: 1, maxReadLength: DEFAULT_MAX_PAYLOAD, isStructured: false, allocation: undefined };
+
+const NO_DATA = Buffer.alloc(0);
+
 const ALLOCATION = "base:allocation";
 
 /** @throws SourceError SOURCE_NOT_FOUND if the server has no such export, SOURCE_UNAVAILABLE */
 export async function handshake(wire: Wire, name: string): Promise<Export> {
-  const greeting = await wire.read(18);
-  if (greeting.toString("latin1", 0, 16) !== NBDMAGIC + IHAVEOPT) throw wire.violation("invalid greeting");
-  const flags = greeting.readUInt16BE(16);
-  if ((flags & FLAG_FIXED_NEWSTYLE) === 0) throw wire.violation("fixed newstyle negotiation is not supported");
-  const answer = Buffer.alloc(4);
-  answer.writeUInt32BE(flags & (FLAG_FIXED_NEWSTYLE | FLAG_NO_ZEROES));
-  wire.write(answer);
-  const isStructured = (await sendOption(wire, OPT_STRUCTURED_REPLY, Buffer.alloc(0))).refusal === undefined;
-  const allocation = isStructured ? await negotiateBlockStatus(wire, name) : undefined;
-  return { ...(await go(wire, name)), isStructured, allocation };
+  const greeting = (await wire.read(16)).toString("latin1");
+  if (greeting === nbd.NBDMAGIC + nbd.CLISERV_MAGIC) {
+    if (name === "") return { ...DEFAULTS, size: sizeIn(wire, await wire.read(12 + PADDING_LENGTH), 0) };
+    throw new SourceError("SOURCE_NOT_FOUND", `${wire.name} is an oldstyle server, whose only export has no name`, {
+      remedy: "Leave the name out of the URI.",
+    });
+  }
+  if (greeting !== nbd.NBDMAGIC + nbd.IHAVEOPT) throw wire.violation("invalid greeting");
+  const flags = (await wire.read(2)).readUInt16BE(0) & (nbd.FLAG_FIXED_NEWSTYLE | nbd.FLAG_NO_ZEROES);
+  wire.write(Buffer.of(0, 0, 0, flags));
+  // Without the fixed handshake, any other option may end the connection.
+  if ((flags & nbd.FLAG_FIXED_NEWSTYLE) === 0) return { ...DEFAULTS, size: await exportName(wire, name, flags) };
+  try {
+    const isStructured = (await sendOption(wire, nbd.OPT_STRUCTURED_REPLY, NO_DATA)).refusal === undefined;
+    const allocation = isStructured ? await negotiateBlockStatus(wire, name) : undefined;
+    const found = (await go(wire, name)) ?? { size: await exportName(wire, name, flags) };
+    return { ...DEFAULTS, ...found, isStructured, allocation };
+  } catch (error) {
+    // A server logs a connection that just ends as an error.
+    if (error instanceof SourceError && "reply" in error.context) wire.close(nbd.optionRequest(nbd.OPT_ABORT, NO_DATA));
+    throw error;
+  }
 }
 
 async function negotiateBlockStatus(wire: Wire, name: string): Promise<number | undefined> {
-  const queries = Buffer.concat([lengthAnd(name), Buffer.from([0, 0, 0, 1]), lengthAnd(ALLOCATION)]);
-  const { replies } = await sendOption(wire, OPT_SET_META_CONTEXT, queries);
+  const queries = Buffer.concat([nbd.lengthAnd(name), Buffer.from([0, 0, 0, 1]), nbd.lengthAnd(ALLOCATION)]);
+  const { replies } = await sendOption(wire, nbd.OPT_SET_META_CONTEXT, queries);
   const found = replies.find(
-    ({ type, data }) => type === REP_META_CONTEXT && data.toString("latin1", 4) === ALLOCATION,
+    ({ type, data }) => type === nbd.REP_META_CONTEXT && data.toString("latin1", 4) === ALLOCATION,
   );
   return found?.data.readUInt32BE(0);
 }
 
-async function go(wire: Wire, name: string): Promise<Pick<Export, "size" | "maxReadLength">> {
-  const request = Buffer.concat([lengthAnd(name), Buffer.from([0, 1, 0, INFO_BLOCK_SIZE])]);
-  const { replies, refusal } = await sendOption(wire, OPT_GO, request);
+/** @returns undefined if the server lacks this option */
+async function go(wire: Wire, name: string): Promise<Pick<Export, "size" | "blockSize" | "maxReadLength"> | undefined> {
+  const request = Buffer.concat([nbd.lengthAnd(name), Buffer.from([0, 1, 0, nbd.INFO_BLOCK_SIZE])]);
+  const { replies, refusal } = await sendOption(wire, nbd.OPT_GO, request);
+  if (refusal?.type === nbd.REP_ERR_UNSUP) return undefined;
   if (refusal !== undefined) {
     const words = refusal.data.length === 0 ? "" : `: ${plainText(refusal.data.toString())}`;
-    const code = refusal.type === REP_ERR_UNKNOWN ? "SOURCE_NOT_FOUND" : "SOURCE_UNAVAILABLE";
-    const what = name === "" ? "the default export" : `the export ${quoted(name)}`;
-    throw new SourceError(code, `${wire.name} refused ${what}${words}`, {
+    const isUnknown = refusal.type === nbd.REP_ERR_UNKNOWN;
+    const others = isUnknown ? await listExports(wire) : [];
+    throw new SourceError(isUnknown ? "SOURCE_NOT_FOUND" : "SOURCE_UNAVAILABLE", `${refused(wire, name)}${words}`, {
+      ...(others.length > 0 && { remedy: `Put one of its exports into the URI's path: ${listed(others)}.` }),
       context: { reply: refusal.type },
     });
   }
-  const infoOf = (kind: number, length: number): Reply | undefined =>
-    replies.find(({ type, data }) => type === REP_INFO && data.length === length && data.readUInt16BE(0) === kind);
-  const info = infoOf(INFO_EXPORT, 12);
+  const infoOf = (kind: number, length: number): Buffer | undefined =>
+    replies.find(({ type, data }) => type === nbd.REP_INFO && data.length === length && data.readUInt16BE(0) === kind)
+      ?.data;
+  const [info, sizes] = [infoOf(nbd.INFO_EXPORT, 12), infoOf(nbd.INFO_BLOCK_SIZE, 14)];
   if (info === undefined) throw wire.violation("the export size is missing");
-  const size = info.data.readBigUInt64BE(2);
+  const [blockSize, most] = [sizes?.readUInt32BE(2) || 1, sizes?.readUInt32BE(10) ?? DEFAULT_MAX_PAYLOAD];
+  if (MAX_BLOCK_SIZE % blockSize !== 0) throw wire.violation(`the minimum block size ${blockSize} is invalid`);
+  if (most < Math.max(blockSize, LOWEST_MAX_PAYLOAD))
+    throw wire.violation(`the maximum block size ${most} is too small`);
+  return { size: sizeIn(wire, info, 2), blockSize, maxReadLength: most - (most % blockSize) };
+}
+
+/** The old way to choose an export, which a server can refuse only by closing the connection. @returns its size */
+async function exportName(wire: Wire, name: string, flags: number): Promise<number> {
+  wire.write(nbd.optionRequest(nbd.OPT_EXPORT_NAME, Buffer.from(name)));
+  try {
+    return sizeIn(wire, await wire.read(10 + ((flags & nbd.FLAG_NO_ZEROES) === 0 ? PADDING_LENGTH : 0)), 0);
+  } catch (error) {
+    if (!(error instanceof SourceError) || error.code !== "SOURCE_TRUNCATED") throw error;
+    throw new SourceError("SOURCE_NOT_FOUND", `${refused(wire, name)} by closing the connection`);
+  }
+}
+
+/** Only for a message, so a failure gives no names. */
+async function listExports(wire: Wire): Promise<string[]> {
+  const { replies = [] } = (await sendOption(wire, nbd.OPT_LIST, NO_DATA).catch(() => undefined)) ?? {};
+  return replies
+    .filter(({ type, data }) => type === nbd.REP_SERVER && data.length >= 4)
+    .map(({ data }) => data.toString("utf8", 4, 4 + data.readUInt32BE(0)));
+}
+
+function refused(wire: Wire, name: string): string {
+  return `${wire.name} refused ${name === "" ? "the default export" : `the export ${quoted(name)}`}`;
+}
+
+function sizeIn(wire: Wire, bytes: Buffer, at: number): number {
+  const size = bytes.readBigUInt64BE(at);
   if (size > BigInt(Number.MAX_SAFE_INTEGER)) throw wire.violation(`the export size ${size} is too large`);
-  const maxReadLength = infoOf(INFO_BLOCK_SIZE, 14)?.data.readUInt32BE(10) ?? DEFAULT_MAX_PAYLOAD;
-  if (maxReadLength < LOWEST_MAX_PAYLOAD) throw wire.violation(`the maximum block size ${maxReadLength} is too small`);
-  return { size: Number(size), maxReadLength };
+  return Number(size);
 }
 
 interface Reply {
@@ -104,20 +142,26 @@ async function sendOption(
   option: number,
   data: Buffer,
 ): Promise<{ readonly replies: readonly Reply[]; readonly refusal: Reply | undefined }> {
-  wire.write(optionRequest(option, data));
+  wire.write(nbd.optionRequest(option, data));
   const replies: Reply[] = [];
   while (replies.length < MAX_REPLIES) {
     const head = await wire.read(20);
     const length = head.readUInt32BE(16);
-    if (head.readBigUInt64BE(0) !== OPT_REPLY_MAGIC || head.readUInt32BE(8) !== option || length > MAX_REPLY_LENGTH) {
+    if (
+      head.readBigUInt64BE(0) !== nbd.OPT_REPLY_MAGIC ||
+      head.readUInt32BE(8) !== option ||
+      length > MAX_REPLY_LENGTH
+    ) {
       throw wire.violation("invalid option reply");
     }
     const reply = { type: head.readUInt32BE(12), data: await wire.read(length) };
-    if (reply.type === REP_ACK) return { replies, refusal: undefined };
-    if (reply.type === REP_ERR_TLS_REQD)
-      throw new SourceError("SOURCE_TLS", `${wire.name} requires TLS, which is not supported for NBD`);
-    if (reply.type >= REP_FLAG_ERROR) return { replies, refusal: reply };
-    if (reply.type === REP_META_CONTEXT && length < 4) throw wire.violation("meta context reply without an ID");
+    if (reply.type === nbd.REP_ACK) return { replies, refusal: undefined };
+    if (reply.type === nbd.REP_ERR_TLS_REQD)
+      throw new SourceError("SOURCE_TLS", `${wire.name} requires TLS, which is not supported for NBD`, {
+        context: { reply: reply.type },
+      });
+    if (reply.type >= nbd.REP_FLAG_ERROR) return { replies, refusal: reply };
+    if (reply.type === nbd.REP_META_CONTEXT && length < 4) throw wire.violation("meta context reply without an ID");
     replies.push(reply);
   }
   throw wire.violation("too many replies to an option");

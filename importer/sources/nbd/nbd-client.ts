@@ -3,6 +3,7 @@
  */
 import { getSystemErrorMap } from "node:util";
 import { asError, Interrupted, SourceError } from "../../errors.ts";
+import { plainText } from "../../http/redact.ts";
 import { handshake } from "./handshake.ts";
 import type { Export } from "./handshake.ts";
 import {
@@ -41,6 +42,12 @@ const MAX_KEPT_EXTENTS = 65_536;
 
 const MAX_ERROR_LENGTH = 4096 + 32;
 
+interface ServerError {
+  readonly number: number;
+  /** Empty unless a structured reply has one. */
+  readonly text: string;
+}
+
 interface Pending {
   readonly offset: number;
   /** The buffer of a read request. */
@@ -48,13 +55,13 @@ interface Pending {
   /** The ranges of it that were received. */
   readonly filled: { readonly start: number; end: number }[];
   readonly status: BlockStatus[];
-  /** The server's error number. */
-  error: number | undefined;
+  error: ServerError | undefined;
   readonly settle: (error: Error | undefined) => void;
 }
 
 export class NbdClient {
   readonly size: number;
+  readonly blockSize: number;
   readonly maxReadLength: number;
   readonly #wire: Wire;
   readonly #export: Export;
@@ -65,6 +72,7 @@ export class NbdClient {
 
   private constructor(wire: Wire, found: Export) {
     this.size = found.size;
+    this.blockSize = found.blockSize;
     this.maxReadLength = found.maxReadLength;
     this.#wire = wire;
     this.#export = found;
@@ -152,7 +160,7 @@ export class NbdClient {
     const head = await this.#wire.read(12);
     const pending = this.#waiting(head.readUInt32BE(8));
     const error = head.readUInt32BE(0);
-    if (error !== 0) pending.error = error;
+    if (error !== 0) pending.error = { number: error, text: "" };
     else await this.#fill(pending, 0, pending.bytes.length);
     this.#finish(head.readUInt32BE(8));
   }
@@ -174,9 +182,10 @@ export class NbdClient {
     if ((flags & REPLY_FLAG_DONE) !== 0) this.#finish(cookie);
   }
 
-  async #readError(length: number): Promise<number> {
+  async #readError(length: number): Promise<ServerError> {
     if (length < 6 || length > MAX_ERROR_LENGTH) throw this.#wire.violation("invalid error chunk length");
-    return (await this.#wire.read(length)).readUInt32BE(0);
+    const chunk = await this.#wire.read(length);
+    return { number: chunk.readUInt32BE(0), text: plainText(chunk.toString("utf8", 6, 6 + chunk.readUInt16BE(4))) };
   }
 
   async #readData(pending: Pending, length: number): Promise<void> {
@@ -239,9 +248,11 @@ export class NbdClient {
     pending.settle(undefined);
   }
 
-  #refused(what: string, offset: number, error: number): SourceError {
+  #refused(what: string, offset: number, { number: error, text }: ServerError): SourceError {
     // The protocol's error numbers are those of Linux.
     const message = `${this.#wire.name} cannot ${what} at ${offset}: error ${error} (${getSystemErrorMap().get(-error)?.[1] ?? "unknown"})`;
-    return new SourceError("SOURCE_UNAVAILABLE", message, { context: { offset, error } });
+    return new SourceError("SOURCE_UNAVAILABLE", text === "" ? message : `${message}: ${text}`, {
+      context: { offset, error },
+    });
   }
 }

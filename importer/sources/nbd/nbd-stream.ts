@@ -2,8 +2,9 @@
  * Streams a whole disk from an NBD server, and skips ranges that read as zeros. Block status is requested
  * incrementally, because some servers take seconds per gigabyte.
  */
-import { asRead } from "../../../formats/byte-stream.ts";
+import { asRead, zerosAtOnce } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
+import { alignDown, alignUp } from "../../../formats/bytes.ts";
 import { Interrupted } from "../../errors.ts";
 import { PieceQueue } from "../../io/piece-queue.ts";
 import type { PieceRange } from "../../io/piece-queue.ts";
@@ -38,7 +39,7 @@ export class NbdStream implements ByteStream {
   /** @param readLength the longest read, unless the server's limit is lower */
   constructor(client: NbdClient, readLength: number, range: PieceRange = { start: 0, end: client.size }) {
     this.#client = client;
-    this.#readLength = Math.min(readLength, client.maxReadLength);
+    this.#readLength = Math.min(alignUp(readLength, client.blockSize), client.maxReadLength);
     this.#at = this.#asked = range.start;
     this.#end = range.end;
     const spare: ArrayBufferLike[] = [];
@@ -54,13 +55,15 @@ export class NbdStream implements ByteStream {
     return await asRead(this.readSparse(into), into);
   }
 
-  async readSparse(into: Uint8Array): Promise<number> {
+  async readSparse(into: Uint8Array, maxZeros?: number): Promise<number> {
     if (this.#pieces.isClosed || into.length === 0 || this.#at === this.#end) return 0;
     if (this.#atRun === this.#runs.length) await this.#learn();
     const run = this.#runs[this.#atRun];
     if (this.#pieces.isClosed || run === undefined) throw new Interrupted();
     this.#request();
-    const count = run.isZero ? Math.min(into.length, run.end - this.#at) : await this.#pieces.take(into, this.#at);
+    const count = run.isZero
+      ? zerosAtOnce(run.end - this.#at, into, maxZeros)
+      : await this.#pieces.take(into, this.#at);
     this.#at += count;
     if (this.#at === run.end) this.#atRun += 1;
     return run.isZero ? -count : count;
@@ -74,17 +77,19 @@ export class NbdStream implements ByteStream {
   /** Fetches the next block status. Without one, the whole range counts as data. */
   async #learn(): Promise<void> {
     const until = Math.min(this.#end, this.#at + STATUS_LENGTH);
-    const status = (await this.#client.blockStatus(this.#at, until - this.#at)) ?? [
-      { length: until - this.#at, isZero: false },
-    ];
+    const { blockSize } = this.#client;
+    const status = await this.#client.blockStatus(this.#at, until - this.#at);
     this.#runs = [];
     this.#atRun = this.#askedRun = 0;
-    let end = this.#at;
-    for (const { length, isZero } of status) {
-      if (end === this.#end) return;
-      end = Math.min(this.#end, end + length);
-      this.#runs.push({ end, isZero });
+    let [reported, end] = [this.#at, this.#at];
+    for (const { length, isZero } of status ?? []) {
+      reported += length;
+      // Extents may be finer than requests may be. A block that holds any data is read whole.
+      const edge = Math.min(this.#end, (isZero && reported < this.#end ? alignDown : alignUp)(reported, blockSize));
+      if (edge > end) this.#runs.push({ end: (end = edge), isZero });
     }
+    if (this.#runs.length > 0) return;
+    this.#runs.push({ end: status === undefined ? until : Math.min(until, this.#at + blockSize), isZero: false });
   }
 
   /** Keeps the read queue full, also across holes: a fragmented disk would otherwise cost a round trip for each extent. */

@@ -6,12 +6,14 @@ import { alignDown } from "../../../formats/bytes.ts";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import type { DiskFormat } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { identifyFile, refuseFileType } from "../../../formats/identify/identify.ts";
 import { detectFormat } from "../../../formats/registry.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { detectWrapper } from "../../../formats/wrappers.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { systemClock } from "../../http/timing/clock.ts";
 import type { Source } from "../source.ts";
+import { MAX_BLOCK_SIZE } from "./handshake.ts";
 import { NbdClient } from "./nbd-client.ts";
 import { NbdStream } from "./nbd-stream.ts";
 import { parseNbdUri } from "./uri.ts";
@@ -24,9 +26,6 @@ export interface NbdOptions {
 }
 
 const READ_LENGTH = 1024 * 1024;
-
-/** A multiple of every minimum block size that the protocol allows. */
-const ALIGNMENT = 64 * 1024;
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */
 export async function openNbd(uri: string, { http, signal, format }: NbdOptions): Promise<Source> {
@@ -63,10 +62,14 @@ export function nbdSource(name: string, client: NbdClient, readLength: number): 
 async function refuseImageFile(client: NbdClient, name: string): Promise<void> {
   const { size } = client;
   const head = await readRange(client, 0, Math.min(size, HEAD_LENGTH));
-  const tail = await readRange(client, alignDown(Math.max(0, size - TAIL_LENGTH), ALIGNMENT), size);
+  const tail = await readRange(client, alignDown(Math.max(0, size - TAIL_LENGTH), MAX_BLOCK_SIZE), size);
   const wrapper = detectWrapper(head);
   const found = (wrapper ?? detectFormat(head, tail.subarray(-TAIL_LENGTH))).name;
-  if (found === "raw") return;
+  if (found === "raw") {
+    const type = identifyFile(head, tail.subarray(-TAIL_LENGTH), size);
+    // A guest's disk may well begin with text or a document.
+    return refuseFileType(type?.mayHoldDisk === true ? type : undefined, name);
+  }
   const decode =
     wrapper === undefined ? advise`Set ${OPTION.format} to ${found} to decode it` : "Convert that file without NBD";
   throw new FormatError("FORMAT_UNSUPPORTED", `${name} looks like a ${found} file instead of a disk`, {
@@ -76,6 +79,6 @@ async function refuseImageFile(client: NbdClient, name: string): Promise<void> {
 
 async function readRange(client: NbdClient, start: number, end: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(end - start);
-  await readFully(new NbdStream(client, ALIGNMENT, { start, end }), bytes);
+  await readFully(new NbdStream(client, MAX_BLOCK_SIZE, { start, end }), bytes);
   return bytes;
 }

@@ -5,18 +5,25 @@
 
 export const NBDMAGIC = "NBDMAGIC";
 export const IHAVEOPT = "IHAVEOPT";
+/** Takes the place of IHAVEOPT in an oldstyle greeting. */
+export const CLISERV_MAGIC = "\0\0\x42\x02\x81\x86\x12\x53";
 
 export const FLAG_FIXED_NEWSTYLE = 1;
 export const FLAG_NO_ZEROES = 2;
 
+export const OPT_EXPORT_NAME = 1;
+export const OPT_ABORT = 2;
+export const OPT_LIST = 3;
 export const OPT_GO = 7;
 export const OPT_STRUCTURED_REPLY = 8;
 export const OPT_SET_META_CONTEXT = 10;
 
 export const OPT_REPLY_MAGIC = 0x0003_e889_0455_65a9n;
 export const REP_ACK = 1;
+export const REP_SERVER = 2;
 export const REP_INFO = 3;
 export const REP_META_CONTEXT = 4;
+export const REP_ERR_UNSUP = 0x8000_0001;
 export const REP_ERR_TLS_REQD = 0x8000_0005;
 export const REP_ERR_UNKNOWN = 0x8000_0006;
 /** This bit makes a reply an error. */

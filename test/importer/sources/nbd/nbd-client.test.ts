@@ -140,19 +140,32 @@ describe("NbdClient", () => {
     });
   });
 
+  it("chooses the export by its name if the server lacks NBD_OPT_GO", async () => {
+    const answers = [GREETING, reply(8, 0x80000001), reply(7, 0x80000001), numbers([64, DISK_SIZE], [16, 1])];
+    await withAnswers(answers, async (connect) => assert.equal((await connect()).size, DISK_SIZE));
+  });
+
+  it("passes on the text of the server's error", async () => {
+    const answer = chunk(0x8001, Buffer.concat([numbers([32, 5], [16, 9]), Buffer.from("bad\nblock")]));
+    await withAnswers(handshake(answer), async (connect) => {
+      await assert.rejects((await connect()).read(0, Buffer.alloc(512)), /error 5 .*: bad block$/);
+    });
+  });
+
   it("reports why a handshake is invalid", async () => {
     const cases: [answers: Buffer[], code: string, words: RegExp][] = [
       [[Buffer.from("SSH-2.0-OpenSSH_9.2p1 Debian")], "SOURCE_UNAVAILABLE", /invalid greeting/],
+      [[Buffer.from("NBDMAGICIHAVEOPT\0\0", "latin1")], "SOURCE_NOT_FOUND", /by closing the connection/],
       [
-        [Buffer.from("NBDMAGICIHAVEOPT\0\0", "latin1")],
+        handshake().with(3, Buffer.concat([reply(7, 3, numbers([16, 3], [32, 3], [32, 512], [32, 512])), EXPORT])),
         "SOURCE_UNAVAILABLE",
-        /fixed newstyle negotiation is not supported/,
+        /minimum block size 3 is invalid/,
       ],
       [[Buffer.from("NBDM")], "SOURCE_UNAVAILABLE", /no data for 0.3 seconds/],
       [handshake().with(1, reply(8, 1, Buffer.alloc(70_000))), "SOURCE_UNAVAILABLE", /invalid option reply/],
       [handshake().with(1, reply(9, 1)), "SOURCE_UNAVAILABLE", /invalid option reply/],
       [
-        handshake().with(2, Buffer.concat(Array<Buffer>(70).fill(reply(10, 3)))),
+        handshake().with(2, Buffer.concat(Array<Buffer>(300).fill(reply(10, 3)))),
         "SOURCE_UNAVAILABLE",
         /too many replies/,
       ],

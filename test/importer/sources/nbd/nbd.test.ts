@@ -5,7 +5,8 @@ import fs from "node:fs";
 import net from "node:net";
 import { describe, it } from "node:test";
 import { MIB } from "../../../../formats/bytes.ts";
-import { convert, inspect } from "../../../../importer/index.ts";
+import { compare, convert, inspect, map } from "../../../../importer/index.ts";
+import { NbdStream } from "../../../../importer/sources/nbd/nbd-stream.ts";
 import { noise } from "../../../support/builders/noise.ts";
 import { withNbdServer } from "../../../support/servers/nbd-server.ts";
 import { withRelay } from "../../../support/servers/tcp-relay.ts";
@@ -51,7 +52,11 @@ describe("an NBD source", { skip: requireTools("nbdkit", "qemu-nbd", "qemu-img")
     withExport(QEMU_NBD, async ({ uri, read }) => {
       assert.ok(DISK.equals(await read(uri, { verify: true, strict: true })));
       assert.equal((await inspect(uri)).virtualSize, DISK.length);
-      await assert.rejects(read(uri.replace("vda", "vdb")), { code: "SOURCE_NOT_FOUND", message: /"vdb"/ });
+      await assert.rejects(read(uri.replace("vda", "vdb")), {
+        code: "SOURCE_NOT_FOUND",
+        message: /"vdb"/,
+        remedy: /"vda"/,
+      });
     }));
 
   it("is read over TCP without its holes", () =>
@@ -75,6 +80,48 @@ describe("an NBD source", { skip: requireTools("nbdkit", "qemu-nbd", "qemu-img")
       "nbdkit --filter=blocksize-policy file ./raw blocksize-minimum=4096 blocksize-maximum=32K blocksize-error-policy=error",
       async ({ uri, read }) => assert.ok(DISK.equals(await read(uri))),
     ));
+
+  it("reads whole blocks if the extents are finer than the minimum block size", () =>
+    withExport(
+      "nbdkit --filter=blocksize-policy file ./raw blocksize-minimum=64K blocksize-preferred=64K blocksize-error-policy=error",
+      async ({ uri, cwd, read }) => {
+        execSync("fallocate -p -o 0 -l 4096 raw; fallocate -p -o 1060864 -l 8192 raw; fallocate -d raw", { cwd });
+        assert.ok(fs.readFileSync(`${cwd}/raw`).equals(await read(uri)));
+      },
+    ));
+
+  for (const style of ["--oldstyle", "--mask-handshake=0"]) {
+    it(`is read from nbdkit ${style}`, () =>
+      withExport(`nbdkit ${style} file ./raw`, async ({ uri, read }) => {
+        assert.ok(DISK.equals(await read(uri.replace("vda", ""))));
+        if (style === "--oldstyle") await assert.rejects(read(uri), { code: "SOURCE_NOT_FOUND", message: /oldstyle/ });
+      }));
+  }
+
+  it("ends a refused handshake with NBD_OPT_ABORT", (t) =>
+    withExport(QEMU_NBD, async ({ uri, read }) => {
+      const { mock } = t.mock.method(net.Socket.prototype, "write");
+      await assert.rejects(read(uri.replace("vda", "vdb")));
+      assert.ok(mock.calls.some(({ arguments: [bytes] }) => String(bytes) === "IHAVEOPT\0\0\0\x02\0\0\0\0"));
+    }));
+
+  it("takes one step for each GiB of holes in convert, map and compare", (t) =>
+    withExport("nbdkit --filter=truncate file ./raw truncate=100G", async ({ uri, cwd }) => {
+      const { mock } = t.mock.method(NbdStream.prototype, "readSparse");
+      assert.equal((await convert(uri, "null:", { threads: 1 })).size, 100 * 1024 * MIB);
+      assert.equal((await map(uri)).rows.at(-1).start, DISK.length);
+      assert.ok((await compare(uri, `${cwd}/raw`)).equal);
+      assert.ok(mock.callCount() < 1000, `${mock.callCount()} steps`);
+    }));
+
+  it("is refused if it looks like an image that decant cannot read, but not for holding text", () =>
+    withExport("nbdkit file ./raw", async ({ uri, cwd, read }) => {
+      fs.writeFileSync(`${cwd}/raw`, "<!DOCTYPE html><html>", { flag: "r+" });
+      await read(uri);
+      fs.writeFileSync(`${cwd}/raw`, "QED\0", { flag: "r+" });
+      await assert.rejects(read(uri), { code: "FORMAT_UNSUPPORTED", message: /QED/ });
+      await read(uri, { format: "raw" });
+    }));
 
   for (const format of ["qcow2", "vpc"]) {
     it(`needs a format if it looks like a ${format} file`, () =>
