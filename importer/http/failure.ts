@@ -78,12 +78,18 @@ function tlsRemedy(code: string, reason: string, isOfProxy: boolean): Remedy {
   if (code === UNKNOWN_THUMBPRINT) return THUMBPRINT_REMEDY;
   if (/wrong.version.number|packet.length.too.long/i.test(`${code} ${reason}`))
     return isOfProxy ? "The proxy does not use TLS: begin its URL with http://." : NO_TLS_REMEDY;
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return NAME_REMEDY;
+  if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID") return DATE_REMEDY;
   return CLIENT_REFUSED.test(code) ? CLIENT_REMEDY : TLS_REMEDY;
 }
 
 const NO_TLS_REMEDY = advise`That port does not use TLS. Correct it, or connect unencrypted with http://, or to a registry with ${OPTION.insecureRegistry}.`;
 
 const TLS_REMEDY = advise`Pass the certificate of its issuing CA with ${OPTION.cacert}, or disable TLS certificate verification.`;
+
+const NAME_REMEDY = "Use a host name that the certificate lists, or have it issued for this name or address.";
+
+const DATE_REMEDY = "Check this machine's clock. If that is right, the server's certificate or its CA must be renewed.";
 
 /** Alerts come from the server. TLS 1.2 has none of its own for a missing certificate. */
 const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;

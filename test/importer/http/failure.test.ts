@@ -10,6 +10,19 @@ function systemError(code: string): Error {
 }
 
 describe("connectionFailure", () => {
+  it("advises a CA certificate only if the issuer is unknown", () => {
+    const codes = [
+      "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+      "ERR_TLS_CERT_ALTNAME_INVALID",
+      "CERT_HAS_EXPIRED",
+      "CERT_NOT_YET_VALID",
+    ];
+    const advised = codes.map(
+      (code) => /cacert|host name|clock/.exec(connectionFailure(systemError(code), PLACE).error.remedy)?.[0],
+    );
+    assert.deepEqual(advised, ["cacert", "host name", "clock", "clock"]);
+  });
+
   for (const [error, code, mayRetry] of [
     ["ECONNRESET", "SOURCE_UNAVAILABLE", true],
     ["EAI_AGAIN", "SOURCE_UNAVAILABLE", true],
