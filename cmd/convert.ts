@@ -16,6 +16,7 @@ import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import {
   addFileOptions,
+  configurationOption,
   exitCodesHelp,
   forceShareOption,
   formatOption,
@@ -73,6 +74,7 @@ export function define(io: CommandIo): Command {
     .addOption(formatOption())
     .addOption(memberOption())
     .option("--all-disks", "convert every disk of an OVA, an OVF or a vi:// VM; the target is a directory")
+    .addOption(configurationOption())
     .addOption(snapshotOption())
     .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one");
   addFileOptions(command)
@@ -155,12 +157,14 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const result = await (allDisks ? convertAllDisks : convert)(source, target, options).finally(display?.stop);
   if (json) {
     const jsonOf = (disk: ConvertResult): ConvertJson => toJson(disk, io.maxRss());
-    io.stdout.write(
-      `${JSON.stringify("disks" in result ? { ...result, disks: result.disks.map(jsonOf) } : jsonOf(result))}\n`,
-    );
+    const printed =
+      "disks" in result
+        ? { ...result, disks: result.disks.map(jsonOf), cdroms: result.cdroms?.map(jsonOf) }
+        : jsonOf(result);
+    io.stdout.write(`${JSON.stringify(printed)}\n`);
     return EXIT_OK;
   }
-  for (const disk of "disks" in result ? result.disks : [result]) {
+  for (const disk of "disks" in result ? [...result.disks, ...(result.cdroms ?? [])] : [result]) {
     if (quiet) printWarnings(disk.warnings, io);
     else io.stderr.write(summaryText(disk, io.maxRss(), flags.verbose));
     if (disk.digest !== undefined) io.stdout.write(`${disk.digest}  ${disk.target}\n`);

@@ -18,6 +18,7 @@ import {
   memoryLimitOption,
   outputOption,
 } from "./options/image-options.ts";
+import { driveText } from "./output/summary.ts";
 import { showBytes } from "./output/units.ts";
 
 const HELP = `Examples:
@@ -68,9 +69,14 @@ function text(inspection: Inspection): string {
       i === 0 ? "chain" : "",
       `${JSON.stringify(file)}: ${format}, ${bytes(virtualSize)}`,
     ]),
-    ...(inspection.disks ?? []).map(({ label, file, virtualSize }): [string, string] => [
+    ...(inspection.disks ?? []).map(({ vm, label, file, virtualSize }): [string, string] => [
       "disk",
-      `${label}: ${file || "blank"}, ${virtualSize === 0 ? "size unknown" : bytes(virtualSize)}`,
+      `${label}: ${file || "blank"}, ${virtualSize === 0 ? "size unknown" : bytes(virtualSize)}${vm === undefined ? "" : `, of the VM ${vm}`}`,
+    ]),
+    ...(inspection.cdroms ?? []).map((cdrom): [string, string] => ["cdrom", driveText(cdrom)]),
+    ...(inspection.configurations ?? []).map(({ id, label, isDefault }): [string, string] => [
+      "configuration",
+      `${id}${label === "" ? "" : `: ${label}`}${isDefault ? " (default)" : ""}`,
     ]),
     ...inspection.warnings.map(({ code, message }): [string, string] => ["warning", `${message} [${code}]`]),
   ];

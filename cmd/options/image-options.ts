@@ -11,7 +11,11 @@ import { osPath } from "../../importer/system/os-path.ts";
 
 /** The options that choose a disk in a source. */
 export function addChoiceOptions(command: Command): Command {
-  return command.addOption(formatOption()).addOption(memberOption()).addOption(snapshotOption());
+  return command
+    .addOption(formatOption())
+    .addOption(memberOption())
+    .addOption(configurationOption())
+    .addOption(snapshotOption());
 }
 
 /** The options for the local files that an image consists of. */
@@ -44,6 +48,10 @@ export function memberOption(): Option {
       // Members' names are decoded with replacement characters.
       .argParser((name) => osPath(name).toString())
   );
+}
+
+export function configurationOption(): Option {
+  return new Option("--configuration <id>", "the deployment option of an OVA or OVF; default: the appliance's own");
 }
 
 export function snapshotOption(): Option {

@@ -1,17 +1,23 @@
 /**
  * The summary that convert prints after a run.
  */
-import type { ConvertResult } from "../../importer/index.ts";
+import type { ConvertedDisk, ConvertResult } from "../../importer/index.ts";
 import { showBytes } from "./units.ts";
 import { stagesText } from "./stages.ts";
 
 /** A few lines, the last one ending in a newline. */
-export function summaryText(result: ConvertResult, maxRssBytes: number, isVerbose = false): string {
+export function summaryText(
+  result: ConvertResult & Partial<ConvertedDisk>,
+  maxRssBytes: number,
+  isVerbose = false,
+): string {
   const unwrapped = [...result.wrappers, result.format].join(" → ");
   const lines = [
     `${result.target.replace(/:$/, "")}: ${showBytes(result.size)} ${result.outputFormat ?? "disk"} from ${result.source} (${unwrapped}) in ${result.seconds.toFixed(2)} s`,
     `  read ${showBytes(result.bytesRead)}, wrote ${showBytes(result.bytesWritten)}, zeros ${showBytes(result.bytesZeroed)}, peak memory ${showBytes(maxRssBytes)}`,
   ];
+  const { label, file = "" } = result;
+  if (label !== undefined) lines.splice(1, 0, `  ${driveText({ ...result, label, file })}`);
   if (isVerbose) {
     lines.push(`  ${result.phases.map(({ phase, seconds }) => `${phase} ${seconds.toFixed(2)} s`).join(" · ")}`);
     const stages = stagesText(result.stages);
@@ -33,4 +39,9 @@ export function summaryText(result: ConvertResult, maxRssBytes: number, isVerbos
   for (const { code, message } of result.notes) lines.push(`  note: ${message} [${code}]`);
   for (const { code, message } of result.warnings) lines.push(`  warning: ${message} [${code}]`);
   return `${lines.join("\n")}\n`;
+}
+
+/** Says which drive a disk is, and where its data comes from. */
+export function driveText({ vm, label, file }: Pick<ConvertedDisk, "vm" | "label" | "file">): string {
+  return `${label}: ${file || "blank"}${vm === undefined ? "" : `, of the VM ${vm}`}`;
 }

@@ -28,6 +28,8 @@ export interface MemberChoiceOptions {
   readonly member: string | undefined;
   /** The `--member` that selected this archive. It selects a member of the same name too. */
   readonly usedMember?: string | undefined;
+  /** The deployment option of an OVF descriptor. */
+  readonly configuration?: string | undefined;
   readonly hash: HashBytes;
 }
 
@@ -76,7 +78,7 @@ export class MemberChoice {
     const { member, usedMember } = options;
     this.#options = options;
     this.links = new MemberLinks(member);
-    this.#ova = new OvaPackage(isDescriptor(member ?? "") ? undefined : member);
+    this.#ova = new OvaPackage(isDescriptor(member ?? "") ? undefined : member, options.configuration);
     if (member === undefined) this.#rule = new MemberByContent(this.#ova, usedMember);
     else this.#rule = new (isDescriptor(member) ? MemberByDescriptor : MemberByName)(member, this.#ova);
   }
@@ -159,7 +161,9 @@ export class MemberChoice {
     const chunks = this.#chunks?.name === name ? this.#chunks : undefined;
     const digest = this.#ova.digestOf(name);
     const isListed = chunks?.verify() === true || digest !== undefined;
-    const declared = this.#rule instanceof MemberByName ? undefined : this.#ova.onlyDisk().fileSize;
+    const disk = this.#rule instanceof MemberByName ? undefined : this.#ova.onlyDisk();
+    const declared = disk?.fileSize;
+    if (disk !== undefined) warnings.push(...this.#ova.leftOutWarnings([disk, ...this.#ova.machines.cdroms]));
     return {
       name,
       index,

@@ -1,5 +1,5 @@
 /**
- * Matches an OVA's members with all the disks of its descriptor, and verifies them at the end of the archive.
+ * Matches an OVA's members with all the drives of its descriptor, and verifies them at the end of the archive.
  */
 import type { Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
@@ -9,8 +9,7 @@ import { isManifest } from "./member-names.ts";
 import { OvaChunks } from "./ova-chunks.ts";
 import { hasFile, missingDisk, OvaPackage, refuseDelta } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
-import type { OvfDisk } from "./ova.ts";
-import { machineDisks } from "./ovf-machine.ts";
+import type { OvfDrive } from "./ovf-machine.ts";
 import { quoted } from "./shown-names.ts";
 
 export interface ReadMember {
@@ -20,36 +19,56 @@ export interface ReadMember {
 }
 
 export class OvaDisks {
-  /** In the VM's order; empty until the descriptor is known. */
-  disks: readonly OvfDisk[] = [];
-  readonly #ova = new OvaPackage();
+  readonly #ova: OvaPackage;
   readonly #chunks = new Map<string, OvaChunks>();
-  readonly #read = new Map<OvfDisk, ReadMember>();
+  readonly #read = new Map<OvfDrive, ReadMember>();
+
+  constructor(configuration: string | undefined) {
+    this.#ova = new OvaPackage(undefined, configuration);
+  }
+
+  /** In the VMs' order; empty until the descriptor is known. */
+  get disks(): readonly OvfDrive[] {
+    return this.#ova.machines.disks;
+  }
+
+  get cdroms(): readonly OvfDrive[] {
+    return this.#ova.machines.cdroms;
+  }
+
+  get hasDescriptor(): boolean {
+    return this.#ova.hasDescriptor;
+  }
 
   /** Takes a descriptor or a manifest. @throws FormatError if a disk cannot be converted */
   learn(name: string, bytes: Uint8Array): void {
     if (isManifest(name)) return this.#ova.addManifest(name, bytes);
     if (this.#ova.hasDescriptor) throw unsupported("the archive has several OVF descriptors");
     this.#ova.addDescriptor(name, bytes);
-    this.disks = machineDisks(bytes);
-    if (this.disks.length === 0) throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor lists no disk");
+    if (this.#drives.length === 0) throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor lists no disk");
     for (const disk of this.disks) {
       refuseDelta(disk);
-      if (!hasFile(disk) && !disk.capacity) throw unsupported(`the blank disk ${quoted(disk.id)} has no known size`);
+      if (!hasFile(disk) && !(disk.capacity && Number.isSafeInteger(disk.capacity)))
+        throw unsupported(`the blank disk ${quoted(disk.id)} has no known size`);
     }
   }
 
-  /** The disk that a member holds. @throws FormatError unless members and disks match one to one */
-  diskIn(name: string): OvfDisk | undefined {
-    const [disk, other] = this.disks.filter((one) => hasFile(one) && this.#ova.refersTo(one.href, name));
-    if (other !== undefined) throw unsupported(`several disks share the file ${quoted(name)}`);
-    if (disk !== undefined && this.#read.has(disk)) throw unsupported(`the archive contains ${quoted(name)} twice`);
-    return disk;
+  /** The drives that have a member, hard disks first. @throws FormatError if it was read before */
+  drivesWith(name: string): OvfDrive[] {
+    const drives = this.#drives.filter((one) => hasFile(one) && this.#ova.refersTo(one.href, name));
+    if (drives.some((drive) => this.#read.has(drive))) throw unsupported(`the archive contains ${quoted(name)} twice`);
+    return drives;
+  }
+
+  /** Whether the descriptor has a Disk or a drive for the member. */
+  declares(name: string): boolean {
+    const all = [...this.#ova.machines.declared, ...this.#drives];
+    return all.some((disk) => hasFile(disk) && this.#ova.refersTo(disk.href, name));
   }
 
   /** As in `MemberChoice`. */
   beginChunks(name: string): OvaChunks | undefined {
-    const chunks = OvaChunks.of(name, this.#ova, this.disks);
+    const chunks = OvaChunks.of(name, this.#ova, this.#drives);
     if (chunks !== undefined) this.#chunks.set(chunks.name, chunks);
     return chunks;
   }
@@ -60,22 +79,33 @@ export class OvaDisks {
     return [this.#ova.digestOf(name)?.algorithm ?? []].flat();
   }
 
-  markRead(disk: OvfDisk, member: ReadMember): void {
-    this.#read.set(disk, member);
+  markRead(drives: readonly OvfDrive[], member: ReadMember): void {
+    for (const drive of drives) this.#read.set(drive, member);
   }
 
-  /** @throws FormatError if a disk is missing, or differs from the manifest */
-  finish(hash: HashBytes): Warning[] {
+  /**
+   * @param others members that look like disks, and that the descriptor does not declare
+   * @throws FormatError if a disk is missing, or a file differs from the manifest
+   */
+  finish(hash: HashBytes, others: readonly string[]): Warning[] {
     this.#ova.checkDescriptor(hash);
-    return this.disks.filter(hasFile).flatMap((disk) => {
+    const warnings = this.#drives.filter(hasFile).flatMap((disk): Warning[] => {
       const member = this.#read.get(disk);
-      if (member === undefined) throw missingDisk(disk.href);
+      if (member === undefined) {
+        if (!this.cdroms.includes(disk)) throw missingDisk(disk.href);
+        return [{ code: "OVA_ISO_MISSING", message: `found no data for ${quoted(disk.href)}, which is in a CD drive` }];
+      }
       const { name, size, digests } = member;
       const digest = this.#ova.digestOf(name);
       checkDigest({ name, digest }, digests);
       const isListed = this.#chunks.get(name)?.verify() === true || digest !== undefined;
       return this.#ova.warningsFor(name, size, isListed, disk.fileSize);
     });
+    return [...warnings, ...this.#ova.leftOutWarnings(this.#drives, others)];
+  }
+
+  get #drives(): readonly OvfDrive[] {
+    return [...this.disks, ...this.cdroms];
   }
 }
 

@@ -10,10 +10,11 @@ import { FormatError } from "../errors.ts";
 import { parseManifest } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
 import { isCalled, isManifestOf, spellingsOf } from "./member-names.ts";
-import { parseOvf } from "./ova.ts";
 import type { OvfDisk } from "./ova.ts";
+import { readMachines } from "./ovf-machine.ts";
+import type { OvfMachines } from "./ovf-machine.ts";
 import { listed, quoted } from "./shown-names.ts";
-import { SELECT_MEMBER } from "../remedy.ts";
+import { advise, OPTION, SELECT_MEMBER } from "../remedy.ts";
 
 /** Returns the digest in lower-case hex. It is injected because formats/ may not import node:crypto. */
 export type HashBytes = (algorithm: DigestAlgorithm, bytes: Uint8Array) => string;
@@ -24,27 +25,35 @@ const OR_ALL = {
   pod: "",
 };
 
+const MEMBER_CONVERTS = advise`; ${OPTION.member} converts such a file alone`;
+
 /** How many manifests, of up to 1 MiB each, are kept until the descriptor shows which one applies. */
 const MAX_MANIFESTS = 4;
 
 export class OvaPackage {
-  #descriptor: { readonly name: string; readonly bytes: Uint8Array; readonly disks: readonly OvfDisk[] } | undefined;
+  #descriptor: { readonly name: string; readonly bytes: Uint8Array; readonly machines: OvfMachines } | undefined;
   /** A disk in chunks needs a lookup for each of them. */
   #parsed: { readonly bytes: Uint8Array; readonly digests: Map<string, ManifestDigest> } | undefined;
   readonly #manifests = new Map<string, Uint8Array>();
   readonly #wanted: string | undefined;
+  readonly #configuration: string | undefined;
   #hasDroppedManifest = false;
 
-  /** @param wanted only the disk whose file has this name counts */
-  constructor(wanted?: string) {
+  /** @param wanted only the disk whose file has this name counts @param configuration the deployment option */
+  constructor(wanted?: string, configuration?: string) {
     this.#wanted = wanted;
+    this.#configuration = configuration;
+  }
+
+  get machines(): OvfMachines {
+    return this.#descriptor?.machines ?? { disks: [], cdroms: [], declared: [] };
   }
 
   get hasDescriptor(): boolean {
     return this.#descriptor !== undefined;
   }
 
-  /** @throws FormatError as `parseOvf`, FORMAT_UNSUPPORTED for a second descriptor */
+  /** @throws FormatError as `readMachines`, FORMAT_UNSUPPORTED for a second descriptor */
   addDescriptor(name: string, bytes: Uint8Array): void {
     if (this.#descriptor !== undefined && this.#descriptor.name !== name) {
       const names = listed([this.#descriptor.name, name]);
@@ -52,7 +61,7 @@ export class OvaPackage {
         remedy: SELECT_MEMBER,
       });
     }
-    this.#descriptor = { name, bytes: Uint8Array.from(bytes), disks: parseOvf(bytes) };
+    this.#descriptor = { name, bytes: Uint8Array.from(bytes), machines: readMachines(bytes, this.#configuration) };
   }
 
   addManifest(name: string, bytes: Uint8Array): void {
@@ -153,11 +162,23 @@ export class OvaPackage {
     return warnings;
   }
 
+  /** @param converted the disks that were written @param others members that look like disks, but have no Disk element */
+  leftOutWarnings(converted: readonly OvfDisk[], others: readonly string[] = []): Warning[] {
+    const { disks, declared } = this.machines;
+    const left = new Set([...disks, ...declared].flatMap(({ href }) => href ?? []).concat(others));
+    for (const { href = "" } of converted) left.delete(href);
+    const message = `left out ${listed([...left])}, which may be in no drive or belong to another configuration`;
+    return left.size === 0 ? [] : [{ code: "OVA_FILE_LEFT_OUT", message, advice: MEMBER_CONVERTS }];
+  }
+
+  /** The candidates for a conversion of one disk. */
   #disks(): (OvfDisk & { readonly href: string })[] {
     const wanted = this.#wanted;
-    return (this.#descriptor?.disks ?? [])
-      .filter(hasFile)
-      .filter(({ href }) => wanted === undefined || spellingsOf(href).some((name) => isCalled(name, wanted)));
+    const [disks, declared] = [this.machines.disks.filter(hasFile), this.machines.declared.filter(hasFile)];
+    if (wanted !== undefined)
+      return [...declared, ...disks].filter(({ href }) => spellingsOf(href).some((name) => isCalled(name, wanted)));
+    // A single Disk with a file is what is meant, whichever drive has it.
+    return disks.length === 0 || new Set(declared.map(({ href }) => href)).size === 1 ? declared : disks;
   }
 
   /** Returns the only manifest, or the one with the same base name as the descriptor. */
@@ -194,7 +215,7 @@ export function missingDisk(href: string): FormatError {
   });
 }
 
-export function hasFile(disk: OvfDisk): disk is OvfDisk & { readonly href: string } {
+export function hasFile<Disk extends OvfDisk>(disk: Disk): disk is Disk & { readonly href: string } {
   return disk.href !== undefined;
 }
 

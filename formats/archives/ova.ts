@@ -21,7 +21,7 @@ export interface OvfDisk {
   readonly href: string | undefined;
   /** The size of that file in bytes, if the descriptor gives it. */
   readonly fileSize: number | undefined;
-  /** The virtual size in bytes; undefined if it is a variable (`${size}`) or has unknown units. */
+  /** The virtual size in bytes; undefined if it is a variable (`${size}`) or has unknown units. It may be absurd. */
   readonly capacity: number | undefined;
   /** A URI: `http://www.vmware.com/interfaces/specifications/vmdk.html#streamOptimized`. */
   readonly format: string;
@@ -33,15 +33,7 @@ export interface OvfDisk {
   readonly parent: string | undefined;
 }
 
-/**
- * @param xml the descriptor, UTF-8
- * @returns the disks in document order, including blank ones
- * @throws FormatError FORMAT_INVALID, FORMAT_UNSUPPORTED (a document type, a compression), FORMAT_OUT_OF_BOUNDS (a limit)
- */
-export function parseOvf(xml: Uint8Array): OvfDisk[] {
-  return readDisks(parseEnvelope(xml));
-}
-
+/** @param xml the descriptor, UTF-8 @throws FormatError */
 export function parseEnvelope(xml: Uint8Array): XmlNode {
   if (xml.length > MAX_OVF_LENGTH) throw tooLong(xml.length);
   const envelope = children(parseXml(xml), "Envelope")[0];
@@ -50,14 +42,14 @@ export function parseEnvelope(xml: Uint8Array): XmlNode {
 }
 
 /**
- * @param fileIds files that are disks even without a Disk element
  * @param variables the values of capacities such as `${size}`
+ * @returns the Disk elements in document order, including blank ones, and each file as a disk for drives that name it directly
+ * @throws FormatError FORMAT_INVALID, FORMAT_UNSUPPORTED (a compression), FORMAT_OUT_OF_BOUNDS (a limit)
  */
 export function readDisks(
   envelope: XmlNode,
-  fileIds: readonly string[] = [],
-  variables?: ReadonlyMap<string, string | undefined>,
-): OvfDisk[] {
+  variables: ReadonlyMap<string, string | undefined>,
+): { readonly disks: OvfDisk[]; readonly fileOf: (id: string) => OvfDisk | undefined } {
   const files = new Map<string, XmlNode>();
   for (const file of bounded(children(envelope, "References").flatMap((node) => children(node, "File")))) {
     const id = required(file, "id", "File");
@@ -65,13 +57,16 @@ export function readDisks(
       throw new FormatError("FORMAT_INVALID", `the OVF descriptor has two files with the id ${quoted(id)}`);
     files.set(id, file);
   }
-  const disks = bounded(diskSections(envelope).flatMap((section) => children(section, "Disk")));
-  const declared = new Set(disks.map((disk) => attribute(disk, "fileRef")));
-  const undeclared = new Set(fileIds.filter((id) => !declared.has(id)));
-  return [...disks, ...undeclared.values().map((id) => elementWith({ diskId: id, fileRef: id }))].map((disk) => {
+  const disks = bounded(diskSections(envelope).flatMap((section) => children(section, "Disk"))).map((disk) => {
     const capacity = attribute(disk, "capacity") ?? "";
-    return toDisk(disk, files, variables?.get(capacity) ?? capacity);
+    return toDisk(disk, files, variables.get(capacity) ?? capacity);
   });
+  const fileOf = (id: string): OvfDisk | undefined => {
+    const href = attribute(files.get(id) ?? {}, "href");
+    if (!href) return undefined;
+    return disks.find((disk) => disk.href === href) ?? toDisk(elementWith({ diskId: id, fileRef: id }), files, "");
+  };
+  return { disks, fileOf };
 }
 
 /** OVF 0.9 has one element for all sections, and names their kind in an attribute. */
@@ -83,7 +78,7 @@ function diskSections(envelope: XmlNode): XmlNode[] {
 function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>, capacity: string): OvfDisk {
   const id = required(disk, "diskId", "Disk");
   const parent = attribute(disk, "parentRef");
-  const fileRef = attribute(disk, "fileRef");
+  const fileRef = attribute(disk, "fileRef") || undefined;
   // oVirt's appliances name the file by its href.
   const byHref = (): XmlNode | undefined => [...files.values()].find((one) => attribute(one, "href") === fileRef);
   const file = fileRef === undefined ? undefined : (files.get(fileRef) ?? byHref());
@@ -97,7 +92,7 @@ function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>, capacity: st
     id,
     href: file === undefined ? undefined : required(file, "href", "File"),
     fileSize: wholeNumber(file === undefined ? undefined : attribute(file, "size")),
-    capacity: capacityOf(disk, wholeNumber(capacity)),
+    capacity: bytesOf(capacity, attribute(disk, "capacityAllocationUnits")),
     format: attribute(disk, "format") ?? "",
     compression: compressionOf(id, file === undefined ? undefined : attribute(file, "compression")),
     chunkSize: wholeNumber(file === undefined ? undefined : attribute(file, "chunkSize")),
@@ -118,12 +113,10 @@ function compressionOf(id: string, value: string | undefined): OvfDisk["compress
   );
 }
 
-/** Capacity times its units (DSP0004 annex C.1: `byte * 2^30`). */
-function capacityOf(disk: XmlNode, capacity: number | undefined): number | undefined {
-  const units = unitsOf(attribute(disk, "capacityAllocationUnits") ?? "byte");
-  if (capacity === undefined || units === undefined) return undefined;
-  if (Number.isSafeInteger(capacity * units)) return capacity * units;
-  throw new FormatError("FORMAT_OUT_OF_BOUNDS", "a disk capacity in the OVF descriptor exceeds the limit of 2^53 - 1");
+/** A quantity times its units (DSP0004 annex C.1: `byte * 2^30`). The result may exceed any disk. */
+export function bytesOf(quantity: string | undefined, unitsText = "byte"): number | undefined {
+  const [count, units] = [wholeNumber(quantity), unitsOf(unitsText)];
+  return count === undefined || units === undefined ? undefined : count * units;
 }
 
 /** The names that OVF 0.9 used before units were formulas. */

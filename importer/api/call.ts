@@ -165,7 +165,8 @@ export class Call {
       return source;
     }
     const { resources, follows, followDirs: folders } = this;
-    const options = { resources, target: this.#target, folders, member: this.options.member, join, allDisks };
+    const { member, configuration } = this.options;
+    const options = { resources, target: this.#target, folders, member, configuration, join, allDisks };
     const described =
       follows || (allDisks && this.options.follow !== false)
         ? await (await import("../sources/ovf-files.ts")).openOvfFiles(source, path, file, options)

@@ -53,6 +53,7 @@ export const IMAGE_RULES: Rules<ImageOptions> = {
   ...COMMON_RULES,
   format: oneOf(diskFormats.map(({ name }) => name)),
   member: TEXT,
+  configuration: TEXT,
   snapshot: TEXT,
 };
 

@@ -9,17 +9,16 @@ import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
 import { asError, UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import type { Progress } from "../phases.ts";
-import type { ImportEndpoints } from "../processor/attempts.ts";
 import { importOf } from "../processor/overlays/chain-import.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import type { Role } from "../processor/role.ts";
 import type { RunOptions } from "../processor/run-options.ts";
 import { piecesAround } from "../sources/pieces-around.ts";
+import { sourceTypeOf } from "../sources/registry.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
-import type { TargetOptions } from "../targets/open-target.ts";
 import type { Target } from "../targets/target.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
@@ -60,6 +59,10 @@ export async function convertOne(
   const targetName = nameOf(target);
   const call = new Call(options, CONVERT_RULES, resources, targetName);
   const given = toRunOptions(targetName, options, call);
+  const openOwn = targetOpener(targetName, options, call, onTarget);
+  // A server or a link may be good for one request only. A local source comes first, since it may be the target itself.
+  const early = isRemote(pending) ? openOwn() : undefined;
+  if (early !== undefined && role?.followedBy === undefined) resources.use({ close: () => early.abort() });
   const { checksumFile, overlays: names = [] } = options;
   const listed =
     checksumFile === undefined ? undefined : await readChecksumFile(checksumFile, pending, names.map(nameOf), call);
@@ -79,7 +82,8 @@ export async function convertOne(
       advice: JOIN_PIECES,
     });
   if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path, overlays.length > 0)));
-  const endpoints = openEndpoints(opened, targetName, options, call, onTarget);
+  refuseOwnInput(opened, targetName, options);
+  const endpoints = { source: opened, target: early ?? openOwn(), reopenTarget: openOwn };
   if (
     options.resume === true &&
     endpoints.target.kind === "block-device" &&
@@ -135,13 +139,11 @@ async function mayBePiece(file: string): Promise<boolean> {
   return verdict !== "whole" && (verdict !== "may-be-whole" || found.style === "split");
 }
 
-function openEndpoints(
-  source: Source,
-  targetName: string,
-  options: ConvertOptions,
-  { env }: Call,
-  onTarget: ConvertHooks["onTarget"],
-): ImportEndpoints {
+export function isRemote(source: PendingSource): boolean {
+  return typeof source === "string" && !["file", "stdin", "blank"].includes(sourceTypeOf(source));
+}
+
+function refuseOwnInput(source: Source, targetName: string, options: ConvertOptions): void {
   if (source.path !== undefined && isSameStorage(source.path, targetName)) {
     throw new UsageError(`the target ${targetName} is the same as the source`);
   }
@@ -149,20 +151,26 @@ function openEndpoints(
   const others = [...(source.paths?.() ?? []), ...(checksumFile === undefined ? [] : [nameOf(checksumFile)])];
   const shared = others.find((file) => isSameStorage(file, targetName));
   if (shared !== undefined) throw new UsageError(`the target ${targetName} is the same as ${shared}, which is read`);
-  const { force = false, preallocate = "off", direct = false, assumeZero = false, resume = false } = options;
-  const stateFolder = env["DECANT_STATE_DIR"] || undefined;
-  const unwrittenIsZero = options.unwrittenIsZero === true;
-  const open = (zeros: TargetOptions): Target => {
-    const format = options.outputFormat;
-    const target = openTarget(targetName, { format, force, preallocate, direct, resume, stateFolder, ...zeros });
+}
+
+function targetOpener(
+  name: string,
+  options: ConvertOptions,
+  { env }: Call,
+  onTarget: ConvertHooks["onTarget"],
+): (aborted?: Target) => Target {
+  const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format } = options;
+  const { assumeZero = false, unwrittenIsZero = false } = options;
+  const settings = { format, force, preallocate, direct, resume, stateFolder: env["DECANT_STATE_DIR"] || undefined };
+  return (aborted) => {
+    // After a failed attempt only what it has not written is still zero.
+    const zeros =
+      aborted === undefined
+        ? { assumeZero, unwrittenIsZero }
+        : { aborted, unwrittenIsZero: unwrittenIsZero || assumeZero };
+    const target = openTarget(name, { ...settings, ...zeros });
     onTarget?.(target);
     return target;
-  };
-  return {
-    source,
-    target: open({ unwrittenIsZero, assumeZero }),
-    // After a failed attempt only what it has not written is still zero.
-    reopenTarget: (aborted) => open({ aborted, unwrittenIsZero: unwrittenIsZero || assumeZero }),
   };
 }
 
@@ -214,6 +222,7 @@ function toRunOptions(
     finalSize: growthTo(options.size, warnings),
     format: options.format,
     member: options.member,
+    configuration: options.configuration,
     archives: true,
     unwrap: options.unwrap,
     follow: follows,

@@ -3,13 +3,33 @@
  */
 import { isDescriptor } from "../../formats/archives/member-names.ts";
 import { MAX_OVF_LENGTH } from "../../formats/archives/ova.ts";
-import type { OvfDisk } from "../../formats/archives/ova.ts";
+import { listedConfigurations, listedMachines } from "../../formats/archives/ovf-machine.ts";
+import type { OvfDrive } from "../../formats/archives/ovf-machine.ts";
 import { plainText } from "../http/redact.ts";
 import type { Source } from "../sources/source.ts";
-import type { ListedDisk } from "./types.ts";
+import type { Inspection, ListedDisk } from "./types.ts";
 
-export function listEntryOf({ id, href = "", capacity = 0 }: OvfDisk): ListedDisk {
-  return { label: plainText(id), file: plainText(href), virtualSize: capacity };
+export function listEntryOf({ vm, id, href = "", capacity = 0 }: OvfDrive): ListedDisk {
+  const virtualSize = Number.isSafeInteger(capacity) ? capacity : 0;
+  return { ...(vm !== "" && { vm: plainText(vm) }), label: plainText(id), file: plainText(href), virtualSize };
+}
+
+/** Leaves out the lists that are empty. */
+export function listsOf(
+  descriptor: Uint8Array | undefined,
+  configuration: string | undefined,
+): Pick<Inspection, "disks" | "cdroms" | "configurations"> {
+  const { disks, cdroms } = listedMachines(descriptor, configuration);
+  const configurations = listedConfigurations(descriptor).map(({ id, label, isDefault }) => ({
+    id: plainText(id),
+    label: plainText(label),
+    isDefault,
+  }));
+  return {
+    ...(disks.length > 0 && { disks: disks.map(listEntryOf) }),
+    ...(cdroms.length > 0 && { cdroms: cdroms.map(listEntryOf) }),
+    ...(configurations.length > 0 && { configurations }),
+  };
 }
 
 /** The bytes of a source that is a local .ovf file. */

@@ -2,7 +2,6 @@
  * inspect(): describes an image from its headers.
  */
 import { wordWarnings } from "../../formats/remedy.ts";
-import { listedDisks } from "../../formats/archives/ovf-machine.ts";
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { Firmware } from "../../formats/firmware.ts";
@@ -20,7 +19,7 @@ import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import { adoptSource, Call } from "./call.ts";
 import { IMAGE_RULES } from "./check-options.ts";
-import { bareDescriptor, listEntryOf } from "./disk-list.ts";
+import { bareDescriptor, listsOf } from "./disk-list.ts";
 import { unwrapImage } from "./open-image.ts";
 import type { ImageOptions, ImageSource, Inspection } from "./types.ts";
 
@@ -64,8 +63,7 @@ export async function inspectOr(
   // Of several descriptors, none describes the whole archive.
   const onDescriptor = (xml: Uint8Array): void => void (descriptor = ++count === 1 ? xml : undefined);
   const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal), call.signal);
-  const disks = listedDisks(descriptor).map(listEntryOf);
-  return disks.length === 0 ? inspection : { ...inspection, disks };
+  return { ...inspection, ...listsOf(descriptor, options.configuration) };
 }
 
 async function inspectSource(

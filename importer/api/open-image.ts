@@ -35,6 +35,7 @@ export async function unwrapImage(
     ...decoding,
     format: options.format,
     ...wantedWithin(source.selectedBy, options.member),
+    configuration: options.configuration,
     archives: true,
     onDescriptor,
     follow: follows ? { resources, folders: followDirs } : undefined,

@@ -69,6 +69,8 @@ export type ImageOptions = CommonOptions &
     format: DiskFormat["name"];
     /** The archive member that holds the disk, or the label or file of a VM's disk. */
     member: string;
+    /** The ID of an OVF's deployment option, which decides what drives its machines have. Default: the OVF's own. */
+    configuration: string;
     /** The snapshot of a `vi://` VM to read: its name, path or ID. */
     snapshot: string;
   }>;
@@ -160,6 +162,8 @@ export interface ConvertResult {
 }
 
 export interface ListedDisk {
+  /** The machine that has it. Absent for vSphere, and if an OVF descriptor does not say. */
+  readonly vm?: string;
   /** vSphere's label, which is a value for `member`, or the ID in an OVF descriptor. */
   readonly label: string;
   /** A value for `member`. Empty for a blank disk. */
@@ -168,12 +172,14 @@ export interface ListedDisk {
   readonly virtualSize: number;
 }
 
-export interface ConvertedDisk extends ConvertResult, Pick<ListedDisk, "label" | "file"> {}
+export interface ConvertedDisk extends ConvertResult, Pick<ListedDisk, "vm" | "label" | "file"> {}
 
 /** Its warnings and notes are about the source as a whole; each disk has its own too. */
 export interface AllDisksResult extends Pick<ConvertResult, "source" | "warnings" | "notes"> {
   /** In the VM's order. */
   readonly disks: readonly ConvertedDisk[];
+  /** The ISO files of the CD drives. Absent if there is none. */
+  readonly cdroms?: readonly ConvertedDisk[];
 }
 
 /** Milliseconds per stage, summed over threads, in pipeline order. */
@@ -207,6 +213,10 @@ export interface Inspection {
   readonly chain?: readonly { readonly file: string; readonly format: string; readonly virtualSize: number }[];
   /** Only of a vSphere VM, an OVA or an OVF, in the VM's order. */
   readonly disks?: readonly ListedDisk[];
+  /** The files in an OVF's CD drives. */
+  readonly cdroms?: readonly ListedDisk[];
+  /** An OVF's deployment options. Each ID is a value for `configuration`. */
+  readonly configurations?: readonly { readonly id: string; readonly label: string; readonly isDefault: boolean }[];
   readonly warnings: readonly Warning[];
   /** Why `convert` would refuse the image, judging by its headers. */
   readonly refused: { readonly code: FormatErrorCode; readonly message: string } | null;

@@ -16,6 +16,8 @@ export interface RunOptions {
   readonly finalSize: (virtualSize: number) => number;
   readonly format: DiskFormat["name"] | undefined;
   readonly member: string | undefined;
+  /** The deployment option of an OVF descriptor. */
+  readonly configuration?: string | undefined;
   /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
   /** A tar with no disk in it is read again as a raw disk. */

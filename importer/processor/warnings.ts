@@ -73,9 +73,10 @@ export function notesOf(
   { unwrapped, image, descriptor }: ImageInput,
   virtualSize: number,
   finalSize: number,
+  configuration: string | undefined,
 ): readonly Warning[] {
   const notes = [...unwrapped.notes, ...(image.notes ?? [])];
-  notes.push(...capacityNotes(unwrapped.capacities, virtualSize), ...blankDiskNotes(descriptor()));
+  notes.push(...capacityNotes(unwrapped.capacities, virtualSize), ...blankDiskNotes(descriptor(), configuration));
   if (finalSize > virtualSize) {
     notes.push({
       code: "DISK_GROWN",

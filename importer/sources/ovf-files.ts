@@ -10,7 +10,6 @@ import { MAX_MANIFEST_LENGTH } from "../../formats/archives/manifest.ts";
 import { spellingsOf } from "../../formats/archives/member-names.ts";
 import { MAX_OVF_LENGTH, tooLong } from "../../formats/archives/ova.ts";
 import type { OvfDisk } from "../../formats/archives/ova.ts";
-import { machineDisks } from "../../formats/archives/ovf-machine.ts";
 import { chunkName } from "../../formats/archives/ova-chunks.ts";
 import { OvaPackage } from "../../formats/archives/ova-package.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
@@ -22,6 +21,7 @@ import type { RandomAccess } from "../io/random-access.ts";
 import { readHead } from "../unwrap/detect-image.ts";
 import { ImageDirectory } from "../unwrap/image-directory.ts";
 import type { FollowOptions, ImageFilePart } from "../unwrap/image-directory.ts";
+import type { WalkOptions } from "../unwrap/member-walker.ts";
 import { openReadable } from "./readable.ts";
 import type { Source } from "./source.ts";
 
@@ -36,23 +36,26 @@ export async function openOvfFiles(
   source: Source,
   descriptor: string,
   file: RandomAccess,
-  options: FollowOptions & { readonly member: string | undefined; readonly allDisks?: boolean },
+  options: FollowOptions & WalkOptions & { readonly allDisks?: boolean },
 ): Promise<Source | undefined> {
   if (!/\.ovf$/i.test(descriptor) || classifyHead(await readHead(file)).kind !== "document") return undefined;
   if (file.size > MAX_OVF_LENGTH) throw tooLong(file.size);
   const bytes = new Uint8Array(file.size);
   await file.readAt(bytes, 0);
-  const ova = new OvaPackage(options.member);
+  const ova = new OvaPackage(options.member, options.configuration);
   const own = path.basename(descriptor);
   ova.addDescriptor(own, bytes);
 
   const exists = (name: string): boolean => fs.existsSync(`${path.dirname(descriptor)}/${name}`);
   const manifests = [".mf", ".MF"].map((suffix) => own.replace(/\.ovf$/i, suffix)).filter(exists);
   const { member, allDisks = false } = options;
-  const chosen = (): OvfDisk[] => (allDisks ? machineDisks(bytes) : [ova.onlyDisk()]);
+  const chosen = (): readonly OvfDisk[] => (allDisks ? ova.machines.disks : [ova.onlyDisk()]);
   const disk = member === undefined || ova.hasDisk ? chosen().flatMap((one) => diskFiles(one, exists)) : [member];
   const directory = new ImageDirectory(descriptor, options);
-  const files = [own, ...manifests.slice(0, 1), ...disk].map((name) => ({
+  // A CD that is elsewhere only gets a warning.
+  const isBeside = (name: string): boolean => exists(name) && !/(?:^|\/)\.\.\//.test(name) && !path.isAbsolute(name);
+  const cdroms = allDisks ? ova.machines.cdroms.flatMap((one) => diskFiles(one, exists)).filter(isBeside) : [];
+  const files = [...new Set([own, ...manifests.slice(0, 1), ...disk, ...cdroms])].map((name) => ({
     name,
     part: directory.open(name, descriptor),
   }));

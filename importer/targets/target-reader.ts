@@ -1,6 +1,8 @@
 /**
  * Reads a finished target back in order, and skips its holes.
  */
+import { asRead, zerosAtOnce } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { TargetError } from "../errors.ts";
 import type { Target } from "./target.ts";
@@ -38,4 +40,16 @@ export function* readTarget(target: Target, size: number, start = 0): Generator<
     yield { offset, length: piece.length, bytes: piece };
     offset += piece.length;
   }
+}
+
+/** The disk as a stream, which reports its holes as zeros. */
+export function targetStream(target: Target, size: number): ByteStream {
+  let at = 0;
+  const readSparse = (into: Uint8Array, maxZeros?: number): number => {
+    const hole = Math.min(size, target.nextData(at)) - at;
+    const count = hole > 0 ? -zerosAtOnce(hole, into, maxZeros) : target.readAt(into.subarray(0, size - at), at);
+    at += Math.abs(count);
+    return count;
+  };
+  return { read: (into) => asRead(readSparse(into), into), readSparse, close: () => undefined };
 }

@@ -22,7 +22,8 @@ import { MemberWalker } from "./member-walker.ts";
 import type { ListEntries, WalkOptions } from "./member-walker.ts";
 import { tarEntries } from "./tar-entries.ts";
 
-export interface MemberStreamOptions extends Partial<Omit<ArchiveContext, "pause">>, Pick<WalkOptions, "onDescriptor"> {
+export interface MemberStreamOptions
+  extends Partial<Omit<ArchiveContext, "pause">>, Pick<WalkOptions, "configuration" | "onDescriptor"> {
   /** The disk is declared to be raw, so it may begin like any document. */
   readonly isRaw?: boolean;
   /** As in `MemberChoiceOptions`. */
@@ -107,12 +108,13 @@ export function streamWalker(
     decoding = DEFAULT_DECODING,
     randomAccess = () => Promise.resolve(undefined),
     usedMember,
+    configuration,
     onDescriptor,
   }: MemberStreamOptions,
 ): MemberWalker {
   const list: ListEntries = (context, onLink) =>
     archive.name === "tar" ? tarEntries(archive, outer, onLink) : archive.entries(outer, { ...context, randomAccess });
-  return new MemberWalker(list, { member: wanted, usedMember, onDescriptor }, decoding);
+  return new MemberWalker(list, { member: wanted, usedMember, configuration, onDescriptor }, decoding);
 }
 
 /** Advances to the member that appears to be the disk. */

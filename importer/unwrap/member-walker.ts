@@ -37,6 +37,8 @@ export interface WalkedEntry extends ArchiveEntry {
 }
 
 export interface WalkOptions extends WantedMember {
+  /** The deployment option of an OVF descriptor. */
+  readonly configuration?: string | undefined;
   /** Is given each OVF descriptor that is read, even one that is then refused. */
   readonly onDescriptor?: ((xml: Uint8Array) => void) | undefined;
 }
@@ -56,8 +58,12 @@ export class MemberWalker {
   #pauses = 0;
   #isClosed = false;
 
-  constructor(list: ListEntries, { member, usedMember, onDescriptor }: WalkOptions, decoding: DecodeOptions) {
-    this.choice = new MemberChoice({ member, usedMember, hash: hashBytes });
+  constructor(
+    list: ListEntries,
+    { member, usedMember, configuration, onDescriptor }: WalkOptions,
+    decoding: DecodeOptions,
+  ) {
+    this.choice = new MemberChoice({ member, usedMember, configuration, hash: hashBytes });
     const entries = list({ decoding, pause: () => this.#pause() }, (link) => this.choice.links.add(link));
     this.#entries = withJoinedChunks(entries, this.choice);
     this.#decoding = decoding;

@@ -1,41 +1,53 @@
 /**
- * Reads all the disks of an OVA in one pass.
+ * Reads all the disks and CDs of an OVA in one pass. The OVA may be inside another archive.
  */
 import { MACOS_METADATA } from "../../formats/archives/choose-member.ts";
+import { classifyHead, isDiskName } from "../../formats/archives/classify-member.ts";
 import { IndexUnusable } from "../../formats/archives/compressed-archive.ts";
 import type { ArchiveContext, ArchiveEntry } from "../../formats/archives/compressed-archive.ts";
 import { isDescriptor, isManifest } from "../../formats/archives/member-names.ts";
 import { OvaDisks } from "../../formats/archives/ova-disks.ts";
 import { MAX_OVF_LENGTH } from "../../formats/archives/ova.ts";
-import type { OvfDisk } from "../../formats/archives/ova.ts";
-import { quoted } from "../../formats/archives/shown-names.ts";
+import type { OvfDrive } from "../../formats/archives/ovf-machine.ts";
+import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { detectWrapper } from "../../formats/wrappers.ts";
+import { FileStream } from "../io/file-stream.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import type { Spill } from "../io/spill.ts";
 import type { Resources } from "../system/resources.ts";
 import { fileEntries } from "./archive-file.ts";
 import { withJoinedChunks } from "./joined-chunks.ts";
 import { hashBytes, MemberDigests } from "./member-digests.ts";
+import { spilledFile } from "./spilled-file.ts";
 import { tarEntries } from "./tar-entries.ts";
 import { MAX_WRAPPERS } from "./unwrap.ts";
+import type { OpenIndex } from "./unwrap.ts";
 
-/** Bounds the names that are kept to explain a descriptor that comes too late. */
-const MAX_PASSED_NAMES = 64;
+/** Bounds the names that are kept for a message. */
+const MAX_KEPT_NAMES = 64;
+
+const OVA_NAME = /\.ova(?:\.\w+)?$/i;
 
 export interface OvaInput extends Omit<ArchiveContext, "randomAccess"> {
   readonly name: string;
   /** The same bytes as the stream, if they are local. */
   readonly file: RandomAccess | undefined;
+  /** For a remote 7z, whose index is at its end. Without ranges it is copied to a spill file. */
+  readonly openIndex: OpenIndex | undefined;
+  readonly openSpill: () => Spill;
+  readonly configuration: string | undefined;
   readonly resources: Resources;
 }
 
 export interface DiskMember {
-  readonly disk: OvfDisk;
+  /** All that have this file. */
+  readonly drives: readonly OvfDrive[];
   readonly size: number | undefined;
   /** Valid until the next member is requested. */
   readonly content: ByteStream;
@@ -47,69 +59,114 @@ export class OvaReader {
   /** Complete once `members` has ended. */
   readonly warnings: Warning[] = [];
   readonly #input: OvaInput;
-  #ova = new OvaDisks();
+  #ova: OvaDisks;
   /** The descriptor and the manifest were read ahead, so their place does not matter. */
   #isIndexed = false;
+  /** Members that look like disks, and that the descriptor does not declare. */
+  readonly #others: string[] = [];
 
   constructor(input: OvaInput) {
     this.#input = input;
+    this.#ova = new OvaDisks(input.configuration);
   }
 
-  /** In the VM's order. Known from the first member on. */
-  get disks(): readonly OvfDisk[] {
-    return this.#ova.disks;
+  /** Known from the first member on. */
+  get drives(): Pick<OvaDisks, "disks" | "cdroms"> {
+    return this.#ova;
   }
 
   /** In the archive's order. They are verified only once this has ended. @throws FormatError, SourceError */
   async *members(stream: ByteStream): AsyncGenerator<DiskMember, undefined> {
+    yield* this.#membersOf(stream);
+    if (!this.#ova.hasDescriptor) throw this.#notAnOva();
+    const others = this.#others.filter((name) => !this.#ova.declares(name));
+    this.warnings.push(...this.#ova.finish(hashBytes, others));
+  }
+
+  async *#membersOf(stream: ByteStream): AsyncGenerator<DiskMember, undefined> {
     const passed: string[] = [];
+    let inner: string | undefined;
     for await (const entry of withJoinedChunks(await this.#openArchive(stream), this.#ova)) {
       await this.#input.pause();
-      const disk = this.#ova.diskIn(entry.member.name);
-      if (disk !== undefined) yield* this.#deliver(disk, entry);
-      else if (!this.#isIndexed) await this.#learn(entry);
-      if (this.disks.length === 0 && passed.length < MAX_PASSED_NAMES) passed.push(entry.member.name);
-      const early = this.disks.length === 0 ? undefined : passed.splice(0).find((name) => this.#ova.diskIn(name));
-      if (early !== undefined) {
-        throw new FormatError("FORMAT_UNSUPPORTED", `the disk ${quoted(early)} precedes the OVF descriptor`, {
-          remedy: "Extract the archive, and convert its .ovf file.",
-        });
+      const { name, size } = entry.member;
+      if (MACOS_METADATA.test(name)) continue;
+      if (inner !== undefined) {
+        if (OVA_NAME.test(name) || isDescriptor(name)) throw severalMachines([inner, name]);
+        await this.#noteOther(entry);
+      } else if (!this.#ova.hasDescriptor && OVA_NAME.test(name)) {
+        // A manifest beside the OVA is not its own.
+        [inner, this.#ova] = [name, new OvaDisks(this.#input.configuration)];
+        const content = entry.open();
+        yield* this.#membersOf(content);
+        await content.close();
+      } else if (isDescriptor(name) || isManifest(name)) {
+        if (!this.#isIndexed) await this.#learn(entry);
+        const early = passed.find((one) => this.#ova.drivesWith(one).some((drive) => this.#ova.disks.includes(drive)));
+        if (early !== undefined) {
+          throw new FormatError("FORMAT_UNSUPPORTED", `the disk ${quoted(early)} precedes the OVF descriptor`, {
+            remedy: "Extract the archive, and convert its .ovf file.",
+          });
+        }
+        if (this.#ova.hasDescriptor) passed.length = 0;
+      } else {
+        const drives = this.#ova.drivesWith(name);
+        // A placeholder for a CD that may not be distributed.
+        const isPlaceholder = size === 0 && drives.every((drive) => this.#ova.cdroms.includes(drive));
+        if (drives.length === 0) await this.#noteOther(entry);
+        else if (!isPlaceholder) yield* this.#deliver(drives, entry);
+        if (!this.#ova.hasDescriptor && passed.length < MAX_KEPT_NAMES) passed.push(name);
       }
     }
-    if (this.disks.length === 0) throw this.#notAnOva();
-    this.warnings.push(...this.#ova.finish(hashBytes));
   }
 
   async #openArchive(outer: ByteStream): Promise<AsyncGenerator<ArchiveEntry>> {
-    const { head, stream } = await PeekedStream.peek(this.#input.resources.use(outer), HEAD_LENGTH);
+    const { resources, openSpill } = this.#input;
+    const { head, stream } = await PeekedStream.peek(resources.use(outer), HEAD_LENGTH);
     const wrapper = detectWrapper(head);
     if (wrapper === undefined || this.wrappers.push(wrapper.name) > MAX_WRAPPERS) throw this.#notAnOva();
     if ("decode" in wrapper) return await this.#openArchive(wrapper.decode(stream, this.#input.decoding));
-    const file = this.wrappers.length === 1 ? this.#input.file : undefined;
-    if (file !== undefined)
-      await this.#readAhead(wrapper.name === "tar" ? fileEntries(wrapper, file) : wrapper.index(file, this.#input));
-    if (wrapper.name === "tar") return tarEntries(wrapper, stream);
-    return wrapper.entries(stream, { ...this.#input, randomAccess: () => Promise.resolve(file) });
+    const { file: local, openIndex } = this.wrappers.length === 1 ? this.#input : {};
+    if (wrapper.name === "tar") {
+      if (local !== undefined) await this.#readAhead(fileEntries(wrapper, local));
+      return tarEntries(wrapper, stream);
+    }
+    const needsIndex = local === undefined && wrapper.needsIndex?.(head) === true;
+    const remote = needsIndex ? await openIndex?.("preferred") : undefined;
+    const spilled =
+      needsIndex && !remote ? resources.use(await spilledFile(stream, openSpill(), "the spill file")) : undefined;
+    const file = local ?? spilled;
+    if (file !== undefined) await this.#readAhead(wrapper.index(file, this.#input));
+    const context = { ...this.#input, randomAccess: () => Promise.resolve(file ?? remote) };
+    return wrapper.entries(spilled === undefined ? stream : new FileStream(spilled), context);
   }
 
   async #readAhead(entries: AsyncGenerator<ArchiveEntry>): Promise<void> {
+    const inner: string[] = [];
     try {
       for await (const entry of entries) {
         await this.#input.pause();
-        await this.#learn(entry);
+        const { name } = entry.member;
+        if (MACOS_METADATA.test(name)) continue;
+        if (isDescriptor(name) || isManifest(name)) await this.#learn(entry);
+        else if (OVA_NAME.test(name) && inner.length < 2) inner.push(name);
       }
     } catch (error) {
       if (!(error instanceof IndexUnusable)) throw error;
-      this.#ova = new OvaDisks();
+      this.#ova = new OvaDisks(this.#input.configuration);
       return;
     }
-    if (this.disks.length === 0) throw this.#notAnOva();
-    this.#isIndexed = true;
+    this.#isIndexed = this.#ova.hasDescriptor;
+    if (!this.#isIndexed && inner.length !== 1) throw inner.length === 0 ? this.#notAnOva() : severalMachines(inner);
+  }
+
+  async #noteOther(entry: ArchiveEntry): Promise<void> {
+    const { name } = entry.member;
+    if (this.#others.length === MAX_KEPT_NAMES) return;
+    if (isDiskName(name) || (await startsAsDisk(entry))) this.#others.push(name);
   }
 
   async #learn(entry: ArchiveEntry): Promise<void> {
     const { name, size = Infinity } = entry.member;
-    if (!(isDescriptor(name) || isManifest(name)) || MACOS_METADATA.test(name)) return;
     // The parsers refuse what exceeds their limit.
     const bytes = new Uint8Array(Math.min(size, MAX_OVF_LENGTH) + 1);
     const content = entry.open();
@@ -120,7 +177,7 @@ export class OvaReader {
     }
   }
 
-  async *#deliver(disk: OvfDisk, entry: ArchiveEntry): AsyncGenerator<DiskMember> {
+  async *#deliver(drives: readonly OvfDrive[], entry: ArchiveEntry): AsyncGenerator<DiskMember> {
     const { name } = entry.member;
     const stored = this.#input.resources.use(entry.open());
     const digests = new MemberDigests(this.#ova.digestsWanted(name, !this.#isIndexed));
@@ -131,10 +188,10 @@ export class OvaReader {
       size += count;
       return count;
     };
-    yield { disk, size: entry.member.size, content: { read, close: () => undefined } };
+    yield { drives, size: entry.member.size, content: { read, close: () => undefined } };
     for (const rest = new Uint8Array(HEAD_LENGTH); (await read(rest)) > 0;) await this.#input.pause();
     await stored.close();
-    this.#ova.markRead(disk, { name, size, digests: digests.finish() });
+    this.#ova.markRead(drives, { name, size, digests: digests.finish() });
   }
 
   #notAnOva(): FormatError {
@@ -144,7 +201,28 @@ export class OvaReader {
       });
     }
     return new FormatError("FORMAT_UNRECOGNISED", `${this.#input.name} has no OVF descriptor that lists its disks`, {
-      remedy: "Convert one disk at a time. If an OVA is inside this archive, extract it first.",
+      remedy: "Convert one disk at a time. An OVA inside this archive counts only if its name ends in .ova.",
     });
   }
+}
+
+/** False also for a member that cannot be read, such as an encrypted one. */
+async function startsAsDisk(entry: ArchiveEntry): Promise<boolean> {
+  if (entry.isProgram === true) return false;
+  try {
+    const content = entry.open();
+    const { head } = await PeekedStream.peek(content, HEAD_LENGTH);
+    await content.close();
+    const { kind, isCompanion = false } = classifyHead(head);
+    return (kind === "image" || kind === "raw") && !isCompanion;
+  } catch (error) {
+    if (error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED") return false;
+    throw error;
+  }
+}
+
+function severalMachines(names: readonly string[]): FormatError {
+  return new FormatError("FORMAT_UNSUPPORTED", `the archive holds several appliances: ${listed(names)}`, {
+    remedy: "Extract it, and convert each of them.",
+  });
 }

@@ -167,6 +167,7 @@ export async function unwrapStream(
           ...reading,
           isRaw: options.format === "raw",
           usedMember: options.usedMember,
+          configuration: options.configuration,
           onDescriptor: options.onDescriptor,
           onTaken: (name) => (options = within(name, options)),
           onChosen: (chosen) => addMember(found, chosen),
@@ -209,8 +210,15 @@ function within(member: string, options: UnwrapOptions): UnwrapOptions {
 }
 
 function selecting(options: UnwrapOptions): Omit<SelectOptions, "member"> {
-  const { format, resources, usedMember, onDescriptor } = options;
-  return { decoding: options, joinsExtents: (format ?? "vmdk") === "vmdk", resources, usedMember, onDescriptor };
+  const { format, resources, usedMember, configuration, onDescriptor } = options;
+  return {
+    decoding: options,
+    joinsExtents: (format ?? "vmdk") === "vmdk",
+    resources,
+    usedMember,
+    configuration,
+    onDescriptor,
+  };
 }
 
 /** The outermost wrapper that is to be removed. */

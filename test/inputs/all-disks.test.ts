@@ -70,9 +70,9 @@ describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () =>
   it("are listed and converted in the VM's order, however they are packed", () =>
     withFiles(async (cwd) => {
       const listed = [
-        { label: "disk2", file: "disk1.raw", virtualSize: B.length },
-        { label: "data", file: "", virtualSize: BLANK.length },
-        { label: "disk1", file: "a.img", virtualSize: A.length },
+        { vm: "vm", label: "disk2", file: "disk1.raw", virtualSize: B.length },
+        { vm: "vm", label: "data", file: "", virtualSize: BLANK.length },
+        { vm: "vm", label: "disk1", file: "a.img", virtualSize: A.length },
       ];
       for (const name of ["vm.ova", "vm.ova.gz", "late.ova", "vm.zip", "vm.ovf"]) {
         await assertGives(`${cwd}/${name}`, [B, BLANK, A], { verify: true });
@@ -120,7 +120,13 @@ describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () =>
     ["a missing disk", packed(OVF, disks.slice(0, 1)), /not in the archive/],
     ["a repeated member", packed(OVF, [...disks, disks[0]]), /twice/],
     ["a second descriptor", packed(OVF, ovaEntries({ disks })), /several OVF/],
-    ["a shared file", packed(OVF.replace('fileRef="file2"', 'fileRef="file1"')), /share/],
+    ["an absurd blank disk", packed(OVF.replace('ovf:value="1"', 'ovf:value="9999999999999"')), /no known size/],
+    ["an unknown configuration", OVA, /no configuration "big"; it has none/, { configuration: "big" }],
+    [
+      "two OVAs in an archive",
+      buildTar(["a.ova", "b.ova"].map((name) => ({ name, content: OVA }))),
+      /several appliances/,
+    ],
     ["a delta disk", buildOva({ disks: [disks[0], { ...disks[1], parentRef: "disk1" }] }), /delta/],
     ["a blank disk without a size", packed(OVF.replace('ovf:value="1"', "")), /no known size/],
     ["a late descriptor", buildOva({ disks, order: ["disks", "ovf"] }), /precedes/],
@@ -137,6 +143,95 @@ describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () =>
         assert.deepEqual([fs.readdirSync(folder), fs.statSync(`${folder}/disk3.raw`).size], [["disk3.raw"], 3]);
       }));
   }
+
+  it("are read from an OVA inside a zip or 7z, local, downloaded or piped", { skip: requireTools("7zz") }, () =>
+    withFiles(async (cwd) => {
+      fs.writeFileSync(`${cwd}/filler`, noise(9, 20 << 20));
+      execSync("zip -q outer.zip vm.mf vm.ova; 7zz a -mx0 outer.7z vm.ova filler", { cwd });
+      for (const name of ["outer.zip", "outer.7z"]) {
+        const bytes = fs.readFileSync(`${cwd}/${name}`);
+        await assertGives(`${cwd}/${name}`, [B, BLANK, A]);
+        await assertGives(streamOf(bytes), [B, BLANK, A]);
+        await withServer({ bytes, etag: '"1"' }, ({ origin }) => assertGives(origin, [B, BLANK, A]));
+      }
+    }),
+  );
+
+  it("each get a copy of a file that several drives have", async () => {
+    const twice = packed(OVF.replace(drive("disk/data"), "$&$&" + drive("disk/disk2")));
+    await assertGives(streamOf(twice), [B, BLANK, BLANK, B, A], { verify: true });
+    assert.equal((await convertAllDisks(streamOf(twice), "null:")).disks[3].size, B.length);
+  });
+
+  it("follow the configuration, and a warning names the files that are left out", async () => {
+    const only = (id, resource) => drive(resource).replace("<Item>", `<Item ovf:configuration="${id}">`);
+    const options =
+      '<DeploymentOptionSection><Configuration ovf:id="a"/><Configuration ovf:id="b"/></DeploymentOptionSection>';
+    const ovf = OVF.replace("</DiskSection>", `$&${options}`)
+      .replace(drive("disk/disk1"), only("a", "disk/disk1"))
+      .replace(drive("disk/disk2"), only("b", "disk/disk2"));
+    const image = Buffer.concat([Buffer.from("QFI\xfb\0\0\0\x03", "latin1"), Buffer.alloc(504)]);
+    const bytes = packed(ovf, [
+      ...disks,
+      { name: "stray", content: image },
+      { name: "notes", content: Buffer.from("some text") },
+    ]);
+    await assertGives(streamOf(bytes), [BLANK, A], { strict: false });
+    await assertGives(streamOf(bytes), [B, BLANK], { strict: false, configuration: "b" });
+    const { warnings } = await convertAllDisks(streamOf(bytes), "null:");
+    assert.match(warnings.map(({ message }) => message).join(), /^left out "disk1.raw", "stray", which/);
+    const one = await convert(streamOf(bytes), "null:", { configuration: "b" });
+    assert.deepEqual([one.size, one.warnings.map(({ code }) => code)], [B.length, ["OVA_FILE_LEFT_OUT"]]);
+    assert.deepEqual((await inspect(streamOf(bytes))).configurations, [
+      { id: "a", label: "", isDefault: true },
+      { id: "b", label: "", isDefault: false },
+    ]);
+  });
+
+  it("do not include a CD, which is written as an ISO, or missed with a warning", () =>
+    withTemporaryFolder(async (cwd) => {
+      const ovf = OVF.replace(drive("disk/disk2"), drive("disk/disk2").replace(">17<", ">15<"));
+      fs.writeFileSync(`${cwd}/vm.ova`, packed(ovf));
+      execSync("tar xf vm.ova", { cwd });
+      for (const name of ["vm.ova", "vm.ovf"]) {
+        const { disks: found, cdroms } = await convertAllDisks(`${cwd}/${name}`, `${cwd}/${name}.d`, {
+          outputFormat: "qcow2",
+          strict: true,
+        });
+        assert.deepEqual(
+          [found.length, cdroms.map(({ target, file }) => [target, file])],
+          [2, [[`${cwd}/${name}.d/cdrom1.iso`, "disk1.raw"]]],
+        );
+        assert.ok(fs.readFileSync(cdroms[0].target).equals(B));
+      }
+      assert.equal((await convert(`${cwd}/vm.ova`, "null:", { strict: true })).size, A.length);
+      const { cdroms, warnings } = await convertAllDisks(streamOf(packed(ovf, disks.slice(0, 1))), "null:");
+      assert.deepEqual([cdroms, warnings.map(({ code }) => code)], [undefined, ["OVA_ISO_MISSING"]]);
+    }));
+
+  it("are not refused for an absurd capacity beside a file", async () => {
+    const bytes = packed(
+      OVF.replace(`capacity="${A.length}"`, 'capacity="9000" ovf:capacityAllocationUnits="byte * 2^50"').replace(
+        /(2\^50"[^>]*) ovf:capacityAllocationUnits="[^"]*"/,
+        "$1",
+      ),
+    );
+    const { disks: found } = await convertAllDisks(streamOf(bytes), "null:", { strict: true });
+    assert.ok(found[2].notes.some(({ code }) => code === "OVF_CAPACITY_DIFFERS"));
+  });
+
+  it("are not requested if the first one exists, and neither is a single disk", () =>
+    withTemporaryFolder((folder) =>
+      withServer({ bytes: OVA }, async ({ origin, requests }) => {
+        fs.writeFileSync(`${folder}/disk1.raw`, "old");
+        await assert.rejects(convertAllDisks(origin, folder), /already exists/);
+        await assert.rejects(convert(origin, `${folder}/disk1.raw`, { checksumFile: origin }), /already exists/);
+        await assert.rejects(convert(origin, `${folder}/no/disk`), /does not exist/);
+        assert.deepEqual(requests, []);
+        await assert.rejects(convert(origin, `${folder}/new`, { checksumFile: `${folder}/none` }));
+        assert.deepEqual(fs.readdirSync(folder), ["disk1.raw"]);
+      }),
+    ));
 
   it("are not mixed with the disks of an earlier, larger VM", () =>
     withTemporaryFolder(async (folder) => {

@@ -84,7 +84,7 @@ describe("configuration files saved by Windows editors", { skip: requireTools("o
           [requests[0]?.headers["x-key"], requests[0]?.headers.authorization],
           ["a", `Basic ${btoa("me:it")}`],
         );
-        const unusable = await convertFile(`${origin}/disk`, folder, { args: [`--cacert=${folder}/netrc`] });
+        const unusable = await convertFile(`${origin}/disk`, folder, { args: ["--force", `--cacert=${folder}/netrc`] });
         assert.deepEqual([unusable.status, unusable.message.includes(`${folder}/netrc`)], [2, true]);
       });
     });

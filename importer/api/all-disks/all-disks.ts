@@ -7,13 +7,14 @@ import { asError, UsageError } from "../../errors.ts";
 import { Resources } from "../../system/resources.ts";
 import { adoptSource, Call, nameOf } from "../call.ts";
 import { CONVERT_RULES } from "../check-options.ts";
+import { isRemote } from "../convert-one.ts";
 import { checkExclusive } from "../exclusive-options.ts";
 import type { AllDisksOptions, AllDisksResult, ConvertOptions, ImageSource } from "../types.ts";
 import { DiskDirectory } from "./disk-directory.ts";
 import { convertMachine } from "./machine.ts";
 
 /**
- * Converts every disk to `disk1.raw`, `disk2.raw` and so on, in the VM's order.
+ * Converts every disk to `disk1.raw`, `disk2.raw` and so on, in the VM's order, and each CD to `cdrom1.iso` and so on.
  * @throws as `convert`; the error's `context.complete` lists the files that were finished
  */
 export async function convertAllDisks(
@@ -39,6 +40,7 @@ export async function convertAllDisks(
   }
   const output = new DiskDirectory(nameOf(directory), options);
   try {
+    if (isRemote(pending)) output.check();
     const machine = await call.listDisks(pending);
     if (machine !== undefined) return await convertMachine(pending, machine, output, options);
     return await (await import("./ova.ts")).convertOva(pending, call, output, options);

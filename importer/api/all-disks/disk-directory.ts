@@ -2,6 +2,7 @@
  * The directory that gets a VM's disks. Their names never come from the source.
  */
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
 import { asError, targetCall, UsageError } from "../../errors.ts";
 import { absolutePath, osPath } from "../../system/os-path.ts";
@@ -13,6 +14,8 @@ import type { PendingSource } from "../call.ts";
 import { convertOne } from "../convert-one.ts";
 import type { ConvertHooks } from "../convert-one.ts";
 import type { AllDisksOptions, ConvertOptions, ConvertResult, Progress } from "../types.ts";
+
+type DriveKind = "disk" | "cdrom";
 
 export class DiskDirectory {
   /** The files that have their final names. */
@@ -28,21 +31,28 @@ export class DiskDirectory {
     this.#options = options;
   }
 
+  /** An existing directory on the filesystem of the disks. */
+  get spillFolder(): string {
+    return this.#options.scratch ?? (this.#name === NULL_TARGET ? os.tmpdir() : this.#nearestFolder());
+  }
+
+  /** Checks what it can before the source is contacted, which may be good for one request only. @throws as `prepare` */
+  check(): void {
+    if (this.#name === NULL_TARGET) return;
+    this.#checkFile(this.#fileOf(0), []);
+    const folder = this.#nearestFolder();
+    targetCall("write to", folder, () => fs.accessSync(osPath(`${folder}/`), fs.constants.W_OK));
+  }
+
   /**
    * Checks every name before the first disk is read, and creates the directory.
    * @param inputs the local files that are read
    * @throws UsageError, TargetError
    */
-  prepare(count: number, inputs: readonly string[]): void {
+  prepare(count: number, inputs: readonly string[], cdroms = 0): void {
     if (this.#name === NULL_TARGET) return;
-    for (let index = 0; index < count; index++) {
-      const file = this.#fileOf(index);
-      if (!fs.existsSync(osPath(file))) continue;
-      const shared = inputs.find((input) => isSameStorage(input, file));
-      if (shared !== undefined) throw new UsageError(`the target ${file} is the same as ${shared}, which is read`);
-      if (!fs.statSync(osPath(file)).isFile()) throw new UsageError(`${file} exists and is not a regular file`);
-      if (this.#options.force !== true) throw targetExists(file);
-    }
+    for (let index = 0; index < count; index++) this.#checkFile(this.#fileOf(index), inputs);
+    for (let index = 0; index < cdroms; index++) this.#checkFile(this.#fileOf(index, "cdrom"), inputs);
     if (fs.existsSync(osPath(this.#fileOf(count)))) {
       throw new UsageError(
         `${this.#fileOf(count)} exists and would be taken for a disk of this VM, which has ${count}`,
@@ -51,32 +61,49 @@ export class DiskDirectory {
         },
       );
     }
-    // A mistyped device must not become a directory in memory.
-    for (let folder = absolutePath(this.#name); !fs.existsSync(osPath(folder)); folder = path.dirname(folder))
-      if (fs.existsSync(osPath(path.dirname(folder)))) refuseMissingDevice(folder);
+    this.#nearestFolder();
     targetCall("create", this.#name, () => fs.mkdirSync(osPath(this.#name), { recursive: true }));
   }
 
   /** @param own replaces options of the whole call */
   async convert(
     index: number,
+    kind: DriveKind,
     source: PendingSource,
     own: ConvertOptions,
     hooks: ConvertHooks,
   ): Promise<ConvertResult> {
     const report = this.#options.onProgress;
-    const onProgress = report && ((progress: Progress) => report({ ...progress, disk: index + 1 }));
+    const disk = kind === "disk" && { disk: index + 1 };
+    const onProgress = report && ((progress: Progress) => report({ ...progress, ...disk }));
     try {
-      return await convertOne(() => source, this.#fileOf(index), { ...this.#options, ...own, onProgress }, hooks);
+      return await convertOne(() => source, this.#fileOf(index, kind), { ...this.#options, ...own, onProgress }, hooks);
     } catch (caught) {
       const error = asError(caught);
-      if ("context" in error) error.message = `disk ${index + 1}: ${error.message}`;
+      if ("context" in error) error.message = `${kind} ${index + 1}: ${error.message}`;
       throw error;
     }
   }
 
-  #fileOf(index: number): string {
+  #checkFile(file: string, inputs: readonly string[]): void {
+    if (!fs.existsSync(osPath(file))) return;
+    const shared = inputs.find((input) => isSameStorage(input, file));
+    if (shared !== undefined) throw new UsageError(`the target ${file} is the same as ${shared}, which is read`);
+    if (!fs.statSync(osPath(file)).isFile()) throw new UsageError(`${file} exists and is not a regular file`);
+    if (this.#options.force !== true) throw targetExists(file);
+  }
+
+  /** The directory, or its nearest parent that exists. A mistyped device must not become a directory in memory. */
+  #nearestFolder(): string {
+    let folder = absolutePath(this.#name);
+    for (; !fs.existsSync(osPath(folder)); folder = path.dirname(folder))
+      if (fs.existsSync(osPath(path.dirname(folder)))) refuseMissingDevice(folder);
+    return folder;
+  }
+
+  #fileOf(index: number, kind: DriveKind = "disk"): string {
     if (this.#name === NULL_TARGET) return NULL_TARGET;
-    return `${this.#name.replace(/\/+$/, "")}/disk${index + 1}.${this.#options.outputFormat ?? "raw"}`;
+    const suffix = kind === "cdrom" ? "iso" : (this.#options.outputFormat ?? "raw");
+    return `${this.#name.replace(/\/+$/, "")}/${kind}${index + 1}.${suffix}`;
   }
 }

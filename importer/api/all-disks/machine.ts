@@ -24,7 +24,7 @@ export async function convertMachine(
     revisions.add(revision).size > 1 ? [{ code: "SOURCE_IN_USE", message }] : [];
   const disks: ConvertedDisk[] = [];
   for (const [index, { label, file }] of machine.disks.entries()) {
-    const result = await output.convert(index, source, { member: file || label }, { warningsOf });
+    const result = await output.convert(index, "disk", source, { member: file || label }, { warningsOf });
     output.complete.push(result.target);
     disks.push({ label, file, ...result });
   }

@@ -1,8 +1,9 @@
 /**
  * Converts the disks of an OVA or OVF. None is committed before the end of the archive, where its checksums are known.
  */
-import type { OvfDisk } from "../../../formats/archives/ova.ts";
+import type { OvfDrive } from "../../../formats/archives/ovf-machine.ts";
 import { wordWarnings } from "../../../formats/remedy.ts";
+import { spillInto } from "../../engine/stream/spill-file.ts";
 import { ChecksummedStream, parseChecksum, withAlgorithm } from "../../io/checksum.ts";
 import { checkSource, commit } from "../../processor/steps/complete.ts";
 import { capacityNotes, checkStrict } from "../../processor/warnings.ts";
@@ -11,6 +12,7 @@ import { expectChanges } from "../../sources/changes.ts";
 import type { Source } from "../../sources/source.ts";
 import { EventLoopYielder } from "../../system/event-loop-yielder.ts";
 import { orInterrupted, throwIfInterrupted } from "../../system/or-interrupted.ts";
+import { targetStream } from "../../targets/target-reader.ts";
 import type { Target } from "../../targets/target.ts";
 import { OvaReader } from "../../unwrap/ova-reader.ts";
 import type { DiskMember } from "../../unwrap/ova-reader.ts";
@@ -30,7 +32,15 @@ const OF_ARCHIVE: ConvertOptions = {
   join: false,
   cert: undefined,
   key: undefined,
+  configuration: undefined,
 };
+
+const AS_ISO: ConvertOptions = { format: "raw", outputFormat: "raw" };
+
+interface Written {
+  readonly result: ConvertedDisk;
+  readonly target: Target;
+}
 
 export async function convertOva(
   pending: PendingSource,
@@ -45,59 +55,92 @@ export async function convertOva(
   const checksum = list?.checksumOf(pending, source.pieces) ?? stated;
   expectChanges(source, { hasChecksum: checksum !== undefined, canRestart: false });
   const checksummed = checksum && new ChecksummedStream(source.stream(), checksum);
-  const reader = readerOf(source, call, options);
+  const reader = readerOf(source, call, options, output);
   const members = reader.members(checksummed ?? source.stream());
   const next = async (): Promise<DiskMember | undefined> => (await orInterrupted(members.next(), call.signal)).value;
 
   const role = { followedBy: "other disks", reused: {} } as const;
-  const targets: Target[] = [];
-  const results: ConvertedDisk[] = [];
-  const convert = async (disk: OvfDisk, from: PendingSource, own: ConvertOptions): Promise<void> => {
-    const index = reader.disks.indexOf(disk);
+  const written = new Map<OvfDrive, Written>();
+  const convert = async (drive: OvfDrive, from: PendingSource, own?: ConvertOptions): Promise<Written> => {
+    const { disks, cdroms } = reader.drives;
+    const isCd = cdroms.includes(drive);
+    const opened: Target[] = [];
     const onTarget = (target: Target): void => {
       call.resources.use({ close: () => target.abort() });
-      targets[index] = target;
+      opened.unshift(target);
     };
-    const result = await output.convert(index, from, own, { role, onTarget });
-    const { label, file } = listEntryOf(disk);
-    const wrappers = file === "" ? [] : [...reader.wrappers, ...result.wrappers];
-    const notes = [...result.notes, ...capacityNotes([disk.capacity ?? result.virtualSize], result.virtualSize)];
-    results[index] = { label, file, ...result, wrappers, notes };
+    const [index, settings] = [(isCd ? cdroms : disks).indexOf(drive), { ...OF_ARCHIVE, ...own, ...(isCd && AS_ISO) }];
+    const converted = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, { role, onTarget });
+    const { virtualSize: _, ...names } = listEntryOf(drive);
+    const { virtualSize } = converted;
+    const wrappers = names.file === "" ? [] : [...reader.wrappers, ...converted.wrappers];
+    const notes = [...converted.notes, ...capacityNotes(isCd ? [] : [drive.capacity ?? virtualSize], virtualSize)];
+    const [target] = opened;
+    if (target === undefined) throw new Error("a conversion has a target");
+    const done = { result: { ...names, ...converted, wrappers, notes }, target };
+    written.set(drive, done);
+    return done;
   };
   let member = await next();
-  output.prepare(
-    reader.disks.length,
-    [source.path ?? [], source.paths?.() ?? [], nameOf(checksumFile ?? "")].flat().filter(Boolean),
-  );
-  for (; member !== undefined; member = await next()) await convert(member.disk, sourceOf(member, source), OF_ARCHIVE);
-  for (const disk of reader.disks.filter(({ href }) => href === undefined))
-    await convert(disk, `${BLANK}${disk.capacity}`, { ...OF_ARCHIVE, format: undefined });
+  const { disks, cdroms } = reader.drives;
+  const inputs = [source.path ?? [], source.paths?.() ?? [], nameOf(checksumFile ?? "")].flat().filter(Boolean);
+  output.prepare(disks.length, inputs, cdroms.length);
+  for (; member !== undefined; member = await next()) {
+    let first: Written | undefined;
+    for (const drive of member.drives) {
+      if (first === undefined) first = await convert(drive, sourceOf(member, source));
+      else await convert(drive, copyOf(first, source), { format: undefined });
+    }
+  }
+  for (const disk of disks.filter(({ href }) => href === undefined))
+    await convert(disk, `${BLANK}${disk.capacity}`, { format: undefined });
 
   const { signal } = call;
   const checking = checkSource(source, checksummed, reader.wrappers, { strict, signal, doubt: "usual" });
   const last = await orInterrupted(checking, signal);
   const warnings = [...call.warnings, ...(source.warnings?.() ?? []), ...last, ...reader.warnings];
   checkStrict(warnings, { strict });
-  const before = targets.map(({ findings }) => findings.of("warning").length);
+  const targets = [...disks, ...cdroms].flatMap((drive) => written.get(drive)?.target ?? []);
+  const known = new Set(targets.flatMap(({ findings }) => findings.of("warning")));
   commit(targets, signal, ({ name }) => output.complete.push(name));
-  const disks = results.map((result, index) => {
-    const ofCommit = targets[index]?.findings.of("warning").slice(before[index]) ?? [];
-    return { ...result, warnings: [...result.warnings, ...wordWarnings(ofCommit)] };
-  });
-  return { source: source.name, disks, warnings: wordWarnings(warnings), notes: list?.notes ?? [] };
+  const resultsOf = (drives: readonly OvfDrive[]): ConvertedDisk[] =>
+    drives
+      .flatMap((drive) => written.get(drive) ?? [])
+      .map(({ result, target }) => {
+        const ofCommit = target.findings.of("warning").filter((finding) => !known.has(finding));
+        return { ...result, warnings: [...result.warnings, ...wordWarnings(ofCommit)] };
+      });
+  const isos = resultsOf(cdroms);
+  return {
+    source: source.name,
+    disks: resultsOf(disks),
+    ...(isos.length > 0 && { cdroms: isos }),
+    warnings: wordWarnings(warnings),
+    notes: list?.notes ?? [],
+  };
 }
 
 function readerOf(
-  { name, file }: Source,
+  { name, file, download }: Source,
   { decoding, resources, signal }: Call,
-  { threads = defaultThreads() }: AllDisksOptions,
+  { threads = defaultThreads(), configuration }: AllDisksOptions,
+  output: DiskDirectory,
 ): OvaReader {
   const yielder = new EventLoopYielder();
   const pause = async (): Promise<void> => {
     await yielder.due();
     throwIfInterrupted(signal);
   };
-  return new OvaReader({ name, file, resources, pause, decoding: { ...decoding, threads } });
+  return new OvaReader({
+    name,
+    file,
+    resources,
+    pause,
+    configuration,
+    decoding: { ...decoding, threads },
+    openIndex: download?.openRandomAccess.bind(download),
+    openSpill: () => spillInto(output.spillFolder),
+  });
 }
 
 function sourceOf({ size, content }: DiskMember, archive: Source): Source {
@@ -110,6 +153,21 @@ function sourceOf({ size, content }: DiskMember, archive: Source): Source {
     file: undefined,
     resumes,
     stream: () => content,
+    close: () => undefined,
+  };
+}
+
+/** The archive is read once, so another drive with the same file gets a copy of the disk that was written. */
+function copyOf({ result: { size }, target }: Written, { name }: Source): PendingSource {
+  if (target.kind === "null") return `${BLANK}${size}`;
+  const stream = targetStream(target, size);
+  return {
+    name,
+    path: undefined,
+    size,
+    file: undefined,
+    guestDisk: "plain",
+    stream: () => stream,
     close: () => undefined,
   };
 }

@@ -156,6 +156,7 @@ class ChainImport implements Import {
       // These describe the base.
       format: undefined,
       member: undefined,
+      configuration: undefined,
       archives: true,
       keepsTar: false,
       unwrap: true,

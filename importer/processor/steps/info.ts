@@ -33,6 +33,7 @@ export async function info(context: Context): Promise<After<"Info">> {
     threads: options.threads,
     format: isTree ? undefined : options.format,
     ...wantedWithin(context.source.selectedBy, options.member),
+    configuration: options.configuration,
     archives: options.archives && !isTree,
     unwrap: options.unwrap,
     // A checksum proves the download whole, or fails it.

@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MAX_OVF_LENGTH, parseOvf } from "../../../formats/archives/ova.ts";
+import { MAX_OVF_LENGTH } from "../../../formats/archives/ova.ts";
+import { readMachines } from "../../../formats/archives/ovf-machine.ts";
 import type { OvfDisk } from "../../../formats/archives/ova.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import type { FormatErrorCode } from "../../../formats/errors.ts";
 import { buildOvf } from "../../support/builders/ova.ts";
 
 const GIB = 1024 ** 3;
+
+const parseOvf = (xml: Uint8Array) => readMachines(xml).declared;
 
 function assertRefused(xml: string | Uint8Array, code: FormatErrorCode, message: RegExp): void {
   assert.throws(
@@ -24,7 +27,7 @@ function capacityOf(attributes: string): number | undefined {
   return parseOvf(Buffer.from(descriptor(`ovf:diskId="d" ${attributes}`)))[0]?.capacity;
 }
 
-describe("parseOvf", () => {
+describe("an OVF descriptor's Disk elements", () => {
   it("reads disks with their files", () => {
     const disks = [
       { name: "a.vmdk", content: Buffer.alloc(7), capacity: 3 * GIB },
@@ -90,11 +93,7 @@ describe("parseOvf", () => {
     assert.equal(capacityOf('ovf:capacity="3"'), 3);
     assert.equal(capacityOf(`ovf:capacity="\${size}"`), undefined);
     assert.equal(capacityOf('ovf:capacity="3" ovf:capacityAllocationUnits="constructor"'), undefined);
-    assertRefused(
-      descriptor('ovf:diskId="d" ovf:capacity="9000" ovf:capacityAllocationUnits="byte * 2^50"'),
-      "FORMAT_OUT_OF_BOUNDS",
-      /capacity/,
-    );
+    assert.equal(capacityOf('ovf:capacity="9000" ovf:capacityAllocationUnits="byte * 2^50"'), 9000 * 2 ** 50);
   });
 
   it("rejects inconsistent descriptors", () => {
