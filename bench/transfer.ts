@@ -9,11 +9,18 @@ import { ROOT } from "../test/support/process/run-decant.ts";
 import { memoryFolder } from "../test/support/system/temporary-folder.ts";
 import { revision, writeResults } from "./result-file.ts";
 import { benchmarkClone } from "./transfer/clone.ts";
+import { benchmarkCompressed } from "./transfer/compressed.ts";
 import { benchmarkOva } from "./transfer/ova.ts";
 import { benchmarkOverlays } from "./transfer/overlays.ts";
 import { benchmarkUpload } from "./transfer/upload.ts";
 
-const BENCHMARKS = { clone: benchmarkClone, upload: benchmarkUpload, overlays: benchmarkOverlays, ova: benchmarkOva };
+const BENCHMARKS = {
+  clone: benchmarkClone,
+  upload: benchmarkUpload,
+  overlays: benchmarkOverlays,
+  ova: benchmarkOva,
+  compressed: benchmarkCompressed,
+};
 
 process.env["PATH"] = [process.env["PATH"], "/usr/sbin"].join(path.delimiter);
 const asked = process.argv.slice(2);

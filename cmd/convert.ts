@@ -86,6 +86,8 @@ export function define(io: CommandIo): Command {
     .addOption(forceShareOption())
     .optionsGroup("Target options:")
     .addOption(outputFormatOption())
+    .option("-c", "compress the qcow2's clusters: with zlib, or with -o compression_type=zstd")
+    .option("--compression-level <n>", "from 1, the fastest, to 9 for zlib or 19 for zstd; default: 4 and 3", Number)
     .option("--size <size>", "grow the disk to this size: 10Gi, 10GiB or bytes; +10Gi adds to it; 10G is decimal")
     .option("--force", "replace an existing file once the new one is complete; the old contents are lost")
     .addOption(
@@ -115,7 +117,7 @@ export function define(io: CommandIo): Command {
     .addOption(memoryLimitOption())
     .option(
       "--scratch <folder>",
-      "directory for the spill file of a stream whose tables follow its data; default: the target's directory",
+      "directory for the spill file of a stream whose tables follow its data, and for data that waits for -c; default: the target's directory",
     )
     .optionsGroup("Output options:")
     .option("--json", "print one JSON object instead of the summary")

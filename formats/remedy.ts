@@ -34,6 +34,8 @@ export const OPTION = {
   certAndKey: { command: "--cert and --key", library: "the options cert and key" },
   checksum: option("--checksum", "checksum"),
   checksumFile: option("--checksum", "checksumFile"),
+  compress: option("-c", "compression"),
+  compressionLevel: option("--compression-level", "compressionLevel"),
   digest: option("--digest", "digest"),
   follow: option("--follow", "follow"),
   followDir: option("--follow-dir", "followDir"),

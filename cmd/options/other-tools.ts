@@ -9,7 +9,6 @@ const ADVICE: readonly (readonly [options: string, advice: string])[] = [
     "--target-is-zero",
     "Omit it. If the device's unwritten blocks always stay zero, --unwritten-is-zero keeps it thin.",
   ],
-  ["-c", "decant does not compress its output: omit it, or use qemu-img convert."],
   ["-B -b -F", "decant does not write backing files; use qemu-img for that."],
   ["-l --snapshot", "decant reads only an image's current state; qemu-img convert -l extracts a snapshot."],
   ["--image-opts --object --salvage", "Use qemu-img for that."],

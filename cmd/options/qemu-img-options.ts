@@ -17,10 +17,13 @@ const CACHE_MODES = [...DIRECT_MODES, "writeback", "writethrough", "unsafe"];
 
 /** The creation options that describe the one kind of qcow2 that decant writes. */
 const QCOW2_DEFAULTS =
-  /^(?:compat=(?:1\.1|v3)|cluster_size=(?:64[kK]|65536)|refcount_bits=16|(?:lazy_refcounts|extended_l2)=off|compression_type=zlib)$/;
+  /^(?:compat=(?:1\.1|v3)|cluster_size=(?:64[kK]|65536)|refcount_bits=16|(?:lazy_refcounts|extended_l2)=off)$/;
+
+const COMPRESSIONS = ["zlib", "zstd"] as const;
 
 export interface QemuImgFlags {
   readonly O?: (typeof OUTPUT_FORMATS)[number];
+  readonly c?: true;
   readonly o?: readonly string[];
   readonly S?: number;
   readonly t?: string;
@@ -44,7 +47,7 @@ export function addQemuImgOptions(command: Command): Command {
     .optionsGroup("Options of qemu-img convert:")
     .option(
       "-o <options>",
-      "preallocation=MODE, or the default of a qcow2 option, such as compat=1.1",
+      "preallocation=MODE, compression_type=zlib or zstd, or the default of a qcow2 option, such as compat=1.1",
       (list: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), ...list.split(",")],
     )
     .option("-S <size>", "0 means --preallocate full; any other size leaves the disk sparse", (size: string) =>
@@ -64,7 +67,18 @@ export function addQemuImgOptions(command: Command): Command {
 
 /** Replaces qemu-img's flags by the library's options. @throws UsageError */
 export function fromQemuImg<Flags extends ConvertOptions>(
-  { O: format, o: creation = [], S: sparse, t: cache = "", n, T: _T, W: _W, m: _m, ...flags }: Flags & QemuImgFlags,
+  {
+    O: format,
+    c: compresses,
+    o: creation = [],
+    S: sparse,
+    t: cache = "",
+    n,
+    T: _T,
+    W: _W,
+    m: _m,
+    ...flags
+  }: Flags & QemuImgFlags,
   target: string,
 ): Omit<Flags, keyof QemuImgFlags> & ConvertOptions {
   if ((n === true || format === "host_device") && target !== "null:" && !isDevice(target)) {
@@ -74,7 +88,12 @@ export function fromQemuImg<Flags extends ConvertOptions>(
     });
   }
   let { preallocate } = flags;
+  let compression: ConvertOptions["compression"] = "zlib";
   for (const option of creation.filter((one) => format !== "qcow2" || !QCOW2_DEFAULTS.test(one))) {
+    const type = COMPRESSIONS.find((name) => format === "qcow2" && option === `compression_type=${name}`);
+    if (type === "zstd" && compresses !== true) throw new UsageError("-o compression_type=zstd needs -c");
+    compression = type ?? compression;
+    if (type !== undefined) continue;
     preallocate = PREALLOCATIONS.find((mode) => option === `preallocation=${mode}`);
     if (preallocate !== undefined) continue;
     const remedy = option.includes("=") ? "Omit it, or use qemu-img convert." : "The target is the second argument.";
@@ -83,6 +102,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   return {
     ...flags,
     outputFormat: format === "qcow2" ? "qcow2" : "raw",
+    compression: compresses === true ? compression : undefined,
     preallocate: sparse === 0 ? "full" : preallocate,
     direct: flags.direct === true || DIRECT_MODES.includes(cache),
   };

@@ -13,7 +13,7 @@ export function summaryText(
 ): string {
   const unwrapped = [...result.wrappers, result.format].join(" → ");
   const lines = [
-    `${result.target.replace(/:$/, "")}: ${showBytes(result.size)} ${result.outputFormat ?? "disk"} from ${result.source} (${unwrapped}) in ${result.seconds.toFixed(2)} s`,
+    `${result.target.replace(/:$/, "")}: ${showBytes(result.size)} ${result.compression === undefined ? "" : `${result.compression} `}${result.outputFormat ?? "disk"} from ${result.source} (${unwrapped}) in ${result.seconds.toFixed(2)} s`,
     `  read ${showBytes(result.bytesRead)}, wrote ${showBytes(result.bytesWritten)}, zeros ${showBytes(result.bytesZeroed)}, peak memory ${showBytes(maxRssBytes)}`,
   ];
   const { label, file = "" } = result;

@@ -1,7 +1,7 @@
 /**
  * The structures of a new qcow2, as QEMU's docs/interop/qcow2.rst defines them: version 3, 64 KiB clusters, 16-bit refcounts.
  *
- * Every cluster of the file is used exactly once, so all refcounts are 1 and can be appended at the end.
+ * The refcounts are appended at the end. They are all 1, unless compressed clusters share a cluster of the file.
  */
 import { alignUp, KIB, SECTOR, viewOf } from "../bytes.ts";
 import { MAX_L1_LENGTH, QCOW2_MAGIC, V3_LENGTH } from "./header.ts";
@@ -20,6 +20,12 @@ const REFCOUNT_ORDER = 4;
 const REFCOUNTS = CLUSTER_SIZE / 2;
 /** Bit 63 of an L1 or L2 entry, in its high half: the refcount is exactly 1. */
 const COPIED = 0x8000_0000;
+/** Bit 62 of an L2 entry. The 8 bits below it count the sectors that the data takes after its first. */
+const COMPRESSED = 0x4000_0000;
+const SECTORS_SHIFT = 22;
+
+/** A header for zstd has a feature bit, and one more field. */
+const COMPRESSION_TYPE_BIT = 8n;
 
 export interface ImageLayout {
   readonly virtualSize: number;
@@ -27,6 +33,11 @@ export interface ImageLayout {
   readonly tables: ArrayLike<number>;
   /** The end of the header, the L1 table, the L2 tables and the data. */
   readonly end: number;
+  /** Default: after the header. */
+  readonly l1Offset?: number | undefined;
+  readonly compression?: "zlib" | "zstd";
+  /** By the number of the file's cluster. Default: 1. */
+  readonly refcountOf?: (cluster: number) => number;
 }
 
 /** The host offset in an entry that `setEntry` wrote, or 0. */
@@ -39,6 +50,19 @@ export function setEntry(table: DataView, at: number, hostOffset: number, flags 
   table.setUint32(at + 4, hostOffset % TWO_32);
 }
 
+export function setCompressedEntry(table: DataView, at: number, hostOffset: number, length: number): void {
+  const moreSectors = Math.floor((hostOffset + length - 1) / SECTOR) - Math.floor(hostOffset / SECTOR);
+  setEntry(table, at, hostOffset, COMPRESSED + (moreSectors << SECTORS_SHIFT));
+}
+
+/** Where the data of an L2 entry is, up to the end of its last sector; undefined unless it is compressed. */
+export function getCompressedEntry(table: DataView, at: number): { hostOffset: number; length: number } | undefined {
+  const high = table.getUint32(at);
+  if ((high & COMPRESSED) === 0) return undefined;
+  const hostOffset = (high % 2 ** SECTORS_SHIFT) * TWO_32 + table.getUint32(at + 4);
+  return { hostOffset, length: (((high - COMPRESSED) >>> SECTORS_SHIFT) + 1) * SECTOR - (hostOffset % SECTOR) };
+}
+
 /** The first cluster after the header and the L1 table. */
 export function dataStart(virtualSize: number): number {
   return L1_OFFSET + alignUp(l1Entries(virtualSize) * ENTRY_SIZE, CLUSTER_SIZE);
@@ -46,7 +70,7 @@ export function dataStart(virtualSize: number): number {
 
 /** The header, the L1 table and the refcounts, one cluster at a time, in file order. */
 export function* metadataOf(layout: ImageLayout): Generator<readonly [hostOffset: number, bytes: Uint8Array]> {
-  const { virtualSize, tables, end } = layout;
+  const { virtualSize, tables, end, l1Offset = L1_OFFSET, refcountOf = () => 1 } = layout;
   // The refcounts also count their own clusters.
   let blocks = 0;
   const tableClusters = (): number => Math.ceil(blocks / ENTRIES);
@@ -55,11 +79,13 @@ export function* metadataOf(layout: ImageLayout): Generator<readonly [hostOffset
   const blockOffset = (index: number): number => end + (tableClusters() + index) * CLUSTER_SIZE;
 
   yield [0, headerOf(layout, tableClusters())];
-  yield* tableOf(L1_OFFSET, l1Entries(virtualSize), (index) => tables[index] ?? 0, COPIED);
+  yield* tableOf(l1Offset, l1Entries(virtualSize), (index) => tables[index] ?? 0, COPIED);
   yield* tableOf(end, blocks, blockOffset, 0);
   for (let index = 0; index < blocks; index++) {
     const used = Math.min(REFCOUNTS, clusters() - index * REFCOUNTS);
-    yield [blockOffset(index), Buffer.alloc(CLUSTER_SIZE).fill(Uint8Array.of(0, 1), 0, 2 * used)];
+    const block = Buffer.alloc(CLUSTER_SIZE);
+    for (let i = 0; i < used; i++) block.writeUInt16BE(refcountOf(index * REFCOUNTS + i), 2 * i);
+    yield [blockOffset(index), block];
   }
 }
 
@@ -83,17 +109,23 @@ function* tableOf(
   }
 }
 
-function headerOf({ virtualSize, end }: ImageLayout, refcountTableClusters: number): Uint8Array {
+function headerOf(layout: ImageLayout, refcountTableClusters: number): Uint8Array {
+  const { virtualSize, end, l1Offset = L1_OFFSET, compression } = layout;
   const header = Buffer.alloc(CLUSTER_SIZE);
   header.write(QCOW2_MAGIC, "latin1");
   header.writeUInt32BE(3, 4);
   header.writeUInt32BE(Math.log2(CLUSTER_SIZE), 20);
   header.writeBigUInt64BE(BigInt(alignUp(virtualSize, SECTOR)), 24);
   header.writeUInt32BE(l1Entries(virtualSize), 36);
-  header.writeBigUInt64BE(BigInt(L1_OFFSET), 40);
+  header.writeBigUInt64BE(BigInt(l1Offset), 40);
   header.writeBigUInt64BE(BigInt(end), 48);
   header.writeUInt32BE(refcountTableClusters, 56);
   header.writeUInt32BE(REFCOUNT_ORDER, 96);
   header.writeUInt32BE(V3_LENGTH, 100);
+  if (compression === "zstd") {
+    header.writeBigUInt64BE(COMPRESSION_TYPE_BIT, 72);
+    header.writeUInt32BE(V3_LENGTH + 8, 100);
+    header[V3_LENGTH] = 1;
+  }
   return header;
 }

@@ -70,6 +70,8 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
     (value) => isText(value) || (Number.isSafeInteger(value) && Number(value) >= 0),
   ],
   outputFormat: oneOf(["raw", "qcow2"]),
+  compression: oneOf(["zlib", "zstd"]),
+  compressionLevel: ["an integer", Number.isInteger],
   preallocate: oneOf(["off", "falloc", "full"]),
   checksum: TEXT,
   checksumFile: TEXT,

@@ -4,6 +4,7 @@
 import os from "node:os";
 import path from "node:path";
 import { performance } from "node:perf_hooks";
+import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
 import { asError, UsageError } from "../errors.ts";
@@ -19,6 +20,7 @@ import { sourceTypeOf } from "../sources/registry.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
+import type { TargetOptions } from "../targets/open-target.ts";
 import type { Target } from "../targets/target.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
@@ -127,6 +129,7 @@ export async function convertOne(
     notes: wordWarnings([...(listed?.notes ?? []), ...report.notes]),
     target: endpoints.target.name,
     ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" }),
+    ...(options.compression !== undefined && { compression: options.compression }),
     ...(report.digest === undefined ? {} : { digest: report.digest }),
   };
 }
@@ -161,7 +164,15 @@ function targetOpener(
 ): (aborted?: Target) => Target {
   const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
-  const settings = { format, force, preallocate, direct, resume, stateFolder: env["DECANT_STATE_DIR"] || undefined };
+  const settings = {
+    compression: compressionOf(options),
+    format,
+    force,
+    preallocate,
+    direct,
+    resume,
+    stateFolder: env["DECANT_STATE_DIR"] || undefined,
+  };
   return (aborted) => {
     // After a failed attempt only what it has not written is still zero.
     const zeros =
@@ -172,6 +183,13 @@ function targetOpener(
     onTarget?.(target);
     return target;
   };
+}
+
+function compressionOf(options: ConvertOptions): TargetOptions["compression"] {
+  const { compression: type, compressionLevel, scratch, overlays = [], threads = defaultThreads() } = options;
+  if (type === undefined) return undefined;
+  const level = compressionLevel ?? COMPRESSION_LEVELS[type].usual;
+  return { type, level, folder: scratch, hasOverlays: overlays.length > 0, threads };
 }
 
 async function runWithProgress(

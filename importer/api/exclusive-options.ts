@@ -1,6 +1,7 @@
 /**
  * The options of convert() that cannot be combined.
  */
+import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import type { ConvertOptions } from "./types.ts";
@@ -18,6 +19,7 @@ export function checkExclusive(options: ConvertOptions, follows: boolean): void 
       remedy: "Omit it, or write a raw disk.",
     });
   }
+  checkCompression(options);
   if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
     throw new UsageError(
       advise`${OPTION.reflink} and ${OPTION.preallocate} are mutually exclusive: shared blocks cannot be preallocated`,
@@ -41,4 +43,16 @@ export function checkExclusive(options: ConvertOptions, follows: boolean): void 
       advise`${OPTION.resume} and ${OPTION.assumeZero} are mutually exclusive: an interrupted run leaves data on the device`,
     );
   }
+}
+
+function checkCompression({ compression, compressionLevel: level, outputFormat }: ConvertOptions): void {
+  if (compression === undefined) {
+    if (level !== undefined) throw new UsageError(advise`${OPTION.compressionLevel} needs ${OPTION.compress}`);
+    return;
+  }
+  if (outputFormat !== "qcow2")
+    throw new UsageError(advise`${OPTION.compress} needs ${OPTION.qcow2}: a raw disk cannot be compressed`);
+  const { most } = COMPRESSION_LEVELS[compression];
+  if (level !== undefined && (level < 1 || level > most))
+    throw new UsageError([OPTION.compressionLevel, ` must be from 1 to ${most} for ${compression}`]);
 }

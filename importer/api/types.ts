@@ -87,6 +87,10 @@ export type ConvertOptions = ImageOptions &
     preallocate: "off" | "falloc" | "full";
     /** Default: raw, whatever the target's name. A qcow2 must be a file. */
     outputFormat: "raw" | "qcow2";
+    /** Compresses the clusters of a qcow2. Reading zstd needs QEMU 5.1. */
+    compression: "zlib" | "zstd";
+    /** From 1, the fastest, to 9 for zlib or 19 for zstd. Default: 4 and 3. */
+    compressionLevel: number;
     /** Expected checksum of the source as stored, such as `"sha256:9f86…"` or the digits alone. */
     checksum: string;
     /** The path or URL of a list such as SHA256SUMS, in which the source's name is looked up. */
@@ -111,7 +115,7 @@ export type ConvertOptions = ImageOptions &
     force: boolean;
     /** Keeps a checkpoint, and continues an interrupted import of the same remote image. A device needs `DECANT_STATE_DIR`. */
     resume: boolean;
-    /** Directory for the spill file of a badly ordered stream. Default: the target's. */
+    /** Directory for the spill file of a badly ordered stream, and for data that waits to be compressed. Default: the target's. */
     scratch: string;
     /** Called at the start, every 100 ms, and after success. An exception from it rejects the call. */
     onProgress: (progress: Progress) => void;
@@ -133,6 +137,8 @@ export interface ConvertResult {
   readonly target: string;
   /** Absent for a raw disk. */
   readonly outputFormat?: "qcow2";
+  /** Absent unless the qcow2 is compressed. */
+  readonly compression?: "zlib" | "zstd";
   /** Compression and archive layers, outermost first. */
   readonly wrappers: readonly string[];
   readonly format: string;

@@ -56,7 +56,7 @@ async function copyInBatches(
     const jobs = outlet.pool.isInline ? readAhead(planner.jobs(), openBackgroundAccess(file.spec)) : planner.jobs();
     for await (const job of jobs) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
   };
-  const holes = dataRanges(file);
+  const holes = dataRanges(file, outlet.grain);
   for await (const extents of extentsAhead(image, file)) {
     for (const extent of extents) {
       for (const part of holes.split(extent)) {

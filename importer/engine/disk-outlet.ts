@@ -3,6 +3,7 @@
  */
 import type { Extent } from "../../formats/disk-format.ts";
 import { TargetError } from "../errors.ts";
+import { grainOf } from "../targets/disk-writer.ts";
 import type { Target } from "../targets/target.ts";
 import type { DiskSums } from "./disk-sums.ts";
 import type { JobLedger } from "./jobs/job-ledger.ts";
@@ -12,6 +13,8 @@ import type { DataExtent } from "./jobs/planner.ts";
 
 export interface DiskOutlet {
   readonly pool: JobPool;
+  /** See `grainOf`. */
+  readonly grain?: number | undefined;
   /** Set for a resumable import. */
   readonly ledger?: JobLedger | undefined;
   /**
@@ -61,6 +64,7 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
   const { zeros } = target;
   return {
     pool,
+    grain: grainOf(target.writer),
     checkFits: (end) => checkFits(target, end),
     data: (offset, length) => zeros.remove(offset, length),
     zero: (offset, length) => zeros.add(offset, length),

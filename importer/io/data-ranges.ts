@@ -3,6 +3,7 @@
  *
  * SEEK_DATA and SEEK_HOLE are called lazily, so a file without holes costs two calls. Without them everything counts as data.
  */
+import { alignDown, alignUp } from "../../formats/bytes.ts";
 import type { Extent } from "../../formats/disk-format.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { partAt } from "./joined-files.ts";
@@ -22,7 +23,8 @@ interface Range {
 /** The first data range that ends after a host offset. Beyond the end it is data, so that the read reports truncation. */
 type FindData = (offset: number) => Range;
 
-export function dataRanges(file: RandomAccess): DataRanges {
+/** @param grain holes count only in whole multiples of it */
+export function dataRanges(file: RandomAccess, grain = 1): DataRanges {
   const find = file.spec.segments === undefined ? findInFile(file) : findInSegments(file.spec.segments, file.size);
   let data: Range = { start: 0, end: 0 };
   return {
@@ -33,7 +35,7 @@ export function dataRanges(file: RandomAccess): DataRanges {
       if (data.start <= hostStart && hostEnd <= data.end) return [extent];
       const parts: Extent[] = [];
       for (let at = hostStart; at < hostEnd;) {
-        if (at < data.start || at >= data.end) data = find(at);
+        if (at < data.start || at >= data.end) data = widened(find(at), grain);
         const zeroEnd = Math.min(hostEnd, Math.max(at, data.start));
         const offset = extent.offset + at - hostStart;
         if (zeroEnd > at) {
@@ -48,6 +50,10 @@ export function dataRanges(file: RandomAccess): DataRanges {
       return parts;
     },
   };
+}
+
+function widened({ start, end }: Range, grain: number): Range {
+  return { start: alignDown(start, grain), end: end === Infinity ? end : alignUp(end, grain) };
 }
 
 function findInFile(file: RandomAccess): FindData {

@@ -12,25 +12,27 @@ const STRIDE = 64 * 1024;
  * Splits data into runs that are zero and runs that are not, in grains aligned to the disk.
  *
  * @param bytes  data for the disk at `offset`
- * @param offset virtual offset of its first byte; grains start at multiples of ZERO_GRAIN of the disk
+ * @param offset virtual offset of its first byte; grains start at multiples of their length on the disk
  * @param emit   called for each run, ascending, with positions in `bytes`
+ * @param grain  a power of two, up to 64 KiB
  */
 export function splitZeros(
   bytes: Uint8Array,
   offset: number,
   emit: (start: number, end: number, zero: boolean) => void,
+  grain = ZERO_GRAIN,
 ): void {
   let runStart = 0;
   let runZero = false;
   let at = 0;
   while (at < bytes.length) {
     let end = Math.min(at + STRIDE, bytes.length);
-    let zero = bytes[at] === 0 && (offset + at) % ZERO_GRAIN === 0 && isZero(bytes, at, end);
+    let zero = bytes[at] === 0 && (offset + at) % grain === 0 && isZero(bytes, at, end);
     if (!zero) {
-      end = Math.min(at + ZERO_GRAIN - ((offset + at) % ZERO_GRAIN), bytes.length);
+      end = Math.min(at + grain - ((offset + at) % grain), bytes.length);
       zero = isZero(bytes, at, end);
       // Most grains of data differ in their first byte, and in this short loop their cache misses overlap.
-      if (!zero) while (end < bytes.length && bytes[end] !== 0) end = Math.min(end + ZERO_GRAIN, bytes.length);
+      if (!zero) while (end < bytes.length && bytes[end] !== 0) end = Math.min(end + grain, bytes.length);
     }
     if (zero !== runZero) {
       if (at > runStart) emit(runStart, at, runZero);

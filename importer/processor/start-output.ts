@@ -74,16 +74,19 @@ function startPool(
   const local = file?.spec.remote === undefined ? file : undefined;
   // Starting threads for each of several increments would take longer than writing them.
   const isSmallOverlay = role.overlay !== undefined && (source.size ?? Infinity) < SMALL_PLAIN_IMAGE;
+  const spec = {
+    read: local?.spec,
+    slab: state.outcome === "stream" ? state.copier.slab : undefined,
+    writer: target.writer,
+    startsZeroed: target.zeros.startsZeroed,
+    reflink: options.reflink === true,
+    sums: sums?.shared,
+    decoders: options.decoders,
+  };
+  // Compressing outweighs all that the rules below save.
+  if (target.writer?.compression !== undefined) return openJobPool(spec, options.threads);
   return openJobPool(
-    {
-      read: local?.spec,
-      slab: state.outcome === "stream" ? state.copier.slab : undefined,
-      writer: target.writer,
-      startsZeroed: target.zeros.startsZeroed,
-      reflink: options.reflink === true,
-      sums: sums?.shared,
-      decoders: options.decoders,
-    },
+    spec,
     file !== undefined && file.size < SMALL_IMAGE ? 1 : options.threads,
     isSmallOverlay || (local === undefined ? state.input.unwrapped.isSlow === true : local.size < SMALL_PLAIN_IMAGE),
     // The main thread receives and decodes a raw stream, and the others only write.

@@ -2,21 +2,40 @@
  * Writes at a disk's offsets from any thread, whether the target stores the disk as it is or maps its clusters.
  */
 import { isZero } from "../../formats/bytes.ts";
+import { openClusterEncoder } from "../../formats/codecs/cluster-encoder.ts";
+import type { Compression } from "../../formats/codecs/cluster-encoder.ts";
+import type { DecoderChoice } from "../../formats/codecs/codec.ts";
+import { CLUSTER_SIZE } from "../../formats/qcow2/new-image.ts";
 import { PositionedWriter } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { ClusterMap } from "./qcow2/cluster-map.ts";
 import type { ClusterMapSpec } from "./qcow2/cluster-map.ts";
+import { compressingWriter } from "./qcow2/compressing-writer.ts";
 
 export interface DiskWriterSpec extends WriterSpec {
   readonly clusters?: ClusterMapSpec;
+  readonly compression?: Compression & { readonly staging: DiskWriterSpec };
+}
+
+/** Zeros and holes that are shorter than this should be written with the data around them. Undefined: any may be skipped. */
+export function grainOf(spec: DiskWriterSpec | undefined): number | undefined {
+  return spec?.compression === undefined ? undefined : CLUSTER_SIZE;
 }
 
 export type DiskWriter = Pick<PositionedWriter, "write">;
 
-export function openDiskWriter(spec: DiskWriterSpec): DiskWriter {
+export function openDiskWriter(spec: DiskWriterSpec, libraries: DecoderChoice = "portable"): DiskWriter {
   const file = new PositionedWriter(spec);
   if (spec.clusters === undefined) return file;
   const map = new ClusterMap(spec.clusters, spec);
+  const { compression } = spec;
+  if (compression !== undefined)
+    return compressingWriter(
+      map,
+      file,
+      openDiskWriter(compression.staging),
+      openClusterEncoder(compression, libraries),
+    );
   return {
     write(bytes, start) {
       for (const { offset, hostOffset, length } of map.runs(start, start + bytes.length, !isZero(bytes)))

@@ -12,12 +12,16 @@ import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file/file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./device/open-device.ts";
+import { CompressedQcow2Target } from "./qcow2/compressed.ts";
+import type { CompressionOptions } from "./qcow2/compressed.ts";
 import { Qcow2Target } from "./qcow2/qcow2.ts";
 import type { Preallocation, Target } from "./target.ts";
 
 export interface TargetOptions {
   /** Default: raw. qcow2 excludes `preallocate` and `resume`. */
   readonly format?: "raw" | "qcow2" | undefined;
+  /** For qcow2. The default folder is the target's. */
+  readonly compression?: (Omit<CompressionOptions, "folder"> & { readonly folder: string | undefined }) | undefined;
   /** Replace an existing file once the new one is complete. Default: refuse. */
   readonly force?: boolean;
   /** Default `off`. On a device `falloc` and `full` both mean that zeros are written and nothing is unmapped. */
@@ -55,7 +59,15 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
       remedy: "Write a raw disk to the device.",
     });
   }
-  return new Qcow2Target(openRaw(name, options));
+  const [file, { compression }] = [openRaw(name, options), options];
+  if (compression === undefined) return new Qcow2Target(file);
+  try {
+    const folder = compression.folder ?? path.dirname(statTarget(name) ? realPath(name) : absolutePath(name));
+    return new CompressedQcow2Target(file, { ...compression, folder }, loadKernel());
+  } catch (error) {
+    file.abort();
+    throw error;
+  }
 }
 
 function openRaw(name: string, options: TargetOptions): Target {

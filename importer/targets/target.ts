@@ -59,6 +59,8 @@ export interface Target {
   nextData(offset: number): number;
   /** Sets the final length. A device only checks and records it. @throws TargetError as `begin` does */
   resize(size: number): void;
+  /** Called after the last `resize`: does long work that had to wait for all the data. @throws TargetError, Interrupted */
+  finish?(signal: AbortSignal): Promise<void>;
   /**
    * Syncs everything written, except a device's held first MiB.
    * @param verifies reads then come from the storage, and the target reads back what only it knows, such as metadata

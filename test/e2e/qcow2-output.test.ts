@@ -19,7 +19,7 @@ import { withLoopDevice } from "../support/system/loop-device.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
-const CASES = 16;
+const CASES = 32;
 const QCOW2 = { outputFormat: "qcow2" };
 const inFolder = (use) => withTemporaryFolder((folder) => use((name) => path.join(folder, name)));
 const sizeOf = (file) =>
@@ -62,9 +62,14 @@ async function runCase(seed, at) {
     verify: overlays.length === 0,
     direct: roll(2) === 0,
     threads: 1 + roll(3),
+    compression: pick(roll, [undefined, "zlib", "zlib", "zstd"]),
   };
   await convert(roll(2) === 0 ? base : fs.createReadStream(base), at("out"), { ...QCOW2, ...options });
   assert.equal(sizeOf(at("out")), size + growth);
+  if (size < GIB && growth < GIB) {
+    await convert(fs.createReadStream(at("out")), at("again"), { strict: true });
+    qemuImg("compare", "-f", "raw", at("again"), layers.at(-1));
+  }
   assertSound(at("out"), layers.at(-1));
 }
 
@@ -90,8 +95,10 @@ describe("qcow2 output", { skip: requireTools("qemu-img", "qemu-io") }, () => {
       assert.deepEqual([again.digest, again.spilledBytes], [digest, 0]);
       assertSound(at("out"), at("raw"));
       // Its L1 table then needs the place of the first data.
-      await convert(at("gz"), at("out"), { ...QCOW2, force: true, size: "20Ti", verify: true });
-      assertSound(at("out"), at("raw"));
+      for (const compression of [undefined, "zlib"]) {
+        await convert(at("gz"), at("out"), { ...QCOW2, compression, force: true, size: "20Ti", verify: true });
+        assertSound(at("out"), at("raw"));
+      }
     }));
 
   it("gives back the clusters and tables that an overlay zeroes", () =>

@@ -35,7 +35,12 @@ const OF_ARCHIVE: ConvertOptions = {
   configuration: undefined,
 };
 
-const AS_ISO: ConvertOptions = { format: "raw", outputFormat: "raw" };
+const AS_ISO: ConvertOptions = {
+  format: "raw",
+  outputFormat: "raw",
+  compression: undefined,
+  compressionLevel: undefined,
+};
 
 interface Written {
   readonly result: ConvertedDisk;

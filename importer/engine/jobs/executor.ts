@@ -11,7 +11,7 @@ import { openRandomAccess } from "../../io/read-spec.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
 import type { ReadSpec, SyncAccess } from "../../io/random-access.ts";
-import { openDiskWriter } from "../../targets/disk-writer.ts";
+import { grainOf, openDiskWriter } from "../../targets/disk-writer.ts";
 import type { DiskWriter, DiskWriterSpec } from "../../targets/disk-writer.ts";
 import { Counters } from "../threads/counters.ts";
 import { DiskSums } from "../disk-sums.ts";
@@ -75,7 +75,7 @@ export class JobExecutor {
     this.counters = new Counters(spec.counters);
     this.#file = spec.read === undefined ? undefined : openRandomAccess(spec.read);
     this.#slab = spec.slab === undefined ? undefined : new Uint8Array(spec.slab);
-    this.#writer = spec.writer === undefined ? undefined : openDiskWriter(spec.writer);
+    this.#writer = spec.writer === undefined ? undefined : openDiskWriter(spec.writer, spec.decoders);
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
     this.#sums = spec.sums && new DiskSums(spec.sums);
     this.#decoder = createBlockDecoder(spec.decoders);
@@ -181,7 +181,7 @@ export class JobExecutor {
     this.#sums?.add(bytes, offset);
     const started = performance.now();
     let writeMs = 0;
-    splitZeros(bytes, offset, (start, end, zero) => {
+    const putRun = (start: number, end: number, zero: boolean): void => {
       if (zero && (this.#spec.startsZeroed || end - start >= MIN_ZERO_RANGE)) {
         this.counters.add("bytesZeroed", end - start);
         if (!this.#spec.startsZeroed) this.#zeroRanges.push(offset + start, end - start);
@@ -194,7 +194,8 @@ export class JobExecutor {
       writeMs += performance.now() - before;
       this.counters.add("bytesWritten", end - start);
       this.counters.add("writes", 1);
-    });
+    };
+    splitZeros(bytes, offset, putRun, grainOf(this.#spec.writer));
     this.counters.add("writeMs", writeMs);
     this.counters.add("zeroSearchMs", performance.now() - started - writeMs);
   }

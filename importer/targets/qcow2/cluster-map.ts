@@ -1,15 +1,17 @@
 /**
  * Maps a disk's clusters to those of a new qcow2, for all threads. Clusters are appended in the order of their first write, each
- * L2 table before its data, so the file can be read as a stream.
+ * L2 table before its data. So the file can be read as a stream, unless it is compacted afterwards.
  *
  * The L2 tables live in the file, behind a shared cache, so memory does not grow with the data.
  */
-import { alignDown, KIB } from "../../../formats/bytes.ts";
+import { alignDown, alignUp, KIB } from "../../../formats/bytes.ts";
 import {
   CLUSTER_SIZE,
   ENTRY_SIZE,
+  getCompressedEntry,
   getEntry,
   MAX_TABLES,
+  setCompressedEntry,
   setEntry,
   TABLE_COVERAGE,
 } from "../../../formats/qcow2/new-image.ts";
@@ -31,7 +33,7 @@ export interface ClusterMapSpec {
   /** The host offset of the slice in each slot, or 0. */
   readonly cached: Float64Array;
   readonly isDirty: Uint8Array;
-  /** One value: the end of the allocated clusters. */
+  /** Two values: the end of the allocated clusters, and the end of the last compressed data, or 0. */
   readonly end: Float64Array;
   readonly locks: SharedArrayBuffer;
 }
@@ -43,6 +45,14 @@ export interface MappedRun {
   length: number;
 }
 
+export interface StoredCluster {
+  readonly offset: number;
+  readonly hostOffset: number;
+  /** In the file. */
+  readonly length: number;
+  readonly isCompressed: boolean;
+}
+
 export function clusterMapSpec(): ClusterMapSpec {
   const numbers = (count: number): Float64Array => new Float64Array(new SharedArrayBuffer(8 * count));
   const bytes = (count: number): Uint8Array => new Uint8Array(new SharedArrayBuffer(count));
@@ -51,7 +61,7 @@ export function clusterMapSpec(): ClusterMapSpec {
     slices: bytes(SLOTS * SLICE_LENGTH),
     cached: numbers(SLOTS),
     isDirty: bytes(SLOTS),
-    end: numbers(1),
+    end: numbers(2),
     locks: allocateLocks(),
   };
 }
@@ -105,6 +115,37 @@ export class ClusterMap {
     for (const [from, to] of this.#slicesOf(start, end, false)) this.#update(from, to, (host) => host && change(host));
   }
 
+  /**
+   * Allocates a cluster of a compressed image, which is never written again.
+   * @param length of its compressed data, or CLUSTER_SIZE to store it plain
+   * @returns the host offset
+   * @throws TargetError
+   */
+  pack(cluster: number, length: number): number {
+    let host = 0;
+    this.#visit(cluster, cluster + CLUSTER_SIZE, (at) => {
+      if (getEntry(this.#entries, at) !== 0) throw new Error(`the cluster at ${cluster} is written twice`);
+      if (length === CLUSTER_SIZE) setEntry(this.#entries, at, (host = this.#append()));
+      else setCompressedEntry(this.#entries, at, (host = this.#appendBytes(length)), length);
+      return true;
+    });
+    return host;
+  }
+
+  /** The allocated clusters of a compressed image that overlap a range, ascending. @throws TargetError */
+  *clusters(start: number, end: number): Generator<StoredCluster> {
+    for (const [from, to] of this.#slicesOf(start, end, false)) {
+      const found: StoredCluster[] = [];
+      this.#visit(from, to, (at, offset) => {
+        const compressed = getCompressedEntry(this.#entries, at);
+        const { hostOffset, length } = compressed ?? { hostOffset: getEntry(this.#entries, at), length: CLUSTER_SIZE };
+        if (hostOffset !== 0) found.push({ offset, hostOffset, length, isCompressed: compressed !== undefined });
+        return false;
+      });
+      yield* found;
+    }
+  }
+
   /** Writes the cache to the file and empties it, once no other thread uses the map. @throws TargetError */
   evictAll(): void {
     for (let slot = 0; slot < SLOTS; slot++) this.#evict(slot);
@@ -120,27 +161,51 @@ export class ClusterMap {
     }
   }
 
-  /** Visits the entries of a range within one slice, and allocates its table if necessary. */
-  #update(from: number, to: number, visit: (hostOffset: number, cluster: number) => number): void {
+  /** Replaces the host offsets of uncompressed clusters within one slice. */
+  #update(from: number, to: number, change: (hostOffset: number, cluster: number) => number): void {
+    this.#visit(from, to, (at, cluster) => {
+      const known = getEntry(this.#entries, at);
+      const host = change(known, cluster);
+      if (host !== known) setEntry(this.#entries, at, host);
+      return host !== known;
+    });
+  }
+
+  /** Visits the entries of a range within one slice, and allocates its table if necessary. `visit` says if it has changed one. */
+  #visit(from: number, to: number, visit: (at: number, cluster: number) => boolean): void {
     const { tables, cached, isDirty, locks } = this.#shared;
     withLock(locks, 0, () => {
-      const table = (tables[Math.floor(from / TABLE_COVERAGE)] ||= this.#append());
+      const table = (tables[Math.floor(from / TABLE_COVERAGE)] ||= this.#appendTable());
       const slice = table + Math.floor((from % TABLE_COVERAGE) / SLICE_COVERAGE) * SLICE_LENGTH;
       const slot = Math.floor(from / SLICE_COVERAGE) % SLOTS;
       if (cached[slot] !== slice) this.#load(slot, slice);
       for (let cluster = alignDown(from, CLUSTER_SIZE); cluster < to; cluster += CLUSTER_SIZE) {
         const at = slot * SLICE_LENGTH + ((cluster % SLICE_COVERAGE) / CLUSTER_SIZE) * ENTRY_SIZE;
-        const known = getEntry(this.#entries, at);
-        const host = visit(known, cluster);
-        if (host === known) continue;
-        setEntry(this.#entries, at, host);
-        isDirty[slot] = 1;
+        if (visit(at, cluster)) isDirty[slot] = 1;
       }
     });
   }
 
   #append(): number {
     return (this.end += CLUSTER_SIZE) - CLUSTER_SIZE;
+  }
+
+  /** The table's data must not come before it, so the room after the last compressed data is given up. */
+  #appendTable(): number {
+    this.#shared.end[1] = 0;
+    return this.#append();
+  }
+
+  /** Compressed data goes on where the last has ended, if it fits there or the file can grow there. */
+  #appendBytes(length: number): number {
+    let host = this.#shared.end[1] ?? 0;
+    const roomEnd = alignUp(host, CLUSTER_SIZE);
+    if (host + length > roomEnd) {
+      const added = this.#append();
+      if (added !== roomEnd) host = added;
+    }
+    this.#shared.end[1] = host + length;
+    return host;
   }
 
   #load(slot: number, hostOffset: number): void {

@@ -1,8 +1,8 @@
 /**
  * A new qcow2 file as a target. Its order is the header, the L1 table, L2 tables and data, and the refcounts. Zeros stay unallocated.
  */
-import { alignDown, alignUp, hex } from "../../../formats/bytes.ts";
-import { CLUSTER_SIZE, dataStart, MAX_TABLES, metadataOf, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
+import { alignDown, alignUp } from "../../../formats/bytes.ts";
+import { CLUSTER_SIZE, dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
 import { openDiskWriter } from "../disk-writer.ts";
 import type { DiskWriter, DiskWriterSpec } from "../disk-writer.ts";
@@ -13,6 +13,7 @@ import type { Target } from "../target.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import { compact } from "./compact.ts";
+import { writeMetadata } from "./metadata.ts";
 
 export class Qcow2Target implements Target {
   readonly kind = "file";
@@ -77,14 +78,7 @@ export class Qcow2Target implements Target {
   flush(verifies = false): void {
     if (this.#needsCompacting) compact(this.#map, this.#tables, dataStart(this.#size), this.#file);
     this.#map.evictAll();
-    let end = 0;
-    for (const [hostOffset, bytes] of this.#metadata()) {
-      this.#file.writeAt(bytes, hostOffset);
-      end = hostOffset + bytes.length;
-    }
-    this.#file.resize(end);
-    this.#file.flush(verifies);
-    if (verifies) this.#verifyMetadata();
+    writeMetadata(this.#file, { virtualSize: this.#size, tables: this.#tables, end: this.#map.end }, verifies);
   }
 
   commit(): void {
@@ -98,20 +92,6 @@ export class Qcow2Target implements Target {
 
   get #tables(): Float64Array {
     return this.#clusters.tables.subarray(0, Math.ceil(this.#size / TABLE_COVERAGE));
-  }
-
-  #metadata(): ReturnType<typeof metadataOf> {
-    return metadataOf({ virtualSize: this.#size, tables: this.#tables, end: this.#map.end });
-  }
-
-  /** Reading the disk covers the L2 tables, and this the rest. */
-  #verifyMetadata(): void {
-    const stored = Buffer.alloc(CLUSTER_SIZE);
-    for (const [offset, bytes] of this.#metadata()) {
-      if (stored.subarray(0, this.#file.readAt(stored, offset)).equals(bytes)) continue;
-      const message = `verification failed: the qcow2 metadata at ${hex(offset)} of ${this.name} differs from what was written`;
-      throw new TargetError("TARGET_IO", message, { context: { offset } });
-    }
   }
 
   #setSize(size: number): void {

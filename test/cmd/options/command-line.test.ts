@@ -33,7 +33,6 @@ const wrong: readonly [command: keyof typeof commands, args: readonly string[], 
   ["convert", ["-t", "some", "a", "b"], /Allowed choices are none/],
   ["convert", ["-S", "some", "a", "b"], /not a quantity/],
   ["convert", ["-O", "vmdk", "a", "b"], /only raw and qcow2; use qemu-img convert/],
-  ["convert", ["-c", "-O", "qcow2", "a", "b"], /'-c'.*does not compress/],
   ["convert", ["-O", "qcow2", "-o", "compat=0.10", "a", "b"], /-o "compat=0.10" is not supported for qcow2/],
   [
     "convert",

@@ -31,6 +31,11 @@ def layer(file, parent):
     if parent: image.parent = io.BytesIO(parent[0].read().ljust(image.size, bytes(1)))
     stream = image.open()
     return io.BytesIO(b"".join(stream.read(image.block_size) for _ in range(image.number_of_blocks))), image.size`,
+  "dissect-qcow2": `
+from dissect.hypervisor.disk.qcow2 import QCow2
+def layer(file, parent):
+    image = QCow2(open(file, "rb"))
+    return image.open(), image.size`,
   "dissect-vhdx": `
 from dissect.hypervisor.disk.vhdx import VHDX
 def layer(file, parent):

@@ -1,0 +1,202 @@
+/**
+ * A new qcow2 file with compressed clusters.
+ *
+ * Each cluster is written to the file once, so the file has no gaps. What may still change is staged uncompressed in a
+ * temporary file: clusters that arrive in pieces, and the whole disk if overlays follow. `finish` compresses those.
+ */
+import fs from "node:fs";
+import { alignDown, isZero } from "../../../formats/bytes.ts";
+import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
+import { encodeInBackground, freeEncoded } from "../../../formats/codecs/cluster-encoder.ts";
+import type { Compression } from "../../../formats/codecs/cluster-encoder.ts";
+import { CLUSTER_SIZE, dataStart, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
+import type { ImageLayout } from "../../../formats/qcow2/new-image.ts";
+import { targetCall, TargetError } from "../../errors.ts";
+import { openUnnamed } from "../../io/temporary-file.ts";
+import type { Kernel } from "../../system/kernel.ts";
+import { throwIfInterrupted } from "../../system/or-interrupted.ts";
+import type { DiskWriterSpec } from "../disk-writer.ts";
+import type { Findings } from "../findings.ts";
+import { openNullTarget } from "../null.ts";
+import { readFully, writerSpec } from "../positioned-writer.ts";
+import type { Target } from "../target.ts";
+import type { ZeroRanges } from "../zero-ranges.ts";
+import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
+import type { StoredCluster } from "./cluster-map.ts";
+import { storeCluster } from "./compressing-writer.ts";
+import { writeMetadata } from "./metadata.ts";
+import { Qcow2Target } from "./qcow2.ts";
+
+export interface CompressionOptions extends Compression {
+  /** Where the staging file goes. */
+  readonly folder: string;
+  /** Any cluster may be written again. */
+  readonly hasOverlays: boolean;
+  /** How many staged clusters are compressed at once. */
+  readonly threads: number;
+}
+
+export class CompressedQcow2Target implements Target {
+  readonly kind = "file";
+  readonly name: string;
+  readonly sectorSize = 1;
+  readonly capacity: number;
+  readonly writer: DiskWriterSpec;
+  readonly findings: Findings;
+  /** Only an overlay has zeros to write, and then all data is staged. */
+  readonly zeros: ZeroRanges;
+  readonly #file: Target;
+  readonly #staging: Qcow2Target;
+  readonly #options: CompressionOptions;
+  readonly #clusters = clusterMapSpec();
+  readonly #map: ClusterMap;
+  readonly #decoder = createBlockDecoder("portable");
+  #isStaging = true;
+  #size = 0;
+  /** The end of the room that `begin` has left for the L1 table. */
+  #dataStart = 0;
+
+  /** @param file a new, sparse file @throws TargetError */
+  constructor(file: Target, options: CompressionOptions, kernel: Kernel | undefined) {
+    if (file.writer === undefined) throw new Error("a qcow2 needs a file");
+    const { type, level, folder, hasOverlays } = options;
+    this.#file = file;
+    this.#options = options;
+    this.#staging = new Qcow2Target(temporaryFile(folder, kernel));
+    this.#map = new ClusterMap(this.#clusters, file.writer);
+    this.name = file.name;
+    this.findings = file.findings;
+    this.capacity = this.#staging.capacity;
+    this.zeros = this.#staging.zeros;
+    const staging = this.#staging.writer;
+    this.writer = hasOverlays
+      ? staging
+      : { ...file.writer, clusters: this.#clusters, compression: { type, level, staging } };
+  }
+
+  begin(virtualSize: number | undefined): void {
+    this.#staging.begin(virtualSize);
+    this.#file.begin(undefined);
+    this.#map.end = this.#dataStart = dataStart(virtualSize ?? 0);
+  }
+
+  writeAt(bytes: Uint8Array, offset: number): void {
+    this.#staging.writeAt(bytes, offset);
+  }
+
+  readAt(into: Uint8Array, start: number): number {
+    const wanted = into.subarray(0, Math.max(0, this.#size - start)).fill(0);
+    if (this.#isStaging) this.#staging.readAt(wanted, start);
+    const cluster = Buffer.allocUnsafe(CLUSTER_SIZE);
+    for (const stored of this.#map.clusters(start, start + wanted.length)) {
+      this.#read(stored, cluster);
+      const skip = Math.max(0, start - stored.offset);
+      cluster.copy(wanted, stored.offset + skip - start, skip);
+    }
+    return wanted.length;
+  }
+
+  nextData(offset: number): number {
+    const [first] = this.#map.clusters(offset, this.#size);
+    return Math.min(
+      Math.max(offset, first?.offset ?? Infinity),
+      this.#isStaging ? this.#staging.nextData(offset) : Infinity,
+    );
+  }
+
+  resize(size: number): void {
+    this.#staging.resize(size);
+    this.#size = size;
+  }
+
+  async finish(signal: AbortSignal): Promise<void> {
+    const file = { write: (bytes: Uint8Array, offset: number) => this.#file.writeAt(bytes, offset) };
+    const staged = this.#stagedClusters();
+    // After an error in one, the loop has closed the generator for all.
+    const work = async (): Promise<void> => {
+      const cluster = new Uint8Array(CLUSTER_SIZE);
+      for (const offset of staged) {
+        throwIfInterrupted(signal);
+        if (isZero(cluster.fill(0, this.#staging.readAt(cluster, offset)))) continue;
+        const encoded = await encodeInBackground(this.#options, cluster);
+        throwIfInterrupted(signal);
+        storeCluster(this.#map, file, offset, cluster, encoded);
+        freeEncoded(encoded);
+      }
+    };
+    const results = await Promise.allSettled(Array.from({ length: this.#options.threads }, work));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+    this.#isStaging = false;
+    this.#staging.abort();
+  }
+
+  flush(verifies = false): void {
+    if (this.#isStaging) throw new Error("flush() before finish()");
+    this.#map.evictAll();
+    writeMetadata(this.#file, this.#layout(), verifies);
+  }
+
+  commit(): void {
+    this.#file.commit();
+  }
+
+  abort(): void {
+    this.#staging.abort();
+    this.#file.abort();
+  }
+
+  *#stagedClusters(): Generator<number> {
+    for (let at = this.#staging.nextData(0); at < this.#size; at = this.#staging.nextData(at + CLUSTER_SIZE)) yield at;
+  }
+
+  #read({ hostOffset, length, isCompressed }: StoredCluster, cluster: Buffer): void {
+    const stored = isCompressed ? Buffer.allocUnsafe(length) : cluster;
+    stored.fill(0, this.#file.readAt(stored, hostOffset));
+    try {
+      if (isCompressed) this.#decoder.decode(this.#options.type === "zlib" ? "deflate" : "zstd", stored, cluster);
+    } catch (cause) {
+      throw new TargetError("TARGET_IO", `the cluster at ${hostOffset} of ${this.name} differs from what was written`, {
+        cause,
+      });
+    }
+  }
+
+  #layout(): ImageLayout {
+    // Each compressed cluster refers to the one or two clusters of the file that hold it.
+    const references = new Uint16Array(this.#map.end / CLUSTER_SIZE);
+    for (const { hostOffset, length } of this.#map.clusters(0, this.#size)) {
+      for (let at = alignDown(hostOffset, CLUSTER_SIZE); at < hostOffset + length; at += CLUSTER_SIZE)
+        references[at / CLUSTER_SIZE] = (references[at / CLUSTER_SIZE] ?? 0) + 1;
+    }
+    // A stream may have outgrown the room for its L1 table, which then stays free.
+    const l1Length = dataStart(this.#size) - CLUSTER_SIZE;
+    const isMoved = dataStart(this.#size) !== this.#dataStart;
+    const isFree = (index: number): boolean => isMoved && index > 0 && index < this.#dataStart / CLUSTER_SIZE;
+    return {
+      virtualSize: this.#size,
+      tables: this.#clusters.tables.subarray(0, Math.ceil(this.#size / TABLE_COVERAGE)),
+      end: this.#map.end + (isMoved ? l1Length : 0),
+      l1Offset: isMoved ? this.#map.end : undefined,
+      compression: this.#options.type,
+      refcountOf: (index) => (isFree(index) ? 0 : references[index] || 1),
+    };
+  }
+}
+
+/** A file without a name, so that nothing is left of it however the run ends. */
+function temporaryFile(folder: string, kernel: Kernel | undefined): Target {
+  const [fd, name] = [openUnnamed(folder), `a temporary file in ${folder}`];
+  const writer = writerSpec(
+    { fd, name, sectorSize: 1, capacity: undefined, direct: false, heldHead: undefined },
+    kernel,
+  );
+  const closing = new DisposableStack();
+  closing.defer(() => fs.close(fd, () => undefined));
+  return {
+    ...openNullTarget(),
+    name,
+    writer,
+    readAt: (into, offset) => targetCall("read", name, () => readFully(fd, into, offset)),
+    abort: () => closing.dispose(),
+  };
+}

@@ -1,0 +1,41 @@
+/**
+ * Compresses clusters into a new qcow2, from any thread.
+ *
+ * A compressed cluster cannot be changed, so only a cluster that arrives whole is compressed at once. Pieces go to the
+ * staging file, and wait there until all data has arrived.
+ */
+import { alignDown, alignUp, isZero } from "../../../formats/bytes.ts";
+import type { EncodeCluster } from "../../../formats/codecs/cluster-encoder.ts";
+import { CLUSTER_SIZE } from "../../../formats/qcow2/new-image.ts";
+import type { PositionedWriter } from "../positioned-writer.ts";
+import type { ClusterMap } from "./cluster-map.ts";
+
+type Writer = Pick<PositionedWriter, "write">;
+
+/** @param encoded the cluster's compressed form, which is dropped unless it is shorter */
+export function storeCluster(
+  map: ClusterMap,
+  file: Writer,
+  offset: number,
+  cluster: Uint8Array,
+  encoded: Uint8Array,
+): void {
+  const bytes = encoded.length < CLUSTER_SIZE ? encoded : cluster;
+  file.write(bytes, map.pack(offset, bytes.length));
+}
+
+export function compressingWriter(map: ClusterMap, file: Writer, staging: Writer, encode: EncodeCluster): Writer {
+  return {
+    write(bytes, start) {
+      const end = start + bytes.length;
+      const from = Math.min(end, alignUp(start, CLUSTER_SIZE));
+      const to = Math.max(from, alignDown(end, CLUSTER_SIZE));
+      staging.write(bytes.subarray(0, from - start), start);
+      staging.write(bytes.subarray(to - start), to);
+      for (let offset = from; offset < to; offset += CLUSTER_SIZE) {
+        const cluster = bytes.subarray(offset - start, offset - start + CLUSTER_SIZE);
+        if (!isZero(cluster)) storeCluster(map, file, offset, cluster, encode(cluster));
+      }
+    },
+  };
+}

@@ -1,0 +1,29 @@
+/**
+ * Ends a new qcow2 with its header, L1 table and refcounts.
+ */
+import { hex } from "../../../formats/bytes.ts";
+import { CLUSTER_SIZE, metadataOf } from "../../../formats/qcow2/new-image.ts";
+import type { ImageLayout } from "../../../formats/qcow2/new-image.ts";
+import { TargetError } from "../../errors.ts";
+import type { Target } from "../target.ts";
+
+/**
+ * Also flushes the file.
+ * @param verifies reads the metadata back; reading the disk covers only the L2 tables
+ * @throws TargetError
+ */
+export function writeMetadata(file: Target, layout: ImageLayout, verifies: boolean): void {
+  let end = 0;
+  for (const [hostOffset, bytes] of metadataOf(layout)) {
+    file.writeAt(bytes, hostOffset);
+    end = hostOffset + bytes.length;
+  }
+  file.resize(end);
+  file.flush(verifies);
+  const stored = Buffer.alloc(CLUSTER_SIZE);
+  for (const [offset, bytes] of verifies ? metadataOf(layout) : []) {
+    if (stored.subarray(0, file.readAt(stored, offset)).equals(bytes)) continue;
+    const message = `verification failed: the qcow2 metadata at ${hex(offset)} of ${file.name} differs from what was written`;
+    throw new TargetError("TARGET_IO", message, { context: { offset } });
+  }
+}
