@@ -1,8 +1,6 @@
 /**
  * A property: however an import onto a dirty, larger device ends, the only bytes that change behind the disk are those of
  * an old backup GPT's header.
- *
- * The seeds are fixed. FUZZ_SECONDS=600 goes on for so long with others; FUZZ_SEED=n runs that one only.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -17,6 +15,7 @@ import { startDecant, until } from "../support/process/start-decant.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { seeds } from "../support/seeds.ts";
 
 const CAPACITY = 6 * MIB;
 const ENDINGS = ["success", "restart", "wrong checksum", "interrupt", "kill"] as const;
@@ -94,11 +93,7 @@ async function checkCase(drawn: ReturnType<typeof drawCase>): Promise<void> {
 
 describe("an import onto a larger device", { skip: requireLoopDevices() || requireTools("qemu-img", "fdisk") }, () => {
   it("changes nothing behind the disk but an old backup GPT, however it ends", async () => {
-    const { FUZZ_SEED: only, FUZZ_SECONDS: seconds = 0 } = process.env;
-    const seeds = only === undefined ? [...Array.from({ length: SEEDS }).keys()] : [Number(only)];
-    const deadline = Date.now() + 1000 * Number(seconds);
-    for (let runs = 0; runs < seeds.length || Date.now() < deadline; runs++) {
-      const seed = seeds[runs] ?? (deadline % 2 ** 31) + runs;
+    for (const seed of seeds(SEEDS)) {
       await checkCase(drawCase(seed)).catch((cause: unknown) => {
         throw new Error(`FUZZ_SEED=${seed}: ${JSON.stringify(drawCase(seed))}`, { cause });
       });

@@ -1,5 +1,5 @@
 /**
- * Random disks reach both legs of a mirror whole. FUZZ_SEED and FUZZ_SECONDS choose other and more cases.
+ * Random disks reach both legs of a mirror whole.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -18,6 +18,7 @@ import { pick } from "../support/servers/random-server.ts";
 import { OLD, withMirror } from "../support/system/mirror-leg.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { seeds } from "../support/seeds.ts";
 
 const CAPACITY = 20 * MIB;
 const CASES = 40;
@@ -77,9 +78,7 @@ async function runCase(seed, folder) {
 const skip = requireLoopDevices() || requireTools("qemu-img", "qemu-io");
 
 it("writes or zeroes every byte of the disk and none after it, in any order of completion", { skip }, async () => {
-  const first = Number(process.env["FUZZ_SEED"] ?? 1);
-  const end = Date.now() + 1000 * Number(process.env["FUZZ_SECONDS"] ?? 0);
-  for (let seed = first; seed < first + CASES || Date.now() < end; seed++)
+  for (const seed of seeds(CASES, { first: 1 }))
     await assert.doesNotReject(
       withTemporaryFolder((folder) => runCase(seed, folder)),
       `FUZZ_SEED=${seed}`,

@@ -1,7 +1,5 @@
 /**
  * --overlay: random chains against qemu-img, refusals, failures and restarts, on files and loop devices.
- *
- * The seeds are fixed. FUZZ_SECONDS=600 goes on for so long with others; FUZZ_SEED=n runs that one only.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -26,6 +24,7 @@ import { withServer } from "../support/servers/misbehaving-server.ts";
 import type { Fault, MisbehavingServer } from "../support/servers/misbehaving-server.ts";
 import { withExt2, withFolder, withLoopDevice, withXfs } from "../support/system/loop-device.ts";
 import { requireFilesystem, requireLoopDevices, requireTools } from "../support/tools.ts";
+import { seeds } from "../support/seeds.ts";
 
 const skip = requireLoopDevices() || requireTools("qemu-img", "qemu-io");
 const SEEDS = 10;
@@ -159,11 +158,7 @@ async function checkCase({ baseSize, isBaseRaw, layers, target, options, forms }
 
 describe("a chain of overlays", { skip }, () => {
   it("gives the disk that qemu-img reads, from any source and on any target", async () => {
-    const { FUZZ_SEED: only, FUZZ_SECONDS: seconds = 0 } = process.env;
-    const seeds = only === undefined ? [...Array.from({ length: SEEDS }).keys()] : [Number(only)];
-    const deadline = Date.now() + 1000 * Number(seconds);
-    for (let runs = 0; runs < seeds.length || Date.now() < deadline; runs++) {
-      const seed = seeds[runs] ?? (deadline % 2 ** 31) + runs;
+    for (const seed of seeds(SEEDS)) {
       await checkCase(drawCase(seed)).catch((cause: unknown) => {
         throw new Error(`FUZZ_SEED=${seed}: ${JSON.stringify(drawCase(seed))}`, { cause });
       });

@@ -1,5 +1,5 @@
 /**
- * QEMU judges what `-O qcow2` writes. FUZZ_SEED and FUZZ_SECONDS choose other and more random disks.
+ * QEMU judges what `-O qcow2` writes.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -18,6 +18,7 @@ import { pick } from "../support/servers/random-server.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { seeds } from "../support/seeds.ts";
 
 const CASES = 32;
 const QCOW2 = { outputFormat: "qcow2" };
@@ -75,9 +76,7 @@ async function runCase(seed, at) {
 
 describe("qcow2 output", { skip: requireTools("qemu-img", "qemu-io") }, () => {
   it("is clean, equal, compact and writable for random disks", async () => {
-    const first = Number(process.env["FUZZ_SEED"] ?? 1);
-    const end = Date.now() + 1000 * Number(process.env["FUZZ_SECONDS"] ?? 0);
-    for (let seed = first; seed < first + CASES || Date.now() < end; seed++)
+    for (const seed of seeds(CASES, { first: 1 }))
       await assert.doesNotReject(
         inFolder((at) => runCase(seed, at)),
         `FUZZ_SEED=${seed}`,

@@ -1,7 +1,6 @@
 /**
  * Fuzzes every format, codec and archive through the engine. Each input must give a coded error or a disk, the same
  * disk from a file as from a stream, with bounded memory and reads.
- * The seeds are fixed. FUZZ_SECONDS=600 continues with further seeds; FUZZ_SEED=n runs one input.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,6 +13,7 @@ import { bytesReadBy } from "../support/system/io-counters.ts";
 import { MemoryBound } from "../support/system/memory-bound.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { watchdog } from "../support/system/watchdog.ts";
+import { IS_REPEAT, seeds } from "../support/seeds.ts";
 
 const INPUTS = 200;
 const FIRST_SEED = 20_261_130;
@@ -36,17 +36,13 @@ const memory = new MemoryBound();
 
 describe("randomly damaged sample images", () => {
   it("give a coded error or the same disk from a file and a stream, in bounded memory", async (context) => {
-    const seconds = Number(process.env["FUZZ_SECONDS"] ?? 0);
-    const only = process.env["FUZZ_SEED"];
-    const until = performance.now() + seconds * 1000;
     const guard = watchdog(SECONDS_PER_INPUT);
     let disks = 0;
     let tried = 0;
     try {
       await withTemporaryFolder(async (folder) => {
-        let seed = only === undefined ? FIRST_SEED : Number(only);
-        const hasMore = (): boolean => (only === undefined ? tried < INPUTS || performance.now() < until : tried === 0);
-        for (; hasMore(); seed++, tried++) {
+        for (const seed of seeds(INPUTS, { first: FIRST_SEED })) {
+          tried++;
           const input = damaged(inputs, dice(seed));
           const name = `FUZZ_SEED=${seed}: ${input.what}`;
           guard.feed(name);
@@ -57,7 +53,7 @@ describe("randomly damaged sample images", () => {
       await guard.close();
     }
     context.diagnostic(`${tried} inputs; ${memory.summary}`);
-    if (only === undefined) assert.ok(disks > tried / 20 && disks < tried, `${disks} of ${tried} are disks`);
+    if (!IS_REPEAT) assert.ok(disks > tried / 20 && disks < tried, `${disks} of ${tried} are disks`);
   });
 });
 

@@ -1,6 +1,6 @@
 /**
  * For every format: on a mutated image, path and stream never both succeed with different disks. The mutations aim at the
- * metadata, wherever it lies. FUZZ_SECONDS=600 runs that long in all, from FUZZ_SEED on.
+ * metadata, wherever it lies.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -14,6 +14,7 @@ import type { Dice } from "../support/builders/mutated-images.ts";
 import { runEngine } from "../support/drivers/run-engine.ts";
 import { MemoryBound } from "../support/system/memory-bound.ts";
 import { watchdog } from "../support/system/watchdog.ts";
+import { seeds } from "../support/seeds.ts";
 
 const DISK = partitionedDisk(1280 << 10, 2000);
 const make = inputBuilder(DISK);
@@ -44,15 +45,11 @@ describe("a mutated image never converts to different disks from a file and a st
       const file = make(line, { exported: exportedVmdk(DISK) });
       const [intact, folder] = [fs.readFileSync(file), path.dirname(file)];
       const fields = fieldsOf(intact);
-      const until = Date.now() + (1000 * Number(process.env["FUZZ_SECONDS"] ?? 0)) / IMAGES.length;
       const dog = watchdog(60);
       context.after(() => dog.close());
       let count = 0;
-      for (
-        let seed = Number(process.env["FUZZ_SEED"] ?? 1);
-        count < MIN_INPUTS || Date.now() < until;
-        seed++, count++
-      ) {
+      for (const seed of seeds(MIN_INPUTS, { first: 1, tests: IMAGES.length })) {
+        count++;
         const name = `FUZZ_SEED=${seed}: ${line}`;
         dog.feed(name);
         const bytes = mutated(intact, fields, dice(seed));

@@ -17,6 +17,7 @@ import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-f
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 import { MAX_OVERLAYS } from "../../importer/contract/overlay-list.ts";
 import { sealed } from "../support/builders/vhd.ts";
+import { seeds } from "../support/seeds.ts";
 
 const MIB = 1024 * 1024;
 const SIZES = [MIB + 65_536, 3 * MIB, 5 * MIB + 65_536];
@@ -191,18 +192,19 @@ for (const kind of ["vmfsSparse", "seSparse", "vhdx", "vhd", "vdi"] as const) {
             kind === "vhdx"
               ? [vhdx.BAT, vhdx.BAT + 8 * 4096, vhdx.METADATA, vhdx.METADATA_ITEMS]
               : [0, 1024, 1536, 2048];
-          const random = randomNumbers(kind.length * 7919);
-          const end = Date.now() + 200 * Number(process.env["FUZZ_SECONDS"] ?? 0);
-          for (let round = 0; round < 16 || Date.now() < end; round++) {
-            const at = (places[round % 4] ?? 0) + Math.floor(random() ** 2 * 520);
-            const value = Math.floor(random() * 256);
-            fs.writeFileSync(file, Buffer.from(intact).fill(value, at, at + 1));
-            await convert(top, "null:", follow).catch((error: unknown) =>
-              assert.ok(
-                error instanceof FormatError || error instanceof SourceError,
-                `${value} at ${at}: ${String(error)}`,
-              ),
-            );
+          for (const seed of seeds(1, { first: kind.length * 7919, tests: 5 })) {
+            const random = randomNumbers(seed);
+            for (let round = 0; round < 16; round++) {
+              const at = (places[round % 4] ?? 0) + Math.floor(random() ** 2 * 520);
+              const value = Math.floor(random() * 256);
+              fs.writeFileSync(file, Buffer.from(intact).fill(value, at, at + 1));
+              await convert(top, "null:", follow).catch((error: unknown) =>
+                assert.ok(
+                  error instanceof FormatError || error instanceof SourceError,
+                  `FUZZ_SEED=${seed}: ${value} at ${at}: ${String(error)}`,
+                ),
+              );
+            }
           }
         },
         [MIB, MIB],

@@ -1,5 +1,5 @@
 /**
- * Random snapshot chains, read with --follow and by another program. FUZZ_SECONDS runs more of them.
+ * Random snapshot chains, read with --follow and by another program.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -13,17 +13,15 @@ import { randomNumbers } from "../support/fakes/delayed-access.ts";
 import { readChainWith, requireDissect } from "../support/process/python-readers.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLibraries, requireTools } from "../support/tools.ts";
+import { seeds } from "../support/seeds.ts";
 
 const MIB = 1024 * 1024;
-const SECONDS = Number(process.env["FUZZ_SECONDS"] ?? 0);
-const FIRST_SEED = Number(process.env["FUZZ_SEED"] ?? 1);
 
 const skip = requireTools("qemu-img", "qemu-io") || requireLibraries("python3-libvhdi") || requireDissect();
 
 /** @param check gets an empty folder, and the path of the raw disk to write */
 async function forSeeds(check: (folder: string, raw: string, seed: number) => Promise<void>): Promise<void> {
-  const end = Date.now() + (SECONDS * 1000) / 10;
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + 2 || Date.now() < end; seed++)
+  for (const seed of seeds(2, { first: 1, tests: 10 }))
     await withTemporaryFolder((folder) => check(folder, path.join(folder, "raw"), seed), memoryFolder(256 * MIB));
 }
 

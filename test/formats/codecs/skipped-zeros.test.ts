@@ -1,4 +1,3 @@
-/** `FUZZ_SECONDS=600` runs each property for that long, with a random seed. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
@@ -14,6 +13,7 @@ import { zstd } from "../../../formats/codecs/zstd/zstd.ts";
 import { assertCode, CountedInput, decodeAll, readAll, samplePlain } from "../../suites/codec.ts";
 import { compressWith } from "../../support/builders/compress.ts";
 import { requireLibraries, requireTools } from "../../support/tools.ts";
+import { seeds } from "../../support/seeds.ts";
 
 const skip = requireTools("gzip", "pigz", "igzip", "zstd") || requireLibraries("libisal2", "libzstd1");
 const deflate = { decode: decodeDeflate };
@@ -75,9 +75,9 @@ const plainOf = (parts) => Buffer.concat(parts.map(([kind, length]) => PARTS[kin
 const decode = (codec, file, { step, readLength }) =>
   readAll(codec.decode(new CountedInput(file, Math.max(step, file.length >> 14)), DEFAULT_DECODING), readLength);
 
-const seconds = Number(process.env.FUZZ_SECONDS ?? 0);
-const runs = (numRuns) =>
-  seconds > 0 ? { numRuns: Infinity, interruptAfterTimeLimit: seconds * 1000 } : { seed: 1, numRuns };
+async function assertProperty(property, numRuns, examples = []) {
+  for (const seed of seeds(1, { first: 1, tests: 3 })) await fc.assert(property, { seed, numRuns, examples });
+}
 
 /** Counts what ISA-L and libzstd produce. */
 function countDecoded(t) {
@@ -123,7 +123,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
     });
     const parts = Object.entries({ zeros: 3 * MIB, ones: MIB, "data around zeros": 400 * KIB, "a lone byte": 5 * MIB });
     const examples = Object.keys(ENCODERS).map((encoder) => [{ encoder, parts, step: 1400, readLength: MIB }]);
-    await fc.assert(property, { ...runs(60), examples });
+    await assertProperty(property, 60, examples);
   });
 
   it("decode as with the portable decoders when they are truncated or damaged", async () => {
@@ -153,7 +153,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
         }
       }
     });
-    await fc.assert(property, runs(20));
+    await assertProperty(property, 20);
   });
 
   it("leave zstd's recent offsets as they would be after decoding", async () => {
@@ -185,7 +185,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
       const file = Buffer.from(blocks.flat());
       assert.ok((await decodeAll(zstd, file, "auto")).equals(zlib.zstdDecompressSync(file)));
     });
-    await fc.assert(property, runs(200));
+    await assertProperty(property, 200);
   });
 
   it("are covered by gzip's CRC and size", async () => {

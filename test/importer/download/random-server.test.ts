@@ -2,7 +2,7 @@
  * Whole imports from a server that misbehaves at random. Each ends with one whole version of the disk or with a source error,
  * and succeeds if a plain GET would have. From a server that works, it costs little more than that GET.
  *
- * The seeds are fixed. FUZZ_SECONDS=600 goes on for so long with others; FUZZ_SEED=n runs that one only. FUZZ_RELEASE names a
+ * FUZZ_RELEASE names a
  * checkout of a release, which runs the same cases; whatever it does better is a failure.
  */
 import assert from "node:assert/strict";
@@ -15,6 +15,7 @@ import { ROOT } from "../../support/process/run-decant.ts";
 import { isSound, LIMITED, SOUND } from "../../support/servers/random-server.ts";
 import { memoryFolder, withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
+import { seeds } from "../../support/seeds.ts";
 
 const SEEDS = 70;
 
@@ -62,13 +63,12 @@ const inFolder = (use) => withTemporaryFolder(use, memoryFolder(256 * MIB));
 describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
   it("from a randomly misbehaving server gives a whole version of the disk or a source error", (context) =>
     inFolder(async (folder) => {
-      const { FUZZ_SEED: only, FUZZ_SECONDS: seconds = 0, FUZZ_RELEASE: release } = process.env;
-      const seeds = only === undefined ? [...Array.from({ length: SEEDS }).keys()] : [Number(only)];
-      const deadline = Date.now() + 1000 * Number(seconds);
+      const release = process.env["FUZZ_RELEASE"];
       const losses = [];
       let [runs, successes] = [0, 0];
-      for (; runs < seeds.length || Date.now() < deadline; runs++) {
-        const drawn = drawCase(seeds[runs] ?? (deadline % 2 ** 31) + runs);
+      for (const seed of seeds(SEEDS)) {
+        runs++;
+        const drawn = drawCase(seed);
         const outcome = await runCase(drawn, ROOT, folder);
         assertOutcome(drawn, outcome);
         successes += Number(outcome.isRight);
