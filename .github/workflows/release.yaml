@@ -64,7 +64,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
+      attestations: write
       contents: write
+      id-token: write
       packages: write
     env:
       GH_TOKEN: ${{ github.token }}
@@ -82,6 +84,9 @@ jobs:
       - name: Refuse to replace the image of a published release
         run: if gh release view "$GITHUB_REF_NAME"; then exit 1; fi
       - run: .ci/release notes "$GITHUB_REF_NAME" > "$RUNNER_TEMP/notes.md"
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-checksums: release/SHA256SUMS
       - run: .ci/release push "ghcr.io/${GITHUB_REPOSITORY,,}"
       - run: .ci/release push-chart "ghcr.io/${GITHUB_REPOSITORY,,}"
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" release/*
