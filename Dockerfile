@@ -82,6 +82,6 @@ RUN for name in decant cdi-importer cdi-image-size-detection cdi-source-update-p
     $as_107 env IMPORTER_SOURCE=none IMPORTER_CONTENTTYPE=kubevirt IMPORTER_IMAGE_SIZE=1Mi PREALLOCATION=false \
       DECANT_METRICS_PORT=0 DECANT_DATA_DIR=/tmp/warm DECANT_TERMINATION_LOG=/tmp/warm/log cdi-importer && \
     for command in controller upload-proxy; do $as_107 decant $command --help > /dev/null || exit; done && \
-    chown -R 0:0 node_modules/.cache && chmod -R a+rX,go-w node_modules/.cache && rm -rf images /tmp/warm
+    chown -R 0:0 node_modules/.cache && chmod -R a+rX,go-w node_modules/.cache && rm -rf images docs deploy ./*.md /tmp/warm
 USER 107:107
 ENTRYPOINT ["/usr/bin/cdi-importer", "-alsologtostderr"]

@@ -22,7 +22,7 @@ interface Subcommand {
 
 const subcommands: Readonly<Record<string, Subcommand>> = {
   convert: {
-    summary: "convert an image to a raw disk: a file, a block device, or null:",
+    summary: "convert an image to a raw disk or a qcow2 file",
     load: () => import("./convert.ts"),
   },
   inspect: {
@@ -62,7 +62,7 @@ async function definitions(): Promise<readonly Completable[]> {
 
 function help(): string {
   const rows = Object.entries(subcommands).map(([name, { summary }]) => `  ${name.padEnd(12)}  ${summary}`);
-  return `decant converts a virtual-machine image into a raw disk: in one pass, sparsely, without scratch space.
+  return `decant converts a virtual-machine image into a raw disk or a qcow2: in one pass, sparsely, without scratch space.
 
 Usage: decant <command> [options]
 

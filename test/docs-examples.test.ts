@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { isolatedEnv } from "./support/isolation.ts";
-import { PAGES, testedCommands } from "./support/manual.ts";
+import { PAGES, testedCommands, withoutMeasurements } from "./support/manual.ts";
 import { DECANT_ENTRY, ROOT } from "./support/process/run-decant.ts";
 import { withTemporaryFolder } from "./support/system/temporary-folder.ts";
 import { requireTools } from "./support/tools.ts";
@@ -42,9 +42,4 @@ function run(command: string, cwd: string): string {
   const script = `exec 2>&1; decant() { "$NODE" "$ROOT/$DECANT_ENTRY" "$@"; }; ${command}`;
   const env = { ...isolatedEnv(), ROOT, DECANT_ENTRY, NODE: process.execPath, PATH: process.env["PATH"] };
   return spawnSync("bash", ["-c", script], { cwd, env, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] }).stdout;
-}
-
-/** The line about threads names only the stages that took measurable time. */
-function withoutMeasurements(output: string): string {
-  return output.replaceAll(/^ {2}.*(?:worked|waited):.*\n|[\d.]+ s\b|peak memory .*/gm, "");
 }

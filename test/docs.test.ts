@@ -11,17 +11,18 @@ import { codecs } from "../formats/codecs/registry.ts";
 import { diskFormats } from "../formats/registry.ts";
 import { WARNING_CODES } from "../formats/warning-codes.ts";
 import { CONVERT_RULES } from "../importer/api/check-options.ts";
-import { consequences, exitMeanings, workerExit } from "../importer/contract/outcome.ts";
+import { consequences, workerExit } from "../importer/contract/outcome.ts";
 import type { ErrorCode } from "../importer/contract/outcome.ts";
 import { settings } from "../importer/contract/settings.ts";
 import { UsageError } from "../importer/errors.ts";
 import { defaultHttpOptions } from "../importer/http/http-options.ts";
 import { openSource, URL_KINDS } from "../importer/sources/registry.ts";
+import { generatedCommands } from "./support/commands-page.ts";
 import { PAGES, readPage as read } from "./support/manual.ts";
-import { ROOT, runDecant } from "./support/process/run-decant.ts";
+import { ROOT } from "./support/process/run-decant.ts";
 
 const readme = read("README.md");
-const manual = read("docs/tasks/scripts.md") + read("docs/tasks/download.md");
+const manual = read("docs/tasks/download.md");
 
 describe("the documentation", () => {
   it("README.md opens with the two commands to convert a sample and to run the tests", () => {
@@ -43,19 +44,10 @@ describe("the documentation", () => {
     );
   });
 
-  it("lists the program's exit codes", () => {
-    const rows = [...manual.matchAll(/^\| (\d+) +\| (.+?) +\|$/gm)].map((found) => [Number(found[1]), found[2]]);
-    assert.deepEqual(rows, exitMeanings);
-  });
-
   it("has the current help texts; otherwise run npm run golden", async () => {
     const page = "docs/reference/commands.md";
-    let expected = "# Commands\n\n<!-- Generated from the help texts by npm run golden. -->\n";
-    const names = ["convert", "inspect", "map", "compare", "upload", "bench", "doctor", "controller", "upload-proxy"];
-    for (const command of [[], ...names.map((name) => [name])]) {
-      const { stdout } = await runDecant([...command, "--help"], { env: { COLUMNS: "110" } });
-      expected += `\n## ${["decant", ...command].join(" ")}\n\n\`\`\`text\n${stdout.trim()}\n\`\`\`\n`;
-    }
+    const [written] = /^.*?-->\n\n?/s.exec(read(page)) ?? [];
+    const expected = `${written.trimEnd()}\n\n${await generatedCommands()}`;
     if (process.env["UPDATE_GOLDEN"] !== undefined) writeFileSync(path.join(ROOT, page), expected);
     assert.equal(read(page), expected);
   });
@@ -125,12 +117,12 @@ describe("CONTRIBUTING.md", () => {
 });
 
 describe("docs/reference/library.md", () => {
-  it("names every export, option and error code", async () => {
+  it("names every export and option", async () => {
     const page = read("docs/reference/library.md");
-    const names = Object.keys({ ...(await import("../importer/index.ts")), ...CONVERT_RULES, ...consequences });
+    const names = Object.keys({ ...(await import("../importer/index.ts")), ...CONVERT_RULES });
     assert.deepEqual(
       names.filter((name) => !new RegExp(`\`${name}[\`(]`).test(page)),
-      ["INTERNAL"],
+      [],
     );
   });
 });
@@ -144,11 +136,10 @@ describe("docs/reference/errors.md", () => {
     ]);
     assert.deepEqual(Object.fromEntries(rows), consequences);
   });
-});
 
-describe("docs/reference/warnings.md", () => {
   it("has every warning and note code, and no other", () => {
-    const rows = [...read("docs/reference/warnings.md").matchAll(/^\| `(\w+)`/gm)].map((found) => found[1]);
+    const [, warnings] = read("docs/reference/errors.md").split("\n## Warnings\n");
+    const rows = [...warnings.matchAll(/^\| `(\w+)`/gm)].map((found) => found[1]);
     assert.deepEqual(new Set(rows), new Set(WARNING_CODES));
   });
 });

@@ -30,8 +30,8 @@ const GROUP = "Network options:";
 
 /** Adds the options as a separate help group, after the command's own. */
 export function addConnectionOptions(command: Command): Command {
-  command.option("-v, --verbose", "print requests, redirects, retries and decisions to standard error");
   const options = [
+    new Option("-v, --verbose", "print requests, redirects, retries and decisions to standard error"),
     new Option("--source <kind>", "the service behind an http(s) URL; default: http").choices(URL_KINDS),
     new Option("--region <name>", "the region of an S3 bucket"),
     new Option("--architecture <name>", "the platform of a container image: amd64, arm64, …"),

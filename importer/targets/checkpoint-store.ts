@@ -1,7 +1,10 @@
 /**
  * The checkpoint of an unfinished disk: a small JSON file that records which jobs are on stable storage.
  *
- * A checkpoint that fails any check is ignored. docs/design/downloads.md describes the format.
+ * A checkpoint that fails any check is ignored. Besides the fields of `Checkpoint`, the file has two that tie it to one import,
+ * without storing a URL or credentials:
+ * - `source`: a SHA-256 of the URL, where it leads, its validator and size, the format and the image's first bytes
+ * - `target`: the partial file's inode and birth time, or the device's mark, and the preallocation
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -25,9 +28,9 @@ export interface Checkpoint {
   readonly version?: number;
   /** The number of leading jobs that are done. */
   readonly jobs: number;
-  /** A hash of those jobs. */
+  /** A SHA-256, chained over the extents of the jobs that are done. */
   readonly plan: string;
-  /** A hash of what they wrote. */
+  /** A SHA-256, chained over the CRC-32 of what each job wrote outside the disk's first and last MiB. */
   readonly data: string;
 }
 

@@ -249,9 +249,7 @@ describe("the chart", { skip }, () => {
   /** Runs the first shell block under a heading of the docs. */
   async function runDocumented(heading: string): Promise<void> {
     const [, commands = "false"] =
-      new RegExp(`^#+ ${heading}\n.*?^\`\`\`sh\n(.*?)^\`\`\``, "ms").exec(
-        read("docs/operating/controller.md") + read("docs/operating/helm.md"),
-      ) ?? [];
+      new RegExp(`^#+ ${heading}\n.*?^\`\`\`sh\n(.*?)^\`\`\``, "ms").exec(read("docs/operating/controller.md")) ?? [];
     const PATH = [path.dirname(controlPlane.kubectl), path.dirname(program.path), process.env["PATH"]].join(":");
     await withTemporaryFolder(async (HOME) => {
       const env = { ...isolatedEnv(), PATH, HOME, KUBECONFIG: controlPlane.kubeconfig };

@@ -45,7 +45,8 @@ describe("the documented commands for installing, switching and uninstalling", {
       }
       run(commandsUnder("Installing").filter((line) => line.includes("apply -k")));
       assert.equal(ensureCrds(allCrds(), await observedCrds(api)).kind, "refused");
-      run(commandsUnder("Steps"));
+      // This cluster has only CDI's CRDs, and no Deployment to stop.
+      run(commandsUnder("Steps").filter((line) => !line.includes("-n cdi")));
       assert.deepEqual(ensureCrds(allCrds(), await observedCrds(api)), {
         kind: "accepted",
         actions: [],

@@ -10,6 +10,7 @@ import path from "node:path";
 import { after, before, it } from "node:test";
 import { VERSION } from "../../controller/api/version.ts";
 import { IMAGES_FOLDER, samples } from "../support/builders/sample-images.ts";
+import { missingFromRelease, testedCommands, withoutMeasurements } from "../support/manual.ts";
 import { CONTAINER_USER, runContainer } from "../support/process/container.ts";
 import { buildArchive, withBaseRoot } from "../support/process/decant-image.ts";
 
@@ -50,6 +51,16 @@ export function standaloneArchiveTests(): void {
       assert.ok(output.includes(samples().find((sample) => sample.name === name).contentSha256), output);
     });
   }
+
+  it("holds every file that its manual needs", () => assert.deepEqual(missingFromRelease(unpacked(".")), []));
+
+  it("runs the first tutorial", async () => {
+    const steps = testedCommands("docs/start/first-conversion.md");
+    const commands = steps.map(({ command }) => command).join("");
+    // The other tests need the unpacked archive read-only.
+    const output = await sh(`exec 2>&1; PATH=/opt:$PATH; cp -r "${HOME}/images" /tmp; cd /tmp\n${commands}`);
+    assert.equal(withoutMeasurements(output), withoutMeasurements(steps.map((step) => step.output).join("")));
+  });
 
   it("has all fast decoders, and takes none from the system", async () => {
     const output = await sh("LD_DEBUG=libs ./decant doctor 2>/tmp/log; grep 'calling init' /tmp/log");

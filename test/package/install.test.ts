@@ -6,6 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 import { ROOT } from "../support/process/run-decant.ts";
+import { missingFromRelease } from "../support/manual.ts";
 import { requireTools } from "../support/tools.ts";
 import { packedCheckout } from "./packed-checkout.ts";
 
@@ -27,14 +28,15 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
   const { at, run, install, converts, tarball } = packedCheckout();
   before(async () => await install("project", tarball()));
 
-  it("holds only launchers, built code, declarations and documents", async () => {
+  it("holds only launchers, built code, declarations, and the manual with its examples", async () => {
     const packed = (await run(".", "tar", "-tf", tarball())).trim().split("\n");
     const expected =
-      /^package\/(bin\/(decant|node24)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/(\w+\/)?)?[\w-]+\.(md|svg)|LICENSE|NOTICE|package\.json)$/;
+      /^package\/(bin\/(decant|node24)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/(\w+\/)?)?[\w-]+\.(md|svg)|deploy\/.*\.yaml|images\/qcow2\/two-partitions\.qcow2|LICENSE|NOTICE|package\.json)$/;
     assert.deepEqual(
       packed.filter((file) => !expected.test(file)),
       [],
     );
+    assert.deepEqual(missingFromRelease(at("project/node_modules/decant")), []);
   });
 
   it("converts in an empty project, within 1.2 times the checkout's memory", async () => {

@@ -1,7 +1,7 @@
 /**
  * The pages of the manual, and their examples.
  */
-import { globSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { ROOT } from "./process/run-decant.ts";
 
@@ -30,4 +30,21 @@ export function fromSource(commands: string): string {
     .replaceAll("-f decant-VERSION.yaml", "-k deploy/")
     .replaceAll("oci://REPOSITORY/charts/decant --version VERSION", "deploy/chart")
     .replaceAll(" -f values.yaml", "");
+}
+
+/** The files that the manual in an unpacked release links to or applies, but that the release lacks. */
+export function missingFromRelease(root: string): string[] {
+  const named = PAGES.filter((page) => page.startsWith("docs/")).flatMap((page) => {
+    const text = readFileSync(path.join(root, page), "utf8");
+    const links = text.match(/(?<=\]\()[^)#:]+(?=[)#])/g) ?? [];
+    const files = text.match(/(?<= )(?:deploy\/examples|images)\/[\w./-]+/g) ?? [];
+    return [...links.map((link) => path.join(path.dirname(page), link)), ...files];
+  });
+  const onlyInSource = ["CONTRIBUTING.md", "Dockerfile"];
+  return named.filter((file) => !onlyInSource.includes(file) && !existsSync(path.join(root, file)));
+}
+
+/** Removes times and memory from a command's output. */
+export function withoutMeasurements(output: string): string {
+  return output.replaceAll(/[\d.]+ s\b|peak memory .*/g, "");
 }

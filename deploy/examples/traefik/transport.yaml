@@ -1,4 +1,9 @@
-# Lets Traefik verify the upload proxy behind an Ingress. docs/operating/upload-proxy.md has the other steps.
+# Lets Traefik verify the upload proxy behind an Ingress. After applying it, run:
+#
+#   kubectl -n decant annotate service cdi-uploadproxy \
+#     traefik.ingress.kubernetes.io/service.serverstransport=decant-upload-proxy@kubernetescrd
+#
+# If decant is in another namespace, change it below and at the start of the annotation's value.
 apiVersion: traefik.io/v1alpha1
 kind: ServersTransport
 metadata:

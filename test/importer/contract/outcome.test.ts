@@ -27,7 +27,7 @@ describe("consequences", () => {
 
   it("uses exactly the exit statuses that the help and the manual list", () => {
     const explained = new Map(exitMeanings);
-    const manual = readFileSync(path.join(ROOT, "docs/tasks/scripts.md"), "utf8");
+    const manual = readFileSync(path.join(ROOT, "docs/reference/commands.md"), "utf8");
     for (const { exit } of Object.values(consequences)) assert.ok(explained.has(exit), `${exit}`);
     const used = new Set([0, ...Object.values(consequences).map(({ exit }) => exit)]);
     for (const [exit] of exitMeanings) {

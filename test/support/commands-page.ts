@@ -1,0 +1,36 @@
+/**
+ * docs/reference/commands.md, made from the help texts. It prints each option, and the exit codes, once.
+ */
+import { exitMeanings } from "../../importer/contract/outcome.ts";
+import { runDecant } from "./process/run-decant.ts";
+
+const COMMANDS = ["convert", "inspect", "map", "compare", "upload", "bench", "doctor", "controller", "upload-proxy"];
+const OPTION = /^ {2}(?:-\w, )?(-[\w-]+).*\n(?: {8}.*\n)*/gm;
+
+export async function generatedCommands(): Promise<string> {
+  const exitCodes = exitMeanings.map(([code, meaning]) => `${String(code).padEnd(5)}${meaning}\n`).join("");
+  let page = `## Exit codes\n\n\`\`\`text\n${exitCodes}\`\`\`\n\n## decant\n\n${block(await help())}`;
+  const ofConvert = new Set((await help("convert")).match(OPTION)?.map(oneLine));
+  for (const command of COMMANDS) {
+    const shared: string[] = [];
+    const text = (await help(command))
+      .replace(/^Exit codes:\n(?: {2}.*\n)*/m, "")
+      .replace(/^ {2}-h, --help.*\n/m, "")
+      .replaceAll(OPTION, (entry, flag) => {
+        if (command === "convert" || !ofConvert.has(oneLine(entry))) return entry;
+        shared.push(`\`${flag}\``);
+        return "";
+      })
+      .replaceAll(/^[\w ]*[Oo]ptions:\n(?! )/gm, "");
+    page += `\n## decant ${command}\n\n${block(text)}`;
+    if (shared.length > 0) page += `\nIt also takes these options of \`convert\`: ${shared.join(", ")}.\n`;
+  }
+  return page;
+}
+
+const help = async (...command: string[]) =>
+  (await runDecant([...command, "--help"], { env: { COLUMNS: "110" } })).stdout;
+
+const oneLine = (entry: string) => entry.replaceAll(/\s+/g, " ");
+
+const block = (text: string) => `\`\`\`text\n${text.replaceAll(/\n{3,}/g, "\n\n").trim()}\n\`\`\`\n`;
