@@ -19,7 +19,9 @@ export type Action =
   | {
       readonly do: "patch";
       readonly object: ObjectKey;
-      /** Protects an object that has since been recreated under the same name. */
+      /**
+       * A precondition, so that the patch cannot hit another object that has since been created under the same name.
+       */
       readonly uid: string;
       /** Set if the object must be unchanged since it was read. */
       readonly resourceVersion?: string;
@@ -41,7 +43,7 @@ export type Action =
       readonly reason: string;
       readonly message: string;
     }
-  /** Requeues after this delay, even if nothing changes. */
+  /** Plans the object again after this delay, even if nothing changes. */
   | { readonly do: "requeue"; readonly afterMs: number };
 
 export function keyOf({ apiVersion, kind, metadata: { namespace, name } }: KubeObject): ObjectKey {

@@ -86,10 +86,10 @@ export interface Condition {
 export interface DataVolumeStatus {
   readonly claimName?: string;
   readonly phase?: string;
-  /** `N/A`, `45.31%`, `100.0%`. */
+  /** For example `45.31%` or `100.0%`; `N/A` if the progress is unknown. */
   readonly progress?: string;
   readonly restartCount?: number;
-  /** Only while the spec's size is not applied: the size in bytes that the PVC was sized for. */
+  /** The size in bytes that the PVC was sized for. Set only while the size in the spec has not been applied. */
   readonly appliedSize?: string;
   readonly conditions?: readonly Condition[];
 }
@@ -117,7 +117,7 @@ export interface VolumeImportSource extends KubeObject {
     readonly source?: ImportSource;
     readonly preallocation?: boolean;
     readonly contentType?: ContentType;
-    /** Only the claim of this name is filled. */
+    /** If set, only the PVC of this name may be filled from this source. */
     readonly targetClaim?: string;
     readonly checkpoints?: readonly Checkpoint[];
     readonly finalCheckpoint?: boolean;
@@ -252,7 +252,7 @@ export interface Placement {
   readonly affinity?: Readonly<Record<string, unknown>>;
 }
 
-/** KubeVirt CDI's own object; optional here, and honoured if there is one. */
+/** The object that configures an installation of KubeVirt's CDI. decant does not need it, but honours its settings. */
 export interface Cdi extends KubeObject {
   readonly kind: "CDI";
   readonly spec: {

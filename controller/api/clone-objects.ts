@@ -1,15 +1,16 @@
 /**
- * A clone's temporary objects. They live in the source's namespace, where owner references do not reach. Their names contain
- * the target's UID, which nobody can choose, so a label can never make another object pass for one of them.
+ * Names a clone's temporary objects. They live in the source's namespace, so they cannot always have an owner reference
+ * to the target PVC. Instead their names contain the target's UID, which nobody can choose, so a label alone can never
+ * make another object pass for a temporary one.
  */
 import type { KubeObject } from "./kube.ts";
 import { LABELS } from "./names.ts";
 
 export function cloneObjectNames(targetUid: string) {
   return {
-    /** The clone's prime. */
+    /** The clone's prime: the temporary PVC that is filled, and whose PV is then rebound to the target. */
     claim: `tmp-pvc-${targetUid}`,
-    /** A restored snapshot, for the copy strategy. */
+    /** The PVC to which a source snapshot is restored, so that the copy strategy can read it. */
     restored: `tmp-source-pvc-${targetUid}`,
     snapshot: `tmp-snapshot-${targetUid}`,
     sender: `${targetUid}-source-pod`,

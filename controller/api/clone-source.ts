@@ -1,6 +1,4 @@
-/**
- * What a clone copies, and how a DataVolume or a DataSource leads to it.
- */
+/** The PVC or snapshot that a clone copies, and how it is found from a DataVolume or a DataSource. */
 import type { DataSource, DataVolume, NamespacedName } from "./cdi.ts";
 import type { Lookup } from "./kinds.ts";
 import type { Claim, KubeObject, Snapshot } from "./kube.ts";
@@ -13,29 +11,36 @@ export interface CloneSource extends NamespacedName {
   readonly kind: "pvc" | "snapshot";
 }
 
-/** Why a step cannot continue, for a condition. */
+/** Why a step cannot continue, as the reason and message of a status condition. */
 export interface Blocker<R extends string = Reason> {
   readonly reason: R;
   readonly message: string;
 }
 
-/** What the admission webhook has authorised. It is only ever built from a verified signature. */
+/** The permission to clone that the admission webhook has given. It is only ever built from a verified signature. */
 export interface CloneGrant {
   readonly namespace: string;
-  /** Absent for a DataSource that named no source yet. Such a grant covers nothing until the webhook has narrowed it. */
+  /**
+   * Absent if the DataVolume's DataSource named no source when the grant was signed. Such a grant permits nothing until
+   * the webhook has narrowed it to one source.
+   */
   readonly source?: CloneSource;
-  /** The UID of the PVC that it was used for, after which it covers no other. */
+  /** The UID of the target PVC that the grant was used for. Once this is set, the grant covers no other PVC. */
   readonly usedFor?: string | undefined;
-  /** The user whose permission is checked again for another PVC. */
+  /** The user whose permission is checked again if the clone is to fill another PVC than `usedFor`. */
   readonly holder?: string;
 }
 
-/** Values of the grant annotation that ask the webhook for a grant: a new one, or the same one for a single source. */
+/**
+ * Values of the grant annotation that are requests to the webhook: `renew` asks for a new grant, and `narrow` asks to
+ * limit the existing grant to a single source.
+ */
 export const GRANT_REQUESTS = { renew: "renew", narrow: "narrow" } as const;
 
 /**
- * In the annotation that records a grant's use: it matches no PVC, so the grant counts only while the DataVolume's service account
- * has the permission. A tenant can append to that annotation, so this counts anywhere in it.
+ * A value of the clone-grant-used annotation that matches no PVC's UID. With it, the grant is valid only while the
+ * DataVolume's service account has permission to clone. A tenant can append to the annotation, so the value is
+ * recognised at any position.
  */
 const NO_TARGET = "none";
 
@@ -43,7 +48,7 @@ export function hasNoTarget(used: string | undefined): boolean {
   return used?.includes(NO_TARGET) === true;
 }
 
-/** Appends, because the webhook lets that annotation only grow. */
+/** Adds NO_TARGET to a clone-grant-used annotation. It appends, because the webhook allows no other change. */
 export function withNoTarget(used?: string): string {
   if (used === undefined) return NO_TARGET;
   return hasNoTarget(used) ? used : `${used}/${NO_TARGET}`;
@@ -66,12 +71,12 @@ export function parseSourceKey(text: string | undefined): CloneSource | undefine
   return kind === undefined ? undefined : { kind: kind as CloneSource["kind"], namespace, name };
 }
 
-/** The source that a target PVC records. Tenants can write it, so it proves no permission. */
+/** The clone source recorded on a target PVC. Tenants can write that annotation, so it proves no permission. */
 export function recordedSource(claim: Claim): CloneSource | undefined {
   return ownsRecordedState(claim) ? parseSourceKey(annotationsOf(claim)[ANNOTATIONS.cloneSource]) : undefined;
 }
 
-/** The PVC or snapshot from which the storage itself fills a PVC or snapshot. */
+/** The PVC or snapshot that the storage driver copies to create `object`, according to the spec of `object`. */
 export function storageSource(object: Claim | Snapshot): CloneSource | undefined {
   const { namespace = "" } = object.metadata;
   if (object.kind === "VolumeSnapshot") {
@@ -100,7 +105,7 @@ export function describeSource({ kind, namespace, name }: CloneSource): string {
   return `${kind === "pvc" ? "PVC" : "VolumeSnapshot"} ${namespace}/${name}`;
 }
 
-/** The PVC or snapshot that a spec names without a DataSource. */
+/** The PVC or snapshot that a spec names directly, rather than through a DataSource. */
 export function directSource({
   metadata,
   spec,
@@ -117,8 +122,9 @@ export function referencedDataSource(object: DataVolume | DataSource): Namespace
 }
 
 /**
- * Reads specs only, because tenants can write a DataSource's status.
- * @param referenced the DataSource that this one refers to, if it exists
+ * Finds the PVC or snapshot that a DataSource stands for. It reads specs only, because tenants can write a DataSource's
+ * status.
+ * @param referenced the DataSource that `dataSource` refers to, if it exists
  */
 export function resolveDataSource(
   dataSource: DataSource,

@@ -4,7 +4,10 @@
  */
 import { createHash } from "node:crypto";
 
-/** It is stored, so it ignores the order of keys, and the unset fields that a later release may add. */
+/**
+ * Hashes are stored in the cluster and must stay stable, so this ignores the order of keys, and unset fields, which a
+ * later release may add.
+ */
 export function fingerprint(value: object): string {
   return createHash("sha256")
     .update(JSON.stringify(leaves(value, [])))

@@ -6,7 +6,7 @@ const WORDS: ReadonlyMap<string, boolean> = new Map([
   ...["0", "f", "F", "FALSE", "false", "False"].map((word): [string, boolean] => [word, false]),
 ]);
 
-/** @returns undefined for any other text, and for none */
+/** @returns undefined if `text` is missing or is not one of these spellings */
 export function parseGoBool(text: string | undefined): boolean | undefined {
   return text === undefined ? undefined : WORDS.get(text);
 }

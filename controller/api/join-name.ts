@@ -7,13 +7,16 @@
 
 const MAX_NAME_LENGTH = 253;
 
-/** `base-suffix`. If that is too long: as much of the base as fits, a hash of the shortened parts, and the suffix if it fits. */
+/**
+ * Returns `base-suffix`. If that is too long, returns as much of the base as fits, then a hash of the shortened parts,
+ * then the suffix if it fits.
+ */
 export function joinName(base: string, suffix: string): string {
   const name = `${base}-${suffix}`;
   if (name.length <= MAX_NAME_LENGTH) return name;
   const withSuffix = `-${fnv1a(base)}-${suffix}`;
   const ending = withSuffix.length < MAX_NAME_LENGTH ? withSuffix : `-${fnv1a(name)}`;
-  // A dash may not follow a dot.
+  // In an object name a dash may not follow a dot, so drop a dot at the cut.
   return base.slice(0, MAX_NAME_LENGTH - ending.length).replace(/\.$/, "") + ending;
 }
 

@@ -43,7 +43,7 @@ export interface CachedKinds {
   readonly VolumeImportSource: VolumeImportSource;
   readonly VolumeUploadSource: VolumeUploadSource;
   readonly VolumeCloneSource: VolumeCloneSource;
-  /** The snapshot CRDs are optional. */
+  /** The cluster may not have the CRDs of these three snapshot kinds. */
   readonly VolumeSnapshot: Snapshot;
   readonly VolumeSnapshotClass: SnapshotClass;
   readonly VolumeSnapshotContent: SnapshotContent;
@@ -136,7 +136,7 @@ export interface Lookup {
   podsMounting(claim: Claim): readonly Pod[];
   /** The pods that mount the PVC and have not ended. */
   podsUsing(claim: Claim): readonly Pod[];
-  /** The DataSources that name a PVC or snapshot, and the PVCs and snapshots that the storage is still making from it. */
+  /** The DataSources that name `source`, and the PVCs and snapshots that the storage is still creating from it. */
   referrersTo(source: { readonly kind: "pvc" | "snapshot" } & NamespacedName): readonly KubeObject[];
 }
 

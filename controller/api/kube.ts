@@ -26,7 +26,10 @@ export interface ObjectMeta {
   readonly deletionTimestamp?: string;
   readonly labels?: StringMap;
   readonly annotations?: StringMap;
-  /** Only in the cache: annotations that are to be copied were too large to keep. */
+  /**
+   * Not a Kubernetes field. The cache sets it when it has dropped annotations for their size, although new objects
+   * inherit them. They are then fetched again when needed.
+   */
   readonly omitsAnnotations?: true;
   readonly ownerReferences?: readonly OwnerReference[];
   readonly finalizers?: readonly string[];
@@ -72,7 +75,7 @@ export interface ClaimSpec {
   readonly selector?: LabelSelector;
   readonly resources?: Resources;
   readonly volumeName?: string;
-  /** "" asks for no class; absent for the default one. */
+  /** "" requests a volume without a class. If the field is absent, the default class is used. */
   readonly storageClassName?: string;
   readonly volumeMode?: VolumeMode;
   readonly dataSource?: DataReference;
@@ -113,7 +116,7 @@ export interface Volume extends KubeObject {
   };
   readonly status?: {
     readonly phase?: "Pending" | "Available" | "Bound" | "Released" | "Failed";
-    /** From Kubernetes 1.31 on. */
+    /** Set only by Kubernetes 1.31 and later. */
     readonly lastPhaseTransitionTime?: string;
   };
 }
@@ -247,7 +250,7 @@ export interface Pod extends KubeObject {
   };
 }
 
-/** `snapshot.storage.k8s.io/v1`. */
+/** A VolumeSnapshotClass of `snapshot.storage.k8s.io/v1`. */
 export interface SnapshotClass extends KubeObject {
   readonly kind: "VolumeSnapshotClass";
   readonly driver: string;
@@ -282,7 +285,7 @@ export interface SnapshotContent extends KubeObject {
 export interface Secret extends KubeObject {
   readonly kind: "Secret";
   readonly type?: string;
-  /** Base64. */
+  /** The values are Base64-encoded. */
   readonly data?: StringMap;
 }
 
@@ -301,7 +304,7 @@ interface IngressBackend {
   readonly service?: { readonly name?: string };
 }
 
-/** OpenShift's. */
+/** An OpenShift Route, which exposes a Service outside the cluster, like an Ingress. */
 export interface Route extends KubeObject {
   readonly spec?: { readonly to?: { readonly name?: string } };
   readonly status?: {
@@ -323,9 +326,9 @@ export interface Deployment extends KubeObject {
   };
 }
 
-/** How the API server reaches an extension. */
+/** How the API server reaches a webhook or an aggregated API. */
 export interface ClientConfig {
-  /** Base64. */
+  /** Base64-encoded CA certificates. */
   readonly caBundle?: string;
   readonly service?: { readonly namespace?: string; readonly name?: string };
 }

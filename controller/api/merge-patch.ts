@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 /** A null value removes its key. */
 export type MergePatch = Readonly<Record<string, unknown>>;
 
-/** The leaves of a patch that would change something; undefined if none would. Lists are compared whole. */
+/** Reduces a patch to the values that differ from `current`; undefined if none does. Lists are compared whole. */
 export function onlyChanges(current: unknown, patch: MergePatch): MergePatch | undefined {
   const changes: Record<string, unknown> = {};
   const from = isMap(current) ? current : {};
@@ -38,7 +38,7 @@ export function joinPatches(first: MergePatch, second: MergePatch): MergePatch {
   return joined;
 }
 
-/** A JSON object. */
+/** True for a JSON object, as opposed to an array, null or a primitive. */
 export function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }

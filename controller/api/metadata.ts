@@ -17,7 +17,7 @@ export function isTerminating(object: KubeObject | undefined): boolean {
   return object?.metadata.deletionTimestamp !== undefined;
 }
 
-/** The Velero restore that created the object, according to a label that anybody can set. */
+/** The name of the Velero restore that created the object. It comes from a label, which anybody can set. */
 export function restoreName(object: KubeObject | undefined): string | undefined {
   return object?.metadata.labels?.[LABELS.restoreName];
 }

@@ -11,7 +11,7 @@ export const NO_PROVISIONER = "kubernetes.io/no-provisioner";
 /** A full copy of the object, written by kubectl apply. */
 export const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
-/** CDIConfig is one object of this name. */
+/** The name of the cluster's only CDIConfig object. */
 export const CONFIG_NAME = "config";
 export const DEFAULT_OVERHEAD = "0.06";
 
@@ -45,7 +45,7 @@ export const ANNOTATIONS = {
   importCertConfigMap: storage("import.certConfigMap"),
   importInsecureSkipVerify: storage("import.insecureSkipVerify"),
   importChecksum: storage("import.checksum"),
-  /** Followed by a number from 0. */
+  /** A prefix: each header has its own annotation, whose name ends in an index from 0. */
   importExtraHeaders: storage("import.extraHeaders."),
   importSecretExtraHeaders: storage("import.secretExtraHeaders."),
   importRegistryMethod: storage("import.registryImportMethod"),
@@ -88,11 +88,14 @@ export const ANNOTATIONS = {
   migratedTo: "pv.kubernetes.io/migrated-to",
   defaultClass: "storageclass.kubernetes.io/is-default-class",
   defaultVirtClass: "storageclass.kubevirt.io/is-default-virt-class",
-  /** On a PVC. Kubernetes prefers it to `spec.storageClassName`. */
+  /** The old way to name a PVC's class. Kubernetes prefers it to `spec.storageClassName`. */
   legacyStorageClass: "volume.beta.kubernetes.io/storage-class",
-  /** `<application>:<group>/<kind>:<namespace>/<name>`. Argo CD deletes an ownerless object that has it with the Application. */
+  /**
+   * The value is `<application>:<group>/<kind>:<namespace>/<name>`. When an Application is deleted, Argo CD deletes the
+   * objects that have this annotation and no owner.
+   */
   argoTrackingId: "argocd.argoproj.io/tracking-id",
-  /** Helm adopts an object that names its release in these two. */
+  /** Helm adopts an existing object if these two annotations name the release and its namespace. */
   helmRelease: "meta.helm.sh/release-name",
   helmNamespace: "meta.helm.sh/release-namespace",
 
@@ -108,7 +111,7 @@ export const ANNOTATIONS = {
   permissiveClone: own("permissiveClone"),
   dataSourceNamespace: own("dataSourceNamespace"),
   sourceVolumeMode: storage("import.sourceVolumeMode"),
-  /** Cached on a clone's source. The misspelled group is CDI's. */
+  /** These two cache the measured size on a clone's source PVC. The misspelled group is CDI's. */
   virtualSize: "cdi.Kubervirt.io/virtualSize",
   sourceCapacity: "cdi.Kubervirt.io/sourceCapacity",
 
@@ -123,45 +126,51 @@ export const ANNOTATIONS = {
   minimumSupportedSize: own("minimumSupportedPvcSize"),
   configAuthority: own("configAuthority"),
 
-  /** decant's own. */
+  /** decant's own annotations start here. On a PV during the handover: the reclaim policy to restore afterwards. */
   originalReclaimPolicy: "decant.dev/original-reclaim-policy",
-  /** On a filled PV during the handover: `<namespace>/<name>/<uid>` of its target. Set and removed with the original policy. */
+  /**
+   * On a filled PV during the handover: `<namespace>/<name>/<uid>` of its target PVC. It is set and removed together
+   * with `originalReclaimPolicy`.
+   */
   meantFor: "decant.dev/meant-for",
   /** On a PVC without a DataVolume: the latest warning, so that it is reported once. */
   warned: "decant.dev/warned",
-  /** A new value retries an import that fails. */
+  /** Users give this a new value to retry a failing import. */
   retry: "decant.dev/retry",
   /** On the PVC to fill: the value of `retry` at the last attempt. */
   retried: "decant.dev/retried",
-  /** On the PVC to fill: a terminal failure, kept until `retry` or the request changes. */
+  /** On the PVC to fill: the code of an error that a restart cannot fix. Kept until `retry` or the request changes. */
   terminal: "decant.dev/terminal",
   /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
   uploadAddress: "decant.dev/upload-address",
   /** On a DataVolume: the webhook's signed permission to clone from another namespace. */
   cloneGrant: "decant.dev/clone-grant",
-  /** On a DataVolume: the UID of the PVC that its grant was used for. The webhook lets it grow, but not change. */
+  /** On a DataVolume: the UID of the PVC that its grant was used for. The webhook allows only appending to it. */
   cloneGrantUsed: "decant.dev/clone-grant-used",
-  /** On a PVC: its own UID, as long as our annotations on it are not copies. */
+  /** On a PVC: the UID of the PVC that our annotations were written on. Another UID shows that they are copies. */
   writtenOn: "decant.dev/written-on",
-  /** On a PVC that was unfinished when a DataVolume adopted it. */
+  /** Marks a PVC that was unfinished when a DataVolume adopted it. */
   takenOver: "decant.dev/taken-over",
   /** On the snapshot of a DataImportCron's import: the class of the PVC that it was taken of. */
   storageClass: "decant.dev/storage-class",
-  /** On a snapshot: the class in which it is restored for a copy. */
+  /** On a snapshot: the storage class in which to restore it when a clone uses the copy strategy. */
   restoreClass: "decant.dev/restore-class",
   /** On a clone's temporary PVC or snapshot: `true` once the storage is known to have copied the right source. */
   copyAccepted: "decant.dev/copy-accepted",
-  /** On a clone's target: `<pvc|snapshot>/<namespace>/<name>`, fixed once a DataSource is resolved. */
+  /** On a clone's target: its source, as `<pvc|snapshot>/<namespace>/<name>`. It pins what a DataSource resolved to. */
   cloneSource: "decant.dev/clone-source",
   /** On a clone's temporary objects: the target's `<namespace>/<name>`. */
   cloneTarget: "decant.dev/clone-target",
-  /** On a clone's receiver: its sender's IP address. */
+  /** On the pod that receives a clone's data: the IP address of the pod that sends it. */
   sender: "decant.dev/sender",
-  /** On a pod: a hash of its placement. */
+  /** On a pod: a hash of the node selector, tolerations and affinity that it was created with. */
   placementHash: "decant.dev/placement",
   /** On a pod: a hash of the cluster's settings for workers. */
   settingsHash: "decant.dev/settings",
-  /** A hash of the request that a worker was made from, that failed terminally on a PVC, or that a cron's import was made from. */
+  /**
+   * A hash of the request, which shows later edits. It is set on a worker pod, on a PVC whose worker has failed
+   * terminally, and on a DataImportCron's DataVolume.
+   */
   requestHash: "decant.dev/request",
   /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
   sizedFor: "decant.dev/sized-for",
@@ -169,11 +178,11 @@ export const ANNOTATIONS = {
   provisioningError: "decant.dev/provisioning-error",
   /** On a DataImportCron's import: a hash of the settings that selected its disk from the source. */
   selection: "decant.dev/selection",
-  /** On a PVC: the firmware that its disk seemed to need when it was filled. Nothing acts on it. */
+  /** On a PVC: the firmware that its disk seemed to need when it was filled. It is only a hint; nothing acts on it. */
   firmware: "decant.dev/firmware",
-  /** On a StorageClass or StorageProfile: unwritten ranges of its block volumes stay zero. */
+  /** On a StorageClass or StorageProfile: declares that unwritten ranges of its block volumes read as zeros. */
   unwrittenIsZero: "decant.dev/unwritten-is-zero",
-  /** On a pod: the node that it would be tied to, had that not been cordoned. */
+  /** On a pod: the node that the pod would have been pinned to, if the node had not been cordoned. */
   cordonedNode: "decant.dev/cordoned-node",
   /** On a DataImportCron: why the last poll failed. */
   pollError: "decant.dev/poll-error",
@@ -188,7 +197,7 @@ export const ANNOTATIONS = {
   importRegistryLayer: "decant.dev/layer",
   /** Paths of qcow2 overlays, relative to the source's URL. */
   overlays: "decant.dev/overlays",
-  /** Seconds without data before a worker gives up a connection. */
+  /** Seconds without data after which a worker gives up on a connection. */
   stallTimeout: "decant.dev/stall-timeout",
   placementNodeSelector: "decant.dev/node-selector",
   placementTolerations: "decant.dev/tolerations",
@@ -201,23 +210,27 @@ export const LABELS = {
   managedBy: "app.kubernetes.io/managed-by",
   fillingUp: "alerts.k8s.io/KubePersistentVolumeFillingUp",
   excludeFromBackup: "velero.io/exclude-from-backup",
-  /** On every object that Velero restores. */
+  /** Velero sets this on every object that it restores. */
   restoreName: "velero.io/restore-name",
-  /** `kubectl apply --prune` deletes an object that has it and is not among the manifests, whoever owns the object. */
+  /**
+   * `kubectl apply --prune` deletes an object that has this label and is not in the manifests, even if it has an owner.
+   */
   applySet: "applyset.kubernetes.io/part-of",
   /** Its value is one of POD_ROLES. */
   workerRole: GROUP,
   scrape: `prometheus.${GROUP}`,
-  /** Asks CDI's webhook to complete a claim as the StorageProfile says. */
+  /** Asks CDI's webhook to fill in a PVC's missing fields from the StorageProfile. */
   applyProfile: own("applyStorageProfile"),
   /** On a clone's temporary objects: the target's UID. */
   ownedByUid: own("OwnedByUID"),
-  /** On pods that read a clone's source: its UID. */
+  /** On pods that read a clone's source PVC: the UID of that PVC. */
   cloneSourceUid: own("hostAssistedSourcePodCloneSource"),
   dataImportCron: own("dataImportCron"),
 } as const;
 
-/** A disk's default instance type and preference. They are copied to the DataVolume all together or not at all. */
+/**
+ * Labels for a disk's default instance type and preference. They are copied to the DataVolume as a set, or not at all.
+ */
 export const INSTANCETYPE_LABELS: readonly string[] = [
   "instancetype.kubevirt.io/default-instancetype",
   "instancetype.kubevirt.io/default-instancetype-kind",
@@ -234,7 +247,10 @@ export const VOLUME_IMPORT_SOURCE = "VolumeImportSource";
 
 export const SNAPSHOT_GROUP = "snapshot.storage.k8s.io";
 
-/** Objects in deploy/: the webhook configuration, the APIService, the Service of both, and that of the upload proxy. */
+/**
+ * Names of objects in deploy/: the webhook configuration, the APIService, the Service behind both of them, and the
+ * upload proxy's Service.
+ */
 export const WEBHOOKS = "decant";
 export const TOKEN_API = `v1beta1.upload.${GROUP}`;
 export const API_SERVICE_NAME = "decant-api";

@@ -19,7 +19,10 @@ export function isControlledBy(object: KubeObject, owner: KubeObject): boolean {
   return owner.metadata.uid !== undefined && controllerOf(object)?.uid === owner.metadata.uid;
 }
 
-/** The namespace and name of the import that a PV is reserved for, ignoring the target's UID; undefined if it is not reserved. */
+/**
+ * The namespace and name of the target PVC that a PV is reserved for, without its UID; undefined if the PV is not
+ * reserved.
+ */
 export function reservedFor(volume: Volume): { readonly namespace: string; readonly name: string } | undefined {
   const [namespace, name] = (volume.metadata.annotations?.[ANNOTATIONS.meantFor] ?? "").split("/");
   return namespace === undefined || name === undefined ? undefined : { namespace, name };

@@ -23,12 +23,12 @@ export function isPodRole(name: string | undefined): name is PodRole {
   return Object.values<string | undefined>(POD_ROLES).includes(name);
 }
 
-/** Any pod of the kinds that the controller starts. */
+/** True if the pod is labelled with one of the roles that the controller gives its pods. */
 export function hasPodRole(pod: Pod): boolean {
   return isPodRole(pod.metadata.labels?.[LABELS.workerRole]);
 }
 
-/** Where the worker image has the decant command. */
+/** The path of the decant command in the worker image. */
 export const DECANT_COMMAND = "/usr/bin/decant";
 
 /** Names of the PVCs that the pod may write. */
@@ -39,7 +39,10 @@ export function writtenClaims({ spec }: Pod): readonly string[] {
   });
 }
 
-/** A volume that no container uses may still be written: KubeVirt hands a hotplugged disk to its VM through the node. */
+/**
+ * Whether a pod only reads a volume. A volume that no container mounts counts as writable, because KubeVirt passes a
+ * hotplugged disk to its VM through the node.
+ */
 export function isReadOnly({ name, persistentVolumeClaim }: PodVolume, spec: Partial<Pod["spec"]>): boolean {
   if (persistentVolumeClaim?.readOnly === true) return true;
   const containers = [spec.initContainers, spec.containers, spec.ephemeralContainers].flatMap((list) => list ?? []);
@@ -53,8 +56,9 @@ export function isReadOnly({ name, persistentVolumeClaim }: PodVolume, spec: Par
 }
 
 /**
- * decant opens its source read-only. The command line shows that, which a label would not: labels get copied to other pods.
- * An admission webhook may have put a wrapper before the command.
+ * Whether the container runs decant with this device as its source, which decant opens read-only. The command line is
+ * checked rather than a label, because labels get copied to other pods. The command need not be the first word, since
+ * an admission webhook may have put a wrapper before it.
  */
 function readsAsSource({ command = [], args = [] }: Container, devicePath: string): boolean {
   const words = [...command, ...args];
@@ -65,7 +69,7 @@ export function isWorker(pod: Pod): boolean {
   return pod.metadata.labels?.[LABELS.workerRole] === IMPORTER;
 }
 
-/** For the sender or receiver of a clone: the UID of its target, according to a label that anybody can set. */
+/** For a clone's sender or receiver pod: the UID of the target PVC. It comes from a label, which anybody can set. */
 export function copyTargetUid({ metadata: { labels } }: Pod): string | undefined {
   const role = labels?.[LABELS.workerRole];
   return role === POD_ROLES.sender || role === POD_ROLES.receiver ? labels?.[LABELS.ownedByUid] : undefined;

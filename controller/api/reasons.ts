@@ -3,7 +3,7 @@
  */
 
 export const REASONS = [
-  // Reasons of the worker.
+  // Reasons that concern the worker pod.
   "Pod is running",
   "Completed",
   "CloneStopped",
@@ -21,7 +21,7 @@ export const REASONS = [
   "UploadTargetInUse",
   "WaitingForTurn",
   "WaitingForDeletion",
-  // Reasons of the PVC.
+  // Reasons that concern the PVC.
   "Bound",
   "NotFound",
   "Pending",
@@ -40,7 +40,7 @@ export const REASONS = [
   "ErrClaimLost",
   "ErrClaimNotFilled",
   "ErrHandingOver",
-  // Reasons of a clone.
+  // Reasons that concern a clone.
   "CloneWithoutSource",
   "ImportPVCNotReady",
   "SnapshotNotReady",
@@ -55,7 +55,7 @@ type ExternalReason = string & { readonly isExternal: true };
 
 export type Reason = (typeof REASONS)[number] | ExternalReason;
 
-/** For the reason of a kubelet, scheduler or provisioner, which is shown unchanged. */
+/** Accepts a reason from a kubelet, scheduler or provisioner as a Reason, so that it can be shown unchanged. */
 export function externalReason(reason: string): Reason {
   return reason as ExternalReason;
 }

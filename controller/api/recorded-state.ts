@@ -15,8 +15,9 @@ export const RECORDED_STATE = [
 ] as const;
 
 /**
- * A record has no UID if it was created with its PVC, or by an earlier release. It then counts only next to the annotation that
- * names its DataVolume, which KubeVirt's restore strips.
+ * Whether the recorded state was written for this PVC, rather than copied from another. State that was created together
+ * with its PVC, or by an earlier release, has no UID. It is then trusted only if the PVC has the createdForDataVolume
+ * annotation, which KubeVirt's restore strips.
  */
 export function ownsRecordedState(claim: Claim): boolean {
   const annotations = annotationsOf(claim);

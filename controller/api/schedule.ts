@@ -37,7 +37,7 @@ export function nextRun(schedule: string, after: Date): Date | { readonly invali
   const seconds = intervalSeconds(pattern);
   if (seconds !== undefined) return new Date(after.getTime() + seconds * 1000);
   try {
-    // The library would read `?` as the current time, and accepts `5/15` only when told to.
+    // croner would read `?` as the current time, and accepts `5/15` only with sloppyRanges.
     const cron = new Cron(expandRanges(pattern).replaceAll("?", "*"), { timezone, sloppyRanges: true });
     return cron.nextRun(after) ?? NEVER;
   } catch (error) {
@@ -53,11 +53,14 @@ function intervalSeconds(pattern: string): number | undefined {
     seconds += Number(count) * (UNIT_SECONDS[unit] ?? MICROSECOND);
   }
   if (isInterval === undefined || seconds > MAX_INTERVAL_SECONDS) return undefined;
-  // In binary fractions, 4.1 minutes are slightly less than 246 seconds.
+  // Round before the floor: in floating point, 4.1 minutes are slightly less than 246 seconds.
   return sign === "-" ? 1 : Math.max(1, Math.floor(Number(seconds.toFixed(9))));
 }
 
-/** Turns robfig's ranges into lists, since croner refuses some, such as a step beyond its field. The rest is left to croner. */
+/**
+ * Expands ranges into lists of values, since croner refuses some ranges that robfig/cron accepts, such as a step larger
+ * than its field. A field that cannot be expanded is passed to croner unchanged.
+ */
 function expandRanges(pattern: string): string {
   const texts = pattern.trim().split(/\s+/);
   if (texts.length !== FIELDS.length) return pattern;
@@ -80,11 +83,11 @@ function expandField(text: string, { min, max, names = [] }: Field): string | un
     isAny ||= from === undefined && step === 1;
     for (let value = first; value <= last; value += step) values.add(value);
   }
-  // A full list is not the same: if neither day field is `*`, either may match.
+  // Keep `*` rather than listing all values: if neither day field is `*`, cron runs when either of them matches.
   return isAny ? "*" : [...values].join() || undefined;
 }
 
-/** croner's message, except where that describes its own dialect or internals. */
+/** Returns croner's error message, reworded where it would describe croner's own dialect or internals. */
 function explainError(message: string, pattern: string, timezone: string): string {
   if (!message.startsWith("CronPattern: ")) return `unknown time zone ${timezone}`;
   if (pattern.startsWith("@"))

@@ -5,7 +5,7 @@ export function formatTime(time: Date): string {
   return time.toISOString().replace(/\.\d+Z$/, "Z");
 }
 
-/** 0 for an object without a creation time. */
+/** The time since the object was created; 0 if it has no creation time. */
 export function ageMs({ metadata: { creationTimestamp } }: KubeObject, now: Date): number {
   const created = Date.parse(creationTimestamp ?? "");
   return Number.isNaN(created) ? 0 : now.getTime() - created;

@@ -1,6 +1,4 @@
-/**
- * The release's version, which only package.json states.
- */
+/** The release's version. package.json is the only place that states it. */
 import manifest from "../../package.json" with { type: "json" };
 
 export const VERSION: string = manifest.version;

@@ -1,6 +1,4 @@
-/**
- * The annotations that a user can edit on a DataVolume, and that reach its worker as variables.
- */
+/** The annotations that a user can edit on a DataVolume, and that reach its worker as environment variables. */
 import { MAX_OVERLAY_LIST_LENGTH } from "../../importer/contract/overlay-list.ts";
 import type { SettingName } from "../../importer/contract/settings.ts";
 import type { ANNOTATIONS, Operation } from "./names.ts";
@@ -10,7 +8,10 @@ interface WorkerAnnotation {
   readonly key: keyof typeof ANNOTATIONS;
   readonly variable: SettingName;
   readonly operations: readonly Operation[];
-  /** If so, an edit replaces any worker and drops its result. Otherwise it replaces only one that fails. */
+  /**
+   * If true, editing the annotation replaces the worker and drops its result. If false, an edit replaces the worker
+   * only while it is failing.
+   */
   readonly affectsDisk: boolean;
   /** In bytes. A longer value is cut. */
   readonly maxLength: number;
@@ -33,7 +34,8 @@ const ROWS = [
     affectsDisk: true,
     maxLength: PATH_MAX,
   },
-  // A list that was cut must still be too long for the worker, which would otherwise restore an older state.
+  // The limit is twice the worker's, so that the worker refuses a truncated list. With the last overlays missing, it
+  // would restore an older state of the disk.
   {
     key: "overlays",
     variable: "DECANT_OVERLAYS",
@@ -52,7 +54,7 @@ const ROWS = [
 
 type Key = (typeof ROWS)[number]["key"];
 
-/** The values of these annotations. */
+/** The values of the annotations in WORKER_ANNOTATIONS, by key. */
 export type Overrides = { readonly [key in Key]?: string | undefined };
 
 export const WORKER_ANNOTATIONS: readonly (WorkerAnnotation & { readonly key: Key })[] = ROWS;
