@@ -11,14 +11,14 @@ export interface InstalledParts {
   readonly tokenApi: ApiService | undefined;
 }
 
-/** Each list has a sentence for each part that it applies to. All are empty in a healthy installation. */
+/** Each list has one sentence for each affected Deployment or APIService. All are empty in a healthy installation. */
 export interface InstallationHealth {
-  /** Parts that should serve, and do not. */
+  /** The parts that should be serving requests, and are not. */
   readonly outages: readonly string[];
   readonly rollouts: readonly string[];
   /** What is missing or broken, unless a rollout explains it. */
   readonly faults: readonly string[];
-  /** No pod of an earlier release is left. */
+  /** True if no rollout is running or stuck, so no pod of an earlier release is left. */
   readonly isRolledOut: boolean;
 }
 
@@ -55,7 +55,7 @@ export function healthOf({ controller, proxy, tokenApi }: InstalledParts): Insta
   return { outages, rollouts, faults, isRolledOut: rollouts.length === 0 && !isStuck };
 }
 
-/** A pod that fails after a rollout does not reopen it. */
+/** The state of a Deployment's rollout. A finished rollout stays "done" even if a pod fails later. */
 function rolloutOf({ metadata, status }: Deployment): "running" | "stuck" | "done" {
   if ((status?.observedGeneration ?? 0) < (metadata.generation ?? 0)) return "running";
   const progressing = status?.conditions?.find(({ type }) => type === "Progressing");

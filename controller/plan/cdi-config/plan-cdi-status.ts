@@ -38,7 +38,7 @@ export function planCdiStatus(cdi: Cdi, health: InstallationHealth, now: Date): 
   return list.actions;
 }
 
-/** The phases of CDI's operator. */
+/** Maps the installation's health to the phase that CDI's operator would report. */
 function phaseOf({ outages, rollouts, isRolledOut }: InstallationHealth, observedVersion: string | undefined): string {
   if (rollouts.length === 0) return outages.length === 0 && isRolledOut ? "Deployed" : "Error";
   return observedVersion === undefined || observedVersion === VERSION ? "Deploying" : "Upgrading";

@@ -1,6 +1,6 @@
 /**
- * KubeVirt reads CDIConfig only if there is exactly one CDI object. So an empty one stands in while there is no other; being
- * empty, it overrides nothing in CDIConfig.
+ * KubeVirt reads CDIConfig only if there is exactly one CDI object. So the controller keeps a placeholder while the
+ * cluster has no other CDI object. The placeholder is empty, so it overrides nothing in CDIConfig.
  */
 import type { Action } from "../../api/action.ts";
 import type { Cdi } from "../../api/cdi.ts";
@@ -25,7 +25,7 @@ export function planCdi(cdis: readonly Cdi[]): readonly Action[] {
   return list.actions;
 }
 
-/** True for the empty CDI object that we created. Once edited, it is the administrator's. */
+/** True for the empty CDI object that we created. Once its spec is edited, it counts as the administrator's object. */
 export function isPlaceholder({ metadata, spec }: Cdi): boolean {
   return metadata.name === PLACEHOLDER && Object.keys(spec).length === 0;
 }

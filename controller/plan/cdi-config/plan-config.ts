@@ -31,7 +31,7 @@ export interface ObservedConfig extends Pick<ClusterFacts, "config" | "cdi" | "s
 /** What clients need to reach the upload proxy. */
 export interface Installation {
   readonly namespace: string;
-  /** PEM. */
+  /** The CA certificates, in PEM format. */
   readonly caBundle: string;
   readonly proxyUrl: string | undefined;
 }
@@ -64,8 +64,9 @@ export function planConfig(observed: ObservedConfig): readonly Action[] {
 }
 
 /**
- * An operator marks its CDI object as authoritative with an annotation; a hand-made one is authoritative by its content.
- * @returns undefined if the object is not authoritative
+ * The CDIConfig spec that a CDI object dictates. The object does so if it has `spec.config`, or if an operator has
+ * marked it with the configAuthority annotation.
+ * @returns undefined if the CDI object leaves CDIConfig alone
  */
 function authoritativeConfig(cdi: Cdi): CdiConfigSpec | undefined {
   if (isTerminating(cdi)) return undefined;
@@ -103,7 +104,7 @@ function overridden(defaults: StringMap, requested: Readonly<Record<string, unkn
   return Object.fromEntries(Object.entries(defaults).map(([name, fallback]) => [name, given(name) ?? fallback]));
 }
 
-/** An entry for every class, so that readers need no rules. */
+/** Lists an overhead for every storage class, so that clients need not apply the fallback rules themselves. */
 function overheads({ filesystemOverhead }: CdiConfigSpec, names: readonly string[]): FilesystemOverhead {
   const global = validOverhead(filesystemOverhead?.global) ?? DEFAULT_OVERHEAD;
   const requested = filesystemOverhead?.storageClass ?? {};
@@ -118,7 +119,7 @@ function validOverhead(text: string | undefined): string | undefined {
   return text !== undefined && OVERHEAD_PATTERN.test(text) ? text : undefined;
 }
 
-/** Fields that are not computed here are left as they are. */
+/** The patch that brings the status to `wanted`. Status fields that this planner does not compute are left alone. */
 function statusPatch({ status = {} }: CdiConfig, wanted: ConfigStatus): Readonly<Record<string, unknown>> | undefined {
   const { filesystemOverhead, ...plain } = wanted;
   const changes = onlyChanges(status, {

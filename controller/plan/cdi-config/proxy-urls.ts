@@ -5,10 +5,16 @@ import net from "node:net";
 import type { Ingress, KubeObject, Route } from "../../api/kube.ts";
 import { UPLOAD_PROXY_SERVICE } from "../../api/names.ts";
 
-/** On the proxy's Service. The chart cannot write CDIConfig, which does not exist until the controller runs. */
+/**
+ * The Helm chart puts the URL in this annotation of the proxy's Service. It cannot write CDIConfig, which does not
+ * exist until the controller runs.
+ */
 const URL_ANNOTATION = "decant.dev/upload-proxy-url";
 
-/** An option, because clients that reach the proxy through the API server may not reach its load balancer. */
+/**
+ * The load balancer's address is published only with this annotation, because clients that reach the proxy through the
+ * API server may be unable to reach the load balancer.
+ */
 const PUBLISH_ANNOTATION = "decant.dev/publish-load-balancer";
 
 interface Service extends KubeObject {
@@ -24,7 +30,7 @@ export interface ProxyExposure {
   readonly routes: readonly Route[];
 }
 
-/** In order of preference. */
+/** The upload proxy's URLs, in order of preference. */
 export function proxyUrls({ service, ingresses, routes }: ProxyExposure): readonly string[] {
   const host = ingressHost(ingresses);
   return [
@@ -36,7 +42,7 @@ export function proxyUrls({ service, ingresses, routes }: ProxyExposure): readon
   ].filter((url): url is string => hostOf(url) !== undefined);
 }
 
-/** virtctl accepts a URL without a scheme. */
+/** The URL's host, or undefined if that is not valid. The scheme is optional, as it is for virtctl. */
 export function hostOf(url = ""): string | undefined {
   const host = URL.parse(url.includes("://") ? url : `https://${url}`)?.hostname.replaceAll(/^\[|\]$/g, "") ?? "";
   return net.isIP(host) !== 0 || /^[a-z0-9][a-z0-9.-]*$/.test(host) ? host : undefined;
@@ -55,7 +61,7 @@ function ingressHost(ingresses: readonly Ingress[]): string | undefined {
   return hosts.find((host) => host !== undefined && !host.includes("*"));
 }
 
-/** The host that a router has admitted. */
+/** The host of the upload proxy's Route, once an OpenShift router has admitted it. */
 function routeHost(routes: readonly Route[]): string | undefined {
   return routes
     .filter(({ spec }) => spec?.to?.name === UPLOAD_PROXY_SERVICE)

@@ -1,13 +1,11 @@
-/**
- * Collects a plan's actions, with at most one patch per object and none that changes nothing.
- */
+/** Collects a plan's actions. It merges an object's patches where it can, and drops patches that change nothing. */
 import { keyOf } from "../../api/action.ts";
 import type { Action, ObjectKey } from "../../api/action.ts";
 import type { KubeObject, Secret } from "../../api/kube.ts";
 import { applyPatch, joinPatches, onlyChanges } from "../../api/merge-patch.ts";
 import type { MergePatch } from "../../api/merge-patch.ts";
 
-/** Changes to the annotations or labels of an object; undefined removes. */
+/** Changes to the annotations or labels of an object. A value of undefined removes its key. */
 export type MapChange = Readonly<Record<string, string | undefined>>;
 
 export const DATA_KINDS: readonly string[] = ["PersistentVolumeClaim", "VolumeSnapshot", "DataVolume"];
@@ -41,7 +39,7 @@ export class ActionList {
     this.changed(object, undefined);
   }
 
-  /** The object as the actions so far leave it, if a subclass tracks it. */
+  /** The object with the actions so far applied. This base class tracks nothing, and returns the object unchanged. */
   protected current(object: KubeObject): KubeObject {
     return object;
   }
@@ -58,11 +56,11 @@ export class ActionList {
   }
 
   /**
-   * Any other change. An equal patch makes no action: every leaf is compared with the object.
-   * @param checked with the object's resourceVersion as a precondition; never merged with other patches
+   * Adds a merge patch, without the values that the object already has. If none is left, no action is added.
+   * @param checked makes the object's resourceVersion a precondition; such a patch is never merged with others
    */
   patch(object: KubeObject, patch: MergePatch, { status = false, checked = false } = {}): void {
-    // A step may still hold the object as it was before an earlier change.
+    // The caller's copy of the object may predate an earlier change in this plan.
     const current = this.current(object);
     const changes = onlyChanges(current, patch);
     if (changes === undefined) return;
@@ -99,7 +97,10 @@ export class ActionList {
     this.patch(object, { metadata: { [map]: patch } });
   }
 
-  /** The last action on this object, if it is an unchecked patch of the same part of it. */
+  /**
+   * The index of the patch that a new one can be merged into, or -1. That must be the last action on the object, have
+   * no resourceVersion precondition, and be for the same subresource.
+   */
   #mergeableWith(key: ObjectKey, status: boolean): number {
     const same = (action: Action): boolean =>
       (action.do === "patch" || action.do === "delete") && sameKey(action.object, key);

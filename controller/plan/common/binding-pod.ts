@@ -1,6 +1,6 @@
 /**
- * A restored PVC of a class that waits for a consumer stays unbound until a pod names it. A cron or clone that needs its disk
- * creates such a pod, and the PVC's own plan removes that.
+ * A restored PVC in a WaitForFirstConsumer class stays unbound until a pod uses it. A DataImportCron or clone that
+ * needs the PVC's disk therefore creates such a pod. The PVC's own plan deletes the pod afterwards.
  */
 import { storageSource } from "../../api/clone-source.ts";
 import type { Blocker } from "../../api/clone-source.ts";
@@ -24,13 +24,16 @@ interface Observed {
   readonly rejected: Rejection | undefined;
 }
 
-/** Velero's data mover makes the PVC select the volume that it fills. */
+/** Velero's data mover puts this label in a PVC's selector, so that the PVC binds the volume that the mover fills. */
 const DATA_MOVER_LABEL = "velero.io/dynamic-pv-restore";
 
-/** The pod's changes requeue only its PVC. */
+/** A change of the pod requeues only its PVC, so the cron or clone that waits for it has to poll. */
 const RETRY_MS = 30_000;
 
-/** Creates the pod if the PVC needs one. @returns why the PVC is not bound yet */
+/**
+ * Creates a pod that gets the PVC bound, if the PVC needs one.
+ * @returns why the PVC is not bound yet
+ */
 export function bindRestoredClaim(list: ActionList, claim: Claim, observed: Observed): Blocker | undefined {
   const { lookup, cluster } = observed;
   if (!needsConsumer(claim, observed)) return undefined;
@@ -39,13 +42,13 @@ export function bindRestoredClaim(list: ActionList, claim: Claim, observed: Obse
   if (pod !== undefined) {
     const unstarted = podBlocker(list, pod, observed);
     const blocker = claimBlocker(claim, cluster) ?? unstarted;
-    // The scheduler is waiting for the provisioner.
+    // A pod that is merely Pending means that the scheduler is waiting for the provisioner.
     const message = `PVC ${claim.metadata.namespace}/${claim.metadata.name} has no volume yet: see its events`;
     return blocker?.reason === "Pending" ? { reason: "ImportPVCNotReady", message } : blocker;
   }
-  // A VM that is about to start chooses the node.
+  // Another pod, such as a starting VM's, already uses the PVC and should decide the node.
   if (lookup.podsUsing(claim).length > 0) return undefined;
-  // Only one rejection is remembered, so a second would end the first one's backoff.
+  // Only one rejection is remembered. If this pod were rejected too, the other object's backoff would end.
   const mayCreate = observed.rejected === undefined || observed.rejected.name === podName(claim);
   return mayCreate ? createHelper(list, bindingPod(claim, cluster), observed) : undefined;
 }
@@ -56,7 +59,7 @@ export function removeBindingPod(list: ActionList, claim: Claim, lookup: Lookup)
   if (claim.status?.phase !== "Pending" || isTerminating(claim) || hasEnded(pod)) list.delete(pod);
 }
 
-/** True only if the volume comes with its data, from a snapshot or Velero's data mover. */
+/** Whether the PVC waits for a first consumer, and will get its data from a snapshot or Velero's data mover. */
 function needsConsumer(claim: Claim, { lookup, cluster }: Observed): boolean {
   const { spec, status } = claim;
   if (status?.phase !== "Pending" || spec.volumeName || isTerminating(claim)) return false;
@@ -66,7 +69,7 @@ function needsConsumer(claim: Claim, { lookup, cluster }: Observed): boolean {
   return bringsData && waits && diskState(claim, lookup) !== "unfinished";
 }
 
-/** The scheduler binds a pod's volumes whether or not a container mounts them. */
+/** The pod lists the PVC without mounting it, which is enough for the scheduler to bind it. */
 function bindingPod(claim: Claim, cluster: ClusterFacts): Pod {
   const { namespace = "", name: claimName } = claim.metadata;
   const metadata = { namespace, name: podName(claim), ownerReferences: [controllerReference(claim)] };

@@ -1,6 +1,4 @@
-/**
- * What a PVC asks of us, and whether it holds its disk yet.
- */
+/** Which operation a PVC requests (import, upload or clone), and whether it holds its disk yet. */
 import type { DataVolume } from "../../api/cdi.ts";
 import { recordedSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
@@ -12,7 +10,7 @@ import { controllerOf, isControlledBy } from "../../api/ownership.ts";
 import { findCondition } from "./condition-times.ts";
 import { hasStagesLeft } from "./import-annotations.ts";
 
-/** The operation that a target PVC asks for; undefined if it is not ours to fill. */
+/** The operation that a target PVC asks for; undefined if decant is not meant to fill this PVC. */
 export function operationOf(target: Claim | undefined): Operation | undefined {
   const reference = target?.spec.dataSourceRef;
   if (reference !== undefined) {
@@ -32,21 +30,21 @@ export function isFilled(claim: Claim): boolean {
   return annotations[ANNOTATIONS.podPhase] === "Succeeded" && !hasStagesLeft(annotations);
 }
 
-/** CDI leaves only these annotations on some finished clones. */
+/** True for a finished clone. On some clones that CDI finished, these annotations are the only evidence. */
 export function isCloned(target: Claim | undefined): boolean {
   const annotations = annotationsOf(target);
   return annotations[ANNOTATIONS.clonePhase] === "Succeeded" || annotations[ANNOTATIONS.cloneOf] === "true";
 }
 
-/** `unknown`: it was never ours to fill, so only its user knows. */
+/** `unknown` means that decant was never asked to fill the PVC, so it cannot tell what the PVC holds. */
 export type DiskState = "finished" | "unfinished" | "unknown";
 
 /** The type of the PVC condition that records a finished disk. */
 export const FINISHED_CONDITION = "decant.dev/Populated";
 
 /**
- * Whether a PVC holds a finished disk. Annotations can only add to what the statuses say, because backup tools and users remove
- * them and put old ones back.
+ * Whether a PVC holds a finished disk. If the status of the PVC or its DataVolume says so, annotations cannot overrule
+ * that, because backup tools and users remove annotations and put old ones back.
  */
 export function diskState(claim: Claim, lookup: Lookup): DiskState {
   if (hasFinishedCondition(claim) || hasOwnerSucceeded(claim, lookup)) return "finished";
@@ -58,17 +56,21 @@ export function annotatedState(claim: Claim): DiskState {
   const has = (name: string): boolean => annotationsOf(claim)[name] !== undefined;
   if (has(ANNOTATIONS.populatedFor) || isCloned(claim) || (isFilled(claim) && !awaitsHandover(claim)))
     return "finished";
-  // A copy that was restored from a snapshot, or has lost its record, is not ours to fill, but may hold half a disk.
+  // A copy of one of our PVCs may no longer request an operation: it was restored from a snapshot, or has lost its
+  // recorded state. It may still hold half a disk, so it counts as unfinished.
   const { importSource, uploadTarget, cloneRequest, cloneSource, createdForDataVolume } = ANNOTATIONS;
   const wasOurs = has(createdForDataVolume) && [importSource, uploadTarget, cloneRequest, cloneSource].some(has);
   return operationOf(claim) !== undefined || wasOurs ? "unfinished" : "unknown";
 }
 
-/** True for an unbound target that only mirrors its prime, which may still be lost. A restored one has no prime. */
+/**
+ * True for an unbound target whose annotations only mirror those of its prime, which could still be lost with the disk.
+ * A target restored from a backup has the annotation, but no prime.
+ */
 function awaitsHandover(claim: Claim): boolean {
   const { [ANNOTATIONS.prime]: prime, [ANNOTATIONS.createdForDataVolume]: madeFor } = annotationsOf(claim);
   const isOriginal = madeFor === undefined || madeFor === controllerOf(claim)?.uid;
-  // A clone is marked once more when its handover is done.
+  // A restored clone counts too: if its handover had finished, it would have been marked as cloned.
   return (
     prime !== undefined &&
     (isOriginal || operationOf(claim) === "clone") &&
@@ -85,12 +87,15 @@ function hasOwnerSucceeded(claim: Claim, lookup: Lookup): boolean {
   const { status, metadata } = ownerOf(claim, lookup) ?? {};
   if (status?.phase !== "Succeeded" || claim.status?.phase !== "Bound") return false;
   if (annotationsOf(claim)[ANNOTATIONS.createdForDataVolume] !== metadata?.uid) return true;
-  // A DataVolume creates its PVC again, and a success from before that is the earlier PVC's.
+  // A DataVolume recreates a deleted PVC. A success that is older than this PVC belongs to the earlier PVC.
   const readySince = Date.parse(findCondition(status.conditions, "Ready")?.lastTransitionTime ?? "");
   return !(readySince < Date.parse(claim.metadata.creationTimestamp ?? ""));
 }
 
-/** Whether a PVC may be cloned. Its own DataVolume checks more, such as which volume it is bound to. */
+/**
+ * Whether a PVC is ready to be cloned. If it has a DataVolume, that must have succeeded, which takes further checks,
+ * such as which volume the PVC is bound to.
+ */
 export function isPopulated(claim: Claim, lookup: Lookup): boolean {
   const owner = ownerOf(claim, lookup);
   return diskState(claim, lookup) !== "unfinished" && (owner === undefined || owner.status?.phase === "Succeeded");
@@ -102,7 +107,7 @@ export function ownerOf(claim: Claim, lookup: Lookup): DataVolume | undefined {
   return dataVolume !== undefined && isControlledBy(claim, dataVolume) ? dataVolume : undefined;
 }
 
-/** Why a PVC without a DataVolume is not being filled, if it says so. */
+/** Why a PVC without a DataVolume is not being filled, according to its annotations. */
 export function claimProblem(claim: Claim | undefined): string | undefined {
   const annotations = annotationsOf(claim);
   const hasEnded = (annotations[ANNOTATIONS.terminal] ?? annotations[ANNOTATIONS.importFatalError]) !== undefined;

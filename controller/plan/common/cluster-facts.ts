@@ -15,26 +15,32 @@ export interface ClusterFacts {
   /** The oldest CDI object, other than our placeholder. */
   readonly cdi: Cdi | undefined;
   readonly settings: ControllerSettings;
-  /** The work queue is so deep that short-lived states are not written. */
+  /** True while the work queue is so long that short-lived states are not worth writing. */
   readonly isQueueDeep: boolean;
   /** CA certificates of the import proxy; undefined if CDIConfig names none. */
   readonly proxyCertificates?: FoundCertificates | undefined;
   readonly workers: WorkerCounts;
-  /** Running clones of the copy strategy. */
+  /** Counts of the running clones that use the copy strategy. */
   readonly copies: CopyCounts;
-  /** The newest warning event of a Pending object, once it is known. Asking has it looked up, and the plan repeated. */
+  /**
+   * The newest warning event of a Pending PVC or pod, if it is known yet. A call also schedules a lookup of the
+   * object's events, after which the plan runs again.
+   */
   readonly warningOf?: (object: Claim | Pod) => { readonly reason: string; readonly message: string } | undefined;
 }
 
 /** A turn is one slot under --max-imports or --max-clones. */
 export interface TurnCounts {
   readonly total: number;
-  /** True if the next turn belongs to another namespace, which waits and holds fewer turns. */
+  /**
+   * True if `namespace` must leave the next free slot to another waiting namespace, which holds fewer slots, or as many
+   * and has waited longer.
+   */
   readonly mustYield?: (namespace: string) => boolean;
 }
 
 export interface CopyCounts extends TurnCounts {
-  /** The senders in a namespace that have no receiver. */
+  /** The clone sender pods in a namespace that have no receiver pod. */
   readonly unpairedSenders?: (namespace: string) => readonly Pod[];
 }
 
@@ -52,18 +58,21 @@ export interface ControllerSettings {
   /** Image of worker pods, and how it is pulled. */
   readonly workerImage: string;
   readonly imagePullPolicy: string;
-  /** -v of worker pods. */
+  /** The log level that worker pods get as `-v`. */
   readonly verbosity: number;
-  /** 0: no limit. */
+  /** Limits on concurrent imports and clones; 0 means no limit. */
   readonly maxImports: number;
   readonly maxImportsPerNode: number;
   readonly maxClones: number;
-  /** The largest disk, in bytes, that is imported without a size. */
+  /** The largest disk, in bytes, that is imported if its DataVolume requests no size. */
   readonly maxMeasuredSize: number;
-  /** Importers exit with a failure on terminal errors too, and are restarted, as CDI's are. */
+  /**
+   * If true, importers exit with a failure even on errors that a retry cannot fix, so the kubelet restarts them, as it
+   * does CDI's.
+   */
   readonly restartsTerminalErrors?: boolean;
   /** Import and poll workers may use their node's cloud identity. */
   readonly allowsNodeIdentity?: boolean;
-  /** For app.kubernetes.io/part-of and /version, where an installer gives them. */
+  /** The labels app.kubernetes.io/part-of and app.kubernetes.io/version, if the installer has supplied them. */
   readonly recommendedLabels: Readonly<Record<string, string>>;
 }

@@ -12,13 +12,16 @@ export function findCondition(conditions: readonly Condition[] | undefined, type
   return conditions?.find((one) => one.type === type);
 }
 
-/** Compares all but the times. An empty string equals an absent one. */
+/** Compares two conditions' status, reason and message. An empty string equals an absent one. */
 export function isSameState(a: ConditionState | undefined, b: ConditionState | undefined): boolean {
   const same = (key: "reason" | "message"): boolean => (a?.[key] ?? "") === (b?.[key] ?? "");
   return a?.status === b?.status && same("reason") && same("message");
 }
 
-/** @param before the object's conditions, of all types */
+/**
+ * Adds the heartbeat and transition times to a condition.
+ * @param before the object's stored conditions, of all types
+ */
 export function withTimes(found: ConditionState, before: readonly Condition[] | undefined, now: Date): Condition {
   const last = findCondition(before, found.type);
   if (last !== undefined && isSameState(last, found)) return last;
@@ -29,8 +32,9 @@ export function withTimes(found: ConditionState, before: readonly Condition[] | 
 }
 
 /**
- * Returns the whole list, since a merge patch replaces lists. Conditions of other types are kept.
- * @param before as for withTimes
+ * Merges `own` into an object's conditions, and keeps those of other types. It returns the whole list, since a merge
+ * patch replaces lists.
+ * @param before the object's stored conditions, of all types
  */
 export function conditionsWith(
   own: readonly ConditionState[],

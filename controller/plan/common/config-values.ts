@@ -13,7 +13,7 @@ export const DEFAULT_RESOURCES = {
   requests: { cpu: "100m", memory: "60M" },
 } as const satisfies Resources;
 
-/** As the CRD validates it: a fraction with at most three decimals. */
+/** A filesystem overhead as the CRD validates it: a fraction from 0 to 1 with at most three decimals. */
 export const OVERHEAD_PATTERN = /^(?:0(?:\.\d{1,3})?|1)$/;
 
 /**

@@ -1,7 +1,7 @@
 /**
- * The only way in which a planner deletes a PVC, snapshot or DataVolume. It takes positive evidence: the object is ours, it has
- * failed or a policy retires it, and nothing names or reads it. That an object is not finished right now is no evidence, because
- * backups drop statuses and a snapshot's readyToUse can flap.
+ * The only way in which a planner deletes a PVC, snapshot or DataVolume. Deletion needs positive evidence: decant
+ * created the object, it has failed or a policy retires it, and nothing refers to it or reads it. Being unfinished
+ * right now is not enough, because backups drop statuses and a snapshot's readyToUse can flap.
  */
 import type { DataVolume, DataImportCron } from "../../api/cdi.ts";
 import { cloneTargetUid } from "../../api/clone-objects.ts";
@@ -18,24 +18,27 @@ import { diskState } from "./claim-state.ts";
 export type DataObject = Claim | Snapshot | DataVolume;
 
 export interface Evidence {
-  /** What the object was made for; `target`: it is a temporary object of some target PVC. */
+  /** The owner that the object must have been created for. `target` stands for any target PVC's temporary objects. */
   readonly madeFor: DataImportCron | DataVolume | "target";
   /**
-   * Only `retired` counts for an object that may have held a finished disk. A `replaced` one is created again under its name,
-   * so whatever only waits for it does not hold it.
+   * Why the object is deleted. An object that may have held a finished disk is deleted only if `retired`. A `replaced`
+   * object is created again under the same name, so only a scheduled pod delays its deletion.
    */
   readonly cause: "failed" | "replaced" | "retired";
-  /** Permitted, unfinished clones of it. */
+  /** The permitted, unfinished clones that read the object. They delay its deletion. */
   readonly clones?: readonly KubeObject[];
 }
 
-/** Polled, because nothing may requeue this key when the object's last user goes. */
+/** A delayed deletion is retried at this interval, because the end of the object's last user may trigger no plan. */
 const HELD_RETRY_MS = 30_000;
 
-/** The digest in the name of a cron's import. CDI keeps the dash in a source PVC's UID. */
+/** The digest at the end of the name of a cron's import. If the digest is a source PVC's UID, CDI keeps its dash. */
 const IMPORT_SUFFIX = /^-(?:[0-9a-f]{12}|[0-9a-f]{8}-[0-9a-f]{3})$/;
 
-/** @returns the objects that keep it from being deleted now */
+/**
+ * Deletes the object if the evidence allows it.
+ * @returns the users of the object that delay its deletion
+ */
 export function deleteData(
   list: ActionList,
   object: DataObject,
@@ -56,7 +59,10 @@ function isScheduledPod(object: KubeObject): boolean {
   return object.kind === "Pod" && (object as Pod).spec.nodeName !== undefined;
 }
 
-/** Labels and annotations get copied, so the object must also have the name or the owner that we would have given it. */
+/**
+ * Whether decant created the object for `owner`. Labels and annotations get copied, so the object must also have the
+ * name or the owner reference that decant would have given it.
+ */
 export function isMadeFor(object: DataObject, owner: Evidence["madeFor"]): boolean {
   const { name, labels } = object.metadata;
   if (owner === "target")
@@ -71,7 +77,10 @@ export function isMadeFor(object: DataObject, owner: Evidence["madeFor"]): boole
   return isNamed && labels?.[LABELS.dataImportCron] === owner.metadata.name;
 }
 
-/** Judges by marks that survive a backup. A snapshot has none, so only the PVC that it is being taken of shows that it is new. */
+/**
+ * Whether the object may hold, or have held, a finished disk, judged by marks that survive a backup. A snapshot has no
+ * such marks, so it counts as unfinished only while it is not ready and its source PVC still exists.
+ */
 export function mayHaveFinished(object: DataObject, lookup: Lookup): boolean {
   const { namespace, name } = asSource(object);
   if (object.kind === "VolumeSnapshot") {
@@ -87,7 +96,10 @@ export function mayHaveFinished(object: DataObject, lookup: Lookup): boolean {
   return diskState(object, lookup) !== "unfinished";
 }
 
-/** Only its own namespace counts, since any tenant can name an object. Our own pods stand for imports and clones, not for users. */
+/**
+ * The pods and other objects that use `object`. Only those in its namespace count, since any tenant can refer to it
+ * from elsewhere. decant's own pods do not count, because they only serve imports and clones.
+ */
 function usersOf(object: DataObject, lookup: Lookup): readonly KubeObject[] {
   const source = asSource(object);
   const claim = source.kind === "pvc" ? lookup.get("PersistentVolumeClaim", source.namespace, source.name) : undefined;

@@ -1,6 +1,4 @@
-/**
- * The firmware hint follows a disk to its clones and snapshots.
- */
+/** The firmware annotation of a PVC or snapshot, to be copied to its clones and snapshots. */
 import { knownFirmware } from "../../../importer/contract/termination.ts";
 import type { KubeObject, StringMap } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";

@@ -1,6 +1,4 @@
-/**
- * Creates pods, PVCs and snapshots that serve a clone or a cron for a short time, and says what holds them up.
- */
+/** Creates the short-lived pods, PVCs and snapshots that a clone or a cron needs, and reports why they are stuck. */
 import type { Blocker } from "../../api/clone-source.ts";
 import type { Claim, KubeObject, Pod } from "../../api/kube.ts";
 import { externalReason } from "../../api/reasons.ts";
@@ -13,10 +11,13 @@ import { schedulerMessage } from "./pod/running-state.ts";
 import { NEEDS_TEMPORARY_CLAIM, rejectedCreate, rejectionReason, rejectionText } from "./rejection.ts";
 import type { Rejection } from "./rejection.ts";
 
-/** A pod that has not started by then is reported. */
+/** A pod that has not started within this time is reported as stuck. */
 const SLOW_START_MS = 30_000;
 
-/** @returns why the API server has just refused the object, if it has */
+/**
+ * Creates the object, unless the API server has just rejected it.
+ * @returns the rejection in that case
+ */
 export function createHelper(
   list: ActionList,
   object: KubeObject,
@@ -40,7 +41,9 @@ export function createHelper(
   };
 }
 
-/** Why a pod other than the worker makes no progress. It is replaced if it fails with outdated settings. */
+/**
+ * Why a helper pod makes no progress. Also deletes the pod if it is failing and the cluster's settings have changed.
+ */
 export function podBlocker(
   list: ActionList,
   pod: Pod,
@@ -63,7 +66,7 @@ export function podBlocker(
   };
 }
 
-/** The provisioner's warning about a PVC other than the one to fill, if it is Pending. */
+/** The provisioner's warning about a Pending helper PVC, if there is one. */
 export function claimBlocker(claim: Claim, cluster: ClusterFacts): Blocker | undefined {
   const { namespace, name } = claim.metadata;
   const warning = cluster.warningOf?.(claim);

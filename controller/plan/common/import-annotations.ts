@@ -1,15 +1,15 @@
 /**
- * Encodes an import request as annotations of the PVC to fill, from which the worker pod is built. That is the
- * prime, or the target if it is filled in place.
+ * Encodes an import request as annotations, from which the worker pod is built. They go on the PVC to fill: the prime,
+ * or the target if it is filled in place.
  */
 import type { Checkpoint, ContentType, ImportSource } from "../../api/cdi.ts";
 import type { StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 
 export interface ImportRequest {
-  /** Undefined, or without a member that is known: nothing can be imported. */
+  /** If this is undefined or names no known kind of source, nothing can be imported. */
   readonly source: ImportSource | undefined;
-  /** Undefined: a disk. */
+  /** Undefined means `kubevirt`: a disk image. */
   readonly contentType: ContentType | undefined;
   readonly preallocation: boolean;
   readonly checkpoints?: readonly Checkpoint[] | undefined;
@@ -19,7 +19,7 @@ export interface ImportRequest {
 /** Empty values are dropped. */
 type OptionalAnnotations = Readonly<Record<string, string | undefined>>;
 
-/** @returns undefined where the source has no member that can be imported */
+/** @returns undefined if the request names no source that can be imported */
 export function importAnnotations(request: ImportRequest): StringMap | undefined {
   const ofSource = request.source === undefined ? undefined : sourceAnnotations(request.source);
   if (ofSource === undefined) return undefined;
@@ -95,7 +95,7 @@ function endpointAnnotations(kind: string, { url, secretRef, certConfigMap }: En
   };
 }
 
-/** The first stage of a multi-stage import. */
+/** Annotations for the first stage of a multi-stage import; none without checkpoints. */
 function checkpointAnnotations({ checkpoints = [], finalCheckpoint = false }: ImportRequest): OptionalAnnotations {
   const [first] = checkpoints;
   if (first === undefined) return {};

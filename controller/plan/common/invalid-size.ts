@@ -1,15 +1,16 @@
 /**
- * The API accepts every edit of a size, because deployment tools answer a refusal with a deletion. It checks these rules only on creation.
+ * The API accepts every edit of a DataVolume's size, because deployment tools react to a refused update by deleting the
+ * object. The size is validated only on creation, so the controller warns of an invalid edit.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import type { DataVolume } from "../../api/cdi.ts";
 
 export const SIZE_NOT_VALID = "SizeNotValid";
 
-/** A smaller request is refused; it usually lacks its suffix. */
+/** A smaller request is refused, since it usually is a number whose unit was forgotten. */
 export const SMALLEST_REQUEST = 1024 * 1024;
 
-/** Undefined if a new DataVolume with this spec would be accepted. */
+/** A warning about the spec's size; undefined if a new DataVolume with this spec would be accepted. */
 export function invalidSizeText({
   pvc,
   storage,
@@ -17,7 +18,7 @@ export function invalidSizeText({
   sourceRef,
   contentType,
 }: DataVolume["spec"]): string | undefined {
-  // A custom resource may hold a plain number.
+  // In a custom resource, the quantity may be a number instead of a string.
   const size = (pvc ?? storage)?.resources?.requests?.["storage"]?.toString();
   const isClone = (sourceRef ?? source?.pvc ?? source?.snapshot) !== undefined;
   const hasUrl = Boolean((source?.http ?? source?.s3 ?? source?.gcs ?? source?.registry)?.url);

@@ -1,6 +1,6 @@
 /**
- * Labels of the helper objects of an import: their manager, and their exclusion from backups. An installer's labels are added but
- * never override ours.
+ * Labels for the objects that the controller creates, which name it as their manager. An installer's labels are added,
+ * but cannot override the controller's.
  */
 import type { StringMap } from "../../api/kube.ts";
 import { APP, COMPONENT, LABELS, MANAGED_BY } from "../../api/names.ts";

@@ -3,14 +3,14 @@
  */
 import type { Reason } from "../../api/reasons.ts";
 
-/** Over quota, forbidden or invalid: an immediate retry would fail too. */
+/** A write that was over quota, forbidden or invalid, so that an immediate retry would fail too. */
 export interface Rejection {
   readonly do: "create" | "patch" | "delete";
   readonly kind: string;
   readonly name: string;
-  /** `Forbidden`, `Invalid`. */
+  /** The reason in the API server's response, such as `Forbidden` or `Invalid`. */
   readonly reason: string;
-  /** In the API server's words. */
+  /** The API server's message, unchanged. */
   readonly message: string;
 }
 
@@ -25,12 +25,12 @@ export function rejectedCreate(
   return rejected?.do === "create" && rejected.kind === kind && rejected.name === name ? rejected : undefined;
 }
 
-/** The condition reason for a rejection. An exceeded quota has its own, whatever the kind of object. */
+/** The condition reason for a rejection: ErrExceededQuota for an exceeded quota of any kind, else `otherwise`. */
 export function rejectionReason({ message }: Rejection, otherwise: Reason): Reason {
   return message.includes(QUOTA_TEXT) ? "ErrExceededQuota" : otherwise;
 }
 
-/** The API server's message, and what a quota must allow beyond the obvious. */
+/** The API server's message. If a quota was exceeded, `needs` is appended to explain what else the quota must allow. */
 export function rejectionText({ message }: Rejection, needs: string): string {
   return message.includes(QUOTA_TEXT) ? `${message}. ${needs}` : message;
 }

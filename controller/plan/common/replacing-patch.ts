@@ -4,7 +4,7 @@
 import { isMap, onlyChanges } from "../../api/merge-patch.ts";
 import type { MergePatch } from "../../api/merge-patch.ts";
 
-/** @returns undefined where they are equal already */
+/** @returns undefined if the maps are already equal */
 export function replacingPatch(current: object | undefined, wanted: object): MergePatch | undefined {
   const [from, to] = [current ?? {}, wanted] as [MergePatch, MergePatch];
   const patch: Record<string, unknown> = {};

@@ -7,13 +7,13 @@ import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS, GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../../api/names.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 
-/** @param name undefined: the default class of Kubernetes; "": none */
+/** @param name undefined selects Kubernetes' default class; "" selects no class */
 export function findClass({ storageClasses }: ClusterFacts, name: string | undefined): StorageClass | undefined {
   if (name === undefined) return newestWith(storageClasses, ANNOTATIONS.defaultClass);
   return storageClasses.find(({ metadata }) => metadata.name === name);
 }
 
-/** For a `storage` spec without a class: the default for virtual machines, then that of Kubernetes. */
+/** The class for a `storage` spec that names none: KubeVirt's default class for a VM disk, else Kubernetes' default. */
 export function defaultClass(facts: ClusterFacts, contentType: ContentType): StorageClass | undefined {
   const forMachines =
     contentType === "kubevirt" ? newestWith(facts.storageClasses, ANNOTATIONS.defaultVirtClass) : undefined;
@@ -24,17 +24,20 @@ export function waitsForFirstConsumer(storageClass: StorageClass | undefined): b
   return storageClass?.volumeBindingMode === "WaitForFirstConsumer";
 }
 
-/** The feature gate HonorWaitForFirstConsumer. It is on while CDIConfig is missing, because a new one enables it. */
+/**
+ * Whether the feature gate HonorWaitForFirstConsumer is on. It counts as on while CDIConfig is missing, because a new
+ * CDIConfig enables it.
+ */
 export function honorsWaitForFirstConsumer({ config }: ClusterFacts): boolean {
   return config === undefined || config.spec.featureGates?.includes(GATE_HONOR_WAIT_FOR_FIRST_CONSUMER) === true;
 }
 
-/** Only presence counts, as in CDI: "", "true" and even "false" all request it. */
+/** Whether the PVC requests immediate binding. As in CDI, any value of the annotation does, even "" or "false". */
 export function bindsImmediately(claim: Claim): boolean {
   return annotationsOf(claim)[ANNOTATIONS.immediateBind] !== undefined;
 }
 
-/** The newest matching class; ties go to the first by name. */
+/** The newest class on which `annotation` is "true"; ties go to the first by name. */
 function newestWith(classes: readonly StorageClass[], annotation: string): StorageClass | undefined {
   const marked = classes.filter((one) => annotationsOf(one)[annotation] === "true");
   return marked.sort((a, b) => {
@@ -48,7 +51,7 @@ export function profileOf(className: string | undefined, { profiles }: ClusterFa
   return profiles.find(({ metadata }) => metadata.name === className);
 }
 
-/** The class that is named if it is the driver's, else the driver's default, else its first by name. */
+/** Chooses one of the driver's snapshot classes: `preferred`, else the default class, else the first by name. */
 export function chooseSnapshotClass(
   classes: readonly SnapshotClass[],
   driver: string | undefined,

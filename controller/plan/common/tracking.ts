@@ -1,7 +1,7 @@
 /**
- * The labels and annotations by which deployment tools recognise their objects. Nothing that we create inherits them: the tool would
- * take it for its own, and could prune it, or adopt it and then delete its owner. Marks that protect an object, such as
- * helm.sh/resource-policy, are inherited.
+ * The labels and annotations by which deployment tools recognise their objects. The objects that decant creates must
+ * not inherit them: the tool could prune such an object, or adopt it and then delete its owner. Marks that protect an
+ * object, such as helm.sh/resource-policy, are inherited.
  */
 import type { StringMap } from "../../api/kube.ts";
 import { annotationsOf, filterKeys } from "../../api/metadata.ts";
@@ -14,9 +14,9 @@ const prefixed = (prefix: string, ...names: string[]): string[] => names.map((na
 
 const TRACKING_BY_TOOL = {
   kubectl: [LABELS.applySet, LAST_APPLIED],
-  // Helm also needs the label app.kubernetes.io/managed-by, which users select by.
+  // Helm also checks the label app.kubernetes.io/managed-by. That label is kept, because users select by it.
   Helm: [ANNOTATIONS.helmRelease, ANNOTATIONS.helmNamespace],
-  // Its older method tracks by app.kubernetes.io/instance, which is also a user's own label.
+  // Argo CD's older method tracks by app.kubernetes.io/instance. That label is kept, because users set it too.
   "Argo CD": [ANNOTATIONS.argoTrackingId, "argocd.argoproj.io/installation-id"],
   Flux: ["kustomize", "helm"].flatMap((part) => prefixed(`${part}.toolkit.fluxcd.io`, "name", "namespace")),
   kapp: prefixed("kapp.k14s.io", "app", "association", "identity", "original", "original-diff-md5"),
@@ -32,12 +32,12 @@ export function withoutTracking(metadata: StringMap | undefined): StringMap {
 }
 
 /**
- * CDI and earlier releases copied the marks from a DataVolume to its PVC. A user may hand a PVC that has left its DataVolume to a
- * tool, so such a PVC only loses the marks that would get it pruned.
+ * Removes the tracking marks that CDI and earlier releases copied from a DataVolume to its PVC. A PVC that no
+ * DataVolume owns any more may really be managed by a tool, so it loses only the marks that would get it pruned.
  */
 export function dropInheritedTracking(list: ActionList, claim: Claim): void {
   const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.argoTrackingId]: id } = annotationsOf(claim);
-  // Argo CD's mark names the kind of its object.
+  // Argo CD's tracking ID contains the object's API group, so an ID with CDI's group was copied from a DataVolume.
   if (id?.includes(`:${GROUP}/`) === true) list.annotate(claim, { [ANNOTATIONS.argoTrackingId]: undefined });
   if (madeFor === undefined) return;
   const isOwned = controllerOf(claim)?.kind === "DataVolume";

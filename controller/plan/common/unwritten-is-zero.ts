@@ -1,6 +1,6 @@
 /**
- * Whether a class's volumes keep unwritten ranges zero, so that a worker may leave holes unwritten. Only cluster-scoped objects
- * declare it, since a wrong answer lets a deleted volume's data into a guest.
+ * Whether unwritten ranges of a class's volumes read as zeros, so that a worker may skip holes. Only cluster-scoped
+ * objects can declare this, since a wrong answer would expose a deleted volume's data to a guest.
  */
 import { parseGoBool } from "../../api/go-bool.ts";
 import type { Claim, StorageClass } from "../../api/kube.ts";
@@ -17,7 +17,7 @@ export function unwrittenIsZero(claim: Claim, facts: ClusterFacts): boolean {
   return declarationOf(storageClass, facts) ?? isGuaranteedByDriver(storageClass);
 }
 
-/** The profile's annotation overrides the class's. A malformed value means false. */
+/** The value of the unwritten-is-zero annotation, from the StorageProfile or else the class. Malformed means false. */
 export function declarationOf(storageClass: StorageClass, facts: ClusterFacts): boolean | undefined {
   const profile = profileOf(storageClass.metadata.name, facts);
   const { unwrittenIsZero: name } = ANNOTATIONS;
@@ -25,7 +25,10 @@ export function declarationOf(storageClass: StorageClass, facts: ClusterFacts): 
   return value === undefined ? undefined : parseGoBool(value) === true;
 }
 
-/** Each replica of Longhorn's v1 engine is a chain of sparse files: pkg/replica/diff_disk.go in longhorn/longhorn-engine. */
+/**
+ * True for Longhorn's v1 engine, whose replicas are chains of sparse files, so unwritten ranges read as zeros. See
+ * pkg/replica/diff_disk.go in longhorn/longhorn-engine.
+ */
 function isGuaranteedByDriver({ provisioner, parameters }: StorageClass): boolean {
   return provisioner === "driver.longhorn.io" && (parameters?.["dataEngine"] ?? "v1") === "v1";
 }

@@ -22,15 +22,19 @@ export function removeFailed(list: ActionList, observed: ObservedCron, supersede
   }
 }
 
-/** Deletes imports of another template that never finished. The wanted one is created again once it is gone. */
+/**
+ * Deletes unfinished imports that were made from another template. If the cron still wants such an import, a later plan
+ * creates it again.
+ */
 export function removeOutdated(list: ActionList, observed: ObservedCron, imports: readonly CronImport[]): void {
   for (const one of imports) if (differsFromTemplate(observed, one)) remove(list, observed, diskObjects(one), "failed");
 }
 
 /**
- * Retires finished imports beyond importsToKeep, and a PVC or snapshot whose import also exists in the wanted format.
- * @param kept the names of the newest import and of the one that the DataSource names
- * @returns a sentence about an import that something holds back, if there is one
+ * Deletes finished imports beyond importsToKeep, and the PVC or snapshot of an import that also exists in the wanted
+ * format.
+ * @param kept the names of the newest import and of the import that the DataSource points to
+ * @returns a sentence about an import that cannot be deleted because it is in use, if there is one
  */
 export function collectGarbage(
   list: ActionList,
@@ -50,7 +54,7 @@ export function collectGarbage(
     const isOutdated = garbageCollect !== "Never" && rank >= importsToKeep && !isKept(one);
     const replaced = ready[format] === undefined ? [] : format === "pvc" ? snapshots : diskObjects(one);
     const retired = isOutdated ? [...diskObjects(one), ...snapshots] : replaced;
-    // The cron's own DataSource is about to move.
+    // Do not report the cron's own DataSource as a user: it is about to point to the new source.
     const holder = remove(list, observed, retired, "retired").find((object) => !isManagedDataSource(object, observed));
     return holder === undefined
       ? []
@@ -59,7 +63,10 @@ export function collectGarbage(
   return notes.length > 1 ? `${notes[0]}, and ${notes.length - 1} more for others` : notes[0];
 }
 
-/** The objects to delete for an import's PVC. The garbage collector deletes one that its DataVolume controls. */
+/**
+ * The objects to delete in order to remove an import's PVC: the DataVolume, and the PVC itself if it has no controller.
+ * Otherwise the garbage collector deletes the PVC.
+ */
 function diskObjects({ dataVolume, claim }: CronImport): readonly DataObject[] {
   return [dataVolume, claim && controllerOf(claim) === undefined ? claim : undefined].filter(
     (object) => object !== undefined,

@@ -1,6 +1,7 @@
 /**
- * The imports of a DataImportCron. Each is the DataVolume, PVC and snapshot of one name, in any combination: a snapshot replaces
- * the other two, a restore brings them back one by one, and an orphaning delete leaves the PVC alone.
+ * The imports of a DataImportCron. An import consists of a DataVolume, a PVC and a snapshot of the same name, any of
+ * which may be missing: a snapshot replaces the other two, a restore brings them back one by one, and an orphaning
+ * delete leaves only the PVC.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import { asSource } from "../../api/clone-source.ts";
@@ -22,14 +23,14 @@ export interface CronImport {
   readonly dataVolume: DataVolume | undefined;
   readonly claim: Claim | undefined;
   readonly snapshot: Snapshot | undefined;
-  /** What can be cloned right now. */
+  /** The import's PVC and snapshot, each only if it can be cloned right now. */
   readonly ready: Readonly<Record<SourceFormat, CloneSource | undefined>>;
-  /** It has a PVC, which is known not to hold the disk. */
+  /** True if the import has a PVC that is known not to hold the whole disk. */
   readonly isUnfinished: boolean;
   readonly lastUse: string;
 }
 
-/** Most recently used first. */
+/** The cron's imports, most recently used first. */
 export function importsOf({ cron, labelled, lookup }: ObservedCron): readonly CronImport[] {
   const groups = Map.groupBy(
     labelled.filter((object) => isMadeFor(object, cron)),
@@ -67,12 +68,12 @@ export function objectsOf({ dataVolume, claim, snapshot }: CronImport): readonly
   return [dataVolume, claim, snapshot].filter((object) => object !== undefined);
 }
 
-/** What can be cloned of an import, in the wanted format if possible. */
+/** The import's PVC or snapshot that is ready to be cloned, in the wanted format if possible. */
 export function readySource({ ready }: CronImport, format: SourceFormat): CloneSource | undefined {
   return ready[format] ?? ready.pvc ?? ready.snapshot;
 }
 
-/** Why its DataVolume or PVC makes no progress, if it says so. */
+/** Why an import makes no progress, if its DataVolume or PVC reports a cause. */
 export function importProblem({ name, dataVolume, claim, isUnfinished }: CronImport): string | undefined {
   if (dataVolume === undefined) {
     if (isUnfinished && operationOf(claim) === undefined) {

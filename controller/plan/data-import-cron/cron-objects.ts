@@ -22,7 +22,7 @@ import { importProblem } from "./cron-imports.ts";
 import type { ObservedCron } from "./observed-cron.ts";
 import { selectionOf, templateHash } from "./selection.ts";
 
-/** The cron owns what it creates only with the retentionPolicy None. */
+/** Metadata for an object that the cron creates. The cron becomes its owner only with the retentionPolicy None. */
 export function cronMetadata({ cron, cluster }: ObservedCron, name: string, labels: StringMap = {}): ObjectMeta {
   const ownerReferences =
     cron.spec.retentionPolicy === "None" ? [{ ...controllerReference(cron), controller: false }] : undefined;
@@ -64,7 +64,7 @@ export function importDataVolume(observed: ObservedCron, name: string, digest: s
     [ANNOTATIONS.selection]: selectionOf(template),
     [ANNOTATIONS.lastUseTime]: formatTime(observed.now),
   };
-  // A new import is not a restore.
+  // Drop Velero's restore label, which would make the new import look restored.
   const { [LABELS.restoreName]: _, ...labels } = withoutTracking(template.metadata?.labels);
   return {
     apiVersion: API_VERSION,
@@ -87,7 +87,8 @@ export function differsFromTemplate(observed: ObservedCron, one: CronImport): bo
   if (dataVolume === undefined) return false;
   const { [ANNOTATIONS.requestHash]: hash, [ANNOTATIONS.desiredDigest]: digest = "" } = annotationsOf(dataVolume);
   if (hash !== undefined) return hash !== templateHash(observed);
-  // CDI and earlier releases left no hash. A difference may then be a webhook's work, so it counts only after a failure.
+  // Imports from CDI and earlier releases have no hash, so compare the specs. A mutating webhook may have caused a
+  // difference, so it counts only if the import has failed.
   const request = (object: DataVolume): string => fingerprint([object.spec, readOverrides(object)]);
   return importProblem(one) !== undefined && request(dataVolume) !== request(importDataVolume(observed, name, digest));
 }

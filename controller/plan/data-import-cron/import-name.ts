@@ -1,6 +1,6 @@
 /**
- * Names the import that a DataImportCron wants: one for each digest, and another if the default storage class has changed since, or if
- * an earlier cron has imported another disk from that digest.
+ * Names the import that a DataImportCron wants. Each digest has one name. It gets a different name if the default
+ * storage class has changed since its import, or if an earlier cron has imported another disk from the same digest.
  */
 import { createHash } from "node:crypto";
 import { annotationsOf } from "../../api/metadata.ts";
@@ -15,13 +15,13 @@ import { holdsOtherDisk, selectionOf } from "./selection.ts";
 
 const DIGEST = /^(?:sha256:[0-9a-f]{12,64}|uid:[0-9a-f-]{36})$/;
 
-/** Undefined if the digest is not valid. */
+/** Returns undefined if the digest is not valid. */
 export function importName(observed: ObservedCron, imports: readonly CronImport[], digest: string): string | undefined {
   if (!DIGEST.test(digest)) return undefined;
   const plain = nameOnClass(observed, imports, digest);
   const text = `${digest} ${selectionOf(observed.cron.spec.template)}`;
   const selected = nameOnClass(observed, imports, `sha256:${createHash("sha256").update(text).digest("hex")}`);
-  // An unfinished import of another template is deleted, which frees its name.
+  // Only a finished import occupies the name. An unfinished import of another template is deleted, which frees it.
   const isTaken = (one: CronImport): boolean =>
     one.name === plain &&
     holdsOtherDisk(observed, one) &&
@@ -35,13 +35,14 @@ function nameOnClass(observed: ObservedCron, imports: readonly CronImport[], dig
   const find = (name: string): CronImport | undefined => imports.find((one) => one.name === name);
   const hash = digest.replace(/^.*:/, "");
   const own = named(hash.replaceAll("-", ""));
-  // CDI keeps a UID's dash. Its finished import serves unless we have one too, so the choice never goes back and forth.
+  // CDI's name for the same import keeps the dash of a UID. Use CDI's finished import only if none has decant's name,
+  // so that the choice cannot alternate.
   const cdiImport = find(own) === undefined ? find(named(hash)) : undefined;
   const plain =
     cdiImport && objectsOf(cdiImport).some((object) => mayHaveFinished(object, observed.lookup)) ? cdiImport.name : own;
   if ((template.spec.pvc ?? template.spec.storage)?.storageClassName !== undefined) return plain;
 
-  // The old PVC keeps its name while it serves clones.
+  // An import on a new default class needs a new name, because the old PVC stays while it serves clones.
   const nameOn = (className: string): string =>
     named(createHash("sha256").update(`${digest} ${className}`).digest("hex"));
   const className = cronClass(observed);
@@ -55,7 +56,10 @@ function nameOnClass(observed: ObservedCron, imports: readonly CronImport[], dig
   return hasMoved ? nameOn(className) : plain;
 }
 
-/** True unless something shows another class. Of a snapshot that we did not annotate, only the driver is known. */
+/**
+ * Whether the import is in this storage class; true if unknown. For a snapshot without decant's annotation, only the
+ * drivers can be compared.
+ */
 function isOnClass({ claim, snapshot }: CronImport, className: string, { lookup, cluster }: ObservedCron): boolean {
   const known = claim?.spec.storageClassName ?? annotationsOf(snapshot)[ANNOTATIONS.storageClass];
   if (known !== undefined) return known === className;

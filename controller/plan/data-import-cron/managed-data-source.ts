@@ -1,5 +1,6 @@
 /**
- * Moves a DataImportCron's DataSource to its newest finished import, and passes the cron's labels on.
+ * Points a DataImportCron's DataSource at the newest finished import, and copies the cron's labels to the DataSource
+ * and that import.
  */
 import type { DataSource } from "../../api/cdi.ts";
 import { directSource } from "../../api/clone-source.ts";
@@ -16,8 +17,8 @@ import { cronMetadata } from "./cron-objects.ts";
 import type { ObservedCron } from "./observed-cron.ts";
 
 /**
- * While the wanted import is unfinished, the one before it. An import that is only momentarily not ready still counts, so that
- * the DataSource never falls back to an older image.
+ * The import to publish while the wanted one is not ready: the newest that has finished. An import that is only
+ * momentarily not ready still counts, so that the DataSource never falls back to an older image.
  */
 export function newestFinished(
   { lookup }: ObservedCron,
@@ -38,8 +39,10 @@ export function publishedImport(observed: ObservedCron, imports: readonly CronIm
 }
 
 /**
- * @param chosen the import that it is to name, even if `source` is undefined because that is not ready
- * @returns why the DataSource is left alone, if it is
+ * Creates or updates the cron's DataSource.
+ * @param chosen the import that the DataSource should point to
+ * @param source the PVC or snapshot of `chosen`; undefined if it is not ready
+ * @returns why the DataSource cannot be updated, if it cannot
  */
 export function updateDataSource(
   list: ActionList,
@@ -65,7 +68,7 @@ export function updateDataSource(
     };
   }
   if (source !== undefined) list.patch(found, { spec: { source: replacingPatch(found.spec.source, wanted) ?? {} } });
-  // A DataSource takes the labels of its source, which would undo a change to it alone.
+  // Label the import's objects too: a DataSource copies its source's labels, which would undo a change made only on it.
   const labels = kubevirtLabels(cron, { ...cron, metadata: { name: "", ...cron.spec.template.metadata } });
   const labelled = chosen === undefined ? [] : objectsOf(chosen);
   const hasOtherSource = source === undefined && Object.keys(found.spec.source ?? {}).length > 0;

@@ -12,9 +12,9 @@ import type { Rejection } from "../common/rejection.ts";
 export interface ObservedCron {
   readonly now: Date;
   readonly cron: DataImportCron;
-  /** The DataVolumes, PVCs and snapshots that carry its label. */
+  /** The DataVolumes, PVCs and snapshots that are labelled with the cron's name. */
   readonly labelled: readonly DataObject[];
-  /** The permitted, unfinished clones of a source: DataVolumes, or PVCs that have none. */
+  /** The permitted, unfinished clones of a source. Each is a DataVolume, or a PVC that has no DataVolume. */
   readonly clonesOf: (source: CloneSource) => readonly KubeObject[];
   /** False for a source PVC in another namespace that the cron's service account may not clone. */
   readonly mayObserveSource: boolean;

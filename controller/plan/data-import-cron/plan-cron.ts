@@ -47,7 +47,7 @@ interface Wanted {
 
 const PROGRESSING: Blocker<string> = { reason: "ImportProgressing", message: "Import is progressing" };
 
-/** Nothing tells the controller when a permission is given. */
+/** A missing permission is checked again at this interval, because the controller is not told when it is given. */
 const PERMISSION_RETRY_MS = 30_000;
 
 export function planCron(observed: ObservedCron): readonly Action[] {
@@ -78,13 +78,13 @@ export function planCron(observed: ObservedCron): readonly Action[] {
   const published = publishedImport(observed, imports);
   const earlier = others.filter((one) => !holdsOtherDisk(observed, one));
   const chosen = finished ?? (published === wanted ? wanted : undefined) ?? newestFinished(observed, earlier, wanted);
-  // A snapshot that is not ready for a moment is not exchanged for its PVC.
+  // If the published snapshot is briefly not ready, do not switch the DataSource to the import's PVC.
   const source = chosen && (chosen === published ? chosen.ready[format] : readySource(chosen, format));
   const unmanaged = updateDataSource(list, observed, chosen, source);
   const isNew = finished !== undefined && cron.status?.lastImportedPVC?.name !== name;
   for (const object of isNew ? objectsOf(finished) : [])
     list.annotate(object, { [ANNOTATIONS.lastUseTime]: formatTime(now) });
-  // Only while the newest image is good: until then the old ones are what consumers have.
+  // Delete old imports only once the newest is finished, since consumers depend on the old ones until then.
   const held = finished && collectGarbage(list, observed, imports, [name, published?.name], format);
 
   const notBound =
@@ -119,7 +119,7 @@ export function planCron(observed: ObservedCron): readonly Action[] {
   return list.actions;
 }
 
-/** What was created under the retentionPolicy None must outlive the cron once that policy is withdrawn. */
+/** Removes the cron's owner references once its retentionPolicy is no longer None, so that its objects outlive it. */
 function releaseRetained(list: ActionList, { cron, labelled, lookup }: ObservedCron): void {
   if (cron.spec.retentionPolicy === "None") return;
   const dataSource = lookup.get("DataSource", cron.metadata.namespace, cron.spec.managedDataSource);
@@ -131,14 +131,16 @@ function releaseRetained(list: ActionList, { cron, labelled, lookup }: ObservedC
   }
 }
 
-/** The StorageProfile's format; without a profile, that of the latest import. */
+/**
+ * Whether imports are kept as PVCs or snapshots: as the StorageProfile says, or without one, like the latest import.
+ */
 function sourceFormat(observed: ObservedCron, imports: readonly CronImport[]): SourceFormat {
   const status = cronProfile(observed)?.status;
   if (status !== undefined) return status.dataImportCronSourceFormat ?? "pvc";
   return imports[0]?.snapshot === undefined ? "pvc" : "snapshot";
 }
 
-/** Lets a DataVolume adopt its PVC, after a restore or an orphaning delete has parted them. */
+/** Lets a DataVolume adopt its PVC again, after a restore or an orphaning delete has removed the owner reference. */
 function restoreOwnership(list: ActionList, { name, dataVolume, claim, ready, isUnfinished }: CronImport): void {
   if (dataVolume === undefined || claim === undefined || controllerOf(claim)) return;
   if (ready.pvc !== undefined) list.annotate(claim, { [ANNOTATIONS.populatedFor]: name });
@@ -159,7 +161,7 @@ function planImport(
       snapshot === undefined ? create(list, observed, importSnapshot(observed, wanted)) : snapshotBlocker(snapshot);
     return { blocker: blocker ?? { ...PROGRESSING, message: "Snapshot of the import is in progress" } };
   }
-  // A restored PVC needs a DataVolume to get its populator source again.
+  // A restored PVC without its VolumeImportSource is not under way: it needs a new DataVolume to recreate that.
   const isUnderWay =
     wanted?.dataVolume !== undefined || (wanted?.claim !== undefined && !lacksSource(wanted, observed));
   // An older import that is making progress may finish: a source that changes often would otherwise never be imported.
@@ -232,7 +234,10 @@ function progressing(running: DataVolume | undefined, blocker: Blocker<string> |
   return newCondition("Progressing", "False", phase, `Import DataVolume phase ${phase}`);
 }
 
-/** Users can write the annotation, and the API server would refuse the whole status for a bad time. */
+/**
+ * Normalises a time from an annotation, or drops it if it is invalid. Users can write the annotation, and the API
+ * server would refuse the whole status for a bad time.
+ */
 function validTime(text = ""): string | undefined {
   return /^\d{4}-/.test(text) && !Number.isNaN(Date.parse(text)) ? formatTime(new Date(text)) : undefined;
 }

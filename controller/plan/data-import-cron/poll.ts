@@ -36,13 +36,13 @@ const RETRY_MS = 60_000;
 /** An import whose creation is rejected, as by a quota, is retried for this long without another poll. */
 const UNUSED_DIGEST_MS = 5 * 60_000;
 
-/** A poll this recent counts even if the API server's clock puts it before the cron's creation. */
+/** A poll at most this old is accepted even if, by the API server's clock, it predates the cron's creation. */
 const CLOCK_SKEW_MS = 2000;
 
-/** Long enough for a node to pull a large image. */
+/** The time limit of a poll pod, which is long enough for a node to pull a large image. */
 const TIMEOUT_MS = 15 * 60_000;
 
-/** A pod that has not started by then is reported. */
+/** A poll pod that has not started within this time is reported in the cron's status. */
 const SLOW_START_MS = 30_000;
 
 const MAX_ERROR_LENGTH = 1024;
@@ -50,7 +50,10 @@ const PULL_CONTAINER = "image";
 
 type PollResult = { readonly digest: string } | { readonly error: string };
 
-/** @returns the cron's annotations, as this pass leaves them */
+/**
+ * Starts a poll that is due, or records its result.
+ * @returns the cron's annotations, with this pass's changes
+ */
 export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
   const { cron, now, lookup } = observed;
   const annotations = followSchedule(list, cron);
@@ -83,7 +86,10 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
   return { ...annotations, ...change };
 }
 
-/** An edited schedule makes a poll due. CDI and earlier releases recorded none, but allowed no edit either. */
+/**
+ * Makes a poll due if the schedule was edited. CDI and earlier releases did not record the schedule, but did not allow
+ * edits either, so a missing record counts as unchanged.
+ */
 function followSchedule(list: ActionList, cron: DataImportCron): MapChange {
   const { pollSchedule, nextCronTime, pollError } = ANNOTATIONS;
   const annotations = annotationsOf(cron);
@@ -99,8 +105,9 @@ function followSchedule(list: ActionList, cron: DataImportCron): MapChange {
 }
 
 /**
- * Only a registry delivers the version that a digest names. Any other source is imported as it is now, so a digest from a backup,
- * or from before the import was deleted, is polled again first. If that fails the digest stands, as it may be the user's.
+ * Makes sure that the digest is current before an import starts. Only a registry can deliver the version that a digest
+ * names; any other source delivers its current content. So a digest from a backup, or from before the import was
+ * deleted, is polled again first. If that poll fails the digest is kept, since the user may have set it.
  * @returns whether the import may start
  */
 export function confirmDigest(list: ActionList, { cron, now }: ObservedCron, annotations: MapChange): boolean {
@@ -117,7 +124,7 @@ export function confirmDigest(list: ActionList, { cron, now }: ObservedCron, ann
   return false;
 }
 
-/** Why a poll that is under way takes long, if it does. */
+/** Why the poll pod has not started, once it has been Pending for SLOW_START_MS. */
 export function slowPollMessage({ cron, lookup, now, cluster }: ObservedCron): string | undefined {
   const pod = lookup.get("Pod", cron.metadata.namespace, podName(cron));
   if (pod?.status?.phase !== "Pending" || ageMs(pod, now) < SLOW_START_MS) return undefined;
@@ -134,7 +141,10 @@ function requestOf({ spec }: DataImportCron): WorkerRequest {
   return requestFrom(importAnnotations({ source, contentType: undefined, preallocation: false }) ?? {});
 }
 
-/** @returns a result if no pod is needed for it */
+/**
+ * Creates the poll pod.
+ * @returns the result instead, if it is known without a pod
+ */
 function startPoll(list: ActionList, observed: ObservedCron): PollResult | undefined {
   const { cron, lookup, cluster } = observed;
   const { pvc } = cron.spec.template.spec.source ?? {};
@@ -164,8 +174,8 @@ function pollPod(observed: ObservedCron, request: WorkerRequest, placement: Plac
     annotations: serviceAccountName === undefined ? {} : { [ANNOTATIONS.podServiceAccount]: serviceAccountName },
     ownerReferences: [controllerReference(cron)],
   };
-  // The node pulls the image, and the pod's status names its digest. CRI-O reports that only for a container that starts, so
-  // the image server prints its help there. No program of the image is run.
+  // In a node pull, the kubelet pulls the image and the pod's status gives its digest. CRI-O reports the digest only
+  // for a container that starts, so the container runs our image server with `-h`. No program of the image is run.
   const { init, server } = serveDisk(request, cluster.settings, "-h");
   const pull = { ...server, name: PULL_CONTAINER, imagePullPolicy: "Always" };
   const env = [...sourceEnvironment(request, cluster), { name: "DECANT_CONTROLLER", value: "1" }];

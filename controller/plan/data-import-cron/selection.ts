@@ -12,7 +12,10 @@ import { objectsOf } from "./cron-imports.ts";
 import type { CronImport } from "./cron-imports.ts";
 import type { ObservedCron } from "./observed-cron.ts";
 
-/** It is stored on imports. The URL is left out: a registry's digest names the content wherever it is, and any other digest covers the URL. */
+/**
+ * A hash of the template's settings that select the disk, which is stored on imports. The URL is left out: a registry's
+ * digest identifies the content at any URL, and every other digest includes the URL.
+ */
 export function selectionOf({ metadata, spec }: DataImportCron["spec"]["template"]): string {
   const { registry } = spec.source ?? {};
   const overrides = WORKER_ANNOTATIONS.filter(({ affectsDisk }) => affectsDisk).map(
@@ -31,7 +34,10 @@ export function holdsOtherDisk(observed: ObservedCron, one: CronImport): boolean
   return (knownSelection(observed, one) ?? wanted) !== wanted;
 }
 
-/** A PVC or snapshot that CDI or an earlier release left without its DataVolume counts as made from the current template. */
+/**
+ * Annotates an import whose selection is unknown, assuming that the current template made it. That is the case for a
+ * PVC or snapshot that CDI or an earlier release left without its DataVolume.
+ */
 export function recordSelection(list: ActionList, observed: ObservedCron, one: CronImport): void {
   if (knownSelection(observed, one) !== undefined) return;
   for (const object of objectsOf(one))
@@ -41,7 +47,8 @@ export function recordSelection(list: ActionList, observed: ObservedCron, one: C
 function knownSelection(observed: ObservedCron, one: CronImport): string | undefined {
   const recorded = objectsOf(one).flatMap((object) => annotationsOf(object)[ANNOTATIONS.selection] ?? []);
   if (recorded.length > 0 || one.dataVolume === undefined) return recorded[0];
-  // A user may have corrected the annotations of a DataVolume that this template made.
+  // If this template made the DataVolume, go by the template, since a user may have corrected the DataVolume's
+  // annotations.
   const isOurs = annotationsOf(one.dataVolume)[ANNOTATIONS.requestHash] === templateHash(observed);
   return selectionOf(isOurs ? observed.cron.spec.template : one.dataVolume);
 }

@@ -18,14 +18,17 @@ import { replacingPatch } from "../common/replacing-patch.ts";
 export interface ObservedDataSource {
   readonly now: Date;
   readonly dataSource: DataSource;
-  /** What its spec resolves to. */
+  /** The PVC or snapshot that the DataSource's spec resolves to, or why there is none. */
   readonly source: CloneSource | Blocker<string>;
-  /** False for a source in another namespace that this one has no permission to clone. */
+  /** False if the source is in another namespace, and this namespace's default service account may not clone it. */
   readonly mayObserveSource: boolean;
   readonly lookup: Lookup;
 }
 
-/** A user may have a permission that the service account lacks, and a clone waits for its source anyway. */
+/**
+ * An unchecked source is reported as Ready: a user may have the permission that the service account lacks, and a clone
+ * waits for its source anyway.
+ */
 const UNCHECKED = "The source is not checked, because this namespace's default service account may not clone it";
 
 export function planDataSource(observed: ObservedDataSource): readonly Action[] {
@@ -37,7 +40,7 @@ export function planDataSource(observed: ObservedDataSource): readonly Action[] 
     "reason" in found
       ? newCondition("Ready", "False", found.reason, found.message)
       : newCondition("Ready", "True", "Ready", mayObserveSource ? "DataSource is ready to be consumed" : UNCHECKED);
-  // Clients take a new transition time for a new source.
+  // Clients detect a new source by the Ready condition's transition time, so reset that when the source changes.
   const before = directSource({ metadata: dataSource.metadata, spec: { source: dataSource.status?.source ?? {} } });
   const hasMoved = isReady && !isSameSource(source, before);
   const conditions = dataSource.status?.conditions?.filter(({ type }) => !hasMoved || type !== "Ready");
@@ -48,12 +51,12 @@ export function planDataSource(observed: ObservedDataSource): readonly Action[] 
 
   const list = new ActionList();
   list.patch(dataSource, { status: replacingPatch(dataSource.status, status) ?? {} });
-  // Whoever writes a DataSource may have no right to read another namespace.
+  // Copy labels only within the namespace: the DataSource's author may have no right to read another one.
   if (isReady && source.namespace === dataSource.metadata.namespace) list.label(dataSource, kubevirtLabels(...found));
   return list.actions;
 }
 
-/** @returns the objects that make up the source */
+/** @returns the source's snapshot, or its DataVolume and PVC; or why the source is not ready */
 function readySource(
   { kind, namespace, name }: CloneSource,
   lookup: Lookup,

@@ -26,7 +26,10 @@ export function clearWarning(draft: DataVolumeDraft, claim: Claim): void {
   if (draft.observed.dataVolume === undefined) draft.annotate(claim, { [ANNOTATIONS.warned]: undefined });
 }
 
-/** Reports a one-time event. Call it together with the change that records it. */
+/**
+ * Reports an event on a PVC that has no DataVolume. To send it only once, call this together with a change that keeps
+ * the next plan from repeating the call.
+ */
 export function claimEvent(
   draft: DataVolumeDraft,
   claim: Claim,

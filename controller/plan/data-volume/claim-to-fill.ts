@@ -1,6 +1,6 @@
 /**
- * Which PVC a worker writes: on the populator path the prime, whose volume is then handed to the target; in place, the
- * target itself. That PVC's annotations hold the worker's state.
+ * Which PVC a worker writes. On the populator path that is the prime, a temporary PVC whose volume is later rebound to
+ * the target. In place, it is the target itself. The written PVC's annotations hold the worker's state.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import { cloneObjectNames, cloneTargetUid } from "../../api/clone-objects.ts";
@@ -13,7 +13,7 @@ import { isControlledBy } from "../../api/ownership.ts";
 import { operationOf } from "../common/claim-state.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 
-/** `none`: the PVC is not ours to fill. */
+/** `none` means that decant is not meant to fill the PVC. */
 export type FillPath = "populator" | "in-place" | "none";
 
 /** The operation of the PVC that a worker writes, which may be a prime. */
@@ -21,7 +21,7 @@ export function operationOfFilled(claim: Claim): Operation {
   return operationOfKind(annotationsOf(claim)[ANNOTATIONS.populatorKind]) ?? operationOf(claim) ?? "import";
 }
 
-/** What a DataVolume asks for. */
+/** The operation that a DataVolume's spec asks for. */
 export function requestedOperation({ spec: { source, sourceRef } }: DataVolume): Operation {
   if ((sourceRef ?? source?.pvc ?? source?.snapshot) !== undefined) return "clone";
   return source?.upload === undefined ? "import" : "upload";
@@ -45,7 +45,7 @@ export function claimToFill({ target, prime }: ObservedDataVolume): Claim | unde
   const path = fillPath(target);
   if (path === "none") return undefined;
   if (path === "in-place") return target;
-  // A claim of the prime's name that somebody else made is left alone.
+  // Ignore a PVC that has the prime's name but was created by somebody else.
   if (prime === undefined) return undefined;
   return isControlledBy(prime, target) || cloneTargetUid(prime) === (target.metadata.uid ?? "") ? prime : undefined;
 }

@@ -14,16 +14,16 @@ type Part = "dataVolume" | "target" | "source" | "prime" | "worker" | "scratch" 
 const PARTS: readonly Part[] = ["dataVolume", "target", "source", "prime", "worker", "scratch", "volume"];
 
 /**
- * Why a DataVolume cannot continue. planStatus turns it into a condition, and a Warning event if it is new. The reporting step
- * does not requeue; the next change in the cluster retries.
+ * Why a DataVolume cannot continue. planStatus turns it into a condition, and into a Warning event if it is new.
+ * Reporting a problem does not requeue the DataVolume; the next change in the cluster does.
  */
 export interface Problem {
   readonly reason: Reason;
   /** A sentence for the user. */
   readonly message: string;
-  /** The condition that becomes False; undefined: Bound. */
+  /** The condition that becomes False. The default is Bound. */
   readonly condition?: "Bound" | "Running";
-  /** Overrides the DataVolume's phase. By default that follows the PVC, or is Pending without one. */
+  /** Overrides the DataVolume's phase. By default the phase follows the PVC, or is Pending if there is no PVC. */
   readonly phase?: string;
 }
 
@@ -51,7 +51,7 @@ export class DataVolumeDraft extends ActionList {
     this.#problem ??= { reason, message, ...more };
   }
 
-  /** @param part its role in the import, if later steps need to see it */
+  /** @param part the field of `observed` to put the object in, if later steps need to see it */
   override create(object: KubeObject, part?: Part): void {
     super.create(object);
     if (part !== undefined) this.#observed = { ...this.#observed, [part]: object };

@@ -1,5 +1,6 @@
 /**
- * Keeps a finished disk finished. Its annotations can be removed or restored from an older backup, so a status records it too.
+ * Keeps a finished disk from being filled again. The PVC's annotations can be removed, or restored from an older
+ * backup, so a status also records that the disk is finished.
  */
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -10,7 +11,10 @@ import { COMPLETE, runningAnnotations, stopped } from "../common/pod/running-sta
 import { fillPath } from "./claim-to-fill.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 
-/** Restores a finished disk's annotations for the next backup. A worker that an earlier release started may finish. */
+/**
+ * Repairs the annotations of a finished PVC that say it is unfinished, so that the next backup has the right ones. If a
+ * worker is still running, as an earlier release may have started one, the repair waits for it.
+ */
 export function repairAnnotations(draft: DataVolumeDraft): void {
   const { target, prime, worker, dataVolume, lookup } = draft.observed;
   if (target === undefined || prime !== undefined || isTerminating(target)) return;
@@ -27,7 +31,7 @@ export function repairAnnotations(draft: DataVolumeDraft): void {
   draft.event(dataVolume ?? target, "Warning", "DiskKept", `${cause}. Its disk is kept, and is not filled again`);
 }
 
-/** Adds the finished condition to the PVC. One that was filled through a prime needs none if it has a DataVolume. */
+/** Adds the finished condition to the PVC. A PVC that was filled through a prime and has a DataVolume needs none. */
 export function recordFinishedDisk(draft: DataVolumeDraft): void {
   const { target, prime, lookup, now } = draft.observed;
   if (target?.status?.phase !== "Bound" || prime !== undefined || isTerminating(target)) return;

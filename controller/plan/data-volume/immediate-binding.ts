@@ -13,6 +13,6 @@ export function passImmediateBinding(draft: DataVolumeDraft): void {
   const isRequested = annotationsOf(dataVolume)[ANNOTATIONS.immediateBind] !== undefined;
   if (dataVolume === undefined || !isRequested || target?.status?.phase !== "Pending") return;
   if (!isControlledBy(target, dataVolume) || isTerminating(target) || bindsImmediately(target)) return;
-  // Only its presence counts, and the user's value may be of any length.
+  // Write a fixed value: only the annotation's presence matters, and the user's value may be of any length.
   draft.annotate(target, { [ANNOTATIONS.immediateBind]: "true" });
 }

@@ -32,16 +32,16 @@ import { planWorker } from "./worker/plan-worker.ts";
 
 /** Each step sees the effects of the earlier ones, so both the stages and their steps run in this order. */
 const STAGES: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void)[]>> = {
-  // A prime's events are copied before a lost permission removes the prime.
+  // Copy the prime's events first, since the next step deletes the prime if the clone has lost its permission.
   permission: [copyPrimeEvents, removeUnpermittedObjects, recordGrantUse],
   repair: [repairAnnotations, dropCopiedState],
-  // A refusal by planTarget takes precedence over a stalled object.
+  // Only the first problem is reported, so planTarget's takes precedence over a stalled object.
   target: [planTarget, reportStalledObjects, passImmediateBinding],
   fill: [planFill, reportMissingVolume],
-  // The grant is recorded again, so that it has ended before the status says that the clone has.
+  // recordGrantUse runs again, so that the grant is used up before the status reports the clone as finished.
   handover: [planHandover, planCloneEnd, recordGrantUse, markRecordedState, untrackTarget],
   status: [planStatus],
-  // These act on the new status. They also start and end the helper pods that measure or expand a disk.
+  // These steps act on the new status. They also start and end the helper pods that measure or expand a disk.
   cleanup: [
     removeTemporaryObjects,
     planSizeDetection,
@@ -55,7 +55,9 @@ const STAGES: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void
 
 const STEPS = Object.values(STAGES).flat();
 
-/** Kinds whose rejected changes the steps handle themselves. */
+/**
+ * If a patch or delete of one of these kinds is rejected, the step that made it handles that, and the plan continues.
+ */
 const HANDLED_KINDS = ["PersistentVolume", "ConfigMap", "VolumeCloneSource", "VolumeSnapshotContent"];
 
 export function planDataVolume(observed: ObservedDataVolume): readonly Action[] {
@@ -90,7 +92,7 @@ function endBinding(draft: DataVolumeDraft): void {
   if (target !== undefined) removeBindingPod(draft, target, lookup);
 }
 
-/** CDI's finalizers give the steps above the time to remove its temporary objects. */
+/** Removes CDI's finalizers. This runs late, so that the earlier steps have removed CDI's temporary objects by then. */
 function releaseFromCdi(draft: DataVolumeDraft): void {
   const { target, dataVolume } = draft.observed;
   const hasSucceeded = dataVolume?.status?.phase === "Succeeded";
@@ -101,8 +103,8 @@ function releaseFromCdi(draft: DataVolumeDraft): void {
 }
 
 /**
- * Steps report rejected creates themselves. A rejected patch or delete is reported here and stops the plan, because every step
- * relies on its earlier actions.
+ * The message for a rejected patch or delete. Such a rejection stops the plan, because every step relies on the earlier
+ * actions. Rejected creates are reported by the steps themselves.
  */
 function refusedChange(observed: ObservedDataVolume): string | undefined {
   const { rejected } = observed;

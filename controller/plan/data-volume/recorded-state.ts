@@ -1,5 +1,6 @@
 /**
- * Keeps the state that is recorded on a target PVC its own (see api/recorded-state.ts). Other PVCs are not written to.
+ * Makes sure that the state recorded on an unfinished target PVC is not a copy from another PVC (see
+ * api/recorded-state.ts). No other PVC is changed.
  */
 import type { Claim } from "../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
@@ -16,7 +17,7 @@ export function dropCopiedState(draft: DataVolumeDraft): void {
   draft.annotate(target, Object.fromEntries(names.map((name) => [name, undefined])));
 }
 
-/** Adds the PVC's UID to its recorded state, in the same patch. Runs after the steps that write it. */
+/** Stamps the recorded state with the PVC's UID. Runs after the steps that write the state, and shares their patch. */
 export function markRecordedState(draft: DataVolumeDraft): void {
   const target = unfinishedTarget(draft);
   if (RECORDED_STATE.some((name) => annotationsOf(target)[name] !== undefined) && target !== undefined) {

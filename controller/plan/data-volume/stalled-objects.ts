@@ -1,6 +1,6 @@
 /**
- * Reports a pod or PVC of the import that Kubernetes has stopped moving: its node is down, or its deletion does not end. Only an
- * administrator can tell that a silent node has stopped writing, so nothing is forced.
+ * Reports a pod or PVC of the import that is stuck: its node is down, or its deletion does not finish. Only an
+ * administrator can tell that an unresponsive node has stopped writing, so nothing is deleted by force.
  */
 import { cloneTargetUid } from "../../api/clone-objects.ts";
 import type { Claim, KubeObject, Pod, Snapshot } from "../../api/kube.ts";
@@ -10,7 +10,7 @@ import { deleteData } from "../common/delete-data.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 
-/** Counted from the end of a pod's grace period, or from its scheduling. */
+/** An object counts as stuck this long after the end of its deletion grace period, or after its scheduling. */
 const STALLED_AFTER_MS = 60_000;
 
 export function reportStalledObjects(draft: DataVolumeDraft): void {
@@ -33,7 +33,10 @@ export function reportStalledObjects(draft: DataVolumeDraft): void {
   draft.problem("WaitingForDeletion", message, { condition: "Running" });
 }
 
-/** Deletes a temporary PVC or snapshot that is in the way, or reports what holds it. @returns whether it goes */
+/**
+ * Deletes a temporary PVC or snapshot that has to be replaced, or reports what still uses it.
+ * @returns false if the object is still in use
+ */
 export function discard(draft: DataVolumeDraft, object: Claim | Snapshot): boolean {
   const [holder] = deleteData(draft, object, { madeFor: "target", cause: "retired" }, draft.observed.lookup);
   if (holder === undefined) return true;
@@ -43,7 +46,7 @@ export function discard(draft: DataVolumeDraft, object: Claim | Snapshot): boole
   return false;
 }
 
-/** What keeps a terminating object, as the end of a sentence. */
+/** What delays the deletion of a terminating object, as a clause to append to a message. */
 export function keptBy({ observed: { lookup } }: DataVolumeDraft, object: KubeObject): string {
   const pods = object.kind === "PersistentVolumeClaim" ? lookup.podsMounting(object as Claim) : [];
   const pod = pods.find(({ spec }) => spec.nodeName !== undefined);
@@ -55,7 +58,10 @@ export function keptBy({ observed: { lookup } }: DataVolumeDraft, object: KubeOb
   return finalizers.length === 0 ? "" : `, and stays until these finalizers are removed: ${finalizers.join(", ")}`;
 }
 
-/** The node controller does not mark a pod that is unready already, so only its Node shows whether the kubelet is gone. */
+/**
+ * The nodes to query because their pods are unready. Kubernetes' node controller does not mark a pod that is already
+ * unready, so only the Node shows whether the kubelet is gone.
+ */
 export function nodesOfUnreadyPods({ worker, cloneObjects, now }: ObservedDataVolume): readonly string[] {
   const pods = [worker, ...cloneObjects].filter((object): object is Pod => object?.kind === "Pod");
   return pods.flatMap((pod) =>
@@ -71,7 +77,8 @@ function isNodeSilent(draft: DataVolumeDraft, pod: Pod): boolean {
   const { metadata, spec, status } = pod;
   if (spec.nodeName === undefined || hasEnded(pod)) return false;
   const condition = (type: string) => status?.conditions?.find((one) => one.type === type);
-  // The node controller changes Ready alone. A kubelet gives a reason.
+  // When a node stops responding, the node controller sets only Ready to False, without the reason that a kubelet would
+  // give.
   const ready = condition("Ready");
   if (ready?.status === "False" && !ready.reason && condition("ContainersReady")?.status === "True") return true;
   if (draft.observed.lostNodes?.get(spec.nodeName) === "silent") return true;
@@ -80,7 +87,7 @@ function isNodeSilent(draft: DataVolumeDraft, pod: Pod): boolean {
   return isUnseen && isOverdue(draft, condition("PodScheduled")?.lastTransitionTime ?? metadata.creationTimestamp);
 }
 
-/** Whether STALLED_AFTER_MS has passed. If not, requeues for that time. */
+/** Whether STALLED_AFTER_MS has passed since `since`. If not, requeues for the remaining time. */
 function isOverdue(draft: DataVolumeDraft, since: string | undefined): boolean {
   const restMs = Date.parse(since ?? "") + STALLED_AFTER_MS - draft.observed.now.getTime();
   if (restMs > 0) draft.requeue(restMs);

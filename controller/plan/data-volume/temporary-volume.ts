@@ -1,13 +1,11 @@
-/**
- * A class with the policy Retain would keep the volume of every temporary PVC.
- */
+/** Cleans up the volumes of temporary PVCs, which a class with the reclaim policy Retain would otherwise keep. */
 import type { Claim } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 import { wasProvisionedFor } from "./target/static-volumes.ts";
 
-/** Has the volume deleted with its PVC, unless it existed before or is being handed over. */
+/** Sets the PV's reclaim policy to Delete, unless the PV existed before the PVC or is being handed over. */
 export function dropVolume(draft: DataVolumeDraft, claim: Claim): void {
   const { lookup, rejected } = draft.observed;
   const volume = lookup.get("PersistentVolume", undefined, claim.spec.volumeName ?? "");

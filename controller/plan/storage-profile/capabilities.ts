@@ -8,18 +8,21 @@ import type { ClaimPropertySet, CloneStrategy } from "../../api/cdi.ts";
 import type { StorageClass } from "../../api/kube.ts";
 
 export interface Capabilities {
-  /** In order of preference. */
+  /** The supported combinations of access modes and volume mode, in order of preference. */
   readonly sets: readonly ClaimPropertySet[];
   readonly cloneStrategy?: CloneStrategy;
-  /** What a DataImportCron keeps its images as. */
+  /** The format in which a DataImportCron keeps its imports. The default is a PVC. */
   readonly cronFormat?: "snapshot";
-  /** The smallest volume, a quantity. */
+  /** The smallest volume size, as a Kubernetes quantity. */
   readonly minimumSize?: string;
-  /** Images of a DataImportCron are ReadWriteOnce, whatever the sets say. */
+  /** If true, a DataImportCron's imports default to ReadWriteOnce, whatever `sets` prefers. */
   readonly readWriteOnceForCron?: boolean;
 }
 
-/** A pattern that a parameter must be set to, or its allowed values, where undefined means unset. */
+/**
+ * A condition on a StorageClass parameter: a pattern that it must match, or a list of allowed values, in which
+ * undefined means unset.
+ */
 type Condition = RegExp | readonly (string | undefined)[];
 
 type Row = readonly [
@@ -104,7 +107,7 @@ const TABLE: readonly Row[] = [
   ["csi.vsphere.vmware.com", { [FS_TYPE]: /nfs/ }, { sets: [RWX_FILE, RWO_BLOCK, RWO_FILE] }],
   ["csi.vsphere.vmware.com", ANY, DISK],
 
-  // Arrays
+  // Storage arrays
   ["csi-isilon.dellemc.com", ANY, { ...NAS, ...CLONES }],
   [["csi-powermax.dellemc.com", "csi-powerstore.dellemc.com", "csi-vxflexos.dellemc.com"], { [FS_TYPE]: ["nfs"] }, NAS],
   ["csi-powermax.dellemc.com", ANY, { sets: [RWX_BLOCK, RWO_BLOCK, RWO_FILE, ROX_BLOCK], ...CLONES }],
@@ -128,7 +131,7 @@ const TABLE: readonly Row[] = [
   ["csi.san.synology.com", { protocol: ["smb", "nfs", "nfs_treeq"] }, { ...SHARED_FILES, ...CLONES, minimumSize: "1Gi" }],
 ];
 
-/** @returns undefined if the table does not have the provisioner, or not with these parameters */
+/** @returns undefined if no row of the table matches the class's provisioner and parameters */
 export function capabilitiesOf({ provisioner, parameters = {} }: StorageClass): Capabilities | undefined {
   const holds = ([name, condition]: [string, Condition]): boolean => {
     const value = parameters[name];

@@ -1,6 +1,7 @@
 /**
- * Plans the StorageProfile of each StorageClass, which has its name and holds the defaults for its PVCs. The spec holds an
- * administrator's overrides; the status is computed here and is the only part that is read.
+ * Plans the StorageProfile of each StorageClass. A profile is named after its class, and holds the defaults for the
+ * class's PVCs. The spec holds an administrator's overrides; the status is computed here, and is the only part that
+ * other planners read.
  */
 import { keyOf } from "../../api/action.ts";
 import type { Action } from "../../api/action.ts";
@@ -21,7 +22,7 @@ export interface ObservedProfile {
   readonly now: Date;
   readonly storageClass: StorageClass | undefined;
   readonly profile: StorageProfile | undefined;
-  /** In any phase; only those of the class count. */
+  /** PVs in any phase. Those of other storage classes are ignored. */
   readonly volumes: Iterable<Volume>;
   /** Empty if the snapshot CRDs are not installed. */
   readonly snapshotClasses: readonly SnapshotClass[];
@@ -30,16 +31,16 @@ export interface ObservedProfile {
 /** A StorageClass annotation that selects the clone strategy. */
 const CLONE_STRATEGY = `${GROUP}/clone-strategy`;
 
-/** A VolumeSnapshotClass parameter of GCE disks: snapshots are images, which can be restored more often. */
+/** The VolumeSnapshotClass parameter that stores snapshots of GCE disks as images, which can be restored more often. */
 const IMAGE_SNAPSHOTS: readonly [string, string] = ["snapshot-type", "images"];
 const PERSISTENT_DISK = "pd.csi.storage.gke.io";
 
 const PROFILE_LABELS: StringMap = { [LABELS.app]: APP, [GROUP]: "" };
 
-/** Preferred first: shared by nodes, then written by one, then read only. */
+/** Access modes in order of preference: writable by many nodes, then by one node, then read-only. */
 const MODE_ORDER: readonly AccessMode[] = ["ReadWriteMany", "ReadWriteOnce", "ReadOnlyMany", "ReadWriteOncePod"];
 
-/** The CRD's limit. */
+/** The CRD's limit on the number of claimPropertySets. */
 const MAX_SETS = 8;
 
 export function planProfile(observed: ObservedProfile): readonly Action[] {
@@ -66,14 +67,20 @@ export function planProfile(observed: ObservedProfile): readonly Action[] {
   ];
 }
 
-/** A profile that was created before its class is kept. */
+/**
+ * Deletes the profile of a deleted class. A profile without decant's label is kept: a user created it ahead of its
+ * class.
+ */
 function deletion(profile: StorageProfile | undefined): readonly Action[] {
   const { uid, deletionTimestamp, labels } = profile?.metadata ?? {};
   if (profile === undefined || uid === undefined || deletionTimestamp !== undefined) return [];
   return labels?.[GROUP] === undefined ? [] : [{ do: "delete", object: keyOf(profile), uid }];
 }
 
-/** Sets only missing annotations, since an administrator may have set other values. */
+/**
+ * The annotations that a profile gets by default. The caller adds only missing ones, since an administrator may have
+ * set other values.
+ */
 function annotationsFor(
   { snapshotClasses }: ObservedProfile,
   { provisioner }: StorageClass,
@@ -117,7 +124,10 @@ function statusOf(
   };
 }
 
-/** Without a provisioner, the existing PVs decide. */
+/**
+ * The access and volume modes that a class supports. For a class without a provisioner, they come from its existing
+ * PVs.
+ */
 function claimPropertySets(
   { volumes }: ObservedProfile,
   { provisioner, metadata: { name } }: StorageClass,
@@ -142,7 +152,7 @@ function cloneStrategyOf(
   snapshotClass: string | undefined,
 ): CloneStrategy {
   const annotated = annotationsOf(storageClass)[CLONE_STRATEGY];
-  // An administrator's choice is repeated even if it cannot work, so that each clone reports why it falls back.
+  // An administrator's choice is kept even if it cannot work, so that each clone reports why it falls back.
   const chosen = spec.cloneStrategy ?? (isCloneStrategy(annotated) ? annotated : undefined);
   const fallback = capabilities?.cloneStrategy ?? "snapshot";
   return chosen ?? (fallback === "snapshot" && snapshotClass === undefined ? "copy" : fallback);

@@ -38,7 +38,7 @@ export function workerEnvironment(
   ];
 }
 
-/** The variables of every worker that writes a volume. */
+/** The environment variables of every worker that writes a volume. */
 export function targetEnvironment(
   claim: Claim,
   request: WorkerRequest,
@@ -63,7 +63,7 @@ export function overrideEnvironment(request: WorkerRequest): readonly Environmen
   );
 }
 
-/** Whether a pod was created with these values. */
+/** Whether the pod's environment has these values for the annotations in `rows`. */
 export function hasOverrides({ spec }: Pod, overrides: Overrides, rows = WORKER_ANNOTATIONS): boolean {
   const variables = spec.containers.flatMap(({ env = [] }) => env);
   return rows.every(
@@ -104,7 +104,7 @@ export function sourceEnvironment(request: WorkerRequest, facts: ClusterFacts): 
   ];
 }
 
-/** The label of the progress metric: the UID of the PVC's only owner, else its own. */
+/** The UID that labels the worker's progress metric: that of the PVC's owner if it has exactly one, else the PVC's. */
 function ownerUid({ metadata: { ownerReferences = [], uid = "" } }: Claim): string {
   const [owner, another] = ownerReferences;
   return owner === undefined || another !== undefined ? uid : owner.uid;
@@ -130,7 +130,7 @@ function credentials({ source, secret, nodePull }: WorkerRequest): EnvironmentVa
   };
   return [
     envVar("DECANT_SECRET_DIR", SECRET_DIR),
-    // An older worker image reads only these.
+    // An older worker image reads the credentials only from these variables, not from the directory.
     fromSecret("IMPORTER_ACCESS_KEY_ID", "accessKeyId"),
     fromSecret("IMPORTER_SECRET_KEY", "secretKey"),
   ];

@@ -8,7 +8,7 @@ import type { ControllerSettings } from "../cluster-facts.ts";
 import { DONE_FILE, NODE_PULL_PORT, READY_FILE, SHARED_DIR } from "./environment.ts";
 import type { WorkerRequest } from "./worker-request.ts";
 
-/** Where our image has the program; it is linked statically, because the user's image may hold nothing else. */
+/** The image server's path in the worker image. It is linked statically, because the user's image may have no libc. */
 const SERVER = "/usr/bin/cdi-containerimage-server";
 const SHARED_SERVER = `${SHARED_DIR}/server`;
 

@@ -1,8 +1,10 @@
 /**
- * Where worker pods may run: as the CDI object's `workload` says, unless annotations of the DataVolume (`decant.dev/…`, JSON as
- * in a pod's spec) extend or override it. The worker is often the first consumer of its claim, so this decides where the disk ends up.
+ * Where worker pods may run: as the CDI object's `workload` says, unless annotations of the DataVolume (`decant.dev/…`,
+ * JSON as in a pod's spec) extend or override it. The worker is often the first consumer of its PVC, so this decides
+ * where the disk ends up.
  *
- * A placement that cannot be read starts no worker: one that runs anywhere might bind the volume where it is of no use.
+ * If an annotation cannot be parsed, no worker starts, since an unconstrained worker might bind the volume on a node
+ * where it is of no use.
  */
 import { createHash } from "node:crypto";
 import type { Cdi, Placement } from "../../../api/cdi.ts";
@@ -16,12 +18,12 @@ export type ParsedPlacement = { readonly placement: Placement } | { readonly ref
 
 /** The limit of one annotation, in characters. */
 const MAX_LENGTH = 16 * 1024;
-/** The limit of tolerations, and of a selector's labels. */
+/** The maximum number of tolerations, and of labels in a node selector. */
 const MAX_ENTRIES = 100;
 
 const TOLERATION_TEXTS = ["key", "operator", "value", "effect"];
 
-/** @param annotations of the DataVolume, or of a claim that has none */
+/** @param annotations those of the DataVolume, or of the PVC if it has no DataVolume */
 export function readPlacement(cdi: Cdi | undefined, annotations: StringMap): ParsedPlacement {
   const workload = cdi?.spec.workload ?? {};
   const placement: { -readonly [K in keyof Placement]: Placement[K] } = { ...workload };
@@ -43,7 +45,10 @@ export function readPlacement(cdi: Cdi | undefined, annotations: StringMap): Par
   return { placement };
 }
 
-/** For a pod in another tenant's namespace: it may choose among nodes, but not enter reserved ones or repel other pods. */
+/**
+ * Like readPlacement, for a pod in another tenant's namespace. The user's node selector and node affinity apply.
+ * Tolerations and pod affinities do not, since they would let the pod onto reserved nodes or keep other pods away.
+ */
 export function readNodeSelection(cdi: Cdi | undefined, annotations: StringMap): ParsedPlacement {
   const parsed = readPlacement(cdi, annotations);
   if ("refused" in parsed) return parsed;
@@ -64,7 +69,10 @@ export function beyondNodeSelection(annotations: StringMap): readonly string[] {
   ];
 }
 
-/** Undefined if absent; null, which is never valid, if it is too long or not JSON. */
+/**
+ * Parses a JSON annotation. Returns undefined if it is absent, and null, which no caller accepts, if it is too long or
+ * not JSON.
+ */
 function readAnnotation(annotations: StringMap, name: string): unknown {
   const text = annotations[name];
   if (text === undefined || text === "") return undefined;
@@ -99,7 +107,7 @@ function isToleration(value: unknown): value is Toleration {
   });
 }
 
-/** Lets a later plan see whether the placement has changed. */
+/** An annotation with a hash of the placement, from which a later plan can tell whether the placement has changed. */
 export function placementAnnotation(placement: Placement): StringMap {
   if (Object.keys(placement).length === 0) return {};
   return {

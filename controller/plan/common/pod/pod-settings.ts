@@ -1,5 +1,6 @@
 /**
- * A pod keeps the settings that it was created with, so one that fails has to be replaced for a correction to take effect.
+ * Detects that the cluster's settings have changed since a pod was created. A pod keeps its original settings, so a
+ * failing pod has to be replaced for a correction to take effect.
  */
 import { fingerprint } from "../../../api/fingerprint.ts";
 import type { Pod, StringMap } from "../../../api/kube.ts";
@@ -22,7 +23,7 @@ export function settingsAnnotation(facts: ClusterFacts): StringMap {
     defaultPodResourceRequirements,
     imagePullSecrets,
     global,
-    // Every class has an entry, and a new class is not a change.
+    // Every class has an entry. Hash only those that differ from the global value, so a new class changes nothing.
     filterKeys(storageClass, (name) => storageClass[name] !== global),
     ...storageClasses.flatMap((one) => (declarationOf(one, facts) === true ? [one.metadata.name] : [])).sort(),
   ]);
@@ -40,13 +41,16 @@ export function isFailing(pod: Pod, state = runningState(pod)): boolean {
   return state !== undefined && state.message !== "" && state.reason !== "Completed";
 }
 
-/** Only events tell a failed mount or sandbox from a slow one. Either way, the pod has done no work yet. */
+/**
+ * True for a pod that still waits for its mounts or sandbox. Only events show whether that has failed or is slow, but
+ * either way the pod has done no work yet.
+ */
 function hasNoSandbox({ status }: Pod): boolean {
   const condition = status?.conditions?.find(({ type }) => type === "PodReadyToStartContainers");
   return status?.phase === "Pending" && condition?.status === "False";
 }
 
-/** For a pod other than the worker. The plan that finds it missing creates it again. */
+/** Deletes a failing helper pod whose settings are outdated. The next plan creates it again. */
 export function removeIfOutdated(list: ActionList, pod: Pod, cluster: ClusterFacts): void {
   if (!isTerminating(pod) && isFailing(pod) && hasOutdatedSettings(pod, cluster)) list.delete(pod);
 }

@@ -14,7 +14,7 @@ import { withoutTracking } from "../tracking.ts";
 /** The user and group of virtual machines, which must be able to open the disks. */
 const QEMU_ID = 107;
 
-/** Keeps the pod out of a mesh without sidecars, whose proxies cut long transfers; a PVC's labels may override it. */
+/** Keeps the pod out of Istio's ambient mesh, whose proxies cut long transfers. A PVC's labels may override this. */
 const MESH_LABELS: StringMap = { "istio.io/dataplane-mode": "none" };
 
 export const TLS_VOLUME = "tls-config";
@@ -23,7 +23,7 @@ export const TARGET_PATHS = { directory: "/data", device: "/dev/cdi-block-volume
 
 type PodParts = Pick<Pod["spec"], "containers" | "initContainers" | "volumes" | "nodeName">;
 
-/** @param annotations of the pod; they name its priority class and service account */
+/** @param annotations the pod's annotations, which name its priority class and service account */
 export function podSpec(
   parts: PodParts,
   placement: Placement,
@@ -68,7 +68,9 @@ export function podSpec(
   };
 }
 
-/** The pod's own labels select it (metrics, network policies, this controller), so `inherited` cannot replace them. */
+/**
+ * Metrics, network policies and the controller select pods by decant's labels, so `inherited` cannot override those.
+ */
 export function podLabels(role: PodRole, inherited: StringMap | undefined, settings: ControllerSettings): StringMap {
   return { ...MESH_LABELS, ...withoutTracking(inherited), ...temporaryLabels(settings), [LABELS.workerRole]: role };
 }

@@ -19,7 +19,10 @@ export function proxyConfigMapName(claimName: string): string {
   return joinName("import-proxy-cm", claimName);
 }
 
-/** Undefined if CDIConfig names no certificates, or the worker makes no requests. */
+/**
+ * The proxy's CA certificates for this request; undefined if CDIConfig names none, or the disk is blank and needs no
+ * download.
+ */
 export function proxyCertificatesFor({ source }: WorkerRequest, { proxyCertificates }: ClusterFacts) {
   return source === "none" ? undefined : proxyCertificates;
 }
@@ -44,7 +47,9 @@ export function proxyConfigMap(
   };
 }
 
-/** For a pod that has no PVC to own the copy. */
+/**
+ * Copies the proxy's certificates to a ConfigMap that the pod owns. It is for pods that have no PVC to own the copy.
+ */
 export function provideProxyCertificates(
   list: ActionList,
   pod: Pod,

@@ -25,12 +25,12 @@ const PULL_FAILED = "ImagePullFailed";
 const PULL_FAILURES = ["ImagePullBackOff", "ErrImagePull", "InvalidImageName"];
 const PULL_FAILED_TEXT = "failed to pull image";
 
-/** From the scheduler's PodScheduled condition. */
+/** Text in the scheduler's PodScheduled condition when the pod only waits for a PVC to be bound. */
 const UNBOUND_TEXT = "unbound immediate PersistentVolumeClaims";
 
 const BACK_OFF = "CrashLoopBackOff";
 
-/** How our worker, and one that CDI left running, say that the volume is full. */
+/** Matches the messages for a full volume, both from decant's worker and from a worker that CDI left running. */
 const VOLUME_FULL =
   /is larger than the reported available|no space left on device|disk quota exceeded|file largest block is bigger than maxblock/;
 
@@ -65,7 +65,7 @@ export function terminatedState(terminated: ContainerTermination): RunningState 
   const { exitCode, message = "" } = terminated;
   const reason = externalReason(terminated.reason ?? (exitCode === 0 ? "Completed" : "Error"));
   const result = exitCode === 0 ? parseTermination(message) : undefined;
-  // A blank block volume leaves no termination message.
+  // An empty message also means success: the worker of a blank block volume writes none.
   if (exitCode === 0 && (result !== undefined || message === "")) return stopped(reason, result?.message ?? COMPLETE);
   if (message === "") return stopped(reason, `the worker ended with exit status ${exitCode} and no message`);
   return stopped(message.includes(PULL_FAILED_TEXT) ? PULL_FAILED : reason, markTooSmall(message));
@@ -95,12 +95,15 @@ export function isUnschedulable({ status }: Pod): boolean {
   return condition?.reason === "Unschedulable" && condition.message?.includes(UNBOUND_TEXT) !== true;
 }
 
-/** The cordoned node that an unscheduled pod was made for. */
+/** The cordoned node that a pod is waiting for; undefined once the pod is scheduled. */
 export function awaitedNode(pod: Pod | undefined): string | undefined {
   return pod?.spec.nodeName === undefined ? annotationsOf(pod)[ANNOTATIONS.cordonedNode] : undefined;
 }
 
-/** Why each node does not fit. The scheduler calls a cordoned node unschedulable, and does not name it. */
+/**
+ * The scheduler's message on why no node fits the pod. The scheduler only calls a cordoned node "unschedulable" and
+ * does not name it, so an explanation is added.
+ */
 export function schedulerMessage(pod: Pod | undefined): string | undefined {
   const { message } =
     pod?.status?.conditions?.find(({ type, status }) => type === "PodScheduled" && status !== "True") ?? {};
@@ -111,12 +114,15 @@ export function schedulerMessage(pod: Pod | undefined): string | undefined {
   return `${cause} until it is uncordoned: ${message}`;
 }
 
-/** Looks up by name, since not every kubelet sorts the statuses. */
+/** The status of the pod's main container. It is found by name, since not every kubelet sorts the statuses. */
 export function workerStatus(pod: Pod): ContainerStatus | undefined {
   return pod.status?.containerStatuses?.find(({ name }) => isPodRole(name));
 }
 
-/** The worker's status, unless it waits for the image server of a node pull, which has failed. */
+/**
+ * The container status to report: the worker's, or the image server's if that has failed during a node pull and the
+ * worker is still waiting for it.
+ */
 export function reportedStatus(pod: Pod): ContainerStatus | undefined {
   const worker = workerStatus(pod);
   const server = pod.status?.containerStatuses?.find(({ name }) => name === SERVER_CONTAINER);
@@ -129,7 +135,10 @@ function failsToPull({ state, started }: ContainerStatus): boolean {
   return started !== true && reason !== undefined && PULL_FAILURES.includes(reason);
 }
 
-/** The same text during a back-off as after the attempt, and without a URL's query, which may be a signature. */
+/**
+ * The error of an image pull. The back-off prefix is removed, so that the text stays the same between attempts. So is a
+ * URL's query, which may contain a signature.
+ */
 function pullError({ state }: ContainerStatus): string {
   const message = state?.waiting?.message ?? "";
   return message
@@ -142,7 +151,10 @@ function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {
   return container?.image ?? image ?? "";
 }
 
-/** Adds the text that programs match on to a full volume's error. It does not lead where a pool or a quota may be the cause. */
+/**
+ * Adds the phrase that other programs look for to the error of a full volume. If a storage pool or quota may be the
+ * real cause, the phrase goes into the message's "(CDI: …)" part instead of at its start.
+ */
 export function markTooSmall(text: string): string {
   if (!VOLUME_FULL.test(text)) return text;
   const mark = "DataVolume too small to contain image: ";

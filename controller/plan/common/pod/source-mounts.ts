@@ -7,7 +7,10 @@ import type { Mount } from "./pod-spec.ts";
 import { PROXY_CERT_DIR, PROXY_CERT_VOLUME, proxyCertificatesFor, proxyConfigMapName } from "./proxy-certificates.ts";
 import type { WorkerRequest } from "./worker-request.ts";
 
-/** The certificates and credentials of the source. @param ownerName names the copy of the proxy's certificates */
+/**
+ * Mounts for the source's certificates and credentials.
+ * @param ownerName the name of the PVC or pod that owns the copy of the proxy's certificates
+ */
 export function sourceMounts(ownerName: string, request: WorkerRequest, cluster: ClusterFacts): readonly Mount[] {
   const { secret, certConfigMap, nodePull } = request;
   const mounts: Mount[] = [];

@@ -14,7 +14,7 @@ import { settingsAnnotation } from "./pod-settings.ts";
 import { podLabels, podSpec } from "./pod-spec.ts";
 import type { Mount } from "./pod-spec.ts";
 
-/** A PVC as a pod attaches it. */
+/** A PVC that a pod uses, with its mount path or device path. */
 export interface Attachment {
   readonly claim: Claim;
   readonly volume: string;
@@ -32,7 +32,7 @@ export interface TaskPod {
   readonly attachments?: readonly Attachment[];
   readonly mounts?: readonly Mount[];
   readonly container?: Partial<Container>;
-  /** The containers of a node pull. */
+  /** The extra containers of a node pull, in which the kubelet pulls the source image (see node-pull.ts). */
   readonly init?: Container;
   readonly server?: Container;
 }

@@ -16,7 +16,7 @@ const LABEL_VALUE = /^(?:[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?)?$/;
 /** These labels affect controllers, so an image may not set them. */
 const CDI_LABEL = new RegExp(String.raw`^(?:.*\.)?${GROUP.replaceAll(".", String.raw`\.`)}/`);
 
-/** Undefined unless the message is a JSON object. */
+/** Returns undefined unless the message is a JSON object within the size limit. */
 export function parseTermination(text: string | undefined): TerminationMessage | undefined {
   if (text === undefined || Buffer.byteLength(text) > MAX_MESSAGE_LENGTH) return undefined;
   const parsed = parseObject(text);
@@ -40,14 +40,16 @@ export function parseTermination(text: string | undefined): TerminationMessage |
 }
 
 /**
- * True for truncated JSON. The kubelet keeps 12 KiB for all containers of a pod, and sidecars may have been added. The missing
- * part might report a failure.
+ * True for JSON that was cut off, whose missing part might report a failure. The kubelet keeps only 12 KiB of messages
+ * for all containers of a pod, and sidecars may have been added.
  */
 export function isTruncated(text: string | undefined): boolean {
   return text?.startsWith("{") === true && parseTermination(text) === undefined;
 }
 
-/** The code that ends a worker's error text, which is all that a restarting worker leaves. */
+/**
+ * Extracts the `[CODE]` at the end of a worker's error text. A worker that exits to be restarted leaves only that text.
+ */
 export function errorCodeIn(text: string): ErrorCode | undefined {
   const code = /\[([A-Z_]+)]$/.exec(text)?.[1];
   return isCode(code) ? code : undefined;

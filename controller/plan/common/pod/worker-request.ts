@@ -15,7 +15,7 @@ import type { Overrides } from "../../../api/worker-annotations.ts";
 const SOURCES = ["http", "s3", "gcs", "glance", "none", "registry", "imageio", "vddk"] as const;
 
 export interface WorkerRequest extends Overrides {
-  /** `none`: a blank disk. */
+  /** `none` means a blank disk. */
   readonly source: (typeof SOURCES)[number];
   readonly endpoint: string;
   readonly contentType: ContentType;
@@ -25,14 +25,14 @@ export interface WorkerRequest extends Overrides {
   readonly checksum: string;
   /** Ordered by the numbers of their annotations. */
   readonly extraHeaders: readonly string[];
-  /** Names of Secrets, in the same order. */
+  /** Names of Secrets that hold more headers, also ordered by the numbers of their annotations. */
   readonly secretExtraHeaders: readonly string[];
-  /** The node pulls the container image, and a container of the same pod hands the disk out. */
+  /** If true, the kubelet pulls the container image, and a sidecar serves its disk to the worker. */
   readonly nodePull: boolean;
   /** The endpoint is the name of an OpenShift image stream. */
   readonly imageStream: boolean;
   readonly architecture: string;
-  /** JSON, which the worker checks. */
+  /** The registry layer selector, as JSON. The worker validates it. */
   readonly layer?: string;
   readonly diskId: string;
   readonly uuid: string;
@@ -40,7 +40,7 @@ export interface WorkerRequest extends Overrides {
   readonly thumbprint: string;
   readonly checkpoint: { readonly current: string; readonly previous: string; readonly final: string };
   readonly preallocation: boolean;
-  /** Set after a worker ran out of memory. */
+  /** Write with direct I/O instead of through the page cache. Set after a worker ran out of memory. */
   readonly directIo: boolean;
   /** Set after a worker asked for scratch space. */
   readonly scratch: boolean;
@@ -111,7 +111,7 @@ export function isSameDisk(a: StringMap, b: StringMap): boolean {
   return diskIdentity(requestFrom(a)) === diskIdentity(requestFrom(b));
 }
 
-/** A blank block volume needs no writes. */
+/** True for a blank block volume without preallocation, to which nothing has to be written. */
 export function isBlankDevice(claim: Claim): boolean {
   const { source, preallocation } = readRequest(claim);
   return claim.spec.volumeMode === "Block" && source === "none" && !preallocation;
@@ -122,7 +122,9 @@ export function isStage({ checkpoint: { current, previous, final } }: WorkerRequ
   return current !== "" && (final !== "true" || previous !== "");
 }
 
-/** Values of `prefix0`, `prefix1`, … in the order of their numbers; what has no number comes last. */
+/**
+ * The values of `prefix0`, `prefix1`, … in numerical order. Annotations without a number after the prefix come last.
+ */
 function numbered(annotations: StringMap, prefix: string): readonly string[] {
   const found = Object.entries(annotations).filter(([name, value]) => name.startsWith(prefix) && value !== "");
   const numberOf = (name: string): number => {

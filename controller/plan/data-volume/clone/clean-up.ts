@@ -24,8 +24,8 @@ import { checkTemporaryObject, copiesOnly } from "./permission.ts";
 import type { Clone } from "./temporary-objects.ts";
 
 /**
- * Removes what the clone has no permission for. It comes before any patch of a tenant's object, which the tenant could make fail
- * to keep a sender running.
+ * Removes the temporary objects that the clone has no permission for. This runs before any patch of a tenant's object,
+ * since the tenant could make that patch fail, and so keep a sender pod running.
  */
 export function removeUnpermittedObjects(draft: DataVolumeDraft): void {
   const { target, cloneObjects, reserved } = draft.observed;
@@ -37,7 +37,10 @@ export function removeUnpermittedObjects(draft: DataVolumeDraft): void {
   }
 }
 
-/** Removes what is no longer needed: everything if the target is gone, and all but the filled PVC once that is done. */
+/**
+ * Removes temporary objects that are no longer needed: all of them if the target is gone, and once the copy is done,
+ * all but those that the handover still needs.
+ */
 export function removeTemporaryObjects(draft: DataVolumeDraft): void {
   const { target, cloneObjects } = draft.observed;
   const claim = claimToFill(draft.observed);
@@ -53,7 +56,10 @@ export function removeTemporaryObjects(draft: DataVolumeDraft): void {
   }
 }
 
-/** A temporary snapshot goes even in a class with the policy Retain. One that was bound to an existing content is not ours. */
+/**
+ * Has a temporary snapshot's content deleted with it, even if its class has the policy Retain. A snapshot that was
+ * bound to pre-existing content is skipped, since decant did not create that content.
+ */
 function dropSnapshotContent(draft: DataVolumeDraft, snapshot: Snapshot): void {
   const { lookup, rejected } = draft.observed;
   if (storageSource(snapshot) === undefined || rejected?.kind === "VolumeSnapshotContent") return;
@@ -62,7 +68,7 @@ function dropSnapshotContent(draft: DataVolumeDraft, snapshot: Snapshot): void {
     draft.patch(content, { spec: { deletionPolicy: "Delete" } });
 }
 
-/** True for the prime and its worker, which the handover removes. */
+/** True for the prime and its worker pod, which are deleted as part of the handover. */
 function isInHandover({ metadata: { uid } }: KubeObject, { prime, worker }: ObservedDataVolume): boolean {
   return [prime, worker].some((one) => one?.metadata.uid === uid);
 }
@@ -77,7 +83,10 @@ function isRetainedSender(object: KubeObject): boolean {
   return isSender && annotationsOf(object)[ANNOTATIONS.podRetain] === "true";
 }
 
-/** CDI makes a VolumeCloneSource for each DataVolume, in the source's namespace, where no owner reference reaches. */
+/**
+ * Deletes the VolumeCloneSource that CDI created for a DataVolume. It is in the source's namespace and has no owner
+ * reference, so the garbage collector would leave it.
+ */
 export function removeCdiCloneSource(draft: DataVolumeDraft): void {
   const { dataVolume, target, namespace, lookup } = draft.observed;
   if (dataVolume === undefined || (dataVolume.status?.phase !== "Succeeded" && !isTerminating(dataVolume))) return;
@@ -100,8 +109,9 @@ export function currentObjects({ namespace }: CloneSource, target: Claim, lookup
 }
 
 /**
- * Removes what was made for another source or strategy. An empty PVC for a copy must not pass for the storage's clone.
- * @returns whether there is any, so that the clone has to wait
+ * Removes temporary objects that were made for another source or strategy. For example, the empty PVC of the copy
+ * strategy must not be mistaken for a PVC that the storage has cloned.
+ * @returns whether there are any, in which case the clone has to wait
  */
 export function removeOutdatedObjects(
   { draft, source, names }: Clone<CloneSource>,
@@ -124,7 +134,10 @@ export function removeOutdatedObjects(
   return discardAll(draft, objects.filter(isOutdated));
 }
 
-/** Deletes those of the objects that are temporary. @returns whether there are any */
+/**
+ * Deletes the clone's temporary objects among `objects`.
+ * @returns whether there are any
+ */
 export function discardAll(draft: DataVolumeDraft, objects: readonly KubeObject[]): boolean {
   const outdated = objects.filter((object) => cloneTargetUid(object) !== undefined);
   for (const object of outdated) {
@@ -134,7 +147,7 @@ export function discardAll(draft: DataVolumeDraft, objects: readonly KubeObject[
   return outdated.length > 0;
 }
 
-/** A PVC whose temporary snapshot was deleted would wait for ever, so the clone starts again. */
+/** Deletes a temporary PVC whose temporary snapshot is gone, so that the clone starts again. It would wait for ever. */
 export function restartWithoutSnapshot({ draft, source, names }: Clone<CloneSource>, claim: Claim): void {
   const snapshot = draft.observed.lookup.get("VolumeSnapshot", source.namespace, names.snapshot);
   if (claim.spec.dataSourceRef?.name === names.snapshot && (snapshot === undefined || isTerminating(snapshot)))

@@ -1,6 +1,6 @@
 /**
- * Determines the state of an unfinished clone. On the way it records the source and the strategy, and discards temporary objects
- * that were made for others.
+ * Determines the state of an unfinished clone. It also records the source and the strategy on the target, and deletes
+ * temporary objects that were made for another source or strategy.
  */
 import type { CloneStrategy } from "../../../api/cdi.ts";
 import { cloneObjectNames } from "../../../api/clone-objects.ts";
@@ -31,7 +31,7 @@ export type CloneState =
   | Waiting
   /** Pods copy the data. */
   | { readonly is: "copying"; readonly clone: Clone }
-  /** The storage copies the data, and has not been asked yet. */
+  /** The storage driver is to copy the data, but its snapshot or PVC has not been created yet. */
   | { readonly is: "starting"; readonly clone: Clone; readonly strategy: StorageStrategy }
   /** The temporary snapshot exists. */
   | { readonly is: "snapshotting"; readonly clone: Clone<CloneSource>; readonly snapshot: Snapshot }
@@ -49,11 +49,14 @@ interface Waiting {
   readonly blocker: Blocker | undefined;
 }
 
-/** Where the source's content is. */
+/** Where the data to clone can be found. */
 type Content =
-  /** @param source the original, or its temporary snapshot once that is gone */
+  /** The data can be read from `source`: the original, or its temporary snapshot if the original is gone. */
   | { readonly is: "readable"; readonly source: FoundSource }
-  /** Only in a temporary object. What may be a disk's last copy is finished with the strategy that made it. */
+  /**
+   * The data is left only in a temporary object, which may be the disk's last copy. The clone is therefore finished
+   * with the strategy that created the object.
+   */
   | { readonly is: "copied"; readonly strategy: CloneStrategy; readonly source: FoundSource | Blocker };
 
 export function cloneState(draft: DataVolumeDraft, target: Claim): CloneState {
@@ -74,7 +77,7 @@ export function cloneState(draft: DataVolumeDraft, target: Claim): CloneState {
   const chosen =
     content.is === "copied" ? content.strategy : pinStrategy(draft, draft.observed.target ?? target, content.source);
   if (typeof chosen !== "string") return waiting(chosen);
-  // A snapshot that has been taken is what is cloned, as the source may have changed since.
+  // Once a snapshot has been taken, keep cloning from it, since the source may have changed in the meantime.
   const snapshot = temporarySnapshot(draft.observed, source);
   const strategy = snapshot !== undefined && chosen === "csi-clone" ? "snapshot" : chosen;
   const names = cloneObjectNames(target.metadata.uid ?? "");
@@ -88,13 +91,13 @@ function waiting(blocker?: Blocker): Waiting {
   return { is: "waiting", blocker };
 }
 
-/** The temporary objects must be permitted, and copies of the right source. */
+/** Makes the clone wait unless all its temporary objects are permitted, and are copies of the right source. */
 function checkObjects(
   draft: DataVolumeDraft,
   source: CloneSource,
   objects: readonly KubeObject[],
 ): Waiting | undefined {
-  // removeUnpermittedObjects has deleted them, and the clone starts again once they are gone.
+  // removeUnpermittedObjects has already deleted any denied object. The clone starts again once it is gone.
   const denied = objects.map((object) => checkTemporaryObject(object, draft.observed)).find((one) => one !== undefined);
   if (denied !== undefined) return waiting(denied);
   const unverified = checkOrigin(draft, source, objects);
@@ -106,7 +109,7 @@ function targetReadiness(target: Claim, observed: ObservedDataVolume): Readiness
   return mayFill(target, observed) ? { is: "ready" } : { is: "waiting" };
 }
 
-/** @param isNeeded whether the target is ready for the source */
+/** @param isNeeded whether the target is ready to be filled, so that the source is needed now */
 function findContent(
   draft: DataVolumeDraft,
   recorded: CloneSource,

@@ -46,7 +46,7 @@ export function renderCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume
     storage !== undefined && "spec" in unrounded
       ? { spec: raiseToSource(source, unrounded.spec, requestedBytes(storage), draft.observed.cluster) }
       : unrounded;
-  // A filesystem's request includes overhead, so only the worker can tell whether the disk fits.
+  // A filesystem source's request includes overhead, so only the worker can tell whether its disk fits a block volume.
   const dropsFilesystem =
     "spec" in rendered && rendered.spec.volumeMode === "Block" && volumeModeOf(source) === "Filesystem";
   const isPermissive = size !== undefined || (storage !== undefined && dropsFilesystem);
@@ -71,7 +71,10 @@ export function inPlaceAnnotations({ kind, namespace, name }: CloneSource): Stri
   return kind === "pvc" ? { [ANNOTATIONS.cloneRequest]: `${namespace}/${name}` } : {};
 }
 
-/** @param isPermissive skips the comparison of sizes */
+/**
+ * Checks that the target has the source's content type and is large enough.
+ * @param isPermissive skips the comparison of sizes
+ */
 export function checkFit(
   source: FoundSource,
   target: ClaimSpec,
@@ -93,8 +96,9 @@ export function checkFit(
 }
 
 /**
- * A source may be larger than a disk of the requested size needs: decant gives an image without a size extra room, into which its
- * disk grows, and drivers round up. The clone gets that room too.
+ * Raises the target's request to the source's size if the source is only slightly larger. A source may exceed the
+ * requested disk size because decant gives an image without a size extra room, into which its disk grows, and because
+ * drivers round up.
  */
 function raiseToSource(source: FoundSource, spec: ClaimSpec, diskSize: number, facts: ClusterFacts): ClaimSpec {
   const request = requestedBytes(spec);
@@ -114,7 +118,7 @@ function raiseToSource(source: FoundSource, spec: ClaimSpec, diskSize: number, f
   const isSizeless = recordedSize(object) === 0;
   if (!(isSizeless || operationOf(object) === "upload") || bytes > roomOn(object.spec)) return spec;
   if (spec.volumeMode !== "Block") return raisedTo(bytes);
-  // An upload's size may be its user's, so only the worker can tell whether the disk fits.
+  // The user may have chosen an upload's size, so keep the request. Only the worker can tell whether the disk fits.
   return isSizeless ? raisedTo(usableSpace(Number(overheadOf(facts, object.spec)), bytes)) : spec;
 }
 
@@ -132,10 +136,13 @@ export function sourceSize(draft: DataVolumeDraft, source: FoundSource): SourceS
   return { bytes: diskSize, isFilesystem: false, filesystemRequest: requestedBytes(source.object.spec) };
 }
 
-/** The default instance type and preference, unless the DataVolume has any of its own. */
+/**
+ * The labels for the default instance type and preference, from the first object that has any: the DataVolume, its
+ * DataSource, or the source.
+ */
 function inheritedLabels(dataVolume: DataVolume, source: FoundSource, lookup: Lookup): StringMap {
   const reference = referencedDataSource(dataVolume);
-  // The permission covers the source's namespace only.
+  // Read the DataSource only if it is in the source's namespace, since the clone's permission covers no other.
   const dataSource =
     reference?.namespace === source.namespace
       ? lookup.get("DataSource", reference.namespace, reference.name)

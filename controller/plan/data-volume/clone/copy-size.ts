@@ -1,6 +1,6 @@
 /**
- * A clone without a size follows a source that has grown since its target was created. A pending PVC cannot be enlarged, but it
- * can be bound to a larger volume.
+ * Lets a clone that requests no size cope with a source that has grown since the target PVC was created. A pending PVC
+ * cannot be enlarged, but it can be bound to a larger volume.
  */
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Claim } from "../../../api/kube.ts";
@@ -15,7 +15,10 @@ import { sourceSize, takesSourceSize } from "./clone-target.ts";
 import type { Clone, CloneProgress } from "./temporary-objects.ts";
 import { createTemporaryClaim } from "./temporary-objects.ts";
 
-/** Provides a temporary PVC that holds the source as it is now. @returns undefined if the copy can use its PVC */
+/**
+ * Creates or replaces the temporary PVC, so that it is large enough for the source's current size.
+ * @returns undefined once the PVC is usable
+ */
 export function provideCopyClaim(clone: Clone, claim: Claim | undefined): CloneProgress | undefined {
   const { draft, target } = clone;
   const phase = "HostClone";
@@ -31,7 +34,7 @@ export function provideCopyClaim(clone: Clone, claim: Claim | undefined): CloneP
   return { phase };
 }
 
-/** 0 if the target's own request is enough. */
+/** The request that the temporary PVC needs for the source's current size; 0 if the target's own request is enough. */
 function neededBytes({ draft, target, source, names }: Clone): number | Blocker {
   const { dataVolume, cluster } = draft.observed;
   if (!takesSourceSize(dataVolume) || source.name === names.restored) return 0;
@@ -43,7 +46,10 @@ function neededBytes({ draft, target, source, names }: Clone): number | Blocker 
   return bytes > requestedBytes(target.spec) ? bytes : 0;
 }
 
-/** Only after a failure, since storage without a CSI driver often has more room than a PVC requests. */
+/**
+ * Tells the user what to do if the source has outgrown a target that is filled in place. It waits for the copy to fail,
+ * since storage without a CSI driver often has more room than a PVC requests.
+ */
 function reportOutgrownTarget({ draft, target }: Clone): void {
   const { [ANNOTATIONS.terminal]: code, [ANNOTATIONS.runningMessage]: cause } = annotationsOf(target);
   if (code !== "TARGET_TOO_SMALL" || !takesSourceSize(draft.observed.dataVolume)) return;

@@ -1,6 +1,6 @@
 /**
- * The copy strategy: a worker writes the claim to fill. It reads the source from a sender pod over mutual TLS, or mounts it
- * itself where that provably works.
+ * The copy strategy: a worker pod (the receiver) writes the prime or the target. It reads the source from a sender pod
+ * over mutual TLS, or mounts the source itself if one pod is certain to be able to mount both volumes.
  */
 import { usableSpace } from "../../../../importer/contract/target-size.ts";
 import { TRANSFER_PORT } from "../../../../importer/contract/transfer.ts";
@@ -62,7 +62,7 @@ export function planCopy(clone: Clone): CloneProgress {
 
   const source = clone.source.kind === "pvc" ? clone.source : restoredSource(clone, clone.source);
   if ("phase" in source) return stop(source);
-  // What a writer changes during the copy would give a disk that never existed.
+  // No pod may write the source during the copy, or the result would mix old and new data.
   const blocker = checkNoWriter(
     source,
     draft.observed,
@@ -79,7 +79,7 @@ export function planCopy(clone: Clone): CloneProgress {
   const { worker } = draft.observed;
   const isDue = worker === undefined && mayFill(claim, draft.observed);
   const placement = isDue ? checkStart(draft, claim) : undefined;
-  // A sender would only take room in a quota, which may be what the receiver lacks.
+  // The receiver cannot start, so normally stop the sender too: it may be using the quota that the receiver needs.
   if (isDue && placement === undefined)
     return keepsSender(
       clone,
@@ -97,7 +97,7 @@ export function planCopy(clone: Clone): CloneProgress {
       : { phase, startPod: placement && receiver(clone, source, placement, undefined) };
   }
 
-  // A sender that is to be retained exits when the receiver hangs up, a moment before that reports its own result.
+  // A retained sender exits when the receiver disconnects, just before the receiver reports its result. Wait for that.
   if (sender?.status?.phase === "Succeeded" && worker !== undefined && !workerStatus(worker)?.restartCount)
     return { phase };
 
@@ -122,7 +122,7 @@ export function planCopy(clone: Clone): CloneProgress {
   return { phase, startPod: placement && receiver(clone, source, placement, address) };
 }
 
-/** Removes the pods of a copy that must not continue. A worker that has failed for good is left to its own step. */
+/** Removes the pods of a copy that must not continue. A worker with a terminal error is left to planWorker. */
 export function stopCopy(draft: DataVolumeDraft): void {
   const { worker, cloneObjects } = draft.observed;
   const claim = claimToFill(draft.observed);
@@ -135,7 +135,9 @@ export function stopCopy(draft: DataVolumeDraft): void {
   recordStop(draft);
 }
 
-/** Records that the copy has stopped. The worker step cannot, since it reports only a worker that exists. */
+/**
+ * Records on the PVC that the copy has stopped. planWorker cannot do so, since it reports only on a pod that exists.
+ */
 function recordStop(draft: DataVolumeDraft): void {
   const { worker } = draft.observed;
   const claim = claimToFill(draft.observed);
@@ -146,7 +148,7 @@ function recordStop(draft: DataVolumeDraft): void {
   });
 }
 
-/** A rejected sender is reported under Running, as a rejected worker is. */
+/** Creates the sender pod when its turn comes. A rejection is reported in the Running condition, as for a worker. */
 function createSender(clone: Clone, source: ClaimSource, claim: Claim): Blocker | undefined {
   const { draft } = clone;
   const isRejected = rejectedCreate(draft.observed, "Pod", clone.names.sender) !== undefined;
@@ -162,7 +164,7 @@ function isShareable({ object }: ClaimSource): boolean {
   return object.spec.accessModes?.some((mode) => mode === "ReadWriteMany" || mode === "ReadOnlyMany") === true;
 }
 
-/** True if every node can mount the source, or if both volumes exist on one node only. */
+/** Whether one pod can mount both volumes: every node can mount the source, or both are local to the same node. */
 function canShareOnePod({ draft }: Clone, source: ClaimSource, claim: Claim): boolean {
   if (source.namespace !== claim.metadata.namespace || source.volume === undefined) return false;
   if (source.volume.spec.nodeAffinity === undefined) return isShareable(source);
@@ -187,7 +189,7 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
     ? {}
     : { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [sameNode] } };
   const placement = readerPlacement(source, cluster);
-  // Not in another namespace, where the pod would keep somebody else's PVC from being deleted.
+  // Never retain a sender in another namespace, where it would keep somebody else's PVC from being deleted.
   const isRetained =
     annotationsOf(target)[ANNOTATIONS.podRetain] === "true" && source.namespace === target.metadata.namespace;
   const annotations = {
@@ -217,10 +219,10 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
   return taskPod(task, cluster);
 }
 
-/** @param address of the sender; undefined: the worker mounts the source */
+/** @param address the sender's IP address; undefined if the receiver mounts the source itself */
 function receiver(clone: Clone, source: ClaimSource, placement: Placement, address: string | undefined): StartWorker {
   return (draft, claim) => {
-    // A sender has taken the turn already.
+    // With a sender, the clone already has its slot under --max-clones.
     if (address === undefined && waitsForCloneTurn(clone)) return;
     const { target } = clone;
     const { cluster, now } = draft.observed;
@@ -229,7 +231,7 @@ function receiver(clone: Clone, source: ClaimSource, placement: Placement, addre
     const shared = temporaryMetadata(clone, own.name);
     const attachment = sourceAttachment(source.object);
     const from = address === undefined ? `--source=${attachment.path}` : `--sender=${address}`;
-    // In place the receiver runs in the tenant's own namespace.
+    // The tenant's priority class applies only to an in-place clone, whose receiver runs in the tenant's namespace.
     const isInPlace = claim.metadata.uid === uid;
     const priorityClass = isInPlace ? annotationsOf(target)[ANNOTATIONS.podPriorityClass] : undefined;
     startReceiver(draft, claim, {
@@ -255,8 +257,9 @@ function receiver(clone: Clone, source: ClaimSource, placement: Placement, addre
 }
 
 /**
- * The worker trusts the PVC's request, so that a sparse disk fits a filesystem like its source's. A device that leaves no room
- * for the overhead gets no such trust: without the request the worker demands free space for the whole disk.
+ * The receiver normally trusts the PVC's request, so that a sparse disk fits a filesystem like its source's. If the
+ * source is a block device that leaves no room for the filesystem's overhead, the request is withheld, and the receiver
+ * then demands free space for the whole disk.
  */
 function receiverEnvironment(claim: Claim, source: ClaimSource, cluster: ClusterFacts): readonly EnvironmentVariable[] {
   const variables = targetEnvironment(claim, readRequest(claim), cluster);

@@ -1,5 +1,6 @@
 /**
- * Ties a DataVolume's grant to one source and one target. Only the webhook can sign, and only it can undo these changes.
+ * Limits a DataVolume's clone grant to one source and one target PVC. Only the webhook can sign a grant, or lift these
+ * limits.
  */
 import { GRANT_REQUESTS, hasNoTarget } from "../../../api/clone-source.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
@@ -11,12 +12,14 @@ import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { requestedSource } from "./source.ts";
 
-/** Appended to the target's UID, so that the grant no longer covers even that PVC. */
+/**
+ * Appended to the recorded UID when an in-place clone has finished, so that the grant no longer covers even that PVC.
+ */
 const FINISHED = "/finished";
 
 /**
- * A grant for a DataSource that named no source yet is narrowed to the one that it names now.
- * @returns whether the plan has to wait for that
+ * If the grant was signed before the DataSource named a source, asks the webhook to limit it to the current source.
+ * @returns whether the plan has to wait for the webhook
  */
 export function narrowGrant(draft: DataVolumeDraft): boolean {
   const { dataVolume, grant } = draft.observed;
@@ -28,22 +31,26 @@ export function narrowGrant(draft: DataVolumeDraft): boolean {
   return true;
 }
 
-/** Records the grant's target PVC. It runs before every step that moves data, so none moves unless this is stored. */
+/**
+ * Records which target PVC the grant is used for. This runs before every step that moves data, so no data moves unless
+ * the record has been stored.
+ */
 export function recordGrantUse(draft: DataVolumeDraft): void {
   const { dataVolume, target, grant } = draft.observed;
   if (dataVolume === undefined || isTerminating(dataVolume)) return;
   const { [ANNOTATIONS.cloneGrant]: text, [ANNOTATIONS.cloneGrantUsed]: used } = annotationsOf(dataVolume);
-  // Stored while no webhook ran. Setting it again would change nothing, so the webhook would never see the request.
+  // This renewal request was stored while no webhook ran. Remove it, or the user's next request would change nothing
+  // and never reach the webhook.
   if (text === GRANT_REQUESTS.renew) return draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: undefined });
   if (grant !== undefined && hasNoTarget(grant.usedFor)) {
-    // It may follow from a label, which a tenant can remove.
+    // Store this restriction in the annotation, since it may have been derived from a label that a tenant can remove.
     const annotations = { [ANNOTATIONS.cloneGrantUsed]: grant.usedFor };
     return draft.patch(dataVolume, { metadata: { annotations } }, { checked: true });
   }
   const uid = target?.metadata.uid;
   if (grant === undefined || target === undefined || uid === undefined || !isControlledBy(target, dataVolume)) return;
   if (used !== undefined && used !== uid) return;
-  // A PVC that is filled in place would be filled again if its owner reset its annotations.
+  // End the grant for a finished in-place PVC, or its owner could reset the PVC's annotations to clone again.
   const isFinished = fillPath(target) !== "populator" && hasFinishedTarget(draft.observed);
   draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrantUsed]: isFinished ? `${uid}${FINISHED}` : uid });
 }

@@ -1,7 +1,8 @@
 /**
- * The storage finds a source by name, whenever it gets to the request, and does not say what it found. So its copy counts only if
- * the source of the request was still there once the copy existed. Any other copy may be of a replacement that has passed no
- * check, or the last one of the original, so a user decides.
+ * Checks that the storage has copied the right source. A driver looks the source up by name, at an unknown time, and
+ * does not report what it found. So its copy is accepted only if the original source was still there once the copy
+ * existed. Otherwise the user must decide: the copy may be of an unchecked replacement, or be the last copy of the
+ * original.
  */
 import { describeSource, isSameSource, storageSource } from "../../../api/clone-source.ts";
 import type { CloneSource } from "../../../api/clone-source.ts";
@@ -28,7 +29,7 @@ export function checkOrigin(
       if (found !== undefined && !isOriginal && discardAll(draft, objects)) return { phase: "Pending" };
     } else if (isOriginal) draft.annotate(copy, { [ANNOTATIONS.copyAccepted]: "true" });
     else {
-      // A pod would keep the user from deleting the copy.
+      // Delete the clone's pods, which would keep the user from deleting the copy.
       discardAll(
         draft,
         objects.filter((object) => object.kind === "Pod"),
@@ -42,7 +43,7 @@ export function checkOrigin(
   return undefined;
 }
 
-/** Whether the object that has the source's name is newer than what the storage was asked to make of it. */
+/** Whether the source was recreated: `found` has its name, but is newer than a PVC or snapshot made from it. */
 export function isReplaced(source: CloneSource, found: KubeObject, objects: readonly KubeObject[]): boolean {
   return storageCopies(source, objects).some((copy) => isOlder(copy, found));
 }
@@ -52,7 +53,10 @@ function storageCopies(source: CloneSource, objects: readonly KubeObject[]): rea
   return stored.filter((object) => isSameSource(storageSource(object), source));
 }
 
-/** A snapshot's content names its volume, long before it may be ready. */
+/**
+ * Whether the storage has taken the data. A snapshot counts once it is bound to its content, which identifies the
+ * source volume, long before it may be ready.
+ */
 function hasData(copy: Claim | Snapshot): boolean {
   return Boolean(copy.kind === "VolumeSnapshot" ? copy.status?.boundVolumeSnapshotContentName : copy.spec.volumeName);
 }

@@ -35,7 +35,10 @@ export function unauthorized(namespace: string): Blocker {
   };
 }
 
-/** Checks a temporary object in another namespace. Others can create one there, so it must copy the permitted source. */
+/**
+ * Checks the permission for a temporary object in another namespace. Other users can create an object of that name
+ * there, so the object must also be a copy of the permitted source.
+ */
 export function checkTemporaryObject(object: KubeObject, observed: ObservedDataVolume): Blocker | undefined {
   const { namespace = "", name } = object.metadata;
   const { grant } = observed;
@@ -48,7 +51,7 @@ export function checkTemporaryObject(object: KubeObject, observed: ObservedDataV
   return { reason: REASON, message: `${object.kind} ${namespace}/${name} is not a copy of this clone's source` };
 }
 
-/** Whether all that a temporary object reads comes from this source. */
+/** Whether a temporary object gets its data only from `source`, directly or through other temporary objects. */
 export function copiesOnly(
   source: CloneSource | undefined,
   object: KubeObject,

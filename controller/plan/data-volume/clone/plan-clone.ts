@@ -1,5 +1,6 @@
 /**
- * Fills the target of a clone: takes the next step for its state. The handover of the filled volume is the one that imports use.
+ * Fills the target of a clone, by taking the next step for the clone's state. The filled volume is then handed over in
+ * the same way as an import's.
  */
 import { recordedSource } from "../../../api/clone-source.ts";
 import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
@@ -26,7 +27,7 @@ import type { CloneProgress } from "./temporary-objects.ts";
 export function planClone(draft: DataVolumeDraft): void {
   const { target } = draft.observed;
   const progress = target !== undefined && needsClone(draft.observed, target) ? advance(draft, target) : undefined;
-  // A worker's result counts only while the checks on its source hold.
+  // Stop the copy while the clone has to wait: a worker's result is valid only while the source passes its checks.
   if (progress?.phase === "Pending") stopCopy(draft);
   planWorker(draft, progress?.startPod ?? (() => undefined));
   if (target === undefined) return;
@@ -39,7 +40,7 @@ export function planClone(draft: DataVolumeDraft): void {
   const { worker } = draft.observed;
   if (claim !== undefined && worker !== undefined && isWorkerOf(worker, claim))
     provideCertificate(draft, worker, "receiver");
-  // The temporary PVC was deleted before its handover, so what the target says of it no longer holds.
+  // The temporary PVC was deleted before its handover, so the worker state on the target is outdated.
   if (claim === undefined) draft.annotate(target, RESET_WORKER_STATE);
   const { phase, blocker } = progress;
   if (blocker === undefined) clearWarning(draft, target);
@@ -51,7 +52,7 @@ export function planClone(draft: DataVolumeDraft): void {
   if (isWorthWriting && fillPath(target) === "populator") draft.annotate(target, { [ANNOTATIONS.clonePhase]: phase });
 }
 
-/** After the handover step: notes on the target that the clone is ending. */
+/** Marks the target of a filled clone as rebinding or finished. Runs after the handover step. */
 export function planCloneEnd(draft: DataVolumeDraft): void {
   const { target } = draft.observed;
   if (target === undefined || operationOf(target) !== "clone" || isTerminating(target)) return;

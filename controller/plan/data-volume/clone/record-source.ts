@@ -1,6 +1,4 @@
-/**
- * Decides which source a clone's target copies, and records it there.
- */
+/** Decides which source a clone copies, and records it on the target PVC. */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
 import { asSource, isSameSource, parseSourceKey, recordedSource, sourceKey } from "../../../api/clone-source.ts";
@@ -18,7 +16,9 @@ import { checkPermission } from "./permission.ts";
 import { contentOf, findSource, fixedSource, requestedSource, volumeModeOf, withoutSource } from "./source.ts";
 import { storageCopyOf } from "./storage-clone.ts";
 
-/** Pins the source in an annotation of the target. A target made by hand or by CDI has none at first. */
+/**
+ * Pins the source in an annotation of the target. A target created by hand or by CDI lacks that annotation at first.
+ */
 export function recordSource(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {
   const { dataVolume, grant } = draft.observed;
   const recorded = recordedSource(target);
@@ -39,7 +39,9 @@ export function recordSource(draft: DataVolumeDraft, target: Claim): CloneSource
   return source;
 }
 
-/** What the DataSource names now, if the recorded source is gone and nothing has its content. */
+/**
+ * The DataSource's current source, to clone instead if the recorded source is gone and no temporary copy of it exists.
+ */
 function replacementSource(
   recorded: CloneSource | undefined,
   dataVolume: DataVolume,
@@ -52,7 +54,8 @@ function replacementSource(
   const requested = requestedSource(dataVolume, observed);
   const next = "reason" in requested ? requested : findSource(requested, observed);
   if ("reason" in next || observed.target === undefined) return undefined;
-  // The target may have been sized for the old source. If it drops a filesystem, only the worker can tell.
+  // The target may have been sized for the old source, so check that the new one fits. From a filesystem to a block
+  // volume, only the worker can tell.
   const { spec } = observed.target;
   const dropsFilesystem = spec.volumeMode === "Block" && volumeModeOf(next) === "Filesystem";
   const isPermissive = dropsFilesystem && annotationsOf(observed.target)[ANNOTATIONS.permissiveClone] === "true";

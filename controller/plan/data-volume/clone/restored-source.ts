@@ -1,6 +1,4 @@
-/**
- * A snapshot is copied from a temporary PVC that it is restored to.
- */
+/** Pods cannot read a snapshot, so the copy strategy restores it to a temporary PVC and copies from that. */
 import { storageSource } from "../../../api/clone-source.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Claim } from "../../../api/kube.ts";
@@ -24,7 +22,7 @@ export function restoredSource(clone: Clone, snapshot: SnapshotSource): ClaimSou
   const phase = "SnapshotClone";
   if (restored !== undefined) {
     const source = claimSource(restored, lookup);
-    // Only on request: a provisioner also warns while it is merely slow.
+    // Switch to another class only if the user has named one, since a provisioner also warns when it is merely slow.
     const isChosen = storageClassName === annotationsOf(snapshot.object)[ANNOTATIONS.restoreClass];
     const isOutdated =
       isChosen && restored.spec.storageClassName !== storageClassName && restoreError(clone, source) !== undefined;
@@ -56,7 +54,10 @@ export function restoreError({ draft, source }: Clone, { object }: ClaimSource):
   return source.kind === "snapshot" ? provisioningError(draft, object, remedy) : undefined;
 }
 
-/** Some drivers restore only into the pool that the snapshot is in, so the class that it was taken in comes first. */
+/**
+ * The storage class to restore a snapshot in. Unless the user names one, the class that the snapshot was taken in is
+ * preferred, because some drivers restore only into the same pool.
+ */
 function restoreClass({ draft, target }: Clone, { object, namespace, content }: SnapshotSource): string | undefined {
   const { lookup, cluster } = draft.observed;
   const ofDriver = cluster.storageClasses

@@ -1,6 +1,7 @@
 /**
- * Measures disk.img on a filesystem source. All clones of a source share one pod: any of them creates it, and the source's own
- * plan stores the result on the PVC and removes the pod. A pod that is to be retained stays while its result holds.
+ * Measures disk.img on a filesystem source. All clones of a source share one measuring pod: any of them creates it, and
+ * the source's own plan stores the result on the PVC and removes the pod. A pod marked for retention stays as long as
+ * its result is valid.
  */
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
@@ -22,7 +23,7 @@ import { checkNotDeleted, checkNoWriter, claimSource } from "./source.ts";
 import type { ClaimSource } from "./source.ts";
 import { readerPlacement } from "./temporary-objects.ts";
 
-/** The size of the source's disk.img in bytes, 0 without one, or why it is not known yet. */
+/** The size of the source's disk.img in bytes, 0 if there is no such file, or why the size is not known yet. */
 export function detectSize(draft: DataVolumeDraft, source: ClaimSource): number | Blocker {
   const { object } = source;
   const { lookup, cluster } = draft.observed;
@@ -65,7 +66,7 @@ export function planSizeDetection(draft: DataVolumeDraft): void {
   const found = lookup.get("Pod", target.metadata.namespace, podName(target));
   const pod = found !== undefined && isWorkerOf(found, target) ? found : undefined;
   if (pod === undefined && annotationsOf(target)[ANNOTATIONS.virtualSize] === undefined) return;
-  // A VM may grow its disk.
+  // A VM that writes the PVC may grow its disk, so the stored size is dropped.
   const hasWriter = checkNoWriter(claimSource(target, lookup), draft.observed) !== undefined;
   if (hasWriter)
     draft.annotate(target, { [ANNOTATIONS.virtualSize]: undefined, [ANNOTATIONS.sourceCapacity]: undefined });
@@ -73,7 +74,7 @@ export function planSizeDetection(draft: DataVolumeDraft): void {
 
   const capacity = String(capacityOf(target));
   const { [ANNOTATIONS.sourceCapacity]: measuredAt = capacity, [ANNOTATIONS.podRetain]: retain } = annotationsOf(pod);
-  // The pod would keep its owner from being deleted.
+  // Remove a pod that has failed or is outdated, or that would keep the terminating PVC from being deleted.
   if (hasWriter || measuredAt !== capacity || pod.status?.phase === "Failed" || isTerminating(target))
     return removeWorker(draft, pod);
   const terminated = workerStatus(pod)?.state?.terminated;

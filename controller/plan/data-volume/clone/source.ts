@@ -47,12 +47,15 @@ export function withoutSource(message: string): Blocker {
   return { reason: "CloneWithoutSource", message };
 }
 
-/** What the spec names, or what its DataSource named when the webhook signed the grant, wherever that has moved since. */
+/**
+ * The source that the spec names directly, or else the source in the grant: what the DataSource pointed to when the
+ * grant was signed, even if it has changed since.
+ */
 export function fixedSource(dataVolume: DataVolume, grant: CloneGrant | undefined): CloneSource | undefined {
   return directSource(dataVolume) ?? grant?.source;
 }
 
-/** What a DataVolume asks to copy. */
+/** The PVC or snapshot that a DataVolume asks to clone, or why it cannot be determined. */
 export function requestedSource(dataVolume: DataVolume, observed: ObservedDataVolume): CloneSource | Blocker {
   const { lookup, grant } = observed;
   const named = fixedSource(dataVolume, grant);
@@ -97,7 +100,7 @@ export function snapshotSource(object: Snapshot, lookup: Lookup): SnapshotSource
   return { kind: "snapshot", namespace, name, object, content, restoreSize: restoreSizeOf(object) };
 }
 
-/** The grant is for a source that the DataSource no longer names. */
+/** True if the DataVolume has a grant, and its DataSource now points to something other than `source`. */
 function hasMoved(source: CloneSource, { dataVolume, grant, lookup }: ObservedDataVolume): boolean {
   const ref = grant && dataVolume && referencedDataSource(dataVolume);
   const dataSource = ref && lookup.get("DataSource", ref.namespace, ref.name);
@@ -117,8 +120,8 @@ export function claimSource(object: Claim, lookup: Lookup): ClaimSource {
 }
 
 /**
- * A source that is still being filled would be copied half written.
- * @param isNeeded whether a restored source is bound now, which takes the choice of its node from its own VM
+ * Makes the clone wait for a source that is unbound or still being filled, which would be copied half written.
+ * @param isNeeded whether to get a restored source bound now, although its own VM can then no longer choose the node
  */
 export function checkPopulated(draft: DataVolumeDraft, source: ClaimSource, isNeeded: boolean): Blocker | undefined {
   const { object } = source;
@@ -144,8 +147,9 @@ function sourceRemedy({ namespace, name, object }: ClaimSource, { lookup, cluste
 }
 
 /**
- * Readers are tolerated.
- * @param copying the pods of a copy under way. A writer that has ended since their creation counts, as no pass may have seen it.
+ * Makes the clone wait while a pod may write the source. Pods that only read it are allowed.
+ * @param copying the pods of a copy in progress. A writer that has ended since their creation also counts, because it
+ *   may have come and gone between two plans.
  */
 export function checkNoWriter(
   source: ClaimSource,
@@ -154,7 +158,7 @@ export function checkNoWriter(
 ): Blocker | undefined {
   const start = Math.min(...copying.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? "")));
   const overlaps = (pod: Pod): boolean => {
-    // A node's clock may be ahead, which must not stop every later copy.
+    // Ignore an end time in the future: a node whose clock is ahead must not stop every later copy.
     const end = Date.parse(endTime(pod) ?? "");
     return Date.parse(pod.metadata.creationTimestamp ?? "") >= start || (end > start && end <= now.getTime());
   };
@@ -166,7 +170,9 @@ export function checkNoWriter(
   return { reason: "CloneSourceInUse", message: `${user}: the clone continues when that pod has ended` };
 }
 
-/** A pod or PVC that needs a terminating source would never start. */
+/**
+ * Makes the clone wait if its source is terminating, since a new pod or PVC that needs the source would never start.
+ */
 export function checkNotDeleted(source: FoundSource): Blocker | undefined {
   return isTerminating(source.object)
     ? withoutSource(`The source ${describeSource(source)} is being deleted`)

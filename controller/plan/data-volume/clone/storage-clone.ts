@@ -32,14 +32,17 @@ import { snapshotClassFor } from "./strategy.ts";
 import { createTemporaryClaim, temporaryMetadata, provisioningError } from "./temporary-objects.ts";
 import type { Clone, CloneProgress } from "./temporary-objects.ts";
 
-/** A snapshot that is not ready by then is reported. */
+/** A snapshot that is not ready within this time is reported to the user. */
 const SLOW_SNAPSHOT_MS = 30_000;
 
 const PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity";
 
 export type StorageStrategy = Exclude<CloneStrategy, "copy">;
 
-/** The strategy by which the storage has got the source's content, in a bound PVC or a ready snapshot; undefined before that. */
+/**
+ * If a bound temporary PVC or a ready temporary snapshot already holds the source's data, returns the strategy that
+ * created it.
+ */
 export function storageCopyOf(observed: ObservedDataVolume, source: CloneSource): CloneStrategy | undefined {
   const { lookup, target } = observed;
   const names = cloneObjectNames(target?.metadata.uid ?? "");
@@ -80,7 +83,7 @@ function takeSnapshot(clone: Clone, source: ClaimSource): Blocker | undefined {
   const { draft, target, names } = clone;
   const className = snapshotClassFor(source, target, draft.observed.cluster);
   const metadata = temporaryMetadata(clone, names.snapshot);
-  // For a copy of the snapshot, if the source is gone by then.
+  // These annotations let the copy strategy restore the snapshot even after the source PVC is gone.
   const annotations = {
     ...metadata.annotations,
     [ANNOTATIONS.storageClass]: source.object.spec.storageClassName ?? "",
@@ -100,7 +103,7 @@ export function restoreSnapshot(clone: Clone<CloneSource>, snapshot: Snapshot): 
   return { phase: "Snapshot", blocker: isRoutine ? undefined : snapshotNotReady(snapshot) };
 }
 
-/** Binds and expands the temporary PVC. Either may need a pod that mounts it. */
+/** Gets the temporary PVC bound, and expands it to the target's size. Both steps may need a pod that mounts the PVC. */
 export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy: StorageStrategy): CloneProgress {
   const { draft, target, source, names } = clone;
   const { lookup, cluster } = draft.observed;
@@ -128,7 +131,8 @@ export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy:
   if (needsPod) return { phase, blocker: createPrepPod(clone, claim) };
   if (!isBound) restartWithoutSnapshot(clone, claim);
   if (!isLargeEnough || isTerminating(claim)) return { phase, blocker: refused ?? resizeError(claim) };
-  // The resizer removes this a moment later. Until then the binder would give the target the old capacity.
+  // The resizer would remove this annotation only a moment later. With it, the target would be bound with the old
+  // capacity.
   if (draft.observed.volume !== undefined) draft.annotate(draft.observed.volume, { [PRE_RESIZE_CAPACITY]: undefined });
   recordState(draft, claim, stopped("Completed", "Clone Complete"), {
     annotations: { [ANNOTATIONS.podPhase]: "Succeeded" },

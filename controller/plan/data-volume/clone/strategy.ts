@@ -57,8 +57,8 @@ export function chooseStrategy(source: FoundSource, target: Claim, facts: Cluste
 }
 
 /**
- * The strategy to change to, if the storage has failed at the stored one and the choice would now be another. Without a failure
- * the storage may be hours into its work.
+ * Returns another strategy if the storage has failed with the stored one, and the choice would now be different.
+ * Without a failure the strategy is kept, since the storage may be hours into its work.
  */
 function reconsiderStrategy(
   stored: CloneStrategy,
@@ -70,7 +70,8 @@ function reconsiderStrategy(
   if (stored === "copy") return undefined;
   const claim = claimToFill(observed);
   if (claim?.status?.phase === "Bound") {
-    // A snapshot's restoreSize may be less than its volume's size.
+    // A snapshot's restoreSize may be less than its volume's size, so the restored PVC may need an unforeseen
+    // expansion.
     const isExpandable = findClass(cluster, claim.spec.storageClassName)?.allowVolumeExpansion === true;
     return isExpandable || volumeSizeOf(claim) >= requestedBytes(target.spec)
       ? undefined
@@ -95,7 +96,10 @@ export function preferredStrategy(className: string | undefined, facts: ClusterF
   return facts.cdi?.spec.cloneStrategyOverride ?? profileOf(className, facts)?.status?.cloneStrategy ?? "snapshot";
 }
 
-/** Undefined unless both PVCs have one driver, and their profiles agree on a class of that driver. */
+/**
+ * The VolumeSnapshotClass for a clone. Undefined unless both PVCs have the same driver, and their StorageProfiles agree
+ * on a class of that driver.
+ */
 export function snapshotClassFor(source: ClaimSource, target: Claim, facts: ClusterFacts): string | undefined {
   const driver = driverOf(source, facts);
   if (driver !== findClass(facts, target.spec.storageClassName)?.provisioner) return undefined;
@@ -126,7 +130,7 @@ export function pinStrategy(draft: DataVolumeDraft, target: Claim, source: Found
     return other === undefined ? stored : recordStrategy(draft, target, other);
   }
 
-  // A PVC made by hand takes whatever content its source has.
+  // A PVC created by hand has no content type, and inherits its source's.
   const inherits = annotations[ANNOTATIONS.contentType] === undefined && source.kind === "pvc";
   const content = contentOf(inherits ? source.object : target);
   const blocker = checkFit(source, target.spec, content, annotations[ANNOTATIONS.permissiveClone] === "true");
@@ -140,7 +144,7 @@ export function pinStrategy(draft: DataVolumeDraft, target: Claim, source: Found
 function recordStrategy(draft: DataVolumeDraft, target: Claim, { strategy, fallback }: StrategyChoice): CloneStrategy {
   const { dataVolume } = draft.observed;
   const choice = { [ANNOTATIONS.cloneType]: strategy, [ANNOTATIONS.cloneFallbackReason]: fallback?.message };
-  // The DataVolume first: once the target has the choice, this is not reached again.
+  // Annotate the DataVolume first: once the target has the annotation, this function is not called again.
   if (dataVolume !== undefined && isControlledBy(target, dataVolume)) draft.annotate(dataVolume, choice);
   draft.annotate(target, choice);
   if (fallback !== undefined) draft.event(target, "Warning", fallback.reason, fallback.message);

@@ -1,6 +1,4 @@
-/**
- * Creates and watches a clone's temporary objects.
- */
+/** Creates a clone's temporary objects, and reports their problems. */
 import type { Placement } from "../../../api/cdi.ts";
 import type { cloneObjectNames } from "../../../api/clone-objects.ts";
 import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
@@ -22,7 +20,7 @@ import type { StartWorker } from "../worker/plan-worker.ts";
 import { onlyHost, toleratingAll } from "../worker/worker-placement.ts";
 import type { ClaimSource, FoundSource } from "./source.ts";
 
-/** In bytes. It keeps the event within its limit of 1024. */
+/** The limit for the list of ignored settings, in bytes. It keeps the event within its limit of 1024. */
 const MAX_NAMES_LENGTH = 800;
 
 /** One clone, once its source is found and permitted. */
@@ -31,7 +29,7 @@ export interface Clone<Source extends CloneSource = FoundSource> {
   readonly target: Claim;
   readonly source: Source;
   readonly names: ReturnType<typeof cloneObjectNames>;
-  /** Where the target's consumer will run. */
+  /** The node on which the target's consumer will run. */
   readonly selectedNode: string | undefined;
 }
 
@@ -42,7 +40,7 @@ export type ClonePhase = "Pending" | "Snapshot" | "SnapshotClone" | "CSIClone" |
 export interface CloneProgress {
   readonly phase: ClonePhase;
   readonly blocker?: Blocker | undefined;
-  /** Set when a copy is ready for its worker. */
+  /** Creates the receiver pod. Set once the copy strategy is ready for it. */
   readonly startPod?: StartWorker | undefined;
 }
 
@@ -54,7 +52,7 @@ export function temporaryMetadata({ draft, target, source }: Clone<CloneSource>,
     namespace: source.namespace,
     labels: { ...temporaryLabels(draft.observed.cluster.settings), [LABELS.ownedByUid]: uid },
     annotations: {
-      // A tenant chooses no service account, network or priority in another namespace.
+      // In another namespace, the tenant must not choose the service account, network or priority.
       ...(namespace === source.namespace ? podAnnotations(target) : {}),
       [ANNOTATIONS.cloneTarget]: `${namespace}/${target.metadata.name}`,
     },
@@ -73,7 +71,10 @@ function crossesNamespaces({ target, source }: Clone<CloneSource>): boolean {
   return target.metadata.namespace !== source.namespace;
 }
 
-/** Creates the clone's prime. @param from its size unless that is 0, and its data source if the storage fills it */
+/**
+ * Creates the clone's prime.
+ * @param from `bytes` is its size, or 0 for the target's size; `reference` is its data source, if the storage fills it
+ */
 export function createTemporaryClaim(
   clone: Clone<CloneSource>,
   from: { readonly reference?: DataReference; readonly bytes: number },
@@ -135,7 +136,9 @@ export function provisioningError(
   };
 }
 
-/** For a pod that mounts the source. The target's placement says nothing about where the source is. */
+/**
+ * The placement of a pod that mounts the source. It ignores the target's placement, since the source may be elsewhere.
+ */
 export function readerPlacement({ volume }: ClaimSource, { cdi }: ClusterFacts): Placement {
   const placement = cdi?.spec.workload ?? {};
   return onlyHost(volume) === undefined ? placement : toleratingAll(placement);

@@ -1,6 +1,4 @@
-/**
- * Holds back a copy while --max-clones others run, or while it would take the room in a quota that another one needs.
- */
+/** Delays a copy while --max-clones other copies run, or while it would use up quota that another copy needs. */
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -9,10 +7,13 @@ import { WAIT_POLL_MS, reportWait } from "../worker/start-worker.ts";
 import { readyAddress } from "../worker/transfer-pod.ts";
 import type { Clone } from "./temporary-objects.ts";
 
-/** A pod that has not started by then gives up its turn, and holds no other back. */
+/** A pod that has not started within this time loses its slot, and no longer delays other clones. */
 export const STUCK_AFTER_MS = 120_000;
 
-/** Whether --max-clones holds the copy back. Call it only before creating a pod, since it queues the namespace. */
+/**
+ * Whether the copy must wait because of --max-clones. Call this only just before creating a pod, since it puts the
+ * namespace in the queue for a slot.
+ */
 export function waitsForCloneTurn({ draft, target }: Clone): boolean {
   const { cluster } = draft.observed;
   const { maxClones } = cluster.settings;
@@ -23,7 +24,10 @@ export function waitsForCloneTurn({ draft, target }: Clone): boolean {
   return true;
 }
 
-/** Copies that have met a quota start one at a time, since their senders could fill it and leave no room for a receiver. */
+/**
+ * Whether the copy must wait for another copy's sender. Copies that have exceeded a quota start one at a time, since
+ * their senders could use it all up and leave no room for a receiver.
+ */
 export function waitsForQuota(clone: Clone, claim: Claim): boolean {
   const { draft } = clone;
   const waits = competingSenders(clone, claim).some(
@@ -33,7 +37,10 @@ export function waitsForQuota(clone: Clone, claim: Claim): boolean {
   return waits;
 }
 
-/** Whether a sender whose receiver is over quota stays, because a competing sender is still starting and will be removed. */
+/**
+ * Whether to keep a sender although its receiver is over quota. It is kept if a competing sender is still starting,
+ * since that sender will be removed instead.
+ */
 export function keepsSender(clone: Clone, claim: Claim, sender: Pod | undefined): boolean {
   if (sender === undefined || claim.metadata.namespace !== sender.metadata.namespace) return false;
   return competingSenders(clone, claim).some((pod) => readyAddress(pod) === undefined && !isTerminating(pod));

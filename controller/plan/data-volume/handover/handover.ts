@@ -32,11 +32,12 @@ export function planHandover(draft: DataVolumeDraft): void {
     const { lookup } = draft.observed;
     if (prime?.metadata.uid === undefined || haveSameVolume(target, prime)) finishHandover(draft, target, prime);
     else if (isFilled(prime) || diskState(target, lookup) !== "finished") warnOfOtherVolume(draft, target, prime);
-    // An earlier leader created it after the handover.
+    // The target is already finished, so this unfilled prime is a leftover: an earlier leader created it after the
+    // handover.
     else deleteData(draft, prime, { madeFor: "target", cause: "retired" }, lookup);
     return;
   }
-  // A reservation shows that this check has passed.
+  // The permission was checked before the PV was reserved, so a reserved PV needs no second check.
   const isReserved = reservedVolume(target.metadata, draft.observed.reserved) !== undefined;
   const denied = prime === undefined || isReserved ? undefined : checkTemporaryObject(prime, draft.observed);
   if (denied !== undefined) return warnOnce(draft, target, denied.reason, denied.message);
@@ -50,7 +51,7 @@ function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefine
   const reservedPv = reservedVolume(target.metadata, draft.observed.reserved);
   if (reservedPv !== undefined) {
     const { claimRef } = reservedPv.spec;
-    // Also if the prime is gone, since its name is unique to this target.
+    // Rebind even if the prime is gone: its name in the claimRef is unique to this target.
     if (isOfPrime(claimRef, target)) patchVolume(draft, reservedPv, { spec: { claimRef: referenceTo(target) } });
     else if (!refersTo(claimRef, target.metadata)) warnOfTakenVolume(draft, target, reservedPv);
     return;
@@ -74,7 +75,10 @@ function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefine
   else if (!refersTo(claimRef, target.metadata)) warnOfTakenVolume(draft, target, volume);
 }
 
-/** The target is bound: to the PV that was filled for it, or to one that was never reserved. */
+/**
+ * Ends the handover once the target is bound: restores the PV's reclaim policy if it was reserved, and deletes the
+ * prime.
+ */
 function finishHandover(draft: DataVolumeDraft, target: Claim, prime: Claim | undefined): void {
   if (prime?.metadata.uid !== undefined) mirrorPrime(draft, target, prime);
   const isRetained = annotationsOf(prime)[ANNOTATIONS.podRetain] === "true";
@@ -96,7 +100,7 @@ function finishHandover(draft: DataVolumeDraft, target: Claim, prime: Claim | un
   deleteData(draft, prime, { madeFor: "target", cause: "retired" }, draft.observed.lookup);
 }
 
-/** The target was bound to another PV meanwhile. The filled one stays with its prime. */
+/** Reports that the target was bound to another PV in the meantime. The filled PV stays bound to the prime. */
 function warnOfOtherVolume(draft: DataVolumeDraft, target: Claim, prime: Claim): void {
   const reservedPv = reservedVolume(target.metadata, draft.observed.reserved);
   if (reservedPv !== undefined) patchVolume(draft, reservedPv, endReservation(reservedPv));
@@ -123,14 +127,19 @@ function isOfPrime(reference: ObjectReference | undefined, target: Claim): boole
   return reference?.namespace === namespace && reference?.name === name;
 }
 
-/** Omits kind and apiVersion, as the binder does; a merge patch must remove them explicitly. */
+/**
+ * A claimRef to the PVC, as a merge patch. Kubernetes' binder omits kind and apiVersion, so the patch sets them to
+ * null.
+ */
 function referenceTo({
   metadata: { namespace, name, uid, resourceVersion },
 }: Claim): Readonly<Record<string, unknown>> {
   return { apiVersion: null, kind: null, namespace, name, uid, resourceVersion: resourceVersion ?? null };
 }
 
-/** Patches with a resourceVersion precondition, unless the API server has just rejected that. */
+/**
+ * Patches a PV with a resourceVersion precondition. If the API server has just rejected a patch of it, warns instead.
+ */
 function patchVolume(draft: DataVolumeDraft, volume: Volume, patch: MergePatch): void {
   const { rejected, target } = draft.observed;
   if (rejected?.do === "patch" && rejected.kind === volume.kind && rejected.name === volume.metadata.name) {

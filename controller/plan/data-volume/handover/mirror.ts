@@ -1,7 +1,7 @@
 /**
- * Copies state from the prime to the target: the worker's annotations (removed if the prime has none), the progress, and the
- * labels from the disk image.
- * It is one patch, so the labels are present when `pod.phase` says Succeeded.
+ * Copies state from the prime to the target: the worker's annotations (removing those that the prime lacks), the
+ * progress, and the labels from the disk image. All go in one patch, so the labels are present when `pod.phase` says
+ * Succeeded.
  */
 import { MAX_MESSAGE_LENGTH } from "../../../../importer/contract/termination.ts";
 import { truncate } from "../../../api/truncate.ts";
@@ -36,7 +36,7 @@ const MIRRORED = [
 
 const DONE = "100.0%";
 const UNKNOWN = "N/A";
-/** The worker's progress format, without 100 %, which it may reach before it has finished. */
+/** Matches the worker's progress below 100 %. A worker may report 100 % before it has finished. */
 const PERCENT_PATTERN = /^\d{1,2}\.\d{2}%$/;
 const KUBEVIRT_LABEL_PATTERN = /^(?:[a-z0-9.-]+\.)?kubevirt\.io\//;
 
@@ -59,7 +59,7 @@ export function mirrorPrime(draft: DataVolumeDraft, target: Claim, prime: Claim)
   if (phase === before[ANNOTATIONS.podPhase]) return;
   const { name } = target.metadata;
   const { title, past } = WORDING[operation];
-  // CDI's import populator alone spells its reasons in lower case.
+  // In CDI, the reasons of import events start in lower case, unlike those of uploads and clones.
   const prefix = operation === "import" ? operation : title;
   if (phase === "Failed")
     claimEvent(draft, target, "Warning", `${prefix}Failed`, `Failed to ${operation} into PVC ${name}`);
@@ -67,25 +67,25 @@ export function mirrorPrime(draft: DataVolumeDraft, target: Claim, prime: Claim)
     claimEvent(draft, target, "Normal", `${prefix}Succeeded`, `Successfully ${past} into PVC ${name}`);
 }
 
-/** A user may have written a value of any length, and it must fit the target. */
+/** Truncates a value, since a user may have written one that is too long for the target's annotations. */
 function withinLimit(text: string | undefined): string | undefined {
   return text === undefined ? undefined : truncate(text, MAX_MESSAGE_LENGTH);
 }
 
 /**
- * True while a worker exists but has no state yet; the prime's name is copied with its first state. Without a DataVolume, the
- * reason for a pending prime counts as state.
+ * Whether to put off copying because the worker has no state yet, so that the prime's name and the first state share
+ * one patch. Without a DataVolume, the reason why the prime is pending counts as state.
  */
 function isTooEarly({ worker, pending, dataVolume }: ObservedDataVolume, prime: StringMap, target: StringMap): boolean {
   const { podPhase, running } = ANNOTATIONS;
   const hasState = [podPhase, running].some((name) => prime[name] !== undefined || target[name] !== undefined);
-  // A pinned worker is created once the prime is bound.
+  // If the prime has a selected node, its worker is created only once the prime is bound.
   const expectsWorker = worker !== undefined || prime[ANNOTATIONS.selectedNode] !== undefined;
   if (!expectsWorker || hasState || target[ANNOTATIONS.prime] !== undefined) return false;
   return pending === undefined || dataVolume !== undefined;
 }
 
-/** Labels in any KubeVirt domain. The target's own values win. */
+/** The prime's labels in any kubevirt.io domain that the target does not have yet. */
 function newLabels(target: Claim, prime: Claim): StringMap {
   const own = target.metadata.labels ?? {};
   return filterKeys(prime.metadata.labels, (key) => KUBEVIRT_LABEL_PATTERN.test(key) && !Object.hasOwn(own, key));
@@ -99,7 +99,9 @@ function progressOf({ progress }: ObservedDataVolume, prime: StringMap, target: 
   return before === undefined || before === DONE ? UNKNOWN : before;
 }
 
-/** Annotations that say why the prime is pending. A DataVolume has its Bound condition for that. */
+/**
+ * Annotations that say why the prime is pending. They are for a PVC without a DataVolume, which has no Bound condition.
+ */
 function boundAnnotations({ dataVolume, pending, prime }: ObservedDataVolume, before: StringMap): MapChange {
   const isPending = dataVolume === undefined && pending !== undefined && pending.claim === prime?.metadata.name;
   if (isPending && prime.status?.phase === "Pending") {
@@ -109,7 +111,7 @@ function boundAnnotations({ dataVolume, pending, prime }: ObservedDataVolume, be
       [ANNOTATIONS.boundMessage]: pending.message,
     };
   }
-  // Clear only what this step wrote; the worker step has its own reasons.
+  // Clear the annotations that were set above, once the prime is no longer pending.
   const isOurs =
     dataVolume === undefined && before[ANNOTATIONS.bound] !== undefined && prime?.status?.phase !== "Pending";
   if (!isOurs) return {};

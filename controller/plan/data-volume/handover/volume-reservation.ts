@@ -1,8 +1,8 @@
 /**
- * Protects a filled PV during the handover: the reclaim policy Retain, and two annotations with the original policy and the
- * target. One patch sets them before the rebind, and one removes them after it. Deleting the prime, the target or the controller
- * in between loses nothing, since the PV is found by its reservation.
- * Only administrators and the controller may change PVs, so tenants cannot forge a reservation.
+ * Protects a filled PV during the handover by reserving it: its reclaim policy becomes Retain, and two annotations
+ * record the original policy and the target. One patch sets all this before the rebind, and another undoes it
+ * afterwards. Deleting the prime, the target or the controller in between loses nothing, since the PV is found by its
+ * reservation. Only administrators and the controller may change PVs, so tenants cannot forge a reservation.
  */
 import type { ObjectMeta, Volume } from "../../../api/kube.ts";
 import type { MergePatch } from "../../../api/merge-patch.ts";

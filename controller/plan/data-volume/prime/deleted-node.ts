@@ -15,10 +15,13 @@ import type { ObservedDataVolume } from "../observed.ts";
 import { hasTerminalError, isRetryDue } from "../worker/retry.ts";
 import { wantsPrime } from "./prime.ts";
 
-/** Polled, because Nodes are not watched. */
+/** The interval at which the Node is checked again, because Nodes are not watched. */
 const RETRY_MS = 30_000;
 
-/** The nodes that the next pod or prime would be pinned to. Kubernetes removes a pod whose Node is gone. */
+/**
+ * The nodes that the next pod or prime would be pinned to. Empty while a worker has its node, since Kubernetes itself
+ * removes a pod whose Node is gone.
+ */
 export function selectedNodes(observed: ObservedDataVolume): readonly string[] {
   const { target, worker } = observed;
   const hasNode = worker !== undefined && awaitedNode(worker) === undefined;
@@ -39,7 +42,7 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
   const { target, dataVolume } = observed;
   const prime = claimToFill(observed);
   if (target === undefined || selectedNodes(observed).length === 0) return false;
-  // A drained node is often deleted next.
+  // The worker is waiting for a cordoned node. Keep checking, since a drained node is often deleted next.
   if (observed.worker !== undefined) draft.requeue(RETRY_MS);
   if (prime !== undefined && (holdsDisk(prime) || (hasTerminalError(prime) && !isRetryDue(observed, prime))))
     return false;
@@ -52,7 +55,8 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
     return waitForUser(draft, target, `Node ${node} does not exist. ${remedy}`);
   }
   if (prime !== undefined && pinned.includes(prime)) {
-    // Its result would have gone with its pod, and only the user can send it again.
+    // An upload may have finished without its pod reporting it. Only the user can send the data again, so keep the
+    // prime.
     if (operationOf(target) === "upload" && prime.status?.phase === "Bound") {
       draft.annotate(prime, { [ANNOTATIONS.podReady]: "false", [ANNOTATIONS.uploadAddress]: undefined });
       const cause = `Node ${node} is gone, and PVC ${prime.metadata.name} may hold an upload that finished without being reported`;
@@ -82,7 +86,7 @@ function waitForUser(draft: DataVolumeDraft, target: Claim, message: string): tr
 }
 
 function holdsDisk(prime: Claim): boolean {
-  // Also a finished stage of an import that CDI began.
+  // The phase is checked rather than isFilled, so that a finished stage of CDI's multi-stage import counts too.
   return (
     annotationsOf(prime)[ANNOTATIONS.podPhase] === "Succeeded" ||
     (storageSource(prime) !== undefined && prime.status?.phase === "Bound")

@@ -1,6 +1,6 @@
 /**
- * The labels and annotations of a PVC that a temporary PVC in its place must have too. Provisioners read them from the PVC that
- * they provision: to encrypt the volume, for example, or to find a Secret.
+ * The labels and annotations that a temporary PVC must inherit from the PVC that it stands in for. Provisioners read
+ * them from the PVC that they provision: to encrypt the volume, for example, or to find a Secret.
  */
 import type { Claim, StringMap } from "../../../api/kube.ts";
 import { annotationsOf, filterKeys } from "../../../api/metadata.ts";
@@ -12,7 +12,7 @@ export interface ForeignMetadata {
   readonly annotations: StringMap;
 }
 
-/** These hold the state of one PVC: its binding, its import, or its restore from a backup. */
+/** Keys in these domains are not inherited, since they hold one PVC's own state: its binding, import or restore. */
 const STATE_DOMAINS =
   /^(?:[^/]+\.)?(?:kubernetes\.io|k8s\.io|velero\.io|decant\.dev|cdi\.kubevirt\.io|cdi\.Kubervirt\.io)\//;
 
@@ -29,7 +29,10 @@ const PORTABLE_ANNOTATIONS: ReadonlySet<string> = new Set([
   "trident.netapp.io/unixPermissions",
 ]);
 
-/** KubeVirt's labels describe the disk, and travel the other way: from the image to the prime to the target. */
+/**
+ * The metadata that a temporary PVC inherits. KubeVirt's labels are left out: they describe the disk, and are copied in
+ * the other direction, from the image to the prime to the target.
+ */
 export function foreignMetadata(claim: Claim): ForeignMetadata {
   const isForeign = (name: string): boolean => !STATE_DOMAINS.test(name);
   return {
@@ -46,7 +49,7 @@ export function portableMetadata(claim: Claim): ForeignMetadata {
   return { labels: {}, annotations: filterKeys(annotationsOf(claim), (name) => PORTABLE_ANNOTATIONS.has(name)) };
 }
 
-/** The names that portableMetadata drops, except those that KubeVirt puts on every disk. */
+/** The label and annotation keys that portableMetadata drops, except those that KubeVirt puts on every disk. */
 export function unportableNames(claim: Claim): readonly string[] {
   const { labels, annotations } = foreignMetadata(claim);
   const names = Object.keys(annotations).filter(

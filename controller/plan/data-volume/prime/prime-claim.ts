@@ -21,7 +21,8 @@ const COPIED: readonly string[] = [ANNOTATIONS.podRetain, ANNOTATIONS.podVddkExt
 
 /**
  * @param target must have a UID
- * @param selectedNode the node for its volume; undefined: any, or the worker's
+ * @param selectedNode the node to provision the volume on; if undefined, the provisioner or the worker's scheduling
+ *   decides
  * @returns undefined if the source has nothing to import
  */
 export function primeClaim(

@@ -1,7 +1,7 @@
 /**
- * The prime step: creates the PVC that is filled in place of a target on the populator path. Its name derives from the target's
- * UID, so creation is idempotent.
- * A prime that is deleted during the handover is not recreated, since its volume is already filled.
+ * The prime step: on the populator path, creates the temporary PVC that is filled instead of the target. Its name
+ * derives from the target's UID, so creation is idempotent. A prime that is deleted during the handover is not
+ * recreated, since its volume is already filled.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim } from "../../../api/kube.ts";
@@ -27,10 +27,12 @@ import { primeReadiness, refusedNode } from "./readiness.ts";
 
 const REASON = "ErrCreatingPVCPrime";
 
-/** A manifest or a restore may create the PVC before its source. */
+/**
+ * A missing populator source is reported only after this long, since a manifest or a restore may create the PVC first.
+ */
 const SOURCE_GRACE_MS = 10_000;
 
-/** How long a prime that has lost its node is kept for its events to be listed. */
+/** How long to keep a prime whose provisioning failed on its node, so that the event with the cause can be fetched. */
 const EVENT_WAIT_MS = 20_000;
 
 export function planPrime(draft: DataVolumeDraft): void {
@@ -52,7 +54,7 @@ export function planPrime(draft: DataVolumeDraft): void {
     );
     return;
   }
-  // What the target says of an earlier prime's worker no longer holds.
+  // There is no prime, so any worker state on the target is from an earlier prime, and outdated.
   if (!isFilled(target)) draft.annotate(target, RESET_WORKER_STATE);
   if (source === undefined) return reportMissingSource(draft, target);
   if (source.kind === VOLUME_IMPORT_SOURCE) {
@@ -79,11 +81,14 @@ export function planPrime(draft: DataVolumeDraft): void {
   clearWarning(draft, target);
   draft.create(created, "prime");
   claimEvent(draft, target, "Normal", "CreatedPVCPrimeSuccessfully", "PVC Prime created successfully");
-  // virtctl fails on a populator PVC without this.
+  // virtctl fails to upload to a populator's PVC that lacks this annotation.
   if (source.kind !== VOLUME_IMPORT_SOURCE) draft.annotate(target, { [ANNOTATIONS.prime]: created.metadata.name });
 }
 
-/** A VolumeImportSource is immutable, so its user corrects it by creating it again. */
+/**
+ * Whether the VolumeImportSource was recreated for another disk after the prime was created. It is immutable, so that
+ * is how a user corrects it.
+ */
 function hasReplacedSource(target: Claim, prime: Claim, { source, cluster, now }: ObservedDataVolume): boolean {
   if (source?.kind !== VOLUME_IMPORT_SOURCE || hasGeneratedSource(target) || ageMs(source, now) >= ageMs(prime, now))
     return false;
@@ -111,8 +116,9 @@ function reportRejection(draft: DataVolumeDraft, target: Claim, name: string): b
 }
 
 /**
- * A provisioner that cannot create the volume on the selected node removes that annotation, so that the scheduler picks another.
- * It does so on the prime, but the scheduler reads the target. No data has been written yet.
+ * Retries provisioning on another node. A provisioner that fails on the selected node removes the selected-node
+ * annotation, so that the scheduler picks another. But it removes it from the prime, and the scheduler reads the
+ * target. So this deletes the prime, which holds no data yet, and removes the annotation from the target.
  */
 export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: Claim): void {
   const { uid, deletionTimestamp } = prime.metadata;
@@ -121,10 +127,11 @@ export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: C
   const node = refusedNode(target, prime, draft.observed.cluster);
   // Without a selected node the worker is the first consumer, and the scheduler tries again by itself.
   if (node === undefined) return;
-  // The scheduler has placed this worker; a later consumer has selected the target's node.
+  // This worker goes through the scheduler, so the prime never had the target's node: a later consumer selected that.
   const { worker } = draft.observed;
   if (worker !== undefined && worker.spec.nodeName === undefined) return;
-  // The provisioner's event is the only record of the cause, and it is found by the prime's UID.
+  // Wait for the provisioner's event before deleting the prime: only the event has the cause, and it is found by the
+  // prime's UID.
   const { pending, now } = draft.observed;
   const cause = pending?.claim === prime.metadata.name && pending.isWarning === true ? pending.message : undefined;
   const restMs = EVENT_WAIT_MS - ageMs(prime, now);
@@ -135,11 +142,11 @@ export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: C
   claimEvent(draft, target, "Warning", REASON, message);
 }
 
-/** Whether we fill the target through a prime, and it is not terminating. */
+/** Whether decant fills the target through a prime, and neither the target nor its DataVolume is terminating. */
 function isOurs(target: Claim, dataVolume: DataVolume | undefined): boolean {
   const { uid, deletionTimestamp } = target.metadata;
   if (uid === undefined || (deletionTimestamp ?? dataVolume?.metadata.deletionTimestamp) !== undefined) return false;
-  // Restored together with its data.
+  // The PVC was restored together with its data, and must not be filled.
   if (annotationsOf(target)[ANNOTATIONS.populatedFor] !== undefined) return false;
   return fillPath(target) === "populator";
 }
@@ -159,7 +166,10 @@ function isUnfilled(target: Claim, { prime }: ObservedDataVolume): boolean {
   return target.status?.phase === "Bound" && prime === undefined && untouched;
 }
 
-/** A PV that the user chose may hold the data already; one that a provisioner created without us is empty. */
+/**
+ * Warns if the target was bound without being filled. A PV that the user chose may already hold the data; a PV that a
+ * provisioner created without waiting for decant is empty.
+ */
 export function warnOfEmptyVolume(draft: DataVolumeDraft, target: Claim): void {
   if (!isUnfilled(target, draft.observed)) return;
   const readiness = primeReadiness(target, draft.observed.cluster);
@@ -174,7 +184,10 @@ export function warnOfEmptyVolume(draft: DataVolumeDraft, target: Claim): void {
   }
 }
 
-/** A finished PVC that was restored without its volume names a populator source that is long gone. */
+/**
+ * Warns of a PVC that is marked as finished but has no volume, as after a restore without the volume. Its populator
+ * source is long gone, so nothing would fill it.
+ */
 export function reportMissingVolume(draft: DataVolumeDraft): void {
   const { target, prime, lookup } = draft.observed;
   if (target === undefined || prime !== undefined || fillPath(target) !== "populator" || isTerminating(target)) return;

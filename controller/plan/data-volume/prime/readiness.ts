@@ -12,7 +12,7 @@ import { bindsImmediately, findClass, waitsForFirstConsumer } from "../../common
 export type Readiness =
   /** With `selectedNode`, the prime's volume is created on that node and needs no consumer. */
   | { readonly is: "ready"; readonly selectedNode?: string }
-  /** For a default class or a selected node. */
+  /** The PVC is waiting for a default storage class, or for the scheduler to select a node. */
   | { readonly is: "waiting" }
   /** `why` is a message for the user. */
   | { readonly is: "refused"; readonly why: string };
@@ -21,7 +21,7 @@ const IN_TREE_PREFIX = "kubernetes.io/";
 
 export function primeReadiness(target: Claim, cluster: ClusterFacts): Readiness {
   const { storageClassName } = target.spec;
-  // Kubernetes gives it the default class as soon as there is one.
+  // Kubernetes assigns the default class to the PVC as soon as the cluster has one.
   if (storageClassName === undefined) return { is: "waiting" };
   if (storageClassName === "") {
     return {
@@ -58,7 +58,7 @@ function driverOf(target: Claim, { provisioner }: StorageClass): string | undefi
   return annotationsOf(target)[ANNOTATIONS.migratedTo];
 }
 
-/** The node that was selected for the target, if its unbound prime no longer names one. */
+/** The node on which provisioning has failed: the target still has it as its selected node, but the prime does not. */
 export function refusedNode(target: Claim, prime: Claim, facts: ClusterFacts): string | undefined {
   const readiness = primeReadiness(target, facts);
   const hasNode = annotationsOf(prime)[ANNOTATIONS.selectedNode] !== undefined;

@@ -1,6 +1,6 @@
 /**
- * Expands a finished disk's PVC to its DataVolume's new size, or takes back an expansion that has not happened. Whatever prevents
- * either, the disk stays usable.
+ * Expands a finished disk's PVC to its DataVolume's new size, or cancels an expansion that has not happened yet. The
+ * disk stays usable if either fails.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim } from "../../../api/kube.ts";
@@ -16,10 +16,12 @@ export const SIZE_KEPT = "SizeKept";
 
 const MIB = 1024 * 1024;
 
-/** A changed class does not requeue finished DataVolumes. */
+/**
+ * How often to check whether the class now allows expansion. A change of a class does not requeue finished DataVolumes.
+ */
 const CLASS_RETRY_MS = 30_000;
 
-/** The last step, because a plan ends at a rejected action. */
+/** This is the plan's last step, because a rejected expansion would keep any later action from running. */
 export function planExpansion(draft: DataVolumeDraft): void {
   const { observed } = draft;
   const edit = raisedSize(observed);
@@ -41,14 +43,17 @@ function takeBackExpansion(draft: DataVolumeDraft): void {
   if (request < requestedBytes(target.spec)) setRequest(draft, dataVolume, target, request);
 }
 
-/** Kubernetes lowers a request only from version 1.32 on, and only to more than the capacity. */
+/**
+ * The lowest request that a PVC can be set back to. Kubernetes allows lowering a request from version 1.32 on, and only
+ * to more than the current capacity.
+ */
 function lowestRequest(claim: Claim): number {
   return (Math.floor(capacityOf(claim) / MIB) + 1) * MIB;
 }
 
 function setRequest(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim, bytes: number): void {
   const spec = { resources: { requests: { storage: String(bytes) } } };
-  // Checked, since a user may just have requested more.
+  // Use a resourceVersion precondition, since a user may just have raised the PVC's request.
   draft.patch(target, { metadata: { annotations: sizeRecord(dataVolume) }, spec }, { checked: true });
 }
 
@@ -59,7 +64,7 @@ export function rejectedExpansion(observed: ObservedDataVolume): string | undefi
   return dataVolume?.status?.phase === "Succeeded" && raisedSize(observed) !== undefined ? rejected.message : undefined;
 }
 
-/** Why a finished disk does not get its size, if it does not. */
+/** Why a finished disk's PVC cannot be expanded to the requested size; undefined if nothing prevents it. */
 export function expansionProblem(observed: ObservedDataVolume): string | undefined {
   const because = (cause: string | undefined): string | undefined =>
     cause && `The disk is usable, but its PVC cannot be expanded: ${cause}`;
@@ -71,12 +76,12 @@ export function expansionProblem(observed: ObservedDataVolume): string | undefin
     const remedy = "Set that if its driver supports it, or clone the disk to a larger DataVolume";
     return capacityOf(target) >= wanted ? undefined : because(`${cause}. ${remedy}`);
   }
-  // A rejection stays in the status while it is retried.
+  // Keep an earlier rejection's message in the status while the expansion is retried.
   const ready = findCondition(dataVolume.status?.conditions, "Ready");
   return because(rejectedExpansion(observed)) ?? (ready?.reason === EXPANSION_FAILED ? ready.message : undefined);
 }
 
-/** For the status of a finished disk whose PVC is larger than its DataVolume now asks for. */
+/** The status message for a finished disk whose PVC is larger than its DataVolume now asks for. */
 export function keptSizeText(observed: ObservedDataVolume): string | undefined {
   const edit = loweredSize(observed);
   return (
@@ -85,7 +90,10 @@ export function keptSizeText(observed: ObservedDataVolume): string | undefined {
   );
 }
 
-/** The disk has its size, and the driver only refuses the remainder that Kubernetes does not let us take back. */
+/**
+ * True if an expansion was cancelled as far as Kubernetes allows. The disk has the wanted size, so it does not matter
+ * that the driver refuses the small remainder of the request.
+ */
 function isTakenBack(observed: ObservedDataVolume): boolean {
   const { target, wanted = Infinity } = sizesOf(observed) ?? {};
   return target !== undefined && capacityOf(target) >= wanted && requestedBytes(target.spec) <= lowestRequest(target);

@@ -1,5 +1,6 @@
 /**
- * Finds the size of an import that requests none. A pod measures the image, and holds the result until the PVC exists.
+ * Finds the size for an import that requests none. A pod measures the image, and is kept until the PVC exists, because
+ * its status holds the result.
  */
 import { filesystemFor } from "../../../../importer/contract/target-size.ts";
 import type { DataVolume } from "../../../api/cdi.ts";
@@ -44,7 +45,7 @@ function sizeForDisk(diskSize: number): SourceSize {
   return { bytes: Math.ceil(diskSize / MIB) * MIB, isFilesystem: false, filesystemRequest: filesystemFor(diskSize) };
 }
 
-/** @returns undefined if it has reported why the size is not known */
+/** @returns undefined if the size is not known yet, after reporting why */
 export function measureImage(draft: DataVolumeDraft, dataVolume: DataVolume): SourceSize | undefined {
   const found = measure(draft, dataVolume);
   if (typeof found === "number") return sizeForDisk(found);
@@ -62,7 +63,7 @@ export function removeMeasuringPod(draft: DataVolumeDraft): void {
   if (target !== undefined || !isMeasured(dataVolume)) removeWorker(draft, pod);
 }
 
-/** @returns undefined while all is well */
+/** @returns the disk's size in bytes, or an obstacle, or undefined while the measurement is in progress */
 function measure(draft: DataVolumeDraft, dataVolume: DataVolume): number | Blocker | undefined {
   const { observed } = draft;
   const parsed = readPlacement(observed.cluster.cdi, annotationsOf(dataVolume));
@@ -89,7 +90,10 @@ function checkMeasuring(draft: DataVolumeDraft, request: WorkerRequest): Blocker
   return { reason: missing === undefined ? "WaitingForTurn" : "ErrStartingPod", message };
 }
 
-/** The pod holds its own result, so a retry also replaces one that has ended. */
+/**
+ * Whether the measuring pod must be replaced. Its result is stored nowhere else, so a retry also replaces a pod that
+ * has ended.
+ */
 function isOutdated(draft: DataVolumeDraft, pod: Pod, wanted: Pod, request: WorkerRequest): boolean {
   const differs = (name: string): boolean => annotationsOf(pod)[name] !== annotationsOf(wanted)[name];
   const isRetried = differs(ANNOTATIONS.retried);

@@ -49,7 +49,7 @@ export function measuringPod(observed: ObservedDataVolume, dataVolume: DataVolum
       [ANNOTATIONS.podPriorityClass]: dataVolume.spec.priorityClassName,
       [ANNOTATIONS.retried]: retryRequest(observed),
     }),
-    // The pod stops reading at the limit, so its result holds for no other.
+    // The hash includes the size limit: the pod stops reading there, so its result is not valid for another limit.
     [ANNOTATIONS.requestHash]: fingerprint([diskIdentity(request), maxMeasuredSize]),
   };
   const { labels = {} } = dataVolume.metadata;

@@ -1,6 +1,6 @@
 /**
- * Creates a PVC again to apply any size to a DataVolume that has not started, or a larger one if its disk did not fit. A pending
- * PVC cannot be resized, and not every class can expand a bound one.
+ * Applies an edited size by deleting and recreating an unfinished PVC: any size if filling has not started, or a larger
+ * size if the disk did not fit. A pending PVC cannot be resized, and not every class can expand a bound PVC.
  */
 import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
 import type { Claim, KubeObject } from "../../../api/kube.ts";
@@ -50,13 +50,16 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   return true;
 }
 
-/** For the status of an unfinished DataVolume: how to apply a size that decant does not apply by itself. */
+/**
+ * The status message that tells the user how to apply a new size to an unfinished DataVolume, where decant does not do
+ * so by itself.
+ */
 export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolean): string | undefined {
   const { name, target } = observed;
   const isRaised = raisedSize(observed) !== undefined;
   if (operationOf(target) === "upload" && (isRunning || isRaised)) {
     const lost = "it is created again at that size, without anything uploaded so far";
-    // The worker keeps waiting after an image that does not fit, so only its client knows of that.
+    // An upload worker keeps waiting after an image that does not fit, so only the client learns of that failure.
     return isRaised
       ? `The larger size applies after the upload. If the image does not fit, delete PVC ${name}: ${lost}`
       : `If the uploaded image does not fit, raise the size and delete PVC ${name}: ${lost}`;
@@ -65,7 +68,10 @@ export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolea
   return `PVC ${name} still has the earlier size. If that size is the obstacle, delete the PVC: it is created again at the new size, and filled from the source again`;
 }
 
-/** The PVC was created for a size that the DataVolume has since lost, so a new PVC would get the measured size. */
+/**
+ * Returns the sizes if the user has removed the size that the PVC was created for. A new PVC would get the measured
+ * size.
+ */
 function removedSize(observed: ObservedDataVolume): ReturnType<typeof sizesOf> {
   const sizes = sizesOf(observed);
   return sizes !== undefined && sizes.applied > 0 && isMeasured(sizes.dataVolume) ? sizes : undefined;
@@ -73,15 +79,18 @@ function removedSize(observed: ObservedDataVolume): ReturnType<typeof sizesOf> {
 
 function mayRestart(observed: ObservedDataVolume, target: Claim, code: ErrorCode | undefined): boolean {
   const { dataVolume, grant } = observed;
-  // An upload's client hears of its success before we do, so only the user can give up its volume.
+  // An upload may have succeeded before the controller learns of it, so only the user may delete a started upload.
   if (operationOf(target) === "upload") return !hasStarted(observed);
   if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true) return true;
-  // A grant does not cover another PVC.
+  // A clone grant covers only this PVC, so a replacement could not use it.
   if (grant !== undefined) return false;
   return code === "TARGET_NO_SPACE" || !hasStarted(observed);
 }
 
-/** A clone's snapshot, or a volume that the storage is filling, may outlast the source. Its pods and an empty PVC hold nothing. */
+/**
+ * Whether a volume or temporary object may already hold data. A clone's snapshot, or a PVC that the storage is filling,
+ * counts because it may outlast the source. Pods and an empty, unbound prime do not count.
+ */
 function hasStarted({ target, prime, cloneObjects }: ObservedDataVolume): boolean {
   const isEmptyPrime = (object: KubeObject): boolean =>
     object.metadata.uid === prime?.metadata.uid && prime?.spec.dataSourceRef === undefined;

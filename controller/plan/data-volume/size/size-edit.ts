@@ -1,6 +1,7 @@
 /**
- * Detects that a DataVolume's size was edited. A PVC of another size does not show that: it may have been adopted, or created
- * with another overhead. So the PVC records the request that it was sized for, unless that is its own.
+ * Detects that a DataVolume's size was edited. Comparing it with the PVC's size is not enough: the PVC may have been
+ * adopted, or created with another overhead. So an annotation on the PVC records the DataVolume's request, unless that
+ * equals the PVC's own request.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, ClaimSpec, StringMap } from "../../../api/kube.ts";
@@ -28,13 +29,14 @@ export function raisedSize(observed: ObservedDataVolume): SizeEdit | undefined {
   return edit.wanted > requestedBytes(edit.target.spec) ? edit : undefined;
 }
 
-/** Removing the size lowers it to 0. */
+/** Returns the edit if the user has lowered the DataVolume's size. Removing the size counts as lowering it to 0. */
 export function loweredSize(observed: ObservedDataVolume): SizeEdit | undefined {
   const edit = sizesOf(observed);
   // If the spec was never edited, a user or an admission webhook has enlarged the PVC.
   if (edit === undefined || edit.dataVolume.metadata.generation === 1) return undefined;
   const request = sizeRequest(edit.dataVolume);
-  // CDI's PVCs have no record, even if they include an overhead or got their source's size.
+  // CDI's PVCs have no recorded size, and may be larger because of an overhead or a clone source's size. So without a
+  // record, compare only an explicit size that needs no overhead.
   const isComparable = recordedSize(edit.target) !== undefined || (request > 0 && edit.wanted === request);
   return isComparable && request < edit.applied ? edit : undefined;
 }
@@ -46,7 +48,7 @@ export function sizesOf({ dataVolume, target, cluster }: ObservedDataVolume): Si
   return applied === undefined ? undefined : { dataVolume, target, applied, wanted };
 }
 
-/** False for a PVC that somebody else has enlarged. */
+/** Whether the PVC's request is still the one that decant set. False if somebody else has enlarged the PVC. */
 export function hasOurRequest(edit: SizeEdit, cluster: ClusterFacts): boolean {
   const recorded = recordedSize(edit.target);
   return recorded !== undefined && claimRequest(edit, recorded, cluster) === requestedBytes(edit.target.spec);
@@ -61,24 +63,27 @@ function claimRequest(
   return Math.min(needed, Number.MAX_SAFE_INTEGER);
 }
 
-/** Call only if no edit is left to apply. */
+/** Records the DataVolume's current size on the PVC as applied. Call it only if no edit is left to apply. */
 export function recordSize(draft: DataVolumeDraft): void {
   const { dataVolume, target } = draft.observed;
   if (dataVolume === undefined || !isResizable(target, dataVolume)) return;
   if (sizedFor(target, dataVolume) !== sizeRequest(dataVolume)) draft.annotate(target, sizeRecord(dataVolume));
 }
 
-/** @param spec of a PVC that is being created for the DataVolume */
+/**
+ * The annotation that records the DataVolume's size on its PVC; empty if the new PVC's request says the same.
+ * @param spec the PVC's spec, if the PVC is being created
+ */
 export function sizeRecord(dataVolume: DataVolume, spec?: ClaimSpec): StringMap {
   const request = sizeRequest(dataVolume);
-  // Without a record, a webhook that rounds the request up would look like another edit.
+  // After an edit, always record the size. Otherwise a webhook that rounds the request up would look like another edit.
   const isEdited = (dataVolume.metadata.generation ?? 1) > 1;
   return spec !== undefined && requestedBytes(spec) === request && !isEdited
     ? {}
     : { [ANNOTATIONS.sizedFor]: String(request) };
 }
 
-/** In bytes; 0 without a size. */
+/** The DataVolume's requested size in bytes; 0 if it has none. */
 function sizeRequest({ spec }: DataVolume): number {
   return Math.min(requestedBytes(spec.pvc ?? spec.storage ?? {}), Number.MAX_SAFE_INTEGER);
 }
@@ -88,7 +93,7 @@ function sizedFor(target: Claim, dataVolume: DataVolume): number | undefined {
   return recordedSize(target) ?? (isOriginal ? requestedBytes(target.spec) : undefined);
 }
 
-/** In bytes; 0 if the PVC's DataVolume had no size. */
+/** The DataVolume's size as recorded on the PVC, in bytes; 0 if the DataVolume had no size. */
 export function recordedSize(claim: Claim): number | undefined {
   const recorded = annotationsOf(claim)[ANNOTATIONS.sizedFor] ?? "";
   return /^\d{1,16}$/.test(recorded) ? Number(recorded) : undefined;

@@ -20,7 +20,7 @@ const SLOW_BINDING_MS = 30_000;
 /** Event reasons of normal provisioning. */
 const ROUTINE_REASONS: readonly string[] = ["ExternalProvisioning", "Provisioning", "ProvisioningSucceeded"];
 
-/** Already shown by the phase or by the worker's condition. */
+/** Event reasons that are not reported, because the phase or the Running condition already shows the wait. */
 const SILENT_REASONS: readonly string[] = ["WaitForFirstConsumer", "WaitForPodScheduled"];
 
 export function boundCondition(view: StatusView, phase: DataVolumePhase): ConditionState {
@@ -52,13 +52,13 @@ export function boundCondition(view: StatusView, phase: DataVolumePhase): Condit
   }
 }
 
-/** A DataVolume that was restored from a backup waits for its claim to come from there. */
+/** The message for a missing PVC. A DataVolume that was restored from a backup waits for its PVC to be restored too. */
 function missingText({ dataVolume, observed: { name } }: StatusView): string {
   if (annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] === undefined) return "No PVC found";
   return `No PVC found: annotation ${ANNOTATIONS.prePopulated} says that PVC ${name} is restored, not created. Restore it, or remove the annotation to fill a new one from the source, without what was written to the disk`;
 }
 
-/** The time until a routine wait is reported; undefined: never. */
+/** The time until a routine provisioning event is due to be reported; undefined if no report is outstanding. */
 export function reportDueInMs(view: StatusView): number | undefined {
   const { pending, now } = view.observed;
   const waiting = waitingClaim(view);
@@ -76,7 +76,10 @@ function pendingCause(view: StatusView): { readonly reason: string; readonly mes
   return { reason: pending.reason, message };
 }
 
-/** The claim that the event is about, if it still waits. On the populator path it is routine for the target to wait. */
+/**
+ * The PVC that the newest event is about, if it is still Pending. On the populator path the target always waits, so its
+ * routine events are ignored.
+ */
 function waitingClaim({ claim, observed: { pending, prime }, path }: StatusView): Claim | undefined {
   const waiting = [claim, prime].find((one) => one !== undefined && one.metadata.name === pending?.claim);
   if (waiting === undefined || (waiting.status?.phase ?? "Pending") !== "Pending") return undefined;
@@ -93,7 +96,7 @@ function pendingText(view: StatusView, message: string): string {
   return nameOfPrime(view) === undefined ? message : `target PVC ${view.observed.name} Pending and ${message}`;
 }
 
-/** The target's annotation lags slightly behind the prime's creation. */
+/** The prime's name. It falls back to the observed prime, because the target's annotation is written slightly later. */
 function nameOfPrime({ annotations, usesPopulator, observed: { prime } }: StatusView): string | undefined {
   return annotations[ANNOTATIONS.prime] ?? (usesPopulator ? prime?.metadata.name : undefined);
 }

@@ -1,5 +1,5 @@
 /**
- * Builds a DataVolume's conditions: truncates their texts, and assigns the pass's problem to one of them.
+ * Builds a DataVolume's conditions: truncates their texts, and puts the problem that a step reported into one of them.
  */
 import { ANNOTATIONS } from "../../../api/names.ts";
 import type { Reason } from "../../../api/reasons.ts";
@@ -17,8 +17,8 @@ export const reasonedCondition: (
 ) => ConditionState = newCondition;
 
 /**
- * The pass's problem, if it belongs in this condition. Once the PVC is bound, problems appear under Running. A finished import
- * has none.
+ * The reported problem as a condition of this type, if it belongs there. Once the PVC is bound, problems appear under
+ * Running. A DataVolume that has succeeded or failed shows none.
  */
 export function problemIn(
   type: "Bound" | "Running",
@@ -40,10 +40,10 @@ export function consumerText(
   phase: DataVolumePhase,
 ): string | undefined {
   if (phase !== "WaitForFirstConsumer" && phase !== "PendingPopulation") return undefined;
-  // The consumer exists, and the scheduler is trying another node.
+  // There is a consumer already: provisioning failed on its node, and the scheduler is trying another.
   if (annotations[ANNOTATIONS.provisioningError] !== undefined) return undefined;
   const text = "Waiting for a first consumer, which decides the node: start a VM or pod that uses the PVC";
-  // The annotation takes a worker, which then is the consumer.
+  // Suggest immediate binding only if there will be a worker pod, which then acts as the first consumer.
   const hasWorker = path !== "none" && !isPrePopulated;
   return hasWorker ? `${text}, or set the annotation ${ANNOTATIONS.immediateBind} on the DataVolume` : text;
 }

@@ -1,7 +1,7 @@
 /**
- * Events of a DataVolume. They derive from the difference between its old and new status, so each is sent once, with that patch.
- * To save writes, a skipped phase has no event, and Bound has one only if no phase event covers it. CDI's warning for a complete
- * import is omitted.
+ * Events of a DataVolume. They derive from the difference between its old and new status, so each is sent once,
+ * together with the status patch. To save writes, a skipped phase has no event, and the Bound condition has one only if
+ * the phase has none. Unlike CDI, decant sends no warning for a completed import.
  */
 import type { Condition } from "../../../api/cdi.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -18,10 +18,10 @@ export interface StatusEvent {
   readonly message: string;
 }
 
-/** Reasons of Running that cause no Warning event, whatever their message. */
+/** Reasons of the Running condition that cause no Warning event, whatever their message. */
 const ORDINARY_REASONS: readonly string[] = ["Completed", "Scratch space required", "WaitingForTurn"];
 
-/** Transient reasons of Bound. */
+/** Transient reasons of the Bound condition, whose events are Normal rather than Warning. */
 const ROUTINE_WAITS: readonly string[] = ["SizeDetectionPodNotReady", "ImportPVCNotReady"];
 
 /** @param conditions the new conditions */
@@ -64,7 +64,7 @@ function phaseEvent(view: StatusView, phase: DataVolumePhase): StatusEvent | und
   if (phase === "UploadReady") return normal(phase, `Upload into ${name} ready`);
   if (view.operation === "clone" && phase.endsWith("InProgress"))
     return normal(phase, `Clone into ${name} in progress`);
-  // A worker that has already ended was never seen in progress.
+  // Send no "in progress" event for a worker that has already ended.
   const isSeen = podPhase === "Running" && !view.isTerminal;
   if (phase === "ImportInProgress" && isSeen) return normal(phase, `Import into ${name} in progress`);
   return undefined;
@@ -75,7 +75,7 @@ function lostText({ claim, observed: { name } }: StatusView): string {
   return volume === "" ? `PVC ${name} lost` : `PVC ${name} lost: volume ${volume} is gone, or another claim has it`;
 }
 
-/** A pre-populated PVC was not imported. */
+/** The event for the phase Succeeded. A pre-populated PVC gets none, since nothing was imported. */
 function successEvent({ observed, operation, isPrePopulated, isExternal }: StatusView): StatusEvent | undefined {
   const { name } = observed;
   if (isPrePopulated) return undefined;
@@ -86,7 +86,7 @@ function successEvent({ observed, operation, isPrePopulated, isExternal }: Statu
 
 function boundEvent(view: StatusView, bound: Condition, hasPhaseEvent: boolean): StatusEvent | undefined {
   const { reason = "", message = "" } = bound;
-  // Neither is more than normal progress.
+  // A bound or simply pending PVC is normal progress, and gets an event only if the phase has none.
   if (bound.status === "True" || message === `PVC ${view.observed.name} Pending`)
     return hasPhaseEvent ? undefined : normal(reason, message);
   if (reason === "" || reason === "NotFound" || reason === "ClaimLost") return undefined;
@@ -99,7 +99,7 @@ function boundEvent(view: StatusView, bound: Condition, hasPhaseEvent: boolean):
   return isWarning ? warning(reason, message) : normal(reason, message);
 }
 
-/** The message of Ready records that the event was sent. */
+/** Warns once of an invalid size. If the stored Ready condition already has the text, the event was sent before. */
 function invalidSizeEvent({ dataVolume, before }: StatusView): StatusEvent | undefined {
   const text = invalidSizeText(dataVolume.spec);
   if (text === undefined || findCondition(before.conditions, "Ready")?.message?.startsWith(text) === true)

@@ -6,10 +6,10 @@ import { workerStatus } from "../../common/pod/running-state.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { StatusView } from "./status-view.ts";
 
-/** Measured from the worker's exit. That time is ignored if the node's clock is off by more than this. */
+/** The delay, measured from the worker's exit. There is none if the node's clock is off by more than this. */
 const HANDOVER_GRACE_MS = 5_000;
 
-/** How long the status may stay unchanged; undefined: write it now. */
+/** How long to put off the status update; undefined if it must be written now. */
 export function handoverDelayMs({ observed, before, path, claimPhase, problem }: StatusView): number | undefined {
   if (path !== "populator" || claimPhase !== "Pending" || problem !== undefined || before.phase === undefined) {
     return undefined;

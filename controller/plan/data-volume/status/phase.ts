@@ -1,8 +1,8 @@
 /**
- * Computes a DataVolume's phase on every pass from the PVC and its annotations. The only state is the previous phase, which some
- * cases keep.
- * Two differences from CDI: Succeeded requires the PVC to be bound to the filled volume, and WaitForFirstConsumer is shown only
- * if another pod must bind the PVC, because KubeVirt then creates one.
+ * Computes a DataVolume's phase on every pass from the PVC and its annotations. The only other input is the previous
+ * phase, which is kept in some cases. There are two differences from CDI: Succeeded requires the PVC to be bound to the
+ * filled volume, and WaitForFirstConsumer is shown only if a pod other than the worker must bind the PVC, because
+ * KubeVirt creates such a pod in that phase.
  */
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isCloned } from "../../common/claim-state.ts";
@@ -16,7 +16,7 @@ import {
 import { claimToFill } from "../claim-to-fill.ts";
 import type { StatusView } from "./status-view.ts";
 
-/** Every phase that the controller sets; "" means that the PVC cannot be rendered. */
+/** Every phase that the controller sets; "" means that no valid PVC can be derived from the spec. */
 export const PHASES = [
   "",
   "Pending",
@@ -42,7 +42,7 @@ export const PHASES = [
 
 export type DataVolumePhase = (typeof PHASES)[number];
 
-/** Only a worker's state ends these phases. */
+/** The phases that are kept while the worker pod's phase is Unknown. */
 const IMPORTING: readonly DataVolumePhase[] = ["ImportScheduled", "ImportInProgress", "Paused"];
 
 /** The DataVolume's phase for each value of the target's clonePhase annotation. */
@@ -83,7 +83,7 @@ function boundPhase(
   return transferPhase(view, before) ?? decided ?? scheduledPhase(view, "PVCBound");
 }
 
-/** A clone counts as scheduled as soon as it waits for no consumer. */
+/** Changes the phase to CloneScheduled for a clone that is no longer waiting for a first consumer. */
 function scheduledPhase({ operation, path, isPrePopulated }: StatusView, phase: DataVolumePhase): DataVolumePhase {
   const isClone = operation === "clone" && path !== "none" && !isPrePopulated;
   return isClone && phase === (path === "populator" ? "Pending" : "PVCBound") ? "CloneScheduled" : phase;
@@ -100,7 +100,7 @@ function transferPhase(view: StatusView, before: DataVolumePhase | undefined): D
   return isReady ? "UploadReady" : "UploadScheduled";
 }
 
-/** The phase that follows from the worker's state; undefined without one. */
+/** The phase that follows from the worker's state; undefined if no worker has been scheduled. */
 function importPhase(view: StatusView, before: DataVolumePhase | undefined): DataVolumePhase | undefined {
   if (view.isPrePopulated || view.isExternal) return undefined;
   const podPhase = view.annotations[ANNOTATIONS.podPhase];
@@ -111,7 +111,7 @@ function importPhase(view: StatusView, before: DataVolumePhase | undefined): Dat
     return holdsData(view) ? "Succeeded" : "ImportInProgress";
   }
   if (podPhase === "Running") return "ImportInProgress";
-  // The pod will be replaced.
+  // A failed pod is replaced, so the import counts as scheduled again.
   if (podPhase === "Failed") return "ImportScheduled";
   if (podPhase === "Unknown") return before !== undefined && IMPORTING.includes(before) ? before : "ImportScheduled";
   return view.isScheduled ? "ImportScheduled" : undefined;
@@ -129,7 +129,7 @@ function pendingPhase(view: StatusView, before: DataVolumePhase | undefined): Da
   if (claim === undefined || annotations[ANNOTATIONS.volumeList] !== undefined) return "Pending";
   if (!waitsForFirstConsumer(findClass(observed.cluster, claim.spec.storageClassName))) return "Pending";
   const isImmediate = bindsImmediately(claim);
-  // Nothing binds a restored PVC at once, whatever its annotations ask for.
+  // A restored PVC has no worker to bind it, so it waits for a consumer even if it requests immediate binding.
   if (view.usesPopulator && !(view.isPrePopulated && isImmediate)) {
     if (!isImmediate && annotations[ANNOTATIONS.selectedNode] === undefined) return "PendingPopulation";
     return before === "PendingPopulation" ? before : "Pending";

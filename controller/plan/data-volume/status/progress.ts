@@ -12,10 +12,10 @@ const DONE = "100.0%";
 
 const PROGRESS = /^\d{1,3}(?:\.\d{1,2})?%$/;
 
-/** Nine digits last thirty years at one restart per second. */
+/** A restart count. Nine digits are enough for thirty years at one restart per second. */
 const RESTARTS = /^\d{1,9}$/;
 
-/** @returns undefined while there is no PVC */
+/** @returns the previous progress, if any, while there is no PVC */
 export function progressOf(view: StatusView, phase: DataVolumePhase): string | undefined {
   const { claim, path, before, annotations, observed } = view;
   if (claim === undefined) return before.progress;
@@ -25,7 +25,7 @@ export function progressOf(view: StatusView, phase: DataVolumePhase): string | u
   return progressIn(observed.progress) ?? progressIn(before.progress) ?? UNKNOWN;
 }
 
-/** Undefined for zero, which the status omits. */
+/** The restart count of the worker or the measuring pod; undefined for zero, which the status omits. */
 export function restartsOf({ annotations, claim, before, observed }: StatusView): number | undefined {
   if (claim === undefined) {
     const pod = findMeasuringPod(observed);

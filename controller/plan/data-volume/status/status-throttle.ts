@@ -1,7 +1,8 @@
 /**
- * Throttles status writes while the work queue is deep and the API server is the bottleneck. A status then stays unchanged for a
- * while after its last write or the PVC's creation, which saves two patches and an event per import with 2,000 at once.
- * Never delayed: the final phase, warnings (`status.ts`), and the start or end of a wait for a consumer.
+ * Throttles status writes while the work queue is deep and the API server is the bottleneck. A status then stays
+ * unchanged for a while after its last write or the PVC's creation. With 2,000 imports at once, that saves two patches
+ * and an event per import. The final phase, warnings (`status.ts`), and the start or end of a wait for a consumer are
+ * never delayed.
  */
 import { ageMs } from "../../../api/time.ts";
 import type { DataVolumePhase } from "./phase.ts";
@@ -18,7 +19,7 @@ const TRANSIENT_PHASES: readonly string[] = [
   "RebindInProgress",
 ];
 
-/** How long the status may stay as it is; undefined: it is to be written now. */
+/** How long to put off the status update; undefined if it must be written now. */
 export function throttleDelayMs(view: StatusView, phase: DataVolumePhase): number | undefined {
   const { observed, before, problem } = view;
   if (!observed.cluster.isQueueDeep || problem !== undefined) return undefined;
@@ -27,7 +28,7 @@ export function throttleDelayMs(view: StatusView, phase: DataVolumePhase): numbe
   return sinceMs >= 0 && sinceMs < THROTTLE_MS ? THROTTLE_MS - sinceMs : undefined;
 }
 
-/** The age of the status, or without one of the PVC; NaN if unknown. */
+/** The time since the status was last written, or since the PVC's creation if there is no status; NaN if unknown. */
 function sinceLastWriteMs({ observed: { now }, before: { conditions }, claim }: StatusView): number {
   if (conditions === undefined) return claim === undefined ? NaN : ageMs(claim, now);
   return now.getTime() - Math.max(...conditions.map(({ lastHeartbeatTime = "" }) => Date.parse(lastHeartbeatTime)));

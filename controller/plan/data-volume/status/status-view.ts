@@ -25,18 +25,18 @@ export interface StatusView {
   /** The PVC that the DataVolume controls; a foreign PVC of its name does not count. */
   readonly claim: Claim | undefined;
   readonly annotations: StringMap;
-  /** Undefined without a claim; one that was just made is Pending. */
+  /** Undefined if there is no PVC. A PVC that has no status yet counts as Pending. */
   readonly claimPhase: string | undefined;
   readonly diskState: DiskState | undefined;
   readonly path: FillPath;
   readonly operation: Operation;
-  /** The claim is filled by way of a prime, by us or by another populator. */
+  /** True if a volume populator fills the PVC through a prime, whether that populator is decant or another. */
   readonly usesPopulator: boolean;
-  /** The claim came with its data: nothing has to be imported. */
+  /** True if the PVC already had its data, so nothing has to be imported. */
   readonly isPrePopulated: boolean;
   /** Another populator fills the PVC from its data source. */
   readonly isExternal: boolean;
-  /** A worker was made, or is known by name, and the claim that it fills is bound. */
+  /** True if the PVC to fill is bound, and its worker exists or is named in its annotations. */
   readonly isScheduled: boolean;
   /** The last worker failed in a way that a restart cannot fix. */
   readonly isTerminal: boolean;
@@ -72,14 +72,14 @@ export function viewStatus(
       claim !== undefined &&
       state !== "unfinished" &&
       (isAdopted(claim, dataVolume) || isAdoptable(claim, dataVolume, observed.cluster)),
-    // A reference to a VolumeImportSource is for us to follow, whoever wrote it.
+    // A PVC that refers to a VolumeImportSource is filled by decant, even if it is annotated as externally populated.
     isExternal: path === "none" && annotations[ANNOTATIONS.externalPopulation] !== undefined,
     isScheduled: filled?.status?.phase === "Bound" && hasWorker(observed, path, filledAnnotations),
     isTerminal: (filledAnnotations[ANNOTATIONS.terminal] ?? annotations[ANNOTATIONS.terminal]) !== undefined,
   };
 }
 
-/** Until its first write, the status is the CRD's default: one condition without a time. */
+/** The status that the controller has written, or {} if it is still the CRD's default: one condition without a time. */
 function writtenStatus({ status = {} }: DataVolume): DataVolumeStatus {
   const { phase, conditions } = status;
   return phase === undefined && conditions?.length === 1 && !conditions[0]?.lastHeartbeatTime ? {} : status;
@@ -92,8 +92,9 @@ function isAdopted(claim: Claim, { metadata: { uid } }: DataVolume): boolean {
 }
 
 /**
- * In place, the status changes anyway when the PVC binds, so a worker created in this pass counts. On the populator path
- * it counts once observed, which saves a patch if it has started by then.
+ * Whether the status should count the worker as created. In place, a worker created in this pass counts, since the
+ * status changes anyway when the PVC binds. On the populator path it counts only once observed, which saves a patch if
+ * it has started by then.
  */
 function hasWorker({ worker }: ObservedDataVolume, path: FillPath, filled: StringMap): boolean {
   if (filled[ANNOTATIONS.podPhase] !== undefined || worker?.metadata.uid !== undefined) return true;

@@ -45,7 +45,7 @@ export function planStatus(draft: DataVolumeDraft): void {
   if (dueInMs !== undefined) draft.requeue(dueInMs);
 }
 
-/** Left out for an expansion that this pass applies, which saves two writes. */
+/** The value of status.appliedSize. It is left out for an expansion that this pass applies, which saves two writes. */
 function appliedSizeOf({ observed }: StatusView, phase: DataVolumePhase): number | undefined {
   if (observed.target === undefined) return observed.rejected?.kind === "PersistentVolumeClaim" ? 0 : undefined;
   const isApplied = phase === "Succeeded" && expansionProblem(observed) === undefined;

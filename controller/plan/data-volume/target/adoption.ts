@@ -12,7 +12,10 @@ import { controllerOf, controllerReference } from "../../../api/ownership.ts";
 import type { ActionList } from "../../common/action-list.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 
-/** Whether the DataVolume may take an existing PVC with its content. One that was created for it needs `populatedFor`. */
+/**
+ * Whether the DataVolume may adopt an existing PVC with its content. A PVC that was created for this same DataVolume
+ * needs the `populatedFor` annotation.
+ */
 export function isAdoptable(claim: Claim, dataVolume: DataVolume, { config }: ClusterFacts): boolean {
   const { name, uid } = dataVolume.metadata;
   const { [ANNOTATIONS.populatedFor]: populatedFor, [ANNOTATIONS.createdForDataVolume]: madeFor } =
@@ -22,7 +25,10 @@ export function isAdoptable(claim: Claim, dataVolume: DataVolume, { config }: Cl
   return populatedFor === name || (isAllowed && (madeFor === undefined || madeFor !== uid));
 }
 
-/** An adoptable PVC that the DataVolume's own controller owns: CDI 1.55 and 1.56 gave finished PVCs to their VM. */
+/**
+ * True for an adoptable PVC that has the same controller as the DataVolume. CDI 1.55 and 1.56 made the VM the owner of
+ * a finished PVC.
+ */
 export function isSiblingClaim(claim: Claim, dataVolume: DataVolume, facts: ClusterFacts): boolean {
   const owner = controllerOf(claim);
   return owner !== undefined && owner.uid === controllerOf(dataVolume)?.uid && isAdoptable(claim, dataVolume, facts);

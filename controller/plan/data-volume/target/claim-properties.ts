@@ -1,13 +1,13 @@
 /**
- * Access modes and volume mode of a claim whose `storage` spec leaves them open: from the class's storage
- * profile, in its order of preference.
+ * Chooses the access modes and volume mode that a `storage` spec leaves unset. They come from the class's
+ * StorageProfile, in its order of preference.
  */
 import type { ClaimPropertySet, ContentType } from "../../../api/cdi.ts";
 import type { AccessMode, VolumeMode } from "../../../api/kube.ts";
 
 export interface ClaimProperties {
   readonly accessModes: readonly AccessMode[];
-  /** Undefined: left open, which is Filesystem. */
+  /** Undefined leaves the mode unset, which Kubernetes treats as Filesystem. */
   readonly volumeMode: VolumeMode | undefined;
 }
 
@@ -19,7 +19,7 @@ export interface RequestedProperties {
   readonly contentType: ContentType;
 }
 
-/** @param sets of the profile's status; undefined: the class has no profile yet */
+/** @param sets the claimPropertySets in the StorageProfile's status; undefined if the class has no profile yet */
 export function chooseProperties(
   requested: RequestedProperties,
   className: string,
@@ -45,7 +45,7 @@ export function chooseProperties(
   return { accessModes: set.accessModes, volumeMode: volumeMode ?? set.volumeMode };
 }
 
-/** An archive is unpacked into a filesystem. */
+/** Requires the volume mode Filesystem for an archive, since it is unpacked into files. */
 export function forContent({ accessModes = [], volumeMode, contentType }: RequestedProperties): ChosenProperties {
   if (contentType !== "archive") return { accessModes, volumeMode };
   if (volumeMode === "Block") return { refused: "an archive needs volumeMode Filesystem, not Block" };

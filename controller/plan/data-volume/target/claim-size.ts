@@ -11,19 +11,22 @@ import { SMALLEST_REQUEST } from "../../common/invalid-size.ts";
 
 export type ClaimSize = { readonly request: string } | { readonly refused: string };
 
-/** In bytes; 0 if there is no valid request. */
+/** The PVC's storage request in bytes; 0 if there is no valid request. */
 export function requestedBytes({ resources }: ClaimSpec): number {
   return quantityInBytes(storageRequest(resources) ?? "0") ?? 0;
 }
 
-/** In bytes; 0 until the PVC is bound. */
+/** The PVC's capacity in bytes; 0 until it is bound. */
 export function capacityOf({ status }: Claim): number {
   return quantityInBytes(status?.capacity?.["storage"] ?? "0") ?? 0;
 }
 
-/** In bytes. An expanded volume has its new size before the PVC's status says so, which waits for the next mount. */
+/**
+ * The volume's size in bytes. After an expansion this can exceed the PVC's capacity, which is updated only at the next
+ * mount.
+ */
 export function volumeSizeOf(claim: Claim): number {
-  // The request may have been lowered while the driver was meeting it.
+  // Count the allocated size too: the request may have been lowered while the driver was expanding the volume.
   const allocated = awaitsNodeExpansion(claim) ? claim.status?.allocatedResources?.["storage"] : undefined;
   return Math.max(requestedBytes(claim.spec), capacityOf(claim), quantityInBytes(allocated ?? "0") ?? 0);
 }
@@ -35,7 +38,7 @@ export function awaitsNodeExpansion({ status }: Claim): boolean {
 
 /** The condition in which a driver reports that it cannot expand the volume. */
 export function resizeFailure(claim: Claim | undefined): PodCondition | undefined {
-  // The resizer and some kubelets leave their errors behind when a retry succeeds.
+  // Ignore errors once the PVC has its size: the resizer and some kubelets leave them behind when a retry succeeds.
   if (claim === undefined || capacityOf(claim) >= requestedBytes(claim.spec)) return undefined;
   const find = (type: string): PodCondition | undefined => claim.status?.conditions?.find((one) => one.type === type);
   return find("NodeResizeError") ?? (awaitsNodeExpansion(claim) ? undefined : find("ControllerResizeError"));
@@ -52,8 +55,8 @@ export function storageRequest(resources: Resources | undefined): string | undef
 }
 
 /**
- * @param spec    class and mode as they will be
- * @param minimum the class's smallest volume, a quantity; one that cannot be read counts as none
+ * @param spec the PVC's spec, with its final storage class and volume mode
+ * @param minimum the class's smallest volume size, as a Kubernetes quantity; ignored if it is not valid
  */
 export function claimSize(facts: ClusterFacts, spec: ClaimSpec, minimum: string | undefined): ClaimSize {
   const text = storageRequest(spec.resources);

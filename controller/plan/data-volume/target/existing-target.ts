@@ -49,13 +49,16 @@ function checkAdoption(draft: DataVolumeDraft, dataVolume: DataVolume, target: C
 function adoptionRemedy({ metadata: { name, uid } }: DataVolume, target: Claim): string {
   const other = controllerOf(target);
   if (other !== undefined) return `It cannot be adopted while ${other.kind} ${other.name} controls it`;
-  // Users remove the owner to keep the disk when its VM is deleted, so allowClaimAdoption does not put it back.
+  // Users remove the owner reference to keep a disk when its VM is deleted, so allowClaimAdoption does not restore it.
   return annotationsOf(target)[ANNOTATIONS.createdForDataVolume] === uid
     ? `Put its owner reference back, or annotate it with ${ANNOTATIONS.populatedFor}=${name} if it holds the whole disk`
     : `To adopt it with its content, annotate the DataVolume with ${ANNOTATIONS.allowClaimAdoption}=true`;
 }
 
-/** The PVC was created for static PVs. It is done once bound to one of them, and is never written. */
+/**
+ * Handles a PVC that was created to bind one of a list of static PVs. It is finished once it is bound to one of them,
+ * and is never written.
+ */
 function awaitVolume(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   const { volumeName } = target.spec;
   if (target.status?.phase !== "Bound" || volumeName === undefined) return;
@@ -66,7 +69,7 @@ function awaitVolume(draft: DataVolumeDraft, dataVolume: DataVolume, target: Cla
     });
     markPrePopulated(draft, dataVolume, target);
   } else if (isEmpty(target, dataVolume, draft.observed.volume)) {
-    // The next PVC may bind the right volume.
+    // The PVC got a new, empty volume instead. Delete it, since the next PVC may bind an expected one.
     const [user] = deleteData(draft, target, { madeFor: dataVolume, cause: "retired" }, draft.observed.lookup);
     if (user === undefined) return;
     const cause = `PVC ${target.metadata.name} is bound to the new volume ${volumeName} instead of an expected one`;
@@ -77,7 +80,10 @@ function awaitVolume(draft: DataVolumeDraft, dataVolume: DataVolume, target: Cla
   }
 }
 
-/** A new PV was provisioned for it, and nothing has filled that. The list of volumes may be a copy from another PVC. */
+/**
+ * True if a new PV was provisioned for the PVC, and nothing has filled it. The volumeList annotation does not prove
+ * that, since it may have been copied from another PVC.
+ */
 function isEmpty(target: Claim, dataVolume: DataVolume, volume: Volume | undefined): boolean {
   const { dataSource, dataSourceRef } = target.spec;
   const hasSource = operationOf(target) !== undefined || (dataSourceRef ?? dataSource) !== undefined;
@@ -85,7 +91,7 @@ function isEmpty(target: Claim, dataVolume: DataVolume, volume: Volume | undefin
   return !hasSource && !hasSucceeded && isMadeFor(target, dataVolume) && wasProvisionedFor(target, volume);
 }
 
-/** Copies metadata between the DataVolume and its PVC once that is filled. */
+/** Copies metadata between the DataVolume and its PVC once the PVC is filled. */
 function copyFinalMetadata(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   if (annotationsOf(target)[ANNOTATIONS.populatedFor] === dataVolume.metadata.name)
     markPrePopulated(draft, dataVolume, target);
@@ -108,14 +114,17 @@ function copyFinalMetadata(draft: DataVolumeDraft, dataVolume: DataVolume, targe
   draft.label(dataVolume, found);
 }
 
-/** Keeps a DataVolume that is restored without its PVC from creating and filling a new one. */
+/**
+ * Marks the DataVolume as pre-populated, so that if it is restored without its PVC, it does not create and fill a new
+ * one.
+ */
 function markPrePopulated(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   if (target.status?.phase === "Bound") {
     draft.annotate(dataVolume, { [ANNOTATIONS.prePopulated]: target.metadata.name });
   }
 }
 
-/** Recreates the populator source if it is deleted before the DataVolume has succeeded. */
+/** Keeps the populator source in existence and up to date until the DataVolume has succeeded, and then deletes it. */
 function syncPopulatorSource(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   const { source: found, cluster } = draft.observed;
   const isDone =
@@ -126,13 +135,13 @@ function syncPopulatorSource(draft: DataVolumeDraft, dataVolume: DataVolume, tar
     return;
   }
   const wanted = populatorSourceOf(dataVolume, cluster);
-  // A PVC that was taken over names the source of its first DataVolume.
+  // Use the name that the PVC refers to: an adopted PVC still names the populator source of its first DataVolume.
   const name = target.spec.dataSourceRef?.name;
   if (wanted === undefined || !name?.startsWith(populatorSourceName(requestedOperation(dataVolume), ""))) return;
   if (found === undefined) {
     draft.create({ ...wanted, metadata: { ...wanted.metadata, name } }, "source");
   } else if (found.metadata.name === wanted.metadata.name && wanted.kind === VOLUME_IMPORT_SOURCE) {
-    // All else is immutable.
+    // Only the checkpoint fields of a VolumeImportSource are mutable.
     const { checkpoints, finalCheckpoint } = wanted.spec;
     draft.patch(found, { spec: defined({ checkpoints, finalCheckpoint }) });
   }

@@ -1,6 +1,6 @@
 /**
- * The VolumeImportSource of a DataVolume: what its target's dataSourceRef names. It is there until the
- * DataVolume has succeeded, and goes with it.
+ * Builds the populator source that a target PVC's dataSourceRef names. It exists until the DataVolume has succeeded or
+ * is deleted.
  */
 import type { DataVolume, ImportSource, VolumeImportSource, VolumeUploadSource } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
@@ -18,7 +18,7 @@ import { preallocationFor } from "../../common/config-values.ts";
 import { requestedOperation } from "../claim-to-fill.ts";
 import { contentTypeOf } from "./render-claim.ts";
 
-/** Undefined for a clone, whose target records its source itself. */
+/** Returns undefined for a clone, which records its source in an annotation of the target instead. */
 export function populatorSourceOf(
   dataVolume: DataVolume,
   facts: ClusterFacts,
@@ -49,7 +49,8 @@ export function importSourceOf(dataVolume: DataVolume, source: ImportSource, fac
     metadata: {
       name: importSourceName(owner.uid),
       ...defined({ namespace: metadata.namespace }),
-      // A restore drops the owner, so nothing would delete it. The restored DataVolume makes a new one.
+      // Exclude it from backups: a restore drops the owner, so nothing would delete it. The restored DataVolume creates
+      // a new one.
       labels: { [LABELS.excludeFromBackup]: "true" },
       ownerReferences: [owner],
     },

@@ -1,6 +1,6 @@
 /**
- * Whether the target is filled through a populator or in place. A provisioner that does not know what a
- * dataSourceRef is binds an empty volume at once, so the populator path is for CSI provisioners alone.
+ * Whether the target is filled through a populator or in place. A provisioner that ignores dataSourceRef binds an empty
+ * volume at once, so only CSI provisioners can use the populator path.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import { parseGoBool } from "../../../api/go-bool.ts";
@@ -13,7 +13,7 @@ import { findClass } from "../../common/storage-class.ts";
 
 export type PopulatorChoice = { readonly usePopulator: boolean } | { readonly refused: Blocker };
 
-/** The DataVolume's annotation decides where there is one, so that a choice once made stays. */
+/** The DataVolume's usePopulator annotation decides if it is set, so that an earlier choice is kept. */
 export function choosePopulator(dataVolume: DataVolume, spec: ClaimSpec, facts: ClusterFacts): PopulatorChoice {
   const annotation = annotationsOf(dataVolume)[ANNOTATIONS.usePopulator];
   const isCsi = hasCsiDriver(spec, facts);
@@ -28,7 +28,7 @@ export function choosePopulator(dataVolume: DataVolume, spec: ClaimSpec, facts: 
   return { refused: { reason: "NoCSIDriverForPopulator", message } };
 }
 
-/** A CSIDriver is named like its provisioner. */
+/** Whether the PVC's class has a CSI driver. A CSIDriver object has the same name as its provisioner. */
 function hasCsiDriver({ storageClassName }: ClaimSpec, facts: ClusterFacts): boolean {
   const provisioner = findClass(facts, storageClassName)?.provisioner;
   return facts.csiDrivers.some(({ metadata }) => metadata.name === provisioner);

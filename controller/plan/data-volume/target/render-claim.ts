@@ -1,6 +1,6 @@
 /**
- * The spec of the target claim: `spec.pvc` as it stands, or `spec.storage` with its gaps filled in from the storage class and
- * its profile, and its size made large enough for the disk.
+ * Computes the spec of the target PVC. `spec.pvc` is used unchanged. `spec.storage` is completed from the storage class
+ * and its profile, and its size is raised to leave room for the disk.
  */
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import type { ContentType, DataVolume, StorageSpec } from "../../../api/cdi.ts";
@@ -22,9 +22,11 @@ export type RenderedClaim = { readonly spec: ClaimSpec } | { readonly refused: s
 /** The size of the source, for a DataVolume that requests none. */
 export interface SourceSize {
   readonly bytes: number;
-  /** It is a filesystem's size, so it includes the overhead. */
+  /** True if `bytes` is a filesystem's size, and so already includes the overhead. */
   readonly isFilesystem: boolean;
-  /** The request of the filesystem that holds a disk of `bytes`. Its real overhead may exceed the configured one. */
+  /**
+   * The smallest request for a filesystem that is to hold this disk. The real overhead may exceed the configured one.
+   */
   readonly filesystemRequest?: number;
 }
 
@@ -62,7 +64,7 @@ export function renderClaim(
 
 function withSourceSize(spec: ClaimSpec, { bytes, isFilesystem }: SourceSize): ClaimSpec {
   const resources = { requests: { storage: String(Math.max(bytes, SMALLEST_REQUEST)) } };
-  // No overhead is added for Block.
+  // This size already includes the overhead. Passing it as Block keeps claimSize from adding the overhead again.
   return { ...spec, resources, ...(isFilesystem ? { volumeMode: "Block" } : {}) };
 }
 
@@ -81,7 +83,7 @@ function propertiesOfClass(
   return chooseProperties({ accessModes, volumeMode, contentType }, found.metadata.name, sets);
 }
 
-/** A class name without a StorageClass means static PVs, whose properties are used. */
+/** A class name without a StorageClass refers to static PVs, so missing properties are taken from an available PV. */
 function propertiesWithoutClass(
   dataVolume: Pick<DataVolume, "metadata" | "spec">,
   storage: StorageSpec,

@@ -1,6 +1,6 @@
 /**
- * A backup that was taken before an import had finished restores a PVC that asks for that import. A retained volume is not restored
- * with it, and may since have been finished and used.
+ * Keeps a worker from overwriting a retained volume. A backup taken during an import restores a PVC that still asks for
+ * that import. The retained volume is not rolled back, and may since have been finished and used.
  */
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Claim, Volume } from "../../../api/kube.ts";
@@ -14,7 +14,10 @@ import type { ObservedDataVolume } from "../observed.ts";
 import { mayFill } from "../worker/start-worker.ts";
 import { bindableVolumes } from "./static-volumes.ts";
 
-/** Why no worker may write the target now. The remedy names the PVC's UID, so that a copy of it permits nothing. */
+/**
+ * Why no worker may write the target now. The user allows overwriting with an annotation that holds the PVC's UID, so
+ * the annotation has no effect when it is copied to another PVC.
+ */
 export function checkRetainedVolume(observed: ObservedDataVolume): Blocker | undefined {
   const { target } = observed;
   if (target === undefined || fillPath(target) !== "in-place" || !mayFill(target, observed)) return undefined;
@@ -31,20 +34,26 @@ export function checkRetainedVolume(observed: ObservedDataVolume): Blocker | und
   };
 }
 
-/** A PVC that a restored DataVolume creates inherits Velero's label. */
+/**
+ * Whether the PVC may come from a backup. A PVC that a restored DataVolume creates counts, as it inherits Velero's
+ * label.
+ */
 function mayBeRestored(target: Claim, { dataVolume }: ObservedDataVolume): boolean {
   const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.takenOver]: takenOver } = annotationsOf(target);
   if ((takenOver ?? target.metadata.labels?.[LABELS.restoreName]) !== undefined) return true;
   return madeFor !== undefined && madeFor !== dataVolume?.metadata.uid;
 }
 
-/** The age of a PV says nothing, since administrators create new ones for old data. */
+/**
+ * Whether the PVC is or may become bound to a retained PV. The PV's age is ignored, since administrators create new PVs
+ * for old data.
+ */
 function mayGetRetainedVolume({ metadata, spec }: Claim, { volume, cluster }: ObservedDataVolume): boolean {
   const isRetained = (one: Volume | undefined): boolean =>
     (one?.spec.persistentVolumeReclaimPolicy ?? "Retain") === "Retain";
-  // Provisioners name a new volume after its PVC's UID.
+  // Provisioners name a new volume after its PVC's UID, so a volume with such a name holds no earlier data.
   if (spec.volumeName) return !spec.volumeName.endsWith(`-${metadata.uid}`) && isRetained(volume);
-  // The worker would be the consumer that binds one.
+  // The PVC is unbound. The worker would be its first consumer, and could get it bound to a retained PV.
   const className = spec.storageClassName ?? "";
   if ((findClass(cluster, className)?.provisioner ?? NO_PROVISIONER) === NO_PROVISIONER) return true;
   return bindableVolumes(cluster, metadata.namespace ?? "", metadata.name, spec).some(isRetained);

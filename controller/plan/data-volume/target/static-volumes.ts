@@ -10,13 +10,13 @@ import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { findClass } from "../../common/storage-class.ts";
 import { storageRequest } from "./claim-size.ts";
 
-/** The limit for all annotations of an object, so the controller cannot have written a longer list. */
+/** Kubernetes' limit for all annotations of an object. The controller cannot have written a longer list of volumes. */
 const MAX_LIST_LENGTH = 256 * 1024;
 
 /** A provisioner sets this on the PVs that it creates. */
 const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 
-/** Names of the available volumes that are reserved for the claim of this name and would satisfy it, sorted. */
+/** The sorted names of the available PVs whose claimRef names this PVC, and that would satisfy its spec. */
 export function preboundVolumes(facts: ClusterFacts, namespace: string, name: string, spec: ClaimSpec): string[] {
   return facts.availableVolumes
     .filter(({ spec: { claimRef } }) => claimRef?.namespace === namespace && claimRef.name === name)
@@ -55,7 +55,7 @@ export function listedVolumes(claim: Claim): readonly string[] | undefined {
   }
 }
 
-/** Dynamically provisioned for this PVC, so it holds no earlier data. */
+/** True if the PV was dynamically provisioned for this PVC, and so holds no earlier data. */
 export function wasProvisionedFor(claim: Claim, volume: Volume | undefined): boolean {
   const made = volume?.metadata.creationTimestamp;
   const claimed = claim.metadata.creationTimestamp;
@@ -69,7 +69,7 @@ export function wasProvisionedFor(claim: Claim, volume: Volume | undefined): boo
   );
 }
 
-/** Properties that the claim leaves open are not compared. */
+/** Whether the PV meets the PVC's spec. Properties that the spec leaves unset are not compared. */
 function satisfies(facts: ClusterFacts, volume: Volume, spec: ClaimSpec): boolean {
   const { capacity, storageClassName = "", volumeMode = "Filesystem", accessModes = [] } = volume.spec;
   const wantedClass = spec.storageClassName ?? findClass(facts, undefined)?.metadata.name ?? "";

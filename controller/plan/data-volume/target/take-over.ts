@@ -1,6 +1,6 @@
 /**
- * A DataVolume that may adopt an unfinished PVC goes on filling it, if the PVC asks for the same disk. KubeVirt allows adoption on
- * every VM's DataVolume, so an orphaning delete or a restore is enough to get here.
+ * A DataVolume that may adopt an unfinished PVC continues to fill it, if the PVC asks for the same disk. KubeVirt
+ * allows adoption on every VM's DataVolume, so this can happen after any orphaning delete or restore.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import { isSameSource, recordedSource } from "../../../api/clone-source.ts";
@@ -22,7 +22,9 @@ import { contentTypeOf } from "./render-claim.ts";
 
 const REFUSED = "ErrClaimNotFilled";
 
-/** No new work starts for a request that the DataVolume has refused in this pass. */
+/**
+ * The problem, if the DataVolume has refused to take over its PVC in this pass. No new work may start on the PVC then.
+ */
 export function refusedTakeOver({ foundProblem }: DataVolumeDraft): Blocker | undefined {
   return foundProblem?.reason === REFUSED ? foundProblem : undefined;
 }
@@ -39,14 +41,17 @@ export function takeOver(draft: DataVolumeDraft, dataVolume: DataVolume, target:
   if (source !== undefined && hasGeneratedSource(target)) adopt(draft, dataVolume, source);
   adopt(draft, dataVolume, target);
   draft.annotate(target, {
-    // A restored PVC describes a worker that does not exist. One that has failed for good may have been filled by hand.
+    // Reset the worker state of a restored PVC, whose worker does not exist. Keep a terminal error, since the user may
+    // have filled that PVC by hand.
     ...((prime ?? worker) === undefined && !hasTerminalError(target) ? RESET_WORKER_STATE : {}),
     [ANNOTATIONS.createdForDataVolume]: dataVolume.metadata.uid,
     [ANNOTATIONS.takenOver]: "true",
   });
 }
 
-/** True if the populator source was generated for a DataVolume. One that a user has named may serve other PVCs too. */
+/**
+ * True if the populator source was generated for a DataVolume. A source that a user created may serve other PVCs too.
+ */
 export function hasGeneratedSource(target: Claim): boolean {
   return target.spec.dataSourceRef?.name.startsWith(populatorSourceName(operationOf(target) ?? "import", "")) === true;
 }
@@ -85,7 +90,9 @@ function asksForSameDisk(observed: ObservedDataVolume, dataVolume: DataVolume, t
   return requested === undefined || isSameDisk(requested, { ...inherited, ...wanted });
 }
 
-/** Undefined if the target's populator source is gone, and it has no prime. */
+/**
+ * The import that the target PVC asks for, as annotations; undefined if it has neither a prime nor a populator source.
+ */
 function importRequestOf(observed: ObservedDataVolume): StringMap | undefined {
   const claim = claimToFill(observed);
   if (claim !== undefined) return annotationsOf(claim);

@@ -1,6 +1,4 @@
-/**
- * The target claim of a DataVolume: its rendered spec, labels and annotations.
- */
+/** Builds a DataVolume's target PVC from the computed spec, and adds its labels and annotations. */
 import type { DataVolume } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
 import type { Claim, ClaimSpec, StringMap } from "../../../api/kube.ts";
@@ -73,7 +71,7 @@ export function targetClaim(
   };
 }
 
-/** The user's labels override ours, but cannot remove any. */
+/** The DataVolume's labels override decant's defaults, but cannot remove any. */
 function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: ClusterFacts): StringMap {
   return {
     [LABELS.app]: APP,
@@ -81,14 +79,14 @@ function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: Clu
     [LABELS.managedBy]: MANAGED_BY,
     [LABELS.component]: COMPONENT,
     ...facts.settings.recommendedLabels,
-    // The spec is complete, and the webhook would add the overhead a second time.
+    // Drop applyStorageProfile: the spec is complete, and that label would make the webhook add the overhead again.
     ...filterKeys(withoutTracking(dataVolume.metadata.labels), (name) => name !== LABELS.applyProfile),
   };
 }
 
 function annotationsFor(dataVolume: DataVolume, uid: string, filling: Filling, facts: ClusterFacts): StringMap {
   const { priorityClassName, serviceAccountName } = dataVolume.spec;
-  // Copied when it has become true.
+  // Leave out populatedFor, which would mark the new PVC as finished. It is copied once the PVC has been filled.
   const { [ANNOTATIONS.populatedFor]: _, ...copied } = withoutState(annotationsOf(dataVolume));
   return {
     ...copied,

@@ -1,6 +1,7 @@
 /**
- * The target step: creates a DataVolume's PVC, and on the populator path the VolumeImportSource that it names. A problem is
- * reported and not requeued: a change of a class, profile, PV, CSIDriver or the DataVolume's annotations retries it.
+ * The target step: creates a DataVolume's PVC, and on the populator path the VolumeImportSource that the PVC names. A
+ * problem is reported without a requeue, since a change of a class, profile, PV, CSIDriver or the DataVolume's
+ * annotations triggers a new plan.
  */
 import type { DataVolume, ImportSource } from "../../../api/cdi.ts";
 import type { Claim, ClaimSpec, DataReference } from "../../../api/kube.ts";
@@ -30,7 +31,10 @@ import {
   unsupportedSource,
 } from "./unsupported.ts";
 
-/** The feature gate and the overhead are fixed when the PVC is created, so wait for CDIConfig, which is created at startup. */
+/**
+ * The retry interval until CDIConfig exists, which is created at startup. A new PVC must wait for it, because the
+ * feature gate and the overhead are applied only when the PVC is created.
+ */
 const CONFIG_WAIT_MS = 1000;
 
 const ANY_SIZE: SourceSize = { bytes: 0, isFilesystem: false };
@@ -47,15 +51,15 @@ export function planTarget(draft: DataVolumeDraft): void {
     reportDroppedReference(draft, dataVolume, target);
     return;
   }
-  // Restored from a backup: the claim comes from there, too.
+  // The DataVolume was restored from a backup, so wait for its PVC to be restored too.
   if (annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] !== undefined) return;
-  // The status is reset first, since it would say that the new PVC is finished.
+  // Create no PVC until the status has been reset, since Succeeded would make the new PVC look finished.
   if (dataVolume.status?.phase === "Succeeded") return;
   if (cluster.config === undefined) return draft.requeue(CONFIG_WAIT_MS);
-  // A static PV already holds the data, so the source does not matter.
+  // A static PV may already hold the data, in which case an unsupported source does not matter.
   if (!checksStaticVolumes(dataVolume) && reportUnsupported(draft, dataVolume)) return;
   const isClone = requestedOperation(dataVolume) === "clone";
-  // A spec that is refused, or a static PV that holds the data, saves the measurement.
+  // Compute the spec with a dummy size first: if it is refused, or a static PV holds the data, nothing is measured.
   const asGiven = renderClaim(dataVolume, cluster, isMeasured(dataVolume) ? ANY_SIZE : undefined);
   const volumes = "spec" in asGiven ? volumesFor(dataVolume, asGiven.spec, draft) : [];
   const clone = isClone && volumes.length === 0 ? renderCloneTarget(draft, dataVolume) : undefined;
@@ -105,7 +109,7 @@ function reportRejection(draft: DataVolumeDraft): boolean {
   return true;
 }
 
-/** An API server without AnyVolumeDataSource silently drops the reference. */
+/** Reports that the PVC has lost its dataSourceRef, which an API server without AnyVolumeDataSource drops silently. */
 function reportDroppedReference(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   const reference = externalReference(dataVolume);
   if (reference === undefined || !isCustomPopulator(reference) || target.spec.dataSourceRef !== undefined) return;
@@ -129,7 +133,7 @@ function volumesFor(dataVolume: DataVolume, spec: ClaimSpec, { observed }: DataV
   return preboundVolumes(observed.cluster, observed.namespace, observed.name, spec);
 }
 
-/** Undefined if a problem was reported instead. */
+/** Chooses how the PVC is filled. Returns undefined after reporting a problem. */
 function chooseFilling(draft: DataVolumeDraft, dataVolume: DataVolume, spec: ClaimSpec): Filling | undefined {
   const { cluster } = draft.observed;
   if (reportUnsupported(draft, dataVolume)) return undefined;

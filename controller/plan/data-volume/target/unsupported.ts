@@ -1,5 +1,6 @@
 /**
- * What CDI does and this controller does not. It is reported at once, instead of starting a worker that cannot succeed.
+ * Detects requests that CDI supports and this controller does not. They are reported at once, instead of starting a
+ * worker that cannot succeed.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, DataReference } from "../../../api/kube.ts";
@@ -22,7 +23,9 @@ export function unsupportedSource({ source, ...stages }: SourceRequest): string 
   return source?.imageio !== undefined && stages.checkpoints?.[0] !== undefined ? OVIRT_TEXT : undefined;
 }
 
-/** Why overlays are not supported: a clone, an upload or a blank disk would silently ignore them. */
+/**
+ * Refuses overlays for any source but http, s3 and gcs. A clone, an upload or a blank disk would silently ignore them.
+ */
 export function unsupportedOverlays(dataVolume: DataVolume): string | undefined {
   const { http, s3, gcs } = dataVolume.spec.source ?? {};
   if (!annotationsOf(dataVolume)[ANNOTATIONS.overlays] || (http ?? s3 ?? gcs) !== undefined) return undefined;
@@ -45,7 +48,10 @@ export function reportUnsupportedClaim(draft: DataVolumeDraft, claim: Claim): vo
   if (message !== undefined) warnOnce(draft, claim, SOURCE_NOT_SUPPORTED, message);
 }
 
-/** A single, final stage is a whole copy; from VMware, of that snapshot. */
+/**
+ * True for a multi-stage import. A single, final checkpoint is not one: it copies the whole disk (from VMware, as of
+ * that snapshot).
+ */
 function isStaged({ checkpoints = [], finalCheckpoint = false }: SourceRequest): boolean {
   const [first] = checkpoints;
   if (first === undefined) return false;

@@ -1,6 +1,4 @@
-/**
- * The worker of an upload: a server that waits for the upload proxy.
- */
+/** Plans the worker of an upload: a server that waits for data from the upload proxy. */
 import { TRANSFER_PORT } from "../../../../importer/contract/transfer.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";

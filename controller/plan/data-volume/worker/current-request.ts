@@ -1,6 +1,4 @@
-/**
- * What a worker would be asked to do now, and whether an existing one was made from that.
- */
+/** The request that a new worker would get now, and whether an existing worker was created for the same request. */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
@@ -26,7 +24,7 @@ export function requestHash(observed: ObservedDataVolume, claim: Claim): string 
 export function isForCurrentRequest(pod: Pod, observed: ObservedDataVolume, claim: Claim): boolean {
   const hash = annotationsOf(pod)[ANNOTATIONS.requestHash];
   if (hash !== undefined) return hash === requestHash(observed, claim);
-  // A pod of CDI or an earlier release has only its environment to show.
+  // A pod from CDI or an earlier release has no hash, so compare its environment variables instead.
   return hasOverrides(
     pod,
     overridesOf(observed, claim),
@@ -34,7 +32,10 @@ export function isForCurrentRequest(pod: Pod, observed: ObservedDataVolume, clai
   );
 }
 
-/** Copies a correction to the unfinished PVC, which may outlive its DataVolume, and later shows what its disk was made from. */
+/**
+ * Copies edited worker annotations from the DataVolume to its unfinished PVC. The PVC may outlive the DataVolume, and
+ * later shows which settings its disk was made with.
+ */
 export function recordOverrides(draft: DataVolumeDraft, claim: Claim): void {
   const { target = claim } = draft.observed;
   const [wanted, recorded] = [overridesOf(draft.observed, claim), readOverrides(target)];
@@ -43,7 +44,9 @@ export function recordOverrides(draft: DataVolumeDraft, claim: Claim): void {
   }
 }
 
-/** The annotations of a DataVolume that its finished PVC has no record of. */
+/**
+ * The names of the DataVolume's annotations that affect the disk, but differ from those that the PVC was filled with.
+ */
 export function unappliedOverrides(dataVolume: DataVolume, target: Claim): readonly string[] {
   const [wanted, recorded] = [readOverrides(dataVolume), readOverrides(target)];
   return WORKER_ANNOTATIONS.filter(
@@ -53,7 +56,7 @@ export function unappliedOverrides(dataVolume: DataVolume, target: Claim): reado
 
 function overridesOf(observed: ObservedDataVolume, claim: Claim): Overrides {
   const { dataVolume, target = claim } = observed;
-  // A DataVolume that only shares the PVC's name does not count.
+  // Read the DataVolume's annotations only if it controls the PVC; sharing the PVC's name is not enough.
   const isOwner = dataVolume !== undefined && isControlledBy(target, dataVolume);
   return readOverrides(isOwner ? dataVolume : target, rowsFor(claim));
 }

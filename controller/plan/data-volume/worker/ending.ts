@@ -1,8 +1,7 @@
 /**
- * Classifies how a worker pod ended, from its container states and termination message. A container that the kubelet will restart
- * has not ended.
- * Exit code 0 is final, so the import does not wait for the pod's phase. That lags by over a second, and never changes if a mesh
- * has added a sidecar.
+ * Classifies how a worker pod ended, from its container states and termination message. A container that the kubelet
+ * will restart has not ended. Exit code 0 is final, so the import does not wait for the pod's phase, which lags by over
+ * a second, and never changes if a service mesh has added a sidecar.
  */
 import type { ContainerTermination, Pod } from "../../../api/kube.ts";
 import { workerStatus } from "../../common/pod/running-state.ts";
@@ -11,16 +10,19 @@ import { SCRATCH_VOLUME } from "./worker-pod.ts";
 
 export type Ending =
   | { readonly how: "complete" }
-  /** The next pod is to have scratch space. */
+  /** The worker asked for scratch space, which the next pod gets. */
   | { readonly how: "scratch" }
-  /** The next pod must use direct I/O. */
+  /** The worker was killed for lack of memory, so the next pod must use direct I/O. */
   | { readonly how: "out of memory"; readonly terminated: ContainerTermination }
-  /** A retry cannot help. */
+  /** The worker failed in a way that a retry cannot fix. */
   | { readonly how: "terminal"; readonly code: string; readonly message: string; readonly isChecksum: boolean }
-  /** Evicted, or refused by its node: the pod is over, the import is not. */
+  /** The pod was evicted, or refused by its node. The import continues with a new pod. */
   | { readonly how: "failed"; readonly reason: string; readonly message: string };
 
-/** CDI's worker sends no code. Ours may quote this text from a member name, so its code decides. */
+/**
+ * Identifies a checksum error from CDI's worker, which sends no error code. For decant's worker only the code counts,
+ * since its message may quote this text from an archive member's name.
+ */
 const CHECKSUM_TEXT = "checksum mismatch";
 const CHECKSUM_CODE = "SOURCE_CHECKSUM";
 const UNKNOWN_CODE = "INTERNAL";
@@ -41,7 +43,7 @@ export function endingOf(pod: Pod): Ending | undefined {
     if (phase !== "Failed") return { how: "complete" };
   }
   const killed = [terminated, worker?.lastState?.terminated].find((one) => one?.reason === OUT_OF_MEMORY);
-  // If it already used direct I/O, the kubelet restarts it with backoff.
+  // A pod that already uses direct I/O is not replaced; the kubelet restarts it with backoff.
   if (killed !== undefined && !usesDirectIo(pod)) return { how: "out of memory", terminated: killed };
   if (phase === "Succeeded") return { how: "complete" };
   if (phase !== "Failed") return undefined;
@@ -62,7 +64,7 @@ function truncatedEnding(text = ""): Ending {
   return { how: "terminal", code: UNKNOWN_CODE, message, isChecksum: text.includes(CHECKSUM_TEXT) };
 }
 
-/** Asking for scratch space again, while it has some, is a failure. */
+/** A worker that asks for scratch space although it has some has failed terminally. */
 function scratchEnding(pod: Pod): Ending {
   if (!hasScratch(pod)) return { how: "scratch" };
   const message = "the worker asked for scratch space, although it had some";

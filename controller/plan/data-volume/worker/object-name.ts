@@ -1,6 +1,6 @@
 /**
- * Names of the objects created for a PVC. They are deterministic, so a repeated create conflicts instead of duplicating, and they
- * are CDI's, which people and tools expect.
+ * Names of the objects created for a PVC. They are deterministic, so a repeated create conflicts instead of
+ * duplicating. They are the same as CDI's, which people and tools expect.
  */
 import { joinName } from "../../../api/join-name.ts";
 import type { Claim } from "../../../api/kube.ts";
@@ -16,7 +16,7 @@ export function workerNameOf(claim: Claim): string {
   return workerName(claim.metadata.name, operationOfFilled(claim));
 }
 
-/** The annotation that names a claim's worker once it has been seen. */
+/** The key of the PVC annotation that records the worker pod's name. */
 export function podNameAnnotation(claim: Claim): string {
   return operationOfFilled(claim) === "import" ? ANNOTATIONS.importPodName : ANNOTATIONS.uploadPodName;
 }

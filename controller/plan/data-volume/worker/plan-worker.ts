@@ -29,10 +29,10 @@ import { startWorker } from "./start-worker.ts";
 import { hasOutdatedPlacement } from "./worker-placement.ts";
 import { isWorkerOf, removeEndedWorker, removeWithClaim, removeWorker } from "./worker-removal.ts";
 
-/** The wait for the garbage collector to remove another owner's objects. */
+/** The retry interval while the garbage collector has yet to remove an earlier owner's pod or scratch PVC. */
 const GC_WAIT_MS = 5000;
 
-/** Creates the worker of a claim that needs one, or says why not. */
+/** Creates the worker pod for a PVC that needs one, or reports why it cannot start. */
 export type StartWorker = (draft: DataVolumeDraft, claim: Claim) => void;
 
 export function planWorker(draft: DataVolumeDraft, startPod: StartWorker = startWorker): void {
@@ -48,7 +48,7 @@ export function planWorker(draft: DataVolumeDraft, startPod: StartWorker = start
   if (worker !== undefined && !isWorkerOf(worker, claim)) return reportForeignPod(draft, claim, worker);
   const { [ANNOTATIONS.podPhase]: phase, [ANNOTATIONS.populatedFor]: populatedFor } = annotationsOf(claim);
   if (phase === "Succeeded" || populatedFor !== undefined) {
-    // One that has not ended would overwrite the disk.
+    // The PVC is finished. Delete a worker that is still running at once, since it would overwrite the disk.
     if (worker !== undefined) (endingOf(worker) === undefined ? removeWorker : removeEndedWorker)(draft, worker);
     return;
   }
@@ -62,7 +62,10 @@ export function planWorker(draft: DataVolumeDraft, startPod: StartWorker = start
   reportWorker(draft, claim, worker);
 }
 
-/** A worker belongs to the request that it was made from: for another one it is replaced, and its result is dropped. */
+/**
+ * Whether the worker must be replaced: its request has changed, in which case its result is dropped, or it is failing
+ * and a setting has been corrected.
+ */
 function isOutdated(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
   const { observed } = draft;
   if (!isForCurrentRequest(worker, observed, claim)) return true;
@@ -95,13 +98,16 @@ function start(draft: DataVolumeDraft, claim: Claim, startPod: StartWorker): voi
   const retained = checkRetainedVolume(draft.observed);
   if (retained !== undefined) return warnOnce(draft, claim, retained.reason, retained.message);
   if (annotationsOf(claim)[ANNOTATIONS.importRequiresScratch] === "true" && draft.observed.scratch !== undefined) {
-    // The previous pod's scratch PVC: mounting it again would block its deletion.
+    // Wait until the previous pod's scratch PVC is gone, since mounting it again would block its deletion.
     return waitForScratchName(draft, claim, draft.observed.scratch);
   }
   startPod(draft, claim);
 }
 
-/** The target has its disk, is to be bound to a volume that has it, or holds a request that is not its DataVolume's. */
+/**
+ * True if no worker may fill the target: it already has its disk, is to be bound to a static PV that has the disk, or
+ * was created for another DataVolume than its current owner.
+ */
 export function isFilledOtherwise({ dataVolume, target, lookup }: ObservedDataVolume): boolean {
   if (target === undefined) return false;
   const annotations = annotationsOf(target);
@@ -111,8 +117,8 @@ export function isFilledOtherwise({ dataVolume, target, lookup }: ObservedDataVo
 }
 
 /**
- * A pod that mounts scratch space waits until there is some.
- * @returns whether the pod can go on
+ * Creates the scratch PVC for a worker that mounts one.
+ * @returns false if the PVC was rejected or the worker is replaced
  */
 function planScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
   if (!hasScratch(worker) || endingOf(worker)?.how === "complete" || isTerminating(worker)) return true;
@@ -134,7 +140,7 @@ function planScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean
   const unbound = claimBlocker(scratch, cluster);
   if (unbound !== undefined) draft.problem(unbound.reason, unbound.message, { condition: "Running" });
   if (scratch.metadata.uid === undefined || (isControlledBy(scratch, worker) && !isTerminating(scratch))) return true;
-  // The scratch PVC belongs to another pod, or cannot be deleted while this one mounts it.
+  // Replace the worker: the scratch PVC belongs to another pod, or cannot be deleted while this worker mounts it.
   removeWorker(draft, worker);
   return false;
 }

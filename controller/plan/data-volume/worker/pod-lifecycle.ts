@@ -1,6 +1,4 @@
-/**
- * When a pod that fills a volume or measures an image is replaced. The plan that finds it missing creates it again.
- */
+/** Decides when to delete a pod that fills a volume or measures an image, so that the next plan creates it again. */
 import type { Pod } from "../../../api/kube.ts";
 import { sinceMs } from "../../../api/time.ts";
 import type { Overrides } from "../../../api/worker-annotations.ts";
@@ -10,17 +8,22 @@ import { stateWithWarning } from "../../common/pod/pod-warning.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { removeWorker } from "./worker-removal.ts";
 
-/** A pod that failed earlier than that was refused by its node, and the next one would be, too. */
+/**
+ * A failed pod is replaced only at this age. If it failed sooner, its node refused it, and would refuse the next pod
+ * too.
+ */
 const REPLACED_AFTER_MS = 10_000;
 
-/** What a user may have changed since a pod was created, besides the disk that it is for. */
+/** What a user may have changed since a pod was created, other than which disk to import. */
 interface Corrections {
   readonly isRetried: boolean;
   readonly hasOtherPlacement: boolean;
   readonly overrides: Overrides;
 }
 
-/** A correction, or another setting of the cluster, replaces only a pod that fails. */
+/**
+ * Whether to replace a pod because of a user's correction or changed cluster settings. Only a failing pod is replaced.
+ */
 export function isCorrected(draft: DataVolumeDraft, pod: Pod, corrections: () => Corrections): boolean {
   if (!isFailing(pod, stateWithWarning(pod, draft.observed.cluster))) return false;
   const { isRetried, hasOtherPlacement, overrides } = corrections();
@@ -29,7 +32,7 @@ export function isCorrected(draft: DataVolumeDraft, pod: Pod, corrections: () =>
   );
 }
 
-/** For a pod that was evicted, or refused by its node. */
+/** Deletes a pod that was evicted or refused by its node, once it is REPLACED_AFTER_MS old. */
 export function replaceFailedPod(draft: DataVolumeDraft, pod: Pod): void {
   const restMs = REPLACED_AFTER_MS - sinceMs(pod.metadata.creationTimestamp, draft.observed.now);
   return restMs > 0 ? draft.requeue(restMs) : removeWorker(draft, pod);

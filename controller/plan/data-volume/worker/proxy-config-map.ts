@@ -1,8 +1,7 @@
 /**
- * The CA certificates of the import proxy. Workers cannot mount the administrator's ConfigMap in the controller's namespace, so
- * each PVC owns a copy.
- * Unlike CDI's, the copy follows the original until the import is done. A worker that fails on an expired certificate finds the
- * new one when the kubelet restarts it.
+ * The CA certificates of the import proxy. Workers cannot mount the administrator's ConfigMap in the controller's
+ * namespace, so each PVC owns a copy. Unlike in CDI, the copy is kept up to date until the import is done, so a worker
+ * that fails on an expired certificate finds the new one when the kubelet restarts it.
  */
 import type { Claim, ConfigMap, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
@@ -17,7 +16,7 @@ import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { hasTerminalError, isRetryDue } from "./retry.ts";
 
-/** The PVC whose copy is or will soon be in use, and so must be checked; undefined if there is none. */
+/** The PVC whose copy of the certificates must be checked, because a worker uses it or soon will; else undefined. */
 export function claimUsingProxyConfigMap(observed: ObservedDataVolume): Claim | undefined {
   const claim = claimToFill(observed);
   const annotations = annotationsOf(claim);
@@ -28,14 +27,16 @@ export function claimUsingProxyConfigMap(observed: ObservedDataVolume): Claim | 
   return isUsed ? claim : undefined;
 }
 
-/** Creates or updates the copy before a worker starts. */
+/** Creates or updates the PVC's copy of the certificates before a worker starts. */
 export function provideProxyCopy(draft: DataVolumeDraft, claim: Claim, certificates: Certificates): void {
   const { proxyCopy, cluster } = draft.observed;
   if (isCopyOf(proxyCopy, claim)) update(draft, proxyCopy, certificates);
   else draft.create(proxyConfigMap(claim, certificates, cluster));
 }
 
-/** Call while a worker may read its copy. A deleted copy is recreated. */
+/**
+ * Updates the PVC's copy of the certificates, or recreates it if it was deleted. Call this while a worker may read it.
+ */
 export function refreshProxyCopy(draft: DataVolumeDraft, claim: Claim): void {
   const { proxyCopy, cluster, rejected } = draft.observed;
   const { proxyCertificates: certificates } = cluster;
@@ -54,7 +55,7 @@ function update(draft: DataVolumeDraft, copy: ConfigMap, { data, binaryData }: C
   });
 }
 
-/** A ConfigMap with another owner is left alone. */
+/** True if the PVC owns this ConfigMap. A ConfigMap with another owner must not be changed. */
 function isCopyOf(copy: ObservedDataVolume["proxyCopy"], claim: Claim): copy is ConfigMap {
   return copy !== undefined && copy !== "none" && isControlledBy(copy, claim);
 }

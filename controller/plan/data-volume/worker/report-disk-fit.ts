@@ -27,7 +27,8 @@ export function reportDiskFit(draft: DataVolumeDraft, claim: Claim, fit: DiskFit
   const expected = usableSpace(Number(overheadOf(cluster, claim.spec)), requestedBytes(claim.spec));
   const requested = requestedBytes(dataVolume?.spec.storage ?? claim.spec);
   if (diskSize >= expected || requested === 0) return;
-  // A higher overhead would not help: it enlarges the PVC and is then taken from the free space again.
+  // Advise a larger request. A higher overhead would not help: it enlarges the PVC, but is then subtracted from the
+  // free space.
   const enough = Math.ceil((requested * expected) / diskSize / MIB) + 1;
   const sizes = `The disk has ${diskSize} bytes instead of ${expected}`;
   const message = sharedFilesystem

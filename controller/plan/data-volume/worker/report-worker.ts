@@ -35,7 +35,7 @@ import { recordState } from "./record-state.ts";
 import { reportDiskFit } from "./report-disk-fit.ts";
 import { removeEndedWorker, removeWorker } from "./worker-removal.ts";
 
-/** A pod that has not started by then is reported. */
+/** A pod that has not started within this time is reported in the PVC's annotations. */
 const SLOW_START_MS = 10_000;
 
 const STARTING = ["ContainerCreating", "PodInitializing"];
@@ -44,8 +44,8 @@ const PREALLOCATED_TEXT = "Preallocation applied";
 
 export function reportWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
   const ending = endingOf(pod);
-  // A terminating pod is replaced only once it is gone, but its result counts. Not for a clone, whose worker is deleted when a
-  // writer may have changed the source.
+  // A terminating pod is replaced only once it is gone, but its result is still recorded. A clone's result is not,
+  // since its worker is deleted when another pod may have written the source.
   const counts = operationOfFilled(claim) !== "clone" && (ending?.how === "complete" || ending?.how === "terminal");
   if (isTerminating(pod) && !counts) return;
   if (ending !== undefined) return reportEnding(draft, claim, pod, ending);
@@ -68,14 +68,16 @@ export function reportWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): vo
   recordState(draft, claim, state, { annotations, ...(hasCrashed(pod) ? { event: "ErrImportFailed" } : {}) });
 }
 
-/** Between two attempts to pull, a kubelet before 1.32 reports only that it backs off. */
+/**
+ * Keeps the recorded cause of a failed image pull. Between attempts, a kubelet before 1.32 reports only the back-off.
+ */
 function keepingPullError(state: RunningState | undefined, claim: Claim): RunningState | undefined {
   const recorded = annotationsOf(claim)[ANNOTATIONS.runningMessage] ?? "";
   const hasCause = state?.reason === "ImagePullFailed" && recorded.startsWith(`${state.message}: `);
   return hasCause ? { ...state, message: recorded } : state;
 }
 
-/** What a finished import leaves on its claim, whether a pod was needed for it or not. */
+/** The annotations for the PVC of a finished import, whether or not the import needed a pod. */
 export function completeAnnotations(claim: Claim, podName: string): MapChange {
   const before = annotationsOf(claim);
   const { checkpointCurrent, checkpointPrevious, checkpointFinal, checkpointDone } = ANNOTATIONS;
@@ -104,7 +106,7 @@ export function ensureLabel(draft: DataVolumeDraft, claim: Claim): void {
   if (claim.metadata.labels?.[LABELS.app] === undefined) draft.label(claim, { [LABELS.app]: APP });
 }
 
-/** On the populator path, success is reported after the handover instead. */
+/** Sends the success event for a PVC filled in place. On the populator path, the handover step sends it instead. */
 export function emitSuccessEvent(draft: DataVolumeDraft, claim: Claim): void {
   const { target } = draft.observed;
   if (target?.metadata.uid !== claim.metadata.uid) return;
@@ -179,7 +181,7 @@ function commonAnnotations(claim: Claim, pod: Pod): MapChange {
   };
 }
 
-/** The maximum over all pods so far, since a new pod starts from zero. */
+/** The highest restart count of this PVC's workers so far, since each new pod counts from zero. */
 function restartsOf(claim: Claim, pod: Pod): string {
   const before = annotationsOf(claim)[ANNOTATIONS.podRestarts] ?? "";
   const counted = reportedStatus(pod)?.restartCount ?? 0;
@@ -199,7 +201,7 @@ function hasCrashed(pod: Pod): boolean {
   return terminated !== undefined && terminated.exitCode !== 0;
 }
 
-/** For workers whose termination message is plain text. */
+/** Detects preallocation for a worker whose termination message is plain text rather than JSON. */
 function reportsPreallocation(pod: Pod): boolean {
   return workerStatus(pod)?.state?.terminated?.message?.includes(PREALLOCATED_TEXT) === true;
 }

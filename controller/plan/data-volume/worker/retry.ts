@@ -9,7 +9,9 @@ import type { MapChange } from "../../common/action-list.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { requestHash } from "./current-request.ts";
 
-/** In bytes. The value is copied to the PVC, whose annotations share a size limit. */
+/**
+ * The limit for the retry annotation's value, in bytes. It is copied to the PVC, whose annotations share a size limit.
+ */
 const MAX_RETRY = 1024;
 
 /** True if no worker may start until the user retries. */

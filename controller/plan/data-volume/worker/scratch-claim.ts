@@ -1,6 +1,6 @@
 /**
- * Scratch space: a claim for one worker pod that asked for it. The pod owns it, so that it goes with the pod.
- * It holds the image as it is stored, which is taken to be no larger than the disk.
+ * Builds the scratch PVC for a worker pod that asked for one. The pod owns the PVC, so both are deleted together. It
+ * holds the image file, which is assumed to be no larger than the disk.
  */
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import { requiredSpace, usableSpace } from "../../../../importer/contract/target-size.ts";
@@ -18,8 +18,8 @@ import { scratchName } from "./object-name.ts";
 const MIB = 1024 * 1024;
 
 /**
- * @param pod the worker that mounts it; it has a UID
- * @param isPrime the claim is a temporary one, whose node was chosen by whoever uses its target
+ * @param pod the worker that mounts the scratch PVC; it must have a UID
+ * @param isPrime whether `claim` is a prime, whose node was chosen by the target's consumer
  */
 export function scratchClaim(claim: Claim, pod: Pod, isPrime: boolean, facts: ClusterFacts): Claim {
   const storageClassName = facts.config?.status?.scratchSpaceStorageClass || claim.spec.storageClassName;
@@ -47,7 +47,7 @@ export function scratchClaim(claim: Claim, pod: Pod, isPrime: boolean, facts: Cl
   };
 }
 
-/** In bytes: a filesystem on which the largest disk of the claim has room. */
+/** The scratch PVC's request in bytes: a filesystem with room for the largest disk that `claim` can hold. */
 function scratchSize(claim: Claim, spec: Claim["spec"], facts: ClusterFacts): number {
   const request = quantityInBytes(claim.spec.resources?.requests?.["storage"] ?? "") ?? 0;
   const disk = usableSpace(Number(overheadOf(facts, claim.spec)), request);

@@ -36,7 +36,9 @@ import { recordState } from "./record-state.ts";
 import { pinnedNode, workerPlacement } from "./worker-placement.ts";
 import { workerPod } from "./worker-pod.ts";
 
-/** Polled, because the end of another import or of a pod using the PVC may not requeue this one. */
+/**
+ * The retry interval of a waiting import. The end of another import, or of a pod that uses the PVC, may not requeue it.
+ */
 export const WAIT_POLL_MS = 5000;
 
 const NEEDS_TWO_PODS = "A copy may need room for two pods at once";
@@ -45,9 +47,9 @@ const NEEDS_TWO_PODS = "A copy may need room for two pods at once";
 export function mayFill(claim: Claim, { cluster, target }: ObservedDataVolume): boolean {
   const phase = claim.status?.phase ?? "Pending";
   if (phase !== "Pending") return phase === "Bound";
-  // A kubelet that gets the pod before its PVC is bound backs off for ten seconds.
+  // A pinned pod bypasses the scheduler, and a kubelet that gets it before its PVC is bound backs off for ten seconds.
   if (pinnedNode(claim, target) !== undefined) return false;
-  // That prime is about to be replaced, and a worker would bind it on another node than the consumer's.
+  // This prime failed on the selected node and will be replaced. A worker would bind it away from the consumer's node.
   if (target !== undefined && refusedNode(target, claim, cluster) !== undefined) return false;
   return !honorsWaitForFirstConsumer(cluster) || bindsImmediately(claim);
 }
@@ -94,7 +96,10 @@ export function reportWait(draft: DataVolumeDraft, message: string): void {
   draft.problem("WaitingForTurn", message, { condition: "Running" });
 }
 
-/** The checks for every kind of worker. @returns undefined if one has failed, and was reported */
+/**
+ * Runs the checks that every kind of worker must pass before it starts.
+ * @returns the worker's placement, or undefined after reporting a failed check
+ */
 export function checkStart(draft: DataVolumeDraft, claim: Claim): Placement | undefined {
   const [user] = draft.observed.users;
   const parsed = workerPlacement(draft.observed, claim);
@@ -115,7 +120,7 @@ export function checkStart(draft: DataVolumeDraft, claim: Claim): Placement | un
   return undefined;
 }
 
-/** Records which request and which retry the worker answers. */
+/** Creates the pod, and records which request and which value of the retry annotation it was created for. */
 function createWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
   const retry = retryRequest(draft.observed);
   if (retry !== undefined) draft.annotate(claim, { [ANNOTATIONS.retried]: retry });
@@ -141,7 +146,10 @@ function reportBlocked(draft: DataVolumeDraft, claim: Claim, reason: Reason, mes
   recordState(draft, claim, stopped(reason, message), { event: reason });
 }
 
-/** The reason to wait, or undefined. The per-node limit applies only if the PVC has a selected node. */
+/**
+ * Why the import limits make a worker wait; undefined if it may start. The per-node limit applies only if the PVC has a
+ * selected node.
+ */
 export function waitsForTurn(namespace: string, node: string | undefined, cluster: ClusterFacts): string | undefined {
   const { maxImports, maxImportsPerNode } = cluster.settings;
   if (maxImports === 0 && maxImportsPerNode === 0) return undefined;

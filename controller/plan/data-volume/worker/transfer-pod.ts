@@ -18,14 +18,17 @@ import { warnOnce } from "../claim-events.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { workerNameOf } from "./object-name.ts";
 
-/** For a pod that listens on TRANSFER_PORT. On a user-defined network, OVN closes the default one's other ports. */
+/**
+ * For a pod that listens on TRANSFER_PORT. If the pod is on a user-defined network, OVN-Kubernetes blocks its ports on
+ * the default network, except those listed here.
+ */
 export const OPEN_PORT_ANNOTATION = {
   "k8s.ovn.org/open-default-ports": JSON.stringify([{ protocol: "tcp", port: TRANSFER_PORT }]),
 } as const;
 
 const PROBE_SECONDS = 2;
 
-/** A Secret that was deleted before its pod started is replaced within this time. */
+/** A TLS Secret that was deleted before its pod started is recreated within this time. */
 const CERTIFICATE_RETRY_MS = 30_000;
 
 export function targetAttachment(claim: Claim): Attachment {
@@ -33,7 +36,10 @@ export function targetAttachment(claim: Claim): Attachment {
   return { claim, volume: TARGET_VOLUME, path, readOnly: false };
 }
 
-/** Some drivers refuse to publish a device read-only, so one that can be written is attached read-write, and opened read-only. */
+/**
+ * Attaches a clone's source PVC. Some drivers refuse to publish a block device read-only, so a writable device is
+ * attached read-write, and the pod opens it read-only.
+ */
 export function sourceAttachment(claim: Claim): Attachment {
   const { volumeMode, accessModes = [] } = claim.spec;
   const volume = "cdi-source-vol";
@@ -46,7 +52,7 @@ export function sourceAttachment(claim: Claim): Attachment {
 export function readinessProbe(kind: "https" | "tcp"): Readonly<Record<string, unknown>> {
   const port = TRANSFER_PORT;
   const check = kind === "tcp" ? { tcpSocket: { port } } : { httpGet: { scheme: "HTTPS", path: "/healthz", port } };
-  // A busy worker answers late, and must not look gone for that.
+  // The timeout is generous, because a busy worker answers late and must not be marked unready for that.
   return { ...check, periodSeconds: PROBE_SECONDS, timeoutSeconds: 10, failureThreshold: 6 };
 }
 
@@ -56,13 +62,19 @@ export function readyAddress(pod: Pod | undefined): string | undefined {
   return pod.status?.podIP;
 }
 
-/** The Secret's name is new for each pod, which must not mount its predecessor's while that is being collected. */
+/**
+ * Mounts the pod's TLS Secret. Each pod gets a new Secret name, so that it cannot mount its predecessor's Secret before
+ * that is garbage collected.
+ */
 export function tlsMount(podName: string, now: Date): Mount {
   const secretName = joinName(podName, now.getTime().toString(36));
   return { volume: { name: TLS_VOLUME, secret: { secretName } }, path: TLS_DIRECTORY };
 }
 
-/** The pod owns its Secret, which can therefore only be created after it. The controller may not read it. */
+/**
+ * Creates the TLS Secret of a pending pod. The pod owns the Secret, so the pod must exist first. The controller may not
+ * read the Secret, so it repeats the create until the pod starts.
+ */
 export function provideCertificate(draft: DataVolumeDraft, pod: Pod | undefined, role: "sender" | "receiver"): void {
   const { target, cluster } = draft.observed;
   const name = pod?.spec.volumes?.find((volume) => volume.name === TLS_VOLUME)?.secret?.secretName;
@@ -87,7 +99,7 @@ export function provideCertificate(draft: DataVolumeDraft, pod: Pod | undefined,
   draft.requeue(CERTIFICATE_RETRY_MS);
 }
 
-/** The metadata of a pod that fills `claim`. Nothing of a tenant's choice applies in another tenant's namespace. */
+/** The metadata of a pod that fills `claim`. The target's labels are not copied into another tenant's namespace. */
 export function workerMetadata(claim: Claim, target: Claim): ObjectMeta {
   const { namespace } = claim.metadata;
   return {

@@ -11,7 +11,7 @@ import type { ObservedDataVolume } from "../observed.ts";
 
 export const TOLERATE_ALL: Toleration = { operator: "Exists" };
 
-/** Where the worker of the claim to fill may run. */
+/** Where the worker that fills `claim` may run. */
 export function workerPlacement(observed: ObservedDataVolume, claim: Claim): ParsedPlacement {
   const parsed = requestedPlacement(observed, claim);
   if ("refused" in parsed) return parsed;
@@ -24,12 +24,18 @@ function requestedPlacement(observed: ObservedDataVolume, claim: Claim): ParsedP
   return read(observed.cluster.cdi, annotationsOf(observed.dataVolume ?? observed.target));
 }
 
-/** For a pod whose volume decides its node: the consumer that chose the node tolerates its taints, so the pod must too. */
+/**
+ * Tolerates every taint, for a pod whose volume dictates its node. The consumer that chose the node tolerates its
+ * taints, so this pod must too.
+ */
 export function toleratingAll(placement: Placement): Placement {
   return { ...placement, tolerations: [...(placement.tolerations ?? []), TOLERATE_ALL] };
 }
 
-/** A prime's pods bypass the scheduler, because the volume belongs where the target's consumer will run. */
+/**
+ * The node that a prime's pods are pinned to. They bypass the scheduler, because the volume must be where the target's
+ * consumer will run.
+ */
 export function pinnedNode(claim: Claim, target: Claim | undefined): string | undefined {
   const isPrime = claim.metadata.uid !== target?.metadata.uid;
   return (isPrime && annotationsOf(claim)[ANNOTATIONS.selectedNode]) || undefined;
@@ -44,7 +50,10 @@ export function onlyHost(volume: Volume | undefined): string | undefined {
   return another === undefined && match?.values?.length === 1 ? match.values[0] : undefined;
 }
 
-/** Whether the placement has changed since the pod was created. That its own scheduling has fixed the node is not a change. */
+/**
+ * Whether the placement has changed since the pod was created. Tolerations that were added only because the pod's own
+ * scheduling has tied the volume to a node do not count.
+ */
 export function hasOutdatedPlacement(observed: ObservedDataVolume, claim: Claim, pod: Pod): boolean {
   const { placementHash } = ANNOTATIONS;
   const differs = (parsed: ParsedPlacement): boolean =>

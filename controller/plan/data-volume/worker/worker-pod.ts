@@ -24,13 +24,13 @@ import { pinnedNode } from "./worker-placement.ts";
 export const SCRATCH_VOLUME = "cdi-scratch-vol";
 export const METRICS_PORT = { name: "metrics", containerPort: 8443, protocol: "TCP" } as const;
 
-/** OpenShift replaces the image by what the stream's name stands for. */
+/** This annotation makes OpenShift resolve an image stream's name to the real image. */
 const RESOLVE_NAMES = "alpha.image.policy.openshift.io/resolve-names";
 
 export interface WorkerOptions {
   /** The PVC to fill, which must exist. */
   readonly claim: Claim;
-  /** The claim that the user sees, whose labels the pod shows. */
+  /** The target PVC, whose labels the pod inherits. */
   readonly target: Claim;
   readonly request: WorkerRequest;
   readonly placement: Placement;
@@ -85,7 +85,7 @@ export function workerPod({ claim, target, request, placement, cluster }: Worker
 function mountsOf(claim: Claim, request: WorkerRequest, cluster: ClusterFacts): readonly Mount[] {
   const claimName = scratchName(claim.metadata.name);
   const scratch = { volume: { name: SCRATCH_VOLUME, persistentVolumeClaim: { claimName } }, path: "/scratch" };
-  // A filesystem volume keeps its own resume checkpoint.
+  // Holds the checkpoint for resuming an import to a block volume. A filesystem volume stores the checkpoint itself.
   const state = { volume: { name: "decant-state", emptyDir: {} }, path: STATE_DIR };
   return [
     ...(request.scratch ? [scratch] : []),
@@ -100,7 +100,10 @@ function withMounts(mounts: readonly Mount[]): Pick<Container, "volumeMounts"> {
   return { volumeMounts: mounts.map(({ volume, path }) => ({ name: volume.name, mountPath: path })) };
 }
 
-/** OpenShift resolves image streams only for pods that no controller owns; the pod goes with its claim all the same. */
+/**
+ * OpenShift resolves image streams only for pods without a controller, so the PVC is then a plain owner. The pod is
+ * still deleted with the PVC.
+ */
 function ownerReference(claim: Claim, { imageStream }: WorkerRequest): OwnerReference {
   const reference = controllerReference(claim);
   return imageStream ? { ...reference, controller: false } : reference;

@@ -1,9 +1,8 @@
 /**
- * Deletes worker pods: at once if their PVC is terminating, since they block that; otherwise after they exit, unless
- * `pod.retainAfterCompletion` is set. A prime's worker stays until the handover is done, because `status/handover-delay.ts` reads
- * its exit time.
- * Leaving this to the garbage collector would save one write, but cost kube-controller-manager ten calls, two of which list all
- * pods of the namespace.
+ * Deletes worker pods: at once if their PVC is terminating, since they block its deletion; otherwise after they exit,
+ * unless `pod.retainAfterCompletion` is set. A prime's worker stays until the handover is done, because
+ * `status/handover-delay.ts` reads its exit time. Leaving this to the garbage collector would save one write, but cost
+ * kube-controller-manager ten calls, two of which list all pods of the namespace.
  */
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
@@ -14,7 +13,7 @@ import type { DataVolumeDraft } from "../draft.ts";
 import { reservedVolume } from "../handover/volume-reservation.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 
-/** Checks the owner, since another pod may have a worker's name. */
+/** Whether the PVC owns the pod. The name is not enough, since another pod may have a worker's name. */
 export function isWorkerOf({ metadata: { ownerReferences = [] } }: Pod, claim: Claim): boolean {
   return ownerReferences.some(({ uid }) => uid === claim.metadata.uid);
 }
@@ -29,7 +28,10 @@ export function removeWithClaim(draft: DataVolumeDraft, pod: Pod): void {
   if (claim !== undefined && isWorkerOf(pod, claim)) removeWorker(draft, pod);
 }
 
-/** Call once the pod's result is being written to the PVC's annotations. */
+/**
+ * Deletes an ended worker, unless it is retained or the handover is still running. Call this only after adding the
+ * pod's result to the PVC's annotations.
+ */
 export function removeEndedWorker(draft: DataVolumeDraft, pod: Pod): void {
   const isRetained = annotationsOf(claimToFill(draft.observed))[ANNOTATIONS.podRetain] === "true";
   if (!isRetained && !isHandingOver(draft.observed)) removeWorker(draft, pod);
