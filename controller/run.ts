@@ -42,13 +42,13 @@ export interface RunOptions {
   readonly settings: ControllerSettings;
   /** The namespace of the Lease and the keys. */
   readonly namespace: string;
-  /** Unique to this replica. */
+  /** The name that this replica uses in the Lease. It must be unique. */
   readonly identity: string;
   /** 0 picks a free port. */
   readonly metricsPort: number;
-  /** The port of the webhook and the token API; undefined: they are not served. */
+  /** The port of the webhook and the token API. If it is undefined, they are not served. */
   readonly apiPort?: number | undefined;
-  /** Where CDI or another installation may run. */
+  /** The namespaces in which to look for the Lease of CDI or of another decant installation. */
   readonly peerNamespaces: readonly string[];
   readonly log: Log;
   readonly clock: Clock;
@@ -60,12 +60,12 @@ export interface RunOptions {
   readonly onStarted?: () => void;
 }
 
-/** `lost`: another replica may be the leader, so the process must exit. */
+/** `lost` means that the Lease was lost. Another replica may be the leader, so the process must exit. */
 export type RunEnd = "stopped" | "lost";
 
-/** Keys that are reconciled concurrently. */
+/** How many keys of the work queue are reconciled concurrently. */
 const CONCURRENT_KEYS = 16;
-/** How many of those may be new imports. */
+/** How many of the CONCURRENT_KEYS may be new imports. */
 const CONCURRENT_NEW_KEYS = 4;
 /** The queue depth from which status writes are throttled. */
 const DEEP_QUEUE = 100;
@@ -113,12 +113,12 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     peerNamespaces: options.peerNamespaces,
   };
   const keyring = new Keyring({ client, namespace, now });
-  // The webhook and the token API store nothing, so their calls need no Lease.
+  // The webhook and the token API store nothing, so they get a client that works without the Lease.
   const serverOptions = { ...options, client: new ApiClient(connection, onCall), keyring, now };
   const extensionServer = options.apiPort === undefined ? undefined : new ExtensionServer(serverOptions);
   const parts: Parts = { ...options, client, cache, signal: shutdown, metrics, sleep };
 
-  /** Runs until shutdown. */
+  /** Does the leader's work until shutdown. */
   async function work(): Promise<void> {
     let installed: InstallationHealth | undefined;
     addClusterMetrics(metrics, { cache, facts: clusterFacts(cache, options.settings), health: () => installed });
@@ -189,7 +189,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     await becomeLeader(leader);
     metrics.setLeading(true);
     isReady = false;
-    // Start renewing now: CRDs and the first lists of a large cluster may take longer than the Lease lasts.
+    // Start renewing the Lease now: installing the CRDs and listing a large cluster may take longer than it lasts.
     const holding = holdLease();
     try {
       await work();
@@ -225,8 +225,9 @@ interface Parts extends RunOptions {
 }
 
 /**
- * @returns the watches, which end with the signal, once every kind has been listed
- * @throws the signal's reason if it is aborted before that
+ * Starts a watch for each cached kind, and waits until every kind has been listed.
+ * @returns the watches' promises, which resolve when the signal is aborted
+ * @throws the signal's reason if it is aborted before the cache is full
  */
 async function fillCache({ client, cache, log, signal, sleep }: Parts): Promise<Promise<void>[]> {
   signal.throwIfAborted();
@@ -287,7 +288,7 @@ async function planCluster(reconciler: Reconciler, { cache, log, signal }: Parts
     signal.throwIfAborted();
     try {
       await reconciler.work(key);
-      // The API server ignores the status of a new object.
+      // Run it twice: the API server ignores the status in a create, so the second pass writes it.
       await reconciler.work(key);
     } catch (error) {
       log.error("reconcile failed", { unit: key, error });
@@ -313,7 +314,7 @@ function workerEndpoints(cache: ClusterCache): ReadonlyMap<string, MetricsEndpoi
   return endpoints;
 }
 
-/** `import`, `profile`, `cron`, `datasource`, `config`. */
+/** The first part of a queue key: `import`, `profile`, `cron`, `datasource` or `config`. */
 function keyType(key: string): string {
   return key.split("/", 1)[0] ?? key;
 }
