@@ -1,6 +1,7 @@
 /**
- * The CRDs of CDIConfig, the cluster-wide settings, and CDI, the operator's object. A CDI object is optional here; its settings
- * are copied to CDIConfig. The doctor reports a field that is set if its description begins with "Ignored".
+ * The CRDs of CDIConfig, the cluster-wide settings, and CDI, the operator's object. A CDI object is optional here; its
+ * settings are copied to CDIConfig. If a field's description begins with "Ignored", `decant doctor` reports the objects
+ * that set it.
  */
 import { podResources } from "./claim-schemas.ts";
 import { AGE, define } from "./definition.ts";

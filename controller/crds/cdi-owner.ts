@@ -1,6 +1,6 @@
 /**
- * CDI's operator makes its CDI object the owner of all that it installs. Deleting that object would then delete the CRDs, and
- * with them every DataVolume and its PVC; a finalizer does not stop a foreground deletion.
+ * CDI's operator makes its CDI object the owner of all that it installs. Deleting that object would then delete the
+ * CRDs, and with them every DataVolume and its PVC; a finalizer does not stop a foreground deletion.
  */
 import { keyOf } from "../api/action.ts";
 import type { Kind } from "../api/kinds.ts";
@@ -13,8 +13,9 @@ import { allCrds } from "./all-crds.ts";
 type Reader = Pick<ApiClient, "find" | "list">;
 
 /**
- * Yields the objects that decant needs and a CDI object owns. The CRDs come first, so that an error cannot hide them.
- * @param namespace of the installation
+ * Yields the objects that decant needs but that a CDI object still owns. The CRDs come first, so that an error on a
+ * later object cannot hide them.
+ * @param namespace the namespace that decant is installed in
  */
 export async function* ownedByCdi(client: Reader, namespace: string): AsyncGenerator<KubeObject> {
   const find = async (kind: Kind, name: string): Promise<KubeObject[]> =>
@@ -22,13 +23,17 @@ export async function* ownedByCdi(client: Reader, namespace: string): AsyncGener
   for (const { metadata } of allCrds()) yield* await find(CUSTOM_RESOURCE_DEFINITION, metadata.name);
   yield* await find(CACHED_KINDS.CDIConfig, CONFIG_NAME);
   yield* (await client.list(CACHED_KINDS.StorageProfile)).items.filter(hasCdiOwner);
-  // These have CDI's names, so applying our manifests keeps their owner.
+  // decant's manifests use CDI's names for these objects, so applying the manifests keeps CDI's owner reference.
   yield* await find(API_SERVICE, TOKEN_API);
   yield* await find(CLUSTER_ROLE, `${GROUP}:clone-sourcer`);
   yield* await find(SERVICE, UPLOAD_PROXY_SERVICE);
 }
 
-/** Call only once the CRDs have been handed over. @throws ApiError */
+/**
+ * Removes the CDI object from the owners of what decant needs. Call only after the CRDs have been handed over to
+ * decant.
+ * @throws ApiError
+ */
 export async function removeCdiOwner(client: ApiClient, namespace: string): Promise<void> {
   for await (const object of ownedByCdi(client, namespace)) {
     const { uid = "", resourceVersion, ownerReferences = [] } = object.metadata;

@@ -1,6 +1,6 @@
 /**
- * CEL expression builders. The optional syntax (`self.?a.orValue('')`) is shorter, but hides a value's maximum length from the
- * API server, which then rejects the rule for its estimated cost.
+ * CEL expression builders. The optional syntax (`self.?a.orValue('')`) is shorter, but hides a value's maximum length
+ * from the API server, which then rejects the rule for its estimated cost.
  */
 
 /** CEL: the field and all its parents exist. @param path such as `self.source.vddk`; the first segment must exist */

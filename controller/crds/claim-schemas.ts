@@ -1,5 +1,5 @@
 /**
- * Schemas of `pvc`, a Kubernetes PVC spec, and `storage`, which the StorageProfile completes.
+ * The schemas of a DataVolume's `pvc`, which is a plain PVC spec, and `storage`, which the StorageProfile completes.
  */
 import { present } from "./cel.ts";
 import { MAX_NAME, list, map, nameOf, object, oneOf, text } from "./schema.ts";
@@ -9,7 +9,10 @@ import { changeRule, immutable, identical, unchanged } from "./unchanged.ts";
 export const ACCESS_MODES = ["ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOncePod"];
 export const VOLUME_MODES = ["Block", "Filesystem"];
 
-/** Compared exactly: no class ("") differs from the default class (absent). */
+/**
+ * For these fields, an empty value differs from an absent one: storageClassName "" means no class, while an absent one
+ * means the default class.
+ */
 const EXACT = ["storageClassName", "dataSource", "dataSourceRef"];
 
 const MAX_RESOURCES = 16;
@@ -35,7 +38,10 @@ function sizeOf(claim: string, field = "requests"): string {
   return `string(${claim}.resources.${field}['storage'])`;
 }
 
-/** Only on creation: a forced apply answers a refused edit, such as a forgotten unit, by deleting the disk. */
+/**
+ * The minimum is checked only on creation. If an edit were refused, such as a size without its unit, a forced apply
+ * would delete and recreate the object, and so lose the disk.
+ */
 const hasMinimumSize: Rule = {
   rule: `!(${hasSize("self")}) || (isQuantity(${sizeOf("self")}) && (oldSelf.hasValue() || !quantity(${sizeOf("self")}).isLessThan(quantity('1Mi'))))`,
   optionalOldSelf: true,

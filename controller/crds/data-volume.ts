@@ -68,7 +68,7 @@ const properties = {
   preallocation: preallocationSchema,
 };
 
-/** CEL: whether something other than a source here fills the volume. */
+/** CEL: the PVC spec has a dataSource or dataSourceRef, so another populator or the storage driver fills the volume. */
 const HAS_DATA_SOURCE = ["pvc", "storage"]
   .flatMap((claim) => ["dataSource", "dataSourceRef"].map((name) => present(`self.${claim}.${name}`)))
   .join(" || ");
@@ -76,7 +76,10 @@ const IS_CLONE = ["self.sourceRef", "self.source.pvc", "self.source.snapshot"].m
 const HAS_URL = ["http", "s3", "gcs", "registry"].map((kind) => nonEmptyString(`self.source.${kind}.url`)).join(" || ");
 const IS_MEASURABLE = `!(${isArchive}) && (${HAS_URL})`;
 
-/** A forced apply answers a refused edit by deleting the disk. */
+/**
+ * Applies a rule only on creation. If an edit were refused, a forced apply would delete and recreate the DataVolume,
+ * and so lose the disk.
+ */
 function onCreation({ rule, message }: Rule): Rule {
   return { rule: `oldSelf.hasValue() || (${rule})`, optionalOldSelf: true, message };
 }
@@ -147,6 +150,6 @@ export const dataVolumeDefinition = define({
     dataVolumeSpecSchema,
     "only its size can be edited, so use another name, or recreate it if it is unfinished. Deleting a DataVolume destroys its PVC and all data on it",
   ),
-  // Helm and Flux take an object without conditions for ready.
+  // The default has Ready=False, because Helm and Flux consider an object without conditions to be ready.
   status: { ...dataVolumeStatusSchema, default: { conditions: [{ type: "Ready", status: "False" }] } },
 });

@@ -1,5 +1,6 @@
 /**
- * Builds a CustomResourceDefinition from a schema: names, columns, subresource, and our owner label and schema annotation.
+ * Builds a CustomResourceDefinition from a schema: names, columns, subresource, and our owner label and schema
+ * annotation.
  */
 import { createHash } from "node:crypto";
 import { defined } from "../api/defined.ts";
@@ -15,10 +16,15 @@ export const OWNER = "decant";
 /** Its value is `<revision>-<hash of the schema>`. */
 export const SCHEMA_ANNOTATION = "decant.dev/schema";
 
-/** The title of each of our schemas. CDI's operator restores its own schema but keeps our label and annotation. */
+/**
+ * The title of each of our schemas. It reveals a schema that CDI's operator has restored, since the operator leaves our
+ * label and annotation in place.
+ */
 export const SCHEMA_TITLE = "decant";
 
-/** An older controller leaves a newer CRD alone. */
+/**
+ * The release's version as a number. It is recorded on each CRD, so that an older controller leaves a newer CRD alone.
+ */
 const REVISION = versionNumber(VERSION);
 const HASH_DIGITS = 12;
 
@@ -66,17 +72,17 @@ export interface Definition {
   readonly columns?: readonly PrinterColumn[];
   /** Status is a subresource; otherwise it is written with the object. */
   readonly statusSubresource?: true;
-  /** Served beside v1beta1, with the same schema. */
+  /** An API version that is served beside v1beta1, with the same schema. */
   readonly olderVersion?: string;
   readonly spec: Schema;
   readonly status?: Schema;
-  /** Rules on the root object, the only ones that can read its name. */
+  /** Rules on the root object. Only rules at this level can read metadata.name. */
   readonly rules?: readonly Rule[];
 }
 
 export const AGE: PrinterColumn = { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" };
 
-/** A root rule: the name is used as a label value. */
+/** A rule for the root object. The name must be short, because it is used as a label value. */
 export const hasShortName: Rule = {
   rule: `size(self.metadata.name) <= ${MAX_LABEL}`,
   message: `the name must have at most ${MAX_LABEL} characters`,

@@ -1,8 +1,8 @@
 /**
  * Decides which CRDs to create or update at startup. Pure.
- * A CRD without our owner label belongs to another installation, such as CDI. Two controllers would fight over the same objects,
- * so nothing is changed and the error explains the handover. A CRD written by a newer release is left alone, so that replicas of
- * two releases do not undo each other's work.
+ * A CRD without our owner label belongs to another installation, such as CDI. Two controllers would fight over the same
+ * objects, so nothing is changed and the error explains the handover. A CRD written by a newer release is left alone,
+ * so that replicas of two releases do not undo each other's work.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { KubeObject } from "../api/kube.ts";
@@ -26,13 +26,14 @@ export type CrdDecision =
       readonly isReady: boolean;
     };
 
-/** Nine digits always fit a number exactly. */
+/** Matches the schema annotation. The revision has at most nine digits, so it converts to a number exactly. */
 const SCHEMA = /^(\d{1,9})-[0-9a-f]{1,64}$/;
 
 /**
- * @param wanted allCrds()
+ * @param wanted the result of allCrds()
  * @param observed the existing CRDs; those with other names are ignored
- * @param areWritten this process has written them. They are not compared again, since an API server may store a schema in another form.
+ * @param areWritten true once this process has written the CRDs. Their schemas are then not compared again, since an
+ *   API server may store a schema in another form.
  */
 export function ensureCrds(
   wanted: readonly CustomResourceDefinition[],
@@ -83,7 +84,7 @@ function schemaOf({ metadata }: KubeObject): string {
   return metadata.annotations?.[SCHEMA_ANNOTATION] ?? "";
 }
 
-/** 0 for a CRD without the annotation, which was taken over from CDI. */
+/** Returns 0 if the schema annotation is missing, as on a CRD that was taken over from CDI. */
 function revisionOf(schema: string): number {
   return Number(SCHEMA.exec(schema)?.[1] ?? 0);
 }

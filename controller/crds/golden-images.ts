@@ -1,5 +1,6 @@
 /**
- * DataSource, a name for a claim or snapshot to copy, and DataImportCron, which keeps one up to date.
+ * The CRDs of DataSource, a stable name for a PVC or snapshot to clone, and of DataImportCron, which keeps a DataSource
+ * up to date.
  */
 import { countOf, present } from "./cel.ts";
 import { dataVolumeSpecSchema, dataVolumeStatusSchema } from "./data-volume.ts";

@@ -18,7 +18,7 @@ export interface InstallOptions extends ExecutorOptions {
 
 const POLL_MS = 250;
 
-/** @throws Refusal if they belong to another installation, or the API server refuses them */
+/** @throws Refusal if the CRDs belong to another installation, or the API server refuses them */
 export async function installCrds(options: InstallOptions): Promise<void> {
   const { client, log, sleep, signal } = options;
   const wanted = allCrds();

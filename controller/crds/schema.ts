@@ -1,8 +1,8 @@
 /**
  * Types and builders for structural CRD schemas.
- * Rules are CEL (`x-kubernetes-validations`). The API server estimates their cost from the maximum lengths of strings, lists and
- * maps, and rejects an expensive CRD, so every field that a rule reads has a limit. A rule's message says what to do, without a
- * capital or a full stop, because the API server prefixes the field and value.
+ * Rules are CEL (`x-kubernetes-validations`). The API server estimates their cost from the maximum lengths of strings,
+ * lists and maps, and rejects an expensive CRD, so every field that a rule reads has a limit. A rule's message says
+ * what to do, without a capital or a full stop, because the API server prefixes the field and value.
  */
 
 /** Limits of names in Kubernetes. */

@@ -159,7 +159,7 @@ const vddk = object(
 
 const upload = object({}, { description: "An upload from a client." });
 
-/** @param minLength of the namespace; 0 where an empty one means the object's own */
+/** @param minLength the namespace's minimum length; 0 if an empty namespace means that of the referring object */
 export function referenceTo(what: string, minLength = 1): Schema {
   return object(
     {

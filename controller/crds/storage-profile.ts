@@ -1,5 +1,5 @@
 /**
- * StorageProfile: what claims of a storage class may ask for, one for each class.
+ * The StorageProfile CRD. Each storage class has a profile, which holds the defaults and capabilities for its PVCs.
  */
 import { ACCESS_MODES, VOLUME_MODES } from "./claim-schemas.ts";
 import { define } from "./definition.ts";

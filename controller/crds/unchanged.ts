@@ -1,8 +1,8 @@
 /**
  * CEL rules for immutable fields that tolerate a round trip through a Go client.
- * Such a client drops "" and empty lists, may add `{}`, and rewrites 1024Mi as 1Gi, all of which `self == oldSelf` would reject.
- * So each object in a spec compares its own scalar fields and the presence of its children, which have their own rules
- * (`frozen`).
+ * Such a client drops "" and empty lists, may add `{}`, and rewrites 1024Mi as 1Gi, all of which `self == oldSelf`
+ * would reject. So each object in a spec compares its own scalar fields and the presence of its children, which have
+ * their own rules (see `immutable`).
  */
 import { withRules } from "./schema.ts";
 import type { Rule, Schema } from "./schema.ts";
@@ -12,7 +12,10 @@ const RESERVED = ["namespace"];
 
 const UNCHANGED_MESSAGE = "the spec cannot be changed; delete the object and create it again";
 
-/** Replaces that advice throughout the spec of a kind whose deletion can cost data. */
+/**
+ * Replaces the advice to delete the object (UNCHANGED_MESSAGE) in all rules of a spec. It is for kinds whose deletion
+ * can lose data.
+ */
 export function withChangeAdvice(spec: Schema, advice: string): Schema {
   const message = `the spec cannot be changed; ${advice}`;
   return JSON.parse(JSON.stringify(spec), (_, value: unknown) =>
@@ -31,8 +34,8 @@ export function unchangedRule(properties: Readonly<Record<string, Schema>>): Rul
 }
 
 /**
- * Rejects a change for which `rule` is false. Every status patch runs every rule, and each field access is expensive, so one
- * comparison first handles the usual case that nothing changed.
+ * Rejects a change for which `rule` is false. Every status patch runs every rule, and each field access is expensive,
+ * so one comparison first handles the usual case that nothing changed.
  */
 export function changeRule(rule: string): Rule {
   return { rule: `self == oldSelf || (${rule})`, message: UNCHANGED_MESSAGE };
@@ -58,7 +61,10 @@ function sameProperty(name: string, schema: Schema): string {
   return `(has(${now}) && has(${before}) ? ${now} == ${before} : ${whenOneIsMissing})`;
 }
 
-/** Absent equals "" and an empty list or map. It does not equal false or 0, which override a default. */
+/**
+ * CEL for a field that is absent before or after the update. An absent field equals "" and an empty list or map, but
+ * not false or 0, which override a default.
+ */
 function equalsAbsent(now: string, before: string, { type }: Schema): string {
   const empty = (path: string): string => (type === "string" ? `${path} == ''` : `size(${path}) == 0`);
   if (type === "boolean" || type === "integer") return `has(${now}) == has(${before})`;

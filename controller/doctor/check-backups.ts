@@ -1,5 +1,5 @@
 /**
- * The doctor's advice on backups. It is never a problem: Velero may be installed for other namespaces.
+ * The doctor's advice on backups. It never counts as a problem, because Velero may be installed for other namespaces.
  */
 import type { DataImportCron } from "../api/cdi.ts";
 import { CACHED_KINDS, CUSTOM_RESOURCE_DEFINITION } from "../api/kinds.ts";

@@ -51,7 +51,7 @@ import type { Check, Client } from "./check.ts";
 export interface CheckSection {
   readonly title: string;
   readonly checks: readonly Check[];
-  /** Its remedies are for an optional step, so its findings are not problems. */
+  /** The section's remedies prepare an optional step, so its findings do not count as problems. */
   readonly isAdvice: boolean;
 }
 
@@ -64,7 +64,9 @@ const APPLY = "Apply decant's manifest, or install or upgrade its Helm chart: se
 const SWITCH =
   "Only a complete switch needs this: follow the steps in docs/switching-from-cdi.md, which stop CDI first";
 
-/** Programs that notice a failed import only by its restarts, each with one of its CRDs. */
+/**
+ * Programs that notice a failed import only by the pod's restart count. Each maps to a CRD that shows it is installed.
+ */
 const RESTART_COUNTERS = { Forklift: "plans.forklift.konveyor.io", Tekton: "tasks.tekton.dev" };
 const RESTART_FLAG = "--restart-terminal-errors";
 
@@ -83,7 +85,8 @@ export async function checkCluster(client: Client, now: Date): Promise<readonly 
   // A user who may not list Deployments still gets the other checks.
   const cdi = await findCdiController(client).catch((error: unknown) => void notPermitted(error));
   if (cdi !== undefined) await add("Trying decant in CDI", checkImporter(client, cdi));
-  // As CDI's importer, decant needs no installation, and the obstacles to a switch are no problem.
+  // If decant is only CDI's importer image, it needs no installation, and obstacles to a complete switch are only
+  // advice.
   if (cdi !== undefined && usesDecant(cdi) && (await findTokenApi(client)).own === undefined) {
     const obstacles = async (): Promise<Check[]> => [...(await checkCrds(client)), ...(await checkSwitch(client, now))];
     await add("Settings that a complete switch would ignore", checkSettings(client));
@@ -99,7 +102,9 @@ export async function checkCluster(client: Client, now: Date): Promise<readonly 
   return results;
 }
 
-/** @returns also its Service, if that is decant's */
+/**
+ * Finds the APIService of the upload token API. `own` is the Service that it points to, if that Service is decant's.
+ */
 async function findTokenApi(client: Client): Promise<{ service?: ApiService; own?: ClientConfig["service"] }> {
   const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
   return defined({ service, own: service?.spec.service?.name === API_SERVICE_NAME ? service.spec.service : undefined });
@@ -143,10 +148,11 @@ async function checkTerminatingCrds(client: Client): Promise<readonly Check[]> {
 }
 
 async function checkInstallation(client: Client, now: Date): Promise<readonly Check[]> {
-  // Beside CDI the controller does not start, and its webhook would refuse DataVolumes.
+  // While CDI is present, the remedy is to switch and not just to install: decant's controller would not start, and its
+  // webhook would refuse DataVolumes.
   const install = await findCdi(client, now).then(
     ({ leases, foreign }) => (leases.length + foreign.length > 0 ? SWITCH : APPLY),
-    // The section on switching reports the error.
+    // The error is ignored here, because checkSwitch reports it.
     () => APPLY,
   );
   const [config] = await listAll<CdiConfig>(client, CACHED_KINDS.CDIConfig);
@@ -159,7 +165,7 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
     if (found === undefined) return { name, found: "not installed", remedy: install };
     if (name === PROXY_DEPLOYMENT && found.spec?.replicas === 0) return { name, found: "0 replicas; uploads are off" };
     const { replicas = 0, readyReplicas: ready = 0, updatedReplicas = 0 } = found.status ?? {};
-    // Old pods stay ready while their successors fail.
+    // Ready pods do not prove a rollout: the old pods stay ready while the new ones fail.
     const old = replicas - updatedReplicas;
     if (old > 0) return { name, found: `rollout unfinished: ${old} of ${replicas} pods are outdated`, remedy: logs };
     return { name, found: `${ready} ready`, remedy: ready > 0 ? undefined : logs };
@@ -209,7 +215,10 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
   ];
 }
 
-/** The controller may not change owners where OwnerReferencesPermissionEnforcement is on, as on OpenShift. */
+/**
+ * Reports objects that the CDI object still owns. The controller cannot remove that owner itself where the admission
+ * plugin OwnerReferencesPermissionEnforcement is on, as on OpenShift.
+ */
 async function checkCdiOwner(client: Client, namespace: string): Promise<readonly Check[]> {
   const owned = await Array.fromAsync(ownedByCdi(client, namespace));
   if (owned.length === 0) return [];
@@ -218,7 +227,10 @@ async function checkCdiOwner(client: Client, namespace: string): Promise<readonl
   return [{ name: "owned by the CDI object", found: namesOf(owned), remedy }];
 }
 
-/** Only advice, since Forklift or Tekton may be installed for other work. */
+/**
+ * Says whether Forklift and Tekton would notice a failed import. This is only advice, since they may be installed for
+ * other work.
+ */
 async function checkRestartCounters(client: Client, namespace: string): Promise<readonly Check[]> {
   const controller: Deployment | undefined = await client.find(DEPLOYMENT, CONTROLLER_DEPLOYMENT, namespace);
   const containers = controller?.spec?.template?.spec?.containers ?? [];
@@ -335,7 +347,10 @@ async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]>
   return [...managers, ...(checks.length > 0 ? checks : [{ name: "obstacles", found: "none" }])];
 }
 
-/** The namespace of a clone's source, or of its DataSource while that names no source. */
+/**
+ * The namespace of a clone's source. If the clone's DataSource does not resolve to a source, the DataSource's
+ * namespace.
+ */
 function sourceNamespace(dataVolume: DataVolume, dataSources: readonly DataSource[]): string | undefined {
   const referencedBy = (object: DataVolume | DataSource): DataSource | undefined => {
     const ref = referencedDataSource(object);

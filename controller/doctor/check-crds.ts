@@ -15,10 +15,10 @@ export async function checkCrds(client: Pick<Client, "dryRun">, crds = allCrds()
       await client.dryRun(crd);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      // An object is validated before its name is found to be taken.
+      // The API server validates an object before it checks the name, so AlreadyExists means that the CRD is valid.
       if (error.alreadyExists) continue;
       const found = truncate(error.message, MAX_MESSAGE_BYTES);
-      // The other checks only need to read, so this is not a problem.
+      // A dry run needs permission to create, and the other checks only read. So a denial is not reported as a problem.
       if (error.status === 403) return [...checks, { name: "CRDs not checked", found }];
       const remedy =
         "The controller cannot start on this cluster, so leave CDI running if you have it. decant needs Kubernetes 1.30 or newer";

@@ -1,5 +1,6 @@
 /**
- * Names the objects that rely on a feature which CDI lacks. CDI would ignore it, and import another disk or stop polling.
+ * Names the objects that rely on a feature which CDI lacks. After a return to CDI, it would ignore the feature, and
+ * import a different disk or stop polling.
  */
 import type { DataImportCron, DataVolume } from "../api/cdi.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";

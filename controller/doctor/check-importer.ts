@@ -17,7 +17,7 @@ const OPENSTACK_POPULATORS: Kind = {
   namespaced: true,
 };
 
-/** Forklift creates a warm migration's multi-stage imports only when its plan starts. */
+/** Plans are checked too, because a warm migration's multi-stage DataVolumes exist only once its plan has started. */
 const FORKLIFT_PLANS: Kind = {
   apiVersion: "forklift.konveyor.io/v1beta1",
   kind: "Plan",
@@ -29,7 +29,7 @@ interface ForkliftPlan extends KubeObject {
   readonly spec?: { readonly warm?: boolean; readonly type?: string; readonly archived?: boolean };
 }
 
-/** Earlier versions take some of a worker's requests, such as that for scratch space, for success. */
+/** Earlier versions of CDI mistake some of a worker's requests, such as the one for scratch space, for success. */
 const OLDEST_MINOR_VERSION = 60;
 
 const IMAGE_NAME = /^[\w.:/@-]{1,400}/;
@@ -40,7 +40,7 @@ export async function findCdiController(client: Client): Promise<Deployment | un
   return found.find(({ spec }) => spec?.replicas !== 0);
 }
 
-/** Only the name tells, so a mirror must keep the word `decant` in the last part of it. */
+/** Recognises decant by the image's name alone, so a mirrored image must keep `decant` in its last path segment. */
 export function usesDecant(controller: Deployment, variable = "IMPORTER_IMAGE"): boolean {
   return /decant[^/]*$/.test(imageIn(controller, variable));
 }
@@ -95,7 +95,7 @@ async function checkVersion(client: Client): Promise<Check> {
   const [found = "unknown"] = /^[\w.+-]{1,63}/.exec(cdi?.status?.observedVersion ?? "") ?? [];
   const needed = `1.${OLDEST_MINOR_VERSION} or later`;
   const minor = /^v?1\.(\d+)\./.exec(found)?.[1];
-  // A vendor's build has its own numbers.
+  // A vendor's build has its own version numbers, which cannot be compared with upstream's.
   if (minor === undefined) return { name: "CDI version", found: `${found}; check that it is based on ${needed}` };
   const remedy = `Upgrade CDI to ${needed}. This version can report an empty volume as imported`;
   return { name: "CDI version", found, remedy: Number(minor) < OLDEST_MINOR_VERSION ? remedy : undefined };

@@ -19,7 +19,10 @@ const MARKS = {
   "OLM ClusterServiceVersion": "olm.owner",
 };
 
-/** @param isSwitched CDI has stopped. A tool's marks outlast it, so they are then only shown. */
+/**
+ * @param isSwitched CDI has stopped. A tool's labels and annotations remain after that, so the tools are then listed
+ *   without counting as a problem.
+ */
 export async function checkManagers(client: Client, isSwitched: boolean): Promise<readonly Check[]> {
   const operators = await listAll(client, DEPLOYMENT, { fieldSelector: "metadata.name=cdi-operator" });
   if (isSwitched && operators.length === 0) return [];

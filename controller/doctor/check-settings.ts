@@ -1,6 +1,6 @@
 /**
- * Names the settings that are set but have no effect. They are never a problem, since CDI's own manifest sets some. Values are
- * not shown: a proxy's URL may hold a password.
+ * Names the settings that are set but have no effect. They never count as a problem, since CDI's own manifest has some
+ * such settings. Values are not shown: a proxy's URL may hold a password.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Cdi, CdiConfig, StorageProfile } from "../api/cdi.ts";
@@ -13,7 +13,9 @@ import type { Check, Client } from "./check.ts";
 
 type Settings = Cdi | CdiConfig | StorageProfile;
 
-/** CDI's gate WebhookPvcRendering asks for what is on by default. */
+/**
+ * The feature gates that are not reported as ignored. WebhookPvcRendering is one, since that feature is on by default.
+ */
 const GATES: readonly unknown[] = [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER, GATE_CLAIM_ADOPTION, "WebhookPvcRendering"];
 
 export async function checkSettings(client: Client): Promise<readonly Check[]> {
@@ -41,7 +43,10 @@ function ignoredSettings(object: Settings, cdis: readonly Cdi[]): readonly strin
   ];
 }
 
-/** Fields that our schema describes as ignored, or lacks: before a switch, the cluster has CDI's schema. */
+/**
+ * The fields that are set although our schema describes them as ignored or lacks them. Unknown fields occur before a
+ * switch, while the cluster still has CDI's schema.
+ */
 function unreadFields(path: string, value: unknown, schema: Schema | undefined): readonly string[] {
   if (!isSet(value)) return [];
   if (schema === undefined || schema.description?.startsWith("Ignored")) return [path];
@@ -52,7 +57,10 @@ function unreadFields(path: string, value: unknown, schema: Schema | undefined):
   return Object.entries(value).flatMap(([name, field]) => unreadFields(`${path}.${name}`, field, properties[name]));
 }
 
-/** The status repeats the settings that are in effect. It leaves out a storage class that does not exist, for example. */
+/**
+ * The fields of the spec that the status does not repeat, and that are thus not in effect. For example, the status
+ * leaves out a storage class that does not exist.
+ */
 function unappliedFields({ spec, status }: Settings, statusSchema: Schema | undefined): readonly string[] {
   if (status === undefined) return [];
   return Object.entries(spec).flatMap(([name, value]) => {

@@ -17,7 +17,7 @@ export type Client = Pick<ApiClient, "list" | "find" | "dryRun">;
 
 const MAX_NAMES = 10;
 
-/** A kind that is not installed has no objects. */
+/** Returns an empty list if the kind's CRD is not installed. */
 export async function listAll<T extends KubeObject>(
   client: Client,
   kind: Kind,

@@ -19,7 +19,7 @@ export interface Permission {
   readonly group?: string;
   readonly resource: string;
   readonly subresource?: string;
-  /** Absent: for every name. */
+  /** If absent, the permission must hold for objects of any name. */
   readonly name?: string | undefined;
 }
 
@@ -34,7 +34,7 @@ export async function mayCreate(
   return (review as { readonly status?: { readonly allowed?: unknown } }).status?.allowed === true;
 }
 
-/** @param source undefined: any source in the namespace */
+/** Whether the user may clone `source`. If `source` is undefined, the permission must cover the whole namespace. */
 export async function mayClone(
   client: Pick<ApiClient, "create">,
   user: UserInfo,
@@ -43,7 +43,7 @@ export async function mayClone(
   const may = async (what: Omit<Permission, "namespace">): Promise<boolean> =>
     await mayCreate(client, user, { namespace, name: source?.name, ...what });
   if (await may({ group: GROUP, resource: "datavolumes", subresource: "source" })) return true;
-  // Whoever can mount the source can read it anyway. A snapshot has to be restored first.
+  // A user who can create pods can mount the source and read it anyway. Reading a snapshot also takes creating a PVC.
   return (
     (await may({ resource: "pods" })) && (source?.kind === "pvc" || (await may({ resource: "persistentvolumeclaims" })))
   );
@@ -51,7 +51,7 @@ export async function mayClone(
 
 const ACCOUNT_PREFIX = "system:serviceaccount:";
 
-/** A service account of another namespace, which may be acting on what a tenant wrote. */
+/** Whether the user is a service account of another namespace. Such an account may be acting on a tenant's input. */
 export function isForeignAccount({ username }: UserInfo, namespace: string | undefined): boolean {
   return username.startsWith(ACCOUNT_PREFIX) && !username.startsWith(`${ACCOUNT_PREFIX}${namespace}:`);
 }

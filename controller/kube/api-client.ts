@@ -1,8 +1,8 @@
 /**
  * A JSON client for the Kubernetes API: paged list, watch, get, create, merge patch, delete.
- * It caches nothing, and retries only after 401 (once, with fresh credentials) and 429. A patch carries the UID, and optionally
- * the resourceVersion, as a precondition; a delete carries the UID. Error responses become ApiErrors. Responses have a size
- * limit, which in a list or watch applies to each object.
+ * It caches nothing, and retries only after 401 (once, with fresh credentials) and 429. A patch carries the UID, and
+ * optionally the resourceVersion, as a precondition; a delete carries the UID. Error responses become ApiErrors.
+ * Responses have a size limit, which in a list or watch applies to each object.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ObjectKey } from "../api/action.ts";
@@ -21,7 +21,7 @@ import { parseList } from "./json-list.ts";
 
 export type Verb = "get" | "list" | "watch" | "create" | "patch" | "delete";
 
-/** The object of a call; lists and watches have none. */
+/** The object that an API call is about. List and watch calls have no subject. */
 export interface CallSubject {
   readonly name?: string;
   /** The object to create, or the patch. */
@@ -58,13 +58,13 @@ const PAGE_OBJECTS = 250;
 const MAX_RESPONSE_BYTES = 32 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
 const CALL_TIMEOUT_MS = 30_000;
-/** The API server's own limit. A page of the largest objects has hundreds of megabytes. */
+/** Equal to the API server's own request timeout, because a page of the largest objects has hundreds of megabytes. */
 const PAGE_TIMEOUT_MS = 60_000;
-/** The server ends a watch after this long. One that lasts much longer is dead, even if its connection is open. */
+/** The server ends a watch after this long. A watch that lasts much longer is dead, even if its connection is open. */
 const WATCH_SECONDS = 45;
 const WATCH_TIMEOUT_MS = (WATCH_SECONDS + 15) * 1000;
 
-/** Attempts after a 429 with Retry-After. */
+/** The most attempts at one request while the server answers 429 with Retry-After. */
 const MAX_ATTEMPTS = 10;
 const MAX_RETRY_AFTER_SECONDS = 60;
 
@@ -104,7 +104,8 @@ export class ApiClient {
   }
 
   /**
-   * Yields changes after `resourceVersion` until the server ends the watch; the caller resumes from the last one.
+   * Yields changes after `resourceVersion` until the server ends the watch; the caller resumes from the last version
+   * that it saw.
    * @throws ApiError that `isExpired` if the version is too old
    */
   async *watch(kind: Kind, resourceVersion: string, signal: AbortSignal): AsyncGenerator<WatchEvent> {

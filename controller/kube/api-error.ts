@@ -1,6 +1,6 @@
 /**
- * An error response of the API server. `reason` is Status.reason, which distinguishes errors with the same status: Conflict and
- * AlreadyExists are both 409.
+ * An error response of the API server. `reason` is Status.reason, which distinguishes errors with the same status:
+ * Conflict and AlreadyExists are both 409.
  */
 
 /** Longer messages are cut: they go into conditions and logs. */
@@ -57,7 +57,7 @@ export function apiErrorOf(status: number, body: string): ApiError {
   return new ApiError(status, "", `the API server answered ${status}`);
 }
 
-/** The object in a watch event of type ERROR. */
+/** Converts the Status object of a watch event of type ERROR. */
 export function apiErrorOfStatus(status: unknown): ApiError {
   const { code, reason, message } = isStatus(status) ? status : {};
   return new ApiError(typeof code === "number" ? code : 500, text(reason) ?? "", text(message) ?? "the watch failed");

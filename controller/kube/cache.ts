@@ -1,7 +1,7 @@
 /**
- * The object cache. Watches update it, and so do the responses to our own writes, so that a plan sees the previous plan's
- * changes. The newer of two versions wins. A deleted object stays deleted, even if the response to an earlier write arrives after
- * the deletion event.
+ * The object cache. Watches update it, and so do the responses to our own writes, so that a plan sees the previous
+ * plan's changes. The newer of two versions wins. A deleted object stays deleted, even if the response to an earlier
+ * write arrives after the deletion event.
  */
 import type { DataImportCron, DataSource, DataVolume, VolumeImportSource } from "../api/cdi.ts";
 import { cloneTargetUid } from "../api/clone-objects.ts";
@@ -28,7 +28,10 @@ const MAX_REMEMBERED_DELETIONS = 20_000;
 const byUid: Indexer<KubeObject> = ({ metadata }) => (metadata.uid === undefined ? [] : [metadata.uid]);
 const byOwner: Indexer<KubeObject> = ({ metadata }) => (metadata.ownerReferences ?? []).map(({ uid }) => uid);
 
-/** A clone's temporary objects, by the target's UID and by its `<namespace>/<name>`, which outlasts the target. */
+/**
+ * Indexes a clone's temporary objects by the target's UID and by its `<namespace>/<name>`. The name still finds them
+ * after the target is deleted.
+ */
 const byCloneTarget: Indexer<KubeObject> = (object) => {
   const uid = cloneTargetUid(object);
   return uid === undefined ? [] : [uid, object.metadata.annotations?.[ANNOTATIONS.cloneTarget] ?? uid];
@@ -39,7 +42,10 @@ const byCron: Indexer<KubeObject> = ({ metadata: { namespace, labels } }) => {
   return cron === undefined ? [] : [nameKey(namespace, cron)];
 };
 
-/** By the source's key, or by the `<namespace>/<name>` of a DataSource. */
+/**
+ * Indexes an object by the key of the PVC or snapshot that it names, or else by the `<namespace>/<name>` of the
+ * DataSource that it names.
+ */
 function bySource(object: DataVolume | DataSource): readonly string[] {
   const [source, dataSource] = [directSource(object), referencedDataSource(object)];
   if (source !== undefined) return [sourceKey(source)];
@@ -78,10 +84,10 @@ const CLAIM_INDEXES = {
   storageSource: (claim: Claim) => (claim.status?.phase === "Bound" ? [] : byStorageSource(claim)),
   uid: byUid as Indexer<Claim>,
   owner: byOwner as Indexer<Claim>,
-  /** Namespace and name of the populator source that fills it. */
+  /** PVCs by the namespace and name of the populator source in their dataSourceRef. */
   source: ({ metadata, spec: { dataSourceRef: from } }: Claim) =>
     from?.apiGroup === GROUP ? [nameKey(metadata.namespace, from.name)] : [],
-  /** Namespace and name of the claim that it is filled for. */
+  /** Primes by the namespace and name of their target PVC. */
   target: (claim: Claim) => {
     const owner = controllerOf(claim);
     return owner?.kind === "PersistentVolumeClaim" ? [nameKey(claim.metadata.namespace, owner.name)] : [];
@@ -91,19 +97,19 @@ const CLAIM_INDEXES = {
 const POD_INDEXES = {
   cloneTarget: byCloneTarget,
   owner: byOwner as Indexer<Pod>,
-  /** Namespace and name of the claims that it mounts. */
+  /** Pods by the namespace and name of each PVC that they mount. */
   claim: (pod: Pod) => mountedClaims(pod).map((name) => nameKey(pod.metadata.namespace, name)),
-  /** Workers that have not ended, by their node; "" before they have one. */
+  /** Workers that have not ended, by the name of their node. Unscheduled workers are under "". */
   workerNode: (pod: Pod) => (isWorker(pod) && !hasEnded(pod) ? [pod.spec.nodeName ?? ""] : []),
   /** Senders and receivers of clones that have not ended, by the target's UID. */
   copy: (pod: Pod) => (hasEnded(pod) ? [] : [copyTargetUid(pod) ?? []].flat()),
 };
 
 const VOLUME_INDEXES = {
-  /** Namespace and name of the claim that it is for. */
+  /** PVs by the namespace and name of the PVC in their claimRef. */
   claim: ({ spec: { claimRef } }: Volume) =>
     claimRef?.name === undefined ? [] : [nameKey(claimRef.namespace, claimRef.name)],
-  /** Namespace and name of the import that it is reserved for. */
+  /** PVs by the namespace and name of the import that they are reserved for. */
   meantFor: (volume: Volume) => {
     const target = reservedFor(volume);
     return target === undefined ? [] : [nameKey(target.namespace, target.name)];
@@ -126,7 +132,7 @@ export class ClusterCache implements Lookup {
   readonly snapshotClasses = new Store<CachedKinds["VolumeSnapshotClass"], never>({});
   readonly cdis = new Store<CachedKinds["CDI"], never>({});
   readonly crons = new Store<DataImportCron, "related">({
-    // The DataSource that it manages, and a source PVC.
+    // Indexes a cron by the DataSource that it manages, and by its source PVC if it has one.
     related: ({ metadata, spec }) => {
       const pvc = spec.template?.spec.source?.pvc;
       return [
@@ -225,8 +231,8 @@ export class ClusterCache implements Lookup {
   }
 
   /**
-   * Replaces a kind with a list result. Objects missing from the list are removed, unless they are newer than it.
-   * @param namespace the only one that was listed
+   * Replaces a kind with a list result. Objects missing from the list are removed, unless they are newer than the list.
+   * @param namespace set if the list covers only this namespace
    */
   replace(kind: CachedKind, items: readonly KubeObject[], resourceVersion: string, namespace?: string): void {
     const store = this.#stores[kind];
@@ -236,7 +242,8 @@ export class ClusterCache implements Lookup {
       const isAfterList = resourceVersion !== "" && isNewer(object.metadata.resourceVersion, resourceVersion);
       if (!isAfterList && !listed.has(object.metadata.uid)) this.forget(object);
     }
-    // A watch continues from a whole list, and reports a later deletion again.
+    // An object in a cluster-wide list is no longer remembered as deleted. That is safe, because the watch resumes from
+    // this list and reports any later deletion again.
     if (namespace === undefined) for (const uid of listed) this.#deleted.delete(uid ?? "");
     for (const object of items) this.apply(object);
   }
@@ -250,7 +257,7 @@ interface AnyStore {
   remove(namespace: string | undefined, name: string): void;
 }
 
-/** resourceVersions are whole numbers, written in decimal, and may have more digits than a number holds. */
+/** Compares resourceVersions as decimal strings, because they may have more digits than a JavaScript number holds. */
 function isNewer(version: string | undefined, than: string | undefined): boolean {
   if (version === undefined || than === undefined) return true;
   return version.length === than.length ? version > than : version.length > than.length;

@@ -1,7 +1,7 @@
 /**
- * Finds the cluster and its credentials: a pod's service account, or a kubeconfig with tokens, certificates or plug-ins.
- * Only the credential modules of @kubernetes/client-node are loaded. Its generated models take 90 MB and over a second to load,
- * and the controller must hold 2,000 imports in 200 MB. api-client.ts makes the requests.
+ * Finds the cluster and its credentials: a pod's service account, or a kubeconfig with tokens, certificates or
+ * plug-ins. Only the credential modules of @kubernetes/client-node are loaded. Its generated models take 90 MB and over
+ * a second to load, and the controller must hold 2,000 imports in 200 MB. api-client.ts makes the requests.
  */
 import fs from "node:fs";
 import http from "node:http";
@@ -31,11 +31,11 @@ export interface Access {
 }
 
 export interface ConnectionOptions {
-  /** Files of kubeconfig, as in $KUBECONFIG; undefined: the pod's service account. */
+  /** Paths of kubeconfig files, in the form of $KUBECONFIG. If undefined, the pod's service account is used. */
   readonly kubeconfig: string | undefined;
   /** The kubeconfig context; by default the current one. */
   readonly context?: string | undefined;
-  /** Replaces the kubeconfig's address. Without a kubeconfig, this server gets no credentials. */
+  /** Replaces the server address in the kubeconfig. Without a kubeconfig, this server gets no credentials. */
   readonly server?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
@@ -164,7 +164,7 @@ function withFile<T extends object>(object: T, field: keyof T, file: string | un
 
 function tlsOf(cluster: Cluster, user: User): https.AgentOptions {
   return {
-    // A cluster's CA may be an intermediate one, whose root nobody here has.
+    // A cluster's CA may be an intermediate CA whose root certificate is not available here.
     allowPartialTrustChain: true,
     ...(cluster.skipTLSVerify ? { rejectUnauthorized: false } : {}),
     ...(isText(cluster.tlsServerName) ? { servername: cluster.tlsServerName } : {}),

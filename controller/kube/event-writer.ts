@@ -1,6 +1,6 @@
 /**
- * Writes events. An identical event increments the count of the first, which kubectl shows as `x4 over 2m`. A failed write never
- * blocks a plan. Warnings are also logged, for administrators.
+ * Writes events. An identical event increments the count of the first, which kubectl shows as `x4 over 2m`. A failed
+ * write never blocks a plan. Warnings are also logged, for administrators.
  */
 import type { ApiClient } from "./api-client.ts";
 import { ApiError } from "./api-error.ts";
@@ -18,7 +18,7 @@ export interface EventWriterOptions {
   readonly client: Pick<ApiClient, "create" | "patch">;
   readonly log: Log;
   readonly now: () => Date;
-  /** The reporting replica. */
+  /** The name of this replica, for the events' reportingInstance. */
   readonly identity: string;
   /** By default decant-controller. */
   readonly component?: string;
@@ -34,7 +34,9 @@ const SOURCE = "decant-controller";
 /** The API's limit, in bytes. */
 const MAX_MESSAGE = 1024;
 const MAX_NAME_CHARACTERS = 253;
-/** Only recent events repeat. Each entry takes at most 1 kB. */
+/**
+ * How many events are remembered for counting repeats. Only recent events repeat, and each entry takes at most 1 kB.
+ */
 const MAX_REMEMBERED = 1_000;
 
 export class EventWriter {
@@ -46,7 +48,7 @@ export class EventWriter {
     this.#options = options;
   }
 
-  /** @param index its place in the plan: events of one plan share a millisecond */
+  /** @param index the event's position in its plan, which keeps the names of events from the same millisecond apart */
   async write(action: EventAction, index: number): Promise<void> {
     const { log } = this.#options;
     const message = truncate(action.message, MAX_MESSAGE);

@@ -1,4 +1,4 @@
-/** Removes the oldest entries of a Map or Set, up to the first for which `isStale` is false. */
+/** Removes entries from a Map or Set, oldest first, and stops at the first entry for which `isStale` is false. */
 export function evictOldest<K, V>(
   cache: { entries(): Iterable<[K, V]>; delete(key: K): boolean },
   isStale: (value: V) => boolean,

@@ -2,7 +2,7 @@
  * Parses newline-delimited JSON, the format of a watch, with a limit on line length.
  */
 
-/** etcd holds no object above 1.5 MiB; as JSON, with escapes, one takes a little more. */
+/** etcd holds no object above 1.5 MiB; the limit is higher, because an object grows when it is escaped as JSON. */
 export const MAX_OBJECT_BYTES = 8 * 1024 * 1024;
 
 const LINE_FEED = 0x0a;

@@ -1,5 +1,6 @@
 /**
- * Parses a page of a Kubernetes list one item at a time, so that memory follows the largest object and not the page.
+ * Parses a page of a Kubernetes list one item at a time, so that memory use depends on the largest object and not on
+ * the page's size.
  */
 import { MAX_OBJECT_BYTES } from "./json-lines.ts";
 
@@ -11,8 +12,9 @@ const PLACEHOLDER = Buffer.from("0");
 /**
  * @param pieces chunks of any size
  * @param onItem gets each object in the page's array; a list has no other array than `items`
- * @returns the page, with 0 for each of those
- * @throws Error if an item or the rest exceeds the limit, SyntaxError for invalid or incomplete JSON
+ * @returns the page, with each item replaced by 0
+ * @throws Error if an item, or the page without its items, exceeds the limit, SyntaxError for invalid or incomplete
+ *   JSON
  */
 export async function parseList(
   pieces: AsyncIterable<Uint8Array>,
@@ -36,7 +38,7 @@ export async function parseList(
   return rest.parse();
 }
 
-/** Follows only strings and nesting. JSON.parse checks the syntax. */
+/** Finds where items start and end. It tracks only strings and nesting, and leaves syntax checks to JSON.parse. */
 class ItemScanner {
   #depth = 0;
   #isInArray = false;
@@ -74,7 +76,7 @@ class JsonText {
   add(part: Uint8Array): void {
     this.#length += part.length;
     if (this.#length > this.#maxBytes) throw new Error(`a list item exceeds ${this.#maxBytes} bytes`);
-    // Copied if short: a view would keep its whole piece alive.
+    // A short part is copied, because a view would keep the whole underlying buffer alive.
     this.#parts.push(part.length < part.buffer.byteLength / 2 ? Buffer.from(part) : part);
   }
 

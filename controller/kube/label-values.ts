@@ -1,20 +1,25 @@
 /**
- * Bounds the label values that tenants choose, and with them the number of series.
+ * Limits the distinct values of metric labels that tenants can choose, and with them the number of time series.
  */
 
 const MAX_VALUES = 50;
 const MAX_NAMESPACES = 100;
 const WORD = /^[\w .-]{0,64}$/;
 const NAME = /^[a-z0-9.-]{1,253}$/;
-/** No object can have this name. */
+/** Stands in for the names beyond the limit. It is not a valid Kubernetes name, so it collides with no object. */
 const OTHER_NAME = "_other";
 
-/** For phases and reasons: only the first few short ones become labels. */
+/**
+ * Returns a limiter for phases and reasons. It passes the first MAX_VALUES short values, and maps the rest to "other".
+ */
 export function boundedWords(): (value: string) => string {
   return bounded(MAX_VALUES, WORD, "other");
 }
 
-/** For objects. Each namespace has its own limit, so that one tenant's objects do not hide another's. */
+/**
+ * Returns a limiter for object names. Each namespace has its own limit, so that one tenant's objects do not hide
+ * another's.
+ */
 export function boundedNames(): (object: { readonly namespace?: string; readonly name: string }) => [string, string] {
   const namespaces = bounded(MAX_NAMESPACES, NAME, OTHER_NAME);
   const byNamespace = new Map<string, (name: string) => string>();

@@ -1,6 +1,6 @@
 /**
- * Leader election through a Lease. A leader that cannot renew it in time must assume that another replica leads, so it exits and
- * restarts as a standby.
+ * Leader election through a Lease. A leader that cannot renew it in time must assume that another replica leads, so it
+ * exits and restarts as a standby.
  * Other replicas' clocks are not trusted: a Lease has expired once it was seen unchanged for its whole duration.
  */
 import { keyOf } from "../api/action.ts";
@@ -18,9 +18,12 @@ export interface LeaderOptions {
   /** This replica's holderIdentity. */
   readonly identity: string;
   readonly now: () => number;
-  /** Defaults to `now`. */
+  /** A monotonic clock in milliseconds, for measuring durations. Defaults to `now`. */
   readonly monotonic?: () => number;
-  /** The namespaces in which another controller's Lease counts. Tenants can write Leases in their own. */
+  /**
+   * The namespaces in which a Lease is believed to show another controller. Leases elsewhere are ignored, because
+   * tenants can write Leases in their own namespaces.
+   */
   readonly peerNamespaces: readonly string[];
   readonly sleep: (ms: number) => Promise<void>;
   readonly signal: AbortSignal;
@@ -37,7 +40,10 @@ interface Lease extends KubeObject {
 
 const LEASE_NAME = "decant-controller";
 const LEASE_SECONDS = 15;
-/** As client-go does: a renewal may take 8 s on a busy API server before this replica has to give up. */
+/**
+ * The interval between renewals, as in client-go. It leaves a renewal 8 s on a busy API server before this replica has
+ * to give up.
+ */
 const RENEW_MS = 2_000;
 /** Shorter than the Lease, so this replica has exited before another can acquire it. */
 const RENEW_DEADLINE_MS = 10_000;
@@ -50,12 +56,14 @@ const MAX_LEASE_SECONDS = 3600;
 export const CDI_LEASE_NAME = "cdi-controller-leader-election-helper";
 
 /**
- * Finds CDI or another decant installation, which would fight over the same PVCs. Replicas of one installation share a namespace.
+ * Finds CDI or another decant installation, which would fight over the same PVCs. Replicas of one installation share a
+ * namespace.
  * @returns the other controller's `<namespace>/<lease>`, or undefined
  */
 export async function findOtherController(options: LeaderOptions): Promise<string | undefined> {
   const { client, namespace, now, signal, peerNamespaces } = options;
-  // Only administrators and controllers can write CDIConfig.
+  // The namespace in CDIConfig's annotation is trusted too, because only administrators and controllers can write
+  // CDIConfig.
   const config = await client.find(CACHED_KINDS.CDIConfig, CONFIG_NAME, undefined, signal);
   const trusted = [namespace, ...peerNamespaces, config?.metadata.annotations?.[ANNOTATIONS.namespace]];
   for (const name of [CDI_LEASE_NAME, LEASE_NAME]) {

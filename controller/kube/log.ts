@@ -1,6 +1,6 @@
 /**
- * The controller's log: one JSON object per line, with constant messages. Errors show their name and message; bugs also their
- * stack.
+ * The controller's log: one JSON object per line, with constant messages. An error is logged with its name and message,
+ * and with its stack if it is a bug.
  */
 import { pino } from "pino";
 import { ApiError } from "./api-error.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads the controller's image from its own pod, as the default for workers. An image set by a kustomize overlay or an admission
- * webhook thus applies to them too.
+ * Reads the controller's image from its own pod, as the default for workers. An image set by a kustomize overlay or an
+ * admission webhook thus applies to the workers too.
  */
 import { ApiError } from "./api-error.ts";
 import type { ApiClient } from "./api-client.ts";

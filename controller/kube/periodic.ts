@@ -17,7 +17,10 @@ interface PeriodicOptions {
   readonly signal: AbortSignal;
 }
 
-/** Runs a task now, then periodically in the background. @returns after the first attempt, or the first success */
+/**
+ * Runs a task now, then periodically in the background. The promise resolves after the first attempt, or with `wait`,
+ * after the first success.
+ */
 export async function runPeriodically(
   failure: string,
   { log, sleep, signal }: PeriodicOptions,

@@ -1,15 +1,15 @@
 /**
- * The work queue. Keys are deduplicated, and no key is processed concurrently. Failures are retried with exponential backoff;
- * `requeueAfterMs` adds a key after a delay unless it is added sooner.
- * Started imports go before new ones, and few new ones run at a time. When thousands are created at once, each then finishes soon
- * after it starts, instead of all being half done for minutes.
+ * The work queue. Keys are deduplicated, and no key is processed concurrently. Failures are retried with exponential
+ * backoff; `requeueAfterMs` adds a key after a delay unless it is added sooner.
+ * Started imports go before new ones, and few new ones run at a time. When thousands are created at once, each then
+ * finishes soon after it starts, instead of all being half done for minutes.
  * The clock is injected for tests.
  */
 import { nextDelayMs } from "./backoff.ts";
 
 export interface Clock {
   now(): number;
-  /** For durations that a step of the wall clock must not disturb; absent: `now`. */
+  /** A clock for durations, which a step of the wall clock must not disturb. If absent, `now` is used. */
   monotonic?(): number;
   /** @returns a function that cancels the timer */
   after(ms: number, run: () => void): () => void;
@@ -35,7 +35,7 @@ export interface QueueOptions {
   readonly work: (key: string) => Promise<WorkResult>;
   readonly onError: (key: string, error: unknown) => void;
   readonly concurrency: number;
-  /** Called when a key is added. */
+  /** Whether the key is of an import that has not started, and so has lower priority. Called when the key is added. */
   readonly isNew: (key: string) => boolean;
   readonly concurrencyOfNew: number;
   /** Called before a new key starts. A refused key is skipped; if all are refused, the queue pauses briefly. */
@@ -46,7 +46,10 @@ export interface QueueOptions {
 }
 
 const BACKOFF = { minMs: 100, maxMs: 60_000 };
-/** Rechecking every waiting key on every change took 40 % of the CPU time for 2,000 imports. */
+/**
+ * The pause after `mayBegin` has refused every new key. Without it, rechecking them on every change took 40 % of the
+ * CPU time for 2,000 imports.
+ */
 const MAY_BEGIN_RETRY_MS = 100;
 
 export class WorkQueue {
@@ -179,7 +182,8 @@ export class WorkQueue {
       else if (result.requeueAfterMs !== undefined) this.addAfter(key, result.requeueAfterMs);
       return;
     }
-    // A change may have fixed the cause, but a key that keeps failing also keeps being added.
+    // If the key was added while it failed, a change may have fixed the cause, so the first failure is retried at once.
+    // Later failures back off, because a key that keeps failing also keeps being added.
     const lastMs = this.#backoffMs.get(key);
     const delayMs = nextDelayMs(BACKOFF, lastMs);
     this.#backoffMs.set(key, delayMs);

@@ -1,6 +1,6 @@
 /**
- * Keeps one kind of the cache in sync: list, watch, and list again when the watch expires. Errors are retried with backoff until
- * the signal is aborted.
+ * Keeps one kind of the cache in sync: list, watch, and list again when the watch expires. Errors are retried with
+ * backoff until the signal is aborted.
  */
 import type { ApiClient, Listed } from "./api-client.ts";
 import { ApiError } from "./api-error.ts";

@@ -3,7 +3,7 @@
  */
 import type { KubeObject } from "../api/kube.ts";
 
-/** The index values of an object: none, one or several. */
+/** Returns the values under which an object is indexed; there may be any number. */
 export type Indexer<T> = (object: T) => readonly string[];
 
 /** @param namespace undefined for cluster-scoped objects */

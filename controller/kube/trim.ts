@@ -1,5 +1,6 @@
 /**
- * Trims objects to the fields that planners read, so that memory does not grow with unrelated pods, managedFields or annotations.
+ * Trims objects to the fields that planners read, so that memory does not grow with unrelated pods, managedFields or
+ * annotations.
  */
 import { CACHED_KINDS } from "../api/kinds.ts";
 import type { CachedKind } from "../api/kinds.ts";
@@ -15,10 +16,13 @@ const NUMBERED: readonly string[] = [...NAMED].filter((name) => name.endsWith(".
 /** Kinds whose unknown annotations are kept, because their PVCs and pods inherit them. */
 const COPIED_FROM: readonly CachedKind[] = ["DataVolume", "PersistentVolumeClaim"];
 
-/** The cache's limit for those annotations, in characters. reconcile/omitted-annotations.ts fetches larger ones. */
+/**
+ * The cache's limit for the total length of an object's unknown annotations, in characters. Above it they are dropped,
+ * and reconcile/omitted-annotations.ts fetches them when a plan needs them.
+ */
 const MAX_COPIED_LENGTH = 4096;
 
-/** @returns undefined for an object of which nothing is kept */
+/** @returns undefined if the object need not be cached at all */
 export function trim(kind: CachedKind, object: KubeObject): KubeObject | undefined {
   const metadata = trimMetadata(kind, object.metadata);
   if (kind === "Pod") return trimPod({ ...(object as Pod), metadata });
@@ -42,7 +46,7 @@ function trimMetadata(kind: CachedKind, metadata: ObjectMeta): ObjectMeta {
     0,
   );
   const isCopied = COPIED_FROM.includes(kind);
-  // Only administrators write cluster-scoped objects.
+  // Cluster-scoped objects keep all annotations, since only administrators can write them.
   const keepsAll = !CACHED_KINDS[kind].namespaced || (isCopied && length <= MAX_COPIED_LENGTH);
   const annotations = Object.fromEntries(keepsAll ? all : all.filter(([name]) => isNamedAnnotation(name)));
   return { ...kept, annotations, ...(isCopied && !keepsAll ? { omitsAnnotations: true } : {}) };
@@ -53,7 +57,9 @@ export function isNamedAnnotation(name: string): boolean {
   return NAMED.has(name) || NUMBERED.some((prefix) => name.startsWith(prefix));
 }
 
-/** Of a pod that is not ours, only its PVCs, node and lifetime matter. */
+/**
+ * Of a pod that decant did not start, keeps only its PVCs, node and lifetime. Returns undefined if it mounts no PVC.
+ */
 function trimPod(pod: Pod): Pod | undefined {
   const spec = pod.spec ?? { containers: [] };
   if (hasPodRole(pod)) return trimWorker(pod, spec);
@@ -73,7 +79,7 @@ function trimPod(pod: Pod): Pod | undefined {
   };
 }
 
-/** The status of the container that ended last, reduced to that time. */
+/** The status of the container that ended last, reduced to its end time. */
 function lastToEnd(pod: Pod): ContainerStatus | undefined {
   const finishedAt = endTime(pod);
   return finishedAt === undefined
@@ -81,14 +87,17 @@ function lastToEnd(pod: Pod): ContainerStatus | undefined {
     : { name: "", restartCount: 0, state: { terminated: { exitCode: 0, finishedAt } } };
 }
 
-/** The worker variables that planners read: the progress metric's owner, whether it uses direct I/O, and its overrides. */
+/**
+ * The worker variables that planners read: the progress metric's owner, whether the worker uses direct I/O, and the
+ * settings that come from annotations.
+ */
 const READ_VARIABLES: readonly string[] = [
   "OWNER_UID",
   "CACHE_MODE",
   ...WORKER_ANNOTATIONS.map(({ variable }) => variable),
 ];
 
-/** A pod is an import's largest object: 8 kB in memory, of which planners need 3. */
+/** A pod is an import's largest object: 8 kB in memory, of which planners need 3 kB. */
 function trimWorker(pod: Pod, spec: Partial<Pod["spec"]>): Pod {
   const { containers, initContainers, volumes, nodeName } = spec;
   const { phase, reason, message, podIP, conditions, containerStatuses, initContainerStatuses } = pod.status ?? {};
@@ -122,7 +131,7 @@ function trimCondition(condition: PodCondition): readonly PodCondition[] {
   return READ_CONDITIONS.includes(type) ? [{ type, status, ...defined({ reason }) }] : [];
 }
 
-/** The containers' mounts are dropped, so `readOnly` stands for them too. */
+/** The cache drops the containers' volumeMounts, so a PVC that they mount read-only is marked `readOnly` here. */
 function trimVolume(volume: PodVolume, spec: Partial<Pod["spec"]>): PodVolume {
   const { name, persistentVolumeClaim: claim, secret } = volume;
   const persistentVolumeClaim = claim && isReadOnly(volume, spec) ? { ...claim, readOnly: true } : claim;

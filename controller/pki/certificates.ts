@@ -1,6 +1,6 @@
 /**
- * Creates X.509 certificates, with P-256 keys. They have the key identifiers of RFC 5280, which strict clients such as Python 3.13
- * require.
+ * Creates X.509 certificates, with P-256 keys. They have the key identifiers of RFC 5280, which strict clients such as
+ * Python 3.13 require.
  */
 import { KeyObject, X509Certificate, createPrivateKey } from "node:crypto";
 import type { webcrypto } from "node:crypto";
@@ -8,7 +8,7 @@ import net from "node:net";
 import * as x509 from "@peculiar/x509";
 import type { Secret, StringMap } from "../api/kube.ts";
 
-/** PEM. */
+/** A private key and its certificate, both in PEM. */
 export interface KeyPair {
   readonly key: string;
   readonly cert: string;
@@ -30,7 +30,10 @@ export async function createAuthority(now: Date, lifetimeMs: number): Promise<Ke
   return { key, cert };
 }
 
-/** A CA certificate of 0.4.0 or earlier is signed again with the same key, name and dates, so either version verifies what the other has issued. */
+/**
+ * Adds the key identifier to a CA certificate from release 0.4.0 or earlier, which lacks it. The key, name and dates
+ * stay the same, so the old and the new certificate verify the same issued certificates.
+ */
 export async function withKeyIdentifier({ key, cert }: KeyPair): Promise<string> {
   return hasKeyIdentifier(cert) ? cert : await signAuthority(key, new x509.X509Certificate(cert));
 }

@@ -1,5 +1,6 @@
 /**
- * The signed form of a CloneGrant. It is valid for one DataVolume only, and only for a source that its spec can lead to.
+ * The signed form of a CloneGrant. It is valid for one DataVolume only, and only for a source that its spec can lead
+ * to.
  */
 import type { KeyObject } from "node:crypto";
 import type { DataVolume, NamespacedName } from "../api/cdi.ts";
@@ -11,15 +12,21 @@ import type { UserInfo } from "../kube/access-review.ts";
 import { mayBeOverprivileged } from "./grant-migration.ts";
 import { signToken, verifyToken } from "./tokens.ts";
 
-/** A DataVolume has no UID during its admission, so its creation time stands in. This allows for skewed clocks. */
+/**
+ * A DataVolume has no UID yet when its creation is admitted, so its grant is tied to its creation time instead. That
+ * time may differ from the grant's by this much, to allow for clock skew.
+ */
 const CREATION_WINDOW_MS = 5 * 60 * 1000;
 
 export interface SignedGrant extends Pick<CloneGrant, "namespace" | "source"> {
-  /** Whose permission is reviewed again for a second target; absent: that of the DataVolume's service account. */
+  /**
+   * The user whose permission is checked again before the grant is used for a second target PVC. If absent, the
+   * DataVolume's service account is checked.
+   */
   readonly user?: UserInfo;
 }
 
-/** What the two grant annotations of a DataVolume mean. */
+/** The content of a DataVolume's two grant annotations: the grant, and the record of which PVC it was used for. */
 export interface GrantState {
   readonly grant: SignedGrant;
   readonly used?: string | undefined;
@@ -66,7 +73,8 @@ export async function verifyBackedUpGrant(
 ): Promise<GrantState | undefined> {
   const payload = await verifiedPayload(dataVolume, key, now);
   if (payload === undefined) return undefined;
-  // This restore hides whether the label was there before, so a grant from any update may be an earlier restore's.
+  // After this restore, nothing shows whether the DataVolume already had the restore label. So any grant that was
+  // issued on an update is treated as if an earlier restore had caused it.
   const used = recordedUse(dataVolume, mayBeOverprivileged(payload, dataVolume, payload.target.uid !== undefined));
   return { grant: withoutUser(payload.grant), used };
 }
@@ -89,7 +97,10 @@ async function verifiedPayload(dataVolume: DataVolume, key: KeyObject, now: Date
   return isOwn && matchesSpec(payload.grant, dataVolume) ? payload : undefined;
 }
 
-/** A DataSource may have moved since the webhook resolved it, so its current source is not compared. */
+/**
+ * Whether the DataVolume's spec can lead to the grant's source. A DataSource may have been repointed since the webhook
+ * resolved it, so its current source is not compared.
+ */
 function matchesSpec(grant: SignedGrant, dataVolume: DataVolume): boolean {
   const reference = referencedDataSource(dataVolume);
   if (reference === undefined) return isSameSource(directSource(dataVolume), grant.source);

@@ -15,8 +15,9 @@ interface Issuance {
 }
 
 /**
- * Release 0.2.0 signed on a powerful account's permission for a DataVolume that was created with Velero's label, and for some
- * updates by Velero or the controller. Only a grant from an update names the target's UID.
+ * Whether a grant may rest on a powerful account's permission instead of the tenant's. Release 0.2.0 signed such grants
+ * for a DataVolume that was created with Velero's restore label, and for some updates by Velero or the controller. A
+ * grant names the target's UID only if it was issued on an update.
  */
 export function mayBeOverprivileged(
   { version, grant, target }: Issuance,
@@ -27,7 +28,8 @@ export function mayBeOverprivileged(
   if (version !== undefined) return false;
   if (target.uid === undefined) return user === undefined && hasRestoreLabel;
   if (user === undefined) {
-    // An owner hides who made the update. A DataSource outside the source's namespace let its editor choose any source.
+    // The grant of a DataVolume with an owner does not record who made the update. It is also suspect if the DataSource
+    // is outside the source's namespace, because whoever edited that DataSource could choose any source.
     return hasRestoreLabel || (referencedDataSource(dataVolume)?.namespace ?? namespace) !== namespace;
   }
   const isKnown = [CONTROLLER_ACCOUNT, "velero"].some((name) => user.username.includes(name));

@@ -2,8 +2,8 @@
  * The controller's CA and token key, kept in one Secret of its namespace. Any replica may create or rotate it: the API
  * server's preconditions let one of them win.
  *
- * A new CA is trusted for a year before it signs, and the old one until it expires. So the trust bundle of a worker that
- * waits for an upload stays good for at least a year.
+ * A new CA is trusted for a year before it signs, and the old CA stays trusted until it expires. So the trust bundle of
+ * a worker that waits for an upload stays good for at least a year.
  */
 import { X509Certificate, createPrivateKey, createPublicKey, generateKeyPairSync } from "node:crypto";
 import type { KeyObject } from "node:crypto";
@@ -77,7 +77,10 @@ export class Keyring {
     };
   }
 
-  /** The data of a worker's Secret. It names one PVC and cannot be renewed, so it lasts as long as the CA. */
+  /**
+   * The data of a worker's Secret. Its certificate names a single PVC and cannot be renewed, so it lasts as long as the
+   * CA.
+   */
   async workerSecret(identity: string): Promise<StringMap> {
     const { ca, bundle } = this.keys;
     const { key, cert } = await issueCertificate(ca, [identity], new Date(this.#options.now()));
@@ -111,7 +114,10 @@ export async function storeSecret(
   if (patch !== undefined) await client.patch(keyOf(found), { data: patch }, { uid, resourceVersion });
 }
 
-/** The token key is never replaced, because clone grants outlast any wait. */
+/**
+ * Returns the Secret's data with missing keys created and the CA rotated if that is due. The token key is never
+ * replaced, because a clone grant must stay valid however long its clone waits.
+ */
 async function rotated(stored: StringMap, now: Date): Promise<StringMap> {
   const texts = { ...stored };
   const leftMs = (name: string): number =>

@@ -1,5 +1,6 @@
 /**
- * The metrics that alerts read: CDI's, with its labels, and failures. They are computed from the cache at each scrape.
+ * The metrics that alerts read: CDI's metrics, with the same labels, and decant's own metrics of failures. They are
+ * computed from the cache at each scrape.
  */
 import type { DataVolume } from "../api/cdi.ts";
 import { directSource, referencedDataSource } from "../api/clone-source.ts";
@@ -29,7 +30,10 @@ export interface ClusterMetricsSources {
 /** CDI's threshold for its alert. */
 const TOLERATED_RESTARTS = 3;
 
-/** Reasons of Bound and Running that need nobody's help. Any other blocks a DataVolume. */
+/**
+ * Reasons of the Bound and Running conditions that need no intervention. With any other reason, a DataVolume counts as
+ * blocked.
+ */
 const ORDINARY_REASONS: readonly string[] = [
   "Pending",
   "Completed",
@@ -54,7 +58,10 @@ const PROFILE_LABELS = [
   "degraded",
 ] as const;
 
-/** For the leader only: the zeros of a replica with an empty cache would silence or raise alerts. */
+/**
+ * Call only in the leader. A standby has an empty cache, and the zeros that it would report could silence or raise
+ * alerts.
+ */
 export function addClusterMetrics({ gauge }: Metrics, { cache, facts, health }: ClusterMetricsSources): void {
   gauge("kubevirt_cdi_cr_ready", "1 while the installation is available", [], () => [
     [{}, Number(health()?.outages.length === 0)],
@@ -135,7 +142,7 @@ function outdatedCrons(cache: ClusterCache, facts: ClusterFacts): Sample[] {
   const crons = [...cache.crons.all()].map((cron) => {
     return { cron, outdated: Number(findCondition(cron.status?.conditions, "UpToDate")?.status !== "True") };
   });
-  // The outdated ones get the limited names first.
+  // Only a limited number of names become label values, so outdated crons are sorted first to get theirs.
   return crons
     .sort((a, b) => b.outdated - a.outdated)
     .map(({ cron, outdated }) => {
@@ -146,7 +153,9 @@ function outdatedCrons(cache: ClusterCache, facts: ClusterFacts): Sample[] {
     });
 }
 
-/** Most terminal failures keep the phase in progress, as KubeVirt expects. */
+/**
+ * Checks the PVC as well as the phase, because most terminal failures leave the phase in progress, as KubeVirt expects.
+ */
 function failedDataVolumes(cache: ClusterCache): DataVolume[] {
   return [...cache.dataVolumes.all()].filter(({ metadata, status }) => {
     if (status?.phase === "Succeeded") return false;
@@ -172,7 +181,10 @@ function blockedDataVolumes(cache: ClusterCache): Sample[] {
   });
 }
 
-/** A cron's DataSource names nothing until then. If that import is stuck, the cron has its own alert. */
+/**
+ * Whether the clone waits for the first import of a cron, whose DataSource names no source until then. Such a clone
+ * does not count as blocked: if the import is stuck, the cron has its own alert.
+ */
 function awaitsFirstImport(dataVolume: DataVolume, cache: ClusterCache): boolean {
   const ref = referencedDataSource(dataVolume);
   const dataSource = ref && cache.dataSources.get(ref.namespace, ref.name);

@@ -1,7 +1,7 @@
 /**
- * A pod that is tied to its volume's node tolerates every taint, and may bypass the scheduler, so it would return to a node that
- * is being drained. If that node is cordoned, the scheduler decides instead: it finds another node that reaches the volume, or
- * waits for this one.
+ * A pod that is tied to its volume's node tolerates every taint, and may bypass the scheduler, so it would return to a
+ * node that is being drained. If that node is cordoned, the scheduler decides instead: it finds another node that
+ * reaches the volume, or waits for this one.
  */
 import { isDeepStrictEqual } from "node:util";
 import { defined } from "../api/defined.ts";
@@ -17,7 +17,7 @@ import { ApiError } from "../kube/api-error.ts";
 import { TOLERATE_ALL, onlyHost } from "../plan/data-volume/worker/worker-placement.ts";
 import { NODE_NAME } from "./lost-nodes.ts";
 
-/** The taints of a cordon and of a node's conditions. */
+/** The prefix of the taints that Kubernetes itself sets, for a cordon and for a node's conditions. */
 const BUILT_IN_TAINTS = "node.kubernetes.io/";
 
 /** The Node is read each time, because a drain evicts pods right after it cordons. @returns the pod to create */
@@ -48,7 +48,7 @@ function nodeOfVolumes(pod: Pod, lookup: Lookup): string | undefined {
   return undefined;
 }
 
-/** The ClusterRole of an earlier release lacks the permission. */
+/** Ignores a 403, because the ClusterRole of an earlier release does not allow reading Nodes. */
 function ignoreForbidden(error: unknown): undefined {
   if (error instanceof ApiError && error.status === 403) return undefined;
   throw error;

@@ -1,6 +1,6 @@
 /**
- * Runs a plan's actions in order and stops at the first failure. Responses go into the cache at once, so that the next plan sees
- * them.
+ * Runs a plan's actions in order and stops at the first failure. Responses go into the cache at once, so that the next
+ * plan sees them.
  */
 import type { Action } from "../api/action.ts";
 import { defined } from "../api/defined.ts";
@@ -42,7 +42,7 @@ type Versions = Map<string, string | undefined>;
 
 /**
  * @param actions planned from the cache as it is now
- * @param refused a recent rejection; that action is skipped
+ * @param refused a recent rejection; execution stops at the rejected action without sending it again
  */
 export async function execute(
   actions: readonly Action[],
@@ -94,9 +94,10 @@ async function change(action: Change, options: ExecutorOptions, versions: Versio
 }
 
 /**
- * The objects that must be as the plan saw them, but for its own patches. That goes for a worker's phase, which a late patch
- * would turn back, and for a status: there the API server ignores the UID, so only the version keeps it off a new object.
- * @returns undefined if one of them has been deleted
+ * The resourceVersions that the plan's patches take as preconditions. Besides the patches that name a version, two
+ * kinds need one. A late patch of a worker's phase would turn the phase back. And for a status, the API server ignores
+ * the UID, so only the version keeps the patch off a new object of the same name.
+ * @returns undefined if one of those objects has been deleted
  */
 function requiredVersions(actions: readonly Action[], cache: ClusterCache): Versions | undefined {
   const versions: Versions = new Map();
@@ -114,7 +115,10 @@ function requiredVersions(actions: readonly Action[], cache: ClusterCache): Vers
   return versions;
 }
 
-/** Names are deterministic, so an existing object is either ours from an earlier pass or foreign, and may not be cached. */
+/**
+ * Creates an object. Names are deterministic, so it may already exist without being cached. That counts as success if
+ * it has the expected owners, as after an earlier pass, and as a rejection otherwise.
+ */
 async function create(object: KubeObject, { client, cache }: ExecutorOptions): Promise<Rejection | undefined> {
   const placed = object.kind === "Pod" ? await avoidCordonedNode(object as Pod, client, cache) : object;
   try {

@@ -1,6 +1,6 @@
 /**
- * Keeps the objects of the installation in step with the keys: the CA bundle of the webhook, the APIService and a Gateway, and
- * the upload proxy's Secret. It also registers the populator kinds where their CRD exists.
+ * Keeps the objects of the installation in step with the keys: the CA bundle of the webhook, the APIService and a
+ * Gateway, and the upload proxy's Secret. It also registers the populator kinds where their CRD exists.
  */
 import { TLS_PROFILE_FILE } from "../../importer/contract/tls-profile.ts";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
@@ -84,7 +84,10 @@ export async function readInstalledParts(client: ApiClient, namespace: string): 
   };
 }
 
-/** Without these, volume-data-source-validator warns about every PVC that we populate. */
+/**
+ * Creates a VolumePopulator object for each of our source kinds. Without them, volume-data-source-validator warns about
+ * every PVC that we populate.
+ */
 export async function registerPopulators(client: ApiClient): Promise<void> {
   const { apiVersion, kind } = VOLUME_POPULATOR;
   for (const [operation, sourceKind] of Object.entries(POPULATOR_KINDS)) {
@@ -103,7 +106,7 @@ export async function registerPopulators(client: ApiClient): Promise<void> {
   }
 }
 
-/** Only OpenShift has Routes, and the roles of earlier releases allow fewer reads. */
+/** Ignores 404 and 403: only OpenShift has Routes, and the RBAC roles of earlier releases allow fewer reads. */
 function ignoreUnavailable(error: unknown): undefined {
   if (error instanceof ApiError && (error.isNotFound || error.status === 403)) return undefined;
   throw error;

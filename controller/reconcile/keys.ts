@@ -1,6 +1,6 @@
 /**
- * The keys of the work queue, and which of them a changed object affects. A key is a name, not an event: each pass reads the
- * whole state again.
+ * The keys of the work queue, and which of them a changed object affects. A key is a name, not an event: each pass
+ * reads the whole state again.
  */
 import type { DataVolume } from "../api/cdi.ts";
 import { cloneTargetUid } from "../api/clone-objects.ts";
@@ -123,7 +123,7 @@ function keysFor(kind: CachedKind, object: KubeObject, cache: ClusterCache): rea
   }
 }
 
-/** A clone's temporary object belongs to its target, even one that is gone. */
+/** Maps a clone's temporary object to the key of its target PVC, even if that PVC has been deleted. */
 function cloneObjectKeys(object: KubeObject, cache: ClusterCache): readonly string[] {
   const uid = cloneTargetUid(object);
   if (uid === undefined) return [];
@@ -138,7 +138,7 @@ function cronImportKeys({ metadata: { namespace, labels } }: KubeObject): readon
   return cron === undefined ? [] : [cronKey(namespace, cron)];
 }
 
-/** Whatever waits for a PVC or snapshot, or reads it: clones, DataSources, DataImportCrons. */
+/** The keys of the clones, DataSources and DataImportCrons that wait for a PVC or snapshot, or read it. */
 function dependantKeys(
   kind: CloneSource["kind"],
   namespace: string | undefined,
@@ -159,7 +159,10 @@ function dataSourceKeys(dataSource: KubeObject, cache: ClusterCache): readonly s
   return chain.flatMap((one) => [...keysOf("datasource", [one]), ...consumerKeys(keyOf(one), cache)]);
 }
 
-/** @param key of a source, or `<namespace>/<name>` of a DataSource */
+/**
+ * The keys of the clones and crons that use a source.
+ * @param key the source's key, or the `<namespace>/<name>` of a DataSource
+ */
 function consumerKeys(key: string, cache: ClusterCache): readonly string[] {
   return [
     ...keysOf("import", cache.dataVolumes.by("cloneSource", key)),
@@ -167,12 +170,15 @@ function consumerKeys(key: string, cache: ClusterCache): readonly string[] {
   ];
 }
 
-/** Readers are left out: each sender would otherwise requeue every other clone of its source. */
+/**
+ * The keys that depend on the PVCs that a pod writes. PVCs that it only reads are left out, or each sender would
+ * requeue every other clone of its source.
+ */
 function writerKeys(pod: Pod, cache: ClusterCache): readonly string[] {
   return writtenClaims(pod).flatMap((name) => dependantKeys("pvc", pod.metadata.namespace, name, cache));
 }
 
-/** A prime belongs to its target, scratch space to its worker's claim, any other claim to its own name. */
+/** Maps a prime to its target's key, a scratch PVC to the key of its worker's PVC, and any other PVC to its own key. */
 function claimKeys(claim: Claim, cache: ClusterCache): readonly string[] {
   const { namespace, name } = claim.metadata;
   const owner = controllerOf(claim);
@@ -188,7 +194,7 @@ function claimKeys(claim: Claim, cache: ClusterCache): readonly string[] {
   return [importKey(namespace, name), ...primeNameKeys(name, cache)];
 }
 
-/** @param counts selects the PVCs to follow; one that the pod owns would lead back to the pod */
+/** @param counts selects the PVCs to follow; following a PVC that the pod owns would recurse back to the pod */
 function podKeys(pod: Pod, cache: ClusterCache, counts: (claim: Claim) => boolean = () => true): readonly string[] {
   const { namespace } = pod.metadata;
   const owner = controllerOf(pod);
@@ -236,14 +242,20 @@ function claimNameKeys(namespace: string | undefined, name: string, cache: Clust
   return claim === undefined ? [importKey(namespace, name), ...primeNameKeys(name, cache)] : claimKeys(claim, cache);
 }
 
-/** A prime that is gone, or one that somebody else made under its name. */
+/**
+ * If `name` is a prime's name, returns the key of the target whose UID it contains. The name is the only link to the
+ * target when the prime is deleted, or when somebody else has created a PVC of that name.
+ */
 function primeNameKeys(name: string, cache: ClusterCache): readonly string[] {
   if (!name.startsWith(PRIME_PREFIX)) return [];
   const targets = cache.claims.by("uid", name.slice(PRIME_PREFIX.length));
   return keysOf("import", targets);
 }
 
-/** Any pod of ours may be failing for a setting that has just been corrected. */
+/**
+ * The keys to requeue when the settings change. They include those of all our pods, since any of them may be failing
+ * because of a setting that has just been corrected.
+ */
 function settingsKeys(cache: ClusterCache): readonly string[] {
   const pods = [...cache.pods.all()].filter(hasPodRole);
   return [CONFIG_KEY, ...unfinishedKeys(cache), ...pods.flatMap((pod) => podKeys(pod, cache))];

@@ -7,10 +7,13 @@ import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import { evictOldest } from "../kube/evict.ts";
 
-/** Kubernetes waits 40 s before it removes the pods of a deleted Node, so the plan after that asks again. */
+/**
+ * How long a Node that responded is not queried again. Kubernetes waits 40 s before it removes the pods of a deleted
+ * Node, so the entry has expired by the time that their removal triggers a plan.
+ */
 const CACHE_MS = 30_000;
 
-/** The name comes from an annotation. */
+/** A Node's name may come from an annotation, which tenants can write, so it is validated before use. */
 export const NODE_NAME = /^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/;
 
 type Loss = "deleted" | "silent";

@@ -32,7 +32,8 @@ export function observeCron(
         grant: grants.get(dataVolume?.metadata.uid),
       };
       const observed = observe(cache, { namespace, name, now: rest.now, uncached, facts: rest.cluster });
-      // A grant that has appeared since the others were verified is presumed good until the next pass.
+      // A grant that appeared after `grants` was verified is assumed valid until the next pass, so its DataVolume
+      // counts as a clone.
       const isUnverified =
         annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant] !== undefined && !grants.has(dataVolume?.metadata.uid);
       return isUnverified || isSameSource(neededSource(observed), source) ? (dataVolume ?? observed.target ?? []) : [];
@@ -51,7 +52,10 @@ function labelledFor(cache: ClusterCache, { metadata }: DataImportCron): Observe
   return [...cache.dataVolumes.by("cron", key), ...cache.claims.by("cron", key), ...cache.snapshots.by("cron", key)];
 }
 
-/** A DataVolume that has no PVC yet names only a DataSource, while its grant may name an earlier import. */
+/**
+ * The DataVolumes and PVCs that may be cloning one of `sources`. They include all clones of the cron's DataSource: a
+ * DataVolume without a PVC names only the DataSource, but its grant may be for an earlier import.
+ */
 function possibleClones(
   cache: ClusterCache,
   cron: DataImportCron,

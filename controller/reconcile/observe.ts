@@ -1,5 +1,6 @@
 /**
- * Builds a planner's input from the cache alone. Without API calls it is cheap, and concurrent plans see the same state.
+ * Builds a planner's input from the cache alone. Without API calls it is cheap, and concurrent plans see the same
+ * state.
  */
 import type { DataVolume } from "../api/cdi.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
@@ -71,14 +72,20 @@ function sourceOf(
   return cache.get(POPULATOR_KINDS[operation], namespace, name);
 }
 
-/** Pods first, since they keep PVCs from being deleted. CDI's objects are found by the target's UID only. */
+/**
+ * A clone's temporary objects. Pods come first, since they keep PVCs from being deleted. Objects that CDI created are
+ * found only by the target's UID.
+ */
 function cloneObjectsOf(targetKey: string, target: Claim | undefined, cache: ClusterCache): readonly KubeObject[] {
   const keys = [targetKey, target?.metadata.uid ?? ""];
   const stores = [cache.pods, cache.claims, cache.snapshots];
   return [...new Set(stores.flatMap((store) => keys.flatMap((key): KubeObject[] => store.by("cloneTarget", key))))];
 }
 
-/** Found by its derived name, not by the pod name annotation, which users can write. It may belong to another PVC. */
+/**
+ * Finds a PVC's worker by the name derived from the PVC, not by the pod name annotation, which users can write. The pod
+ * of that name may belong to another PVC.
+ */
 function workerOf(claim: Claim, cache: ClusterCache): Pod | undefined {
   return cache.pods.get(claim.metadata.namespace, workerNameOf(claim));
 }
@@ -93,7 +100,7 @@ function orphansOf(
   const own = target === undefined ? [] : [target, ...primes.filter((prime) => isControlledBy(prime, target))];
   return [...new Set([...own, ...primes.filter(isTerminating)])].flatMap((claim) => {
     const writers = cache.pods.by("owner", claim.metadata.uid ?? "").filter((pod) => pod !== worker && isWriter(pod));
-    // One that has ended may be retained for its log.
+    // A pod that has ended may be retained for its log, so it counts as an orphan only if its PVC is being deleted.
     return writers.filter(
       (pod) => pod.metadata.namespace === claim.metadata.namespace && (isTerminating(claim) || !hasEnded(pod)),
     );
@@ -113,7 +120,7 @@ function usersOf(claim: Claim, worker: Pod | undefined, cache: ClusterCache): re
   return cache.podsUsing(claim).filter((pod) => pod.metadata.uid !== worker?.metadata.uid);
 }
 
-/** Evaluated lazily, since most plans read only two or three of them. */
+/** The facts are getters, since most plans read only two or three of them. */
 export function clusterFacts(
   cache: ClusterCache,
   settings: ControllerSettings,
@@ -141,7 +148,7 @@ export function clusterFacts(
       return cache.configs.get(undefined, CONFIG_NAME);
     },
     get cdi() {
-      // Of several that are not terminating, the oldest.
+      // If there are several CDI objects, the oldest one that is neither terminating nor our placeholder applies.
       const active = [...cache.cdis.all()].filter((cdi) => !isTerminating(cdi) && !isPlaceholder(cdi));
       return active.sort((a, b) => compare(a.metadata.creationTimestamp, b.metadata.creationTimestamp))[0];
     },

@@ -1,5 +1,6 @@
 /**
- * Supplies the annotations that the cache omits (kube/trim.ts) to a plan that creates a PVC or pod, which may inherit them.
+ * Supplies the annotations that the cache omits (kube/trim.ts) to a plan that creates a PVC or pod, which may inherit
+ * them.
  */
 import type { Action } from "../api/action.ts";
 import { kindOf } from "../api/kinds.ts";
@@ -11,7 +12,7 @@ import { isNamedAnnotation } from "../kube/trim.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
 import { planDataVolume } from "../plan/data-volume/plan-data-volume.ts";
 
-/** By the UID of their object. */
+/** The omitted annotations, keyed by the UID of their object. */
 export type OmittedAnnotations = ReadonlyMap<string | undefined, StringMap>;
 
 const RETRY_MS = 2000;
@@ -28,7 +29,8 @@ export async function readOmitted(
     const { name, namespace } = object.metadata;
     try {
       const whole = await client.find(kindOf(object), name, namespace);
-      // Known annotations hold state, which must match the cached version.
+      // Only unknown annotations are taken. The known ones hold state, and must come from the same version as the rest
+      // of the cached object.
       const others = filterKeys(annotationsOf(whole), (key) => !isNamedAnnotation(key));
       omitted.set(whole?.metadata.uid, others);
     } catch (error) {
@@ -38,7 +40,10 @@ export async function readOmitted(
   return omitted;
 }
 
-/** While annotations are still missing, the plan ends before the first object that would lack them. */
+/**
+ * Plans with the omitted annotations restored. If some are still missing, the plan stops before it creates a PVC or pod
+ * that would lack them, and requeues.
+ */
 export function planWithOmitted(observed: ObservedDataVolume, omitted: OmittedAnnotations): readonly Action[] {
   const complete = <T extends KubeObject>(object: T | undefined): T | undefined => {
     const others = object && omitted.get(object.metadata.uid);

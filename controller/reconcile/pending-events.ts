@@ -1,7 +1,7 @@
 /**
- * Finds why a PVC or pod is Pending, from the events of the provisioner, scheduler or kubelet. A cluster has too many events to
- * watch, and listing one object's makes the API server scan its namespace. So they are listed only after some seconds of Pending,
- * with backoff and a rate limit.
+ * Finds why a PVC or pod is Pending, from the events of the provisioner, scheduler or kubelet. A cluster has too many
+ * events to watch, and listing the events of one object makes the API server scan its namespace. So they are listed
+ * only after some seconds of Pending, with backoff and a rate limit.
  */
 import { defined } from "../api/defined.ts";
 import { truncate } from "../api/truncate.ts";
@@ -16,7 +16,7 @@ export interface PendingEventsOptions {
   readonly client: Pick<ApiClient, "list">;
   readonly log: Log;
   readonly now: () => number;
-  /** See ClusterFacts. */
+  /** Whether the work queue is so deep that events are listed later and less often. */
   readonly isQueueDeep: () => boolean;
 }
 
@@ -49,12 +49,12 @@ const BACKOFF = { minMs: 5_000, maxMs: 300_000 };
 const MAX_REASON = 128;
 const MAX_MESSAGE = 1024;
 
-/** Events copied from one prime. */
+/** The most events that are copied from one prime. */
 const MAX_COPIES = 16;
 
 /**
- * The rate limit of event lists: a burst, then one per interval, which grows with their latency. In a namespace with thousands of
- * events one list costs the API server 80 ms.
+ * The rate limit of event lists: a burst of BURST lists, then one list per interval. The interval grows with the lists'
+ * latency. In a namespace with thousands of events one list costs the API server 80 ms.
  */
 const BURST = 10;
 const MIN_INTERVAL_MS = 200;
@@ -89,13 +89,16 @@ export class PendingEvents {
     return isPending(object) ? this.#listed.get(object.metadata.uid ?? "")?.newestWarning : undefined;
   }
 
-  /** For a plan, which cannot wait: see `refreshAsked`. */
+  /** Returns the cached warning, since a plan cannot wait for an API call, and marks the object for `refreshAsked`. */
   ask(object: Claim | Pod): EventSummary | undefined {
     this.#asked.add(object);
     return this.newestWarning(object);
   }
 
-  /** Call right after a plan. @returns the milliseconds until the plan should be repeated; undefined: never */
+  /**
+   * Refreshes the events of the objects that a plan asked about. Call it right after the plan.
+   * @returns the milliseconds until the plan should be repeated, or undefined if it need not be
+   */
   async refreshAsked(): Promise<number | undefined> {
     const asked = [...this.#asked];
     this.#asked.clear();
@@ -108,7 +111,7 @@ export class PendingEvents {
     return dueInMs === Infinity ? undefined : dueInMs;
   }
 
-  /** Lists the events if that is due. @returns the milliseconds until the next list; undefined: never */
+  /** Lists the events if that is due. @returns the milliseconds until the next list; undefined if there will be none */
   async refresh(object: Claim | Pod): Promise<number | undefined> {
     const { uid, creationTimestamp, deletionTimestamp } = object.metadata;
     if (uid === undefined) return undefined;
@@ -130,8 +133,8 @@ export class PendingEvents {
   }
 
   /**
-   * The events of a prime that no earlier call returned. Once it is bound they are listed a last time, unless the work queue is
-   * deep.
+   * The events of a prime that no earlier call returned. Once the prime is bound, its events are listed one last time,
+   * unless the work queue is deep.
    */
   async takeNew(prime: Claim): Promise<readonly EventSummary[]> {
     const { uid = "" } = prime.metadata;

@@ -1,5 +1,6 @@
 /**
- * What planners need to know about permissions in other namespaces, which takes signatures and calls to find out.
+ * Finds out for planners what is permitted across namespaces. That takes signature checks and API calls, which planners
+ * cannot make themselves.
  */
 import type { DataVolume } from "../api/cdi.ts";
 import type { CloneSource, Blocker, CloneGrant } from "../api/clone-source.ts";
@@ -18,7 +19,10 @@ export interface PermissionsOptions {
   readonly now: () => number;
 }
 
-/** A grant that was used for another target counts only while the permission behind it is still held. */
+/**
+ * The DataVolume's verified grant. If it was already used for another target PVC, it covers the current one only if its
+ * user still has the permission.
+ */
 export async function grantOf(
   dataVolume: DataVolume,
   target: Claim | undefined,
@@ -34,7 +38,10 @@ export async function grantOf(
   return (await mayClone(client, user, grant)) ? grant : { ...grant, usedFor, holder: user.username };
 }
 
-/** Whether a DataSource or DataImportCron may show the state of its source, which would otherwise reveal what exists. */
+/**
+ * Whether a DataSource or DataImportCron may show the state of its source. Without this check, the status would reveal
+ * which objects exist in other namespaces.
+ */
 export async function mayObserve(
   { metadata }: KubeObject,
   account: string | undefined,

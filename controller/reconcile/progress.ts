@@ -1,6 +1,6 @@
 /**
- * Scrapes the progress of running workers (`45.31%`) from their metrics endpoints. The endpoint and its self-signed certificate
- * are untrusted, so size and time are limited and only one number is read.
+ * Scrapes the progress of running workers (`45.31%`) from their metrics endpoints. The endpoint and its self-signed
+ * certificate are untrusted, so size and time are limited and only one number is read.
  */
 import https from "node:https";
 import net from "node:net";
@@ -33,7 +33,10 @@ export function metricsEndpointOf(pod: Pod | undefined): MetricsEndpoint | undef
   return { host, port, ownerUid };
 }
 
-/** @returns undefined without a usable value. 100 is not shown, since the worker reaches it before its last steps. */
+/**
+ * Reads the progress from a metrics page. Returns undefined if there is no usable value, and also for 100 %, which the
+ * worker reaches before its last steps.
+ */
 export function progressIn(page: string, ownerUid: string): string | undefined {
   const start = `${PROGRESS_METRIC.name}{${PROGRESS_METRIC.label}="${ownerUid}"} `;
   const line = page.split("\n").find((one) => one.startsWith(start));
@@ -71,8 +74,8 @@ export interface ProgressOptions {
 const CONCURRENT_SCRAPES = 16;
 
 /**
- * Each new value costs two writes, to the PVC and the DataVolume, so scrapes back off: none for an instant import, four in the
- * first minute, then two per minute.
+ * Each new value costs two writes, to the PVC and the DataVolume, so scrapes back off: none for an instant import, four
+ * in the first minute, then two per minute.
  */
 const BACKOFF = { minMs: 2_000, maxMs: 30_000 };
 

@@ -1,6 +1,6 @@
 /**
- * Reads the import proxy's CA certificates from the ConfigMap that CDIConfig names, in the controller's namespace. It is fetched
- * on demand and refreshed periodically, since a watch would need permission for all ConfigMaps there.
+ * Reads the import proxy's CA certificates from the ConfigMap that CDIConfig names, in the controller's namespace. It
+ * is fetched on demand and refreshed periodically, since a watch would need permission for all ConfigMaps there.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { CdiConfig } from "../api/cdi.ts";
@@ -21,7 +21,7 @@ export interface ProxyCertificatesOptions {
 }
 
 const CACHE_MS = 60_000;
-/** Shorter, because a missing ConfigMap blocks imports. */
+/** A missing ConfigMap is looked up again sooner, because it blocks imports. */
 const MISSING_CACHE_MS = 5_000;
 
 export class ProxyCertificates {
@@ -35,12 +35,15 @@ export class ProxyCertificates {
     this.#options = options;
   }
 
-  /** The last result, with a stable identity while its content is unchanged; undefined if CDIConfig names none. */
+  /**
+   * The last result. It is the same object for as long as its content is unchanged, and undefined if CDIConfig names no
+   * ConfigMap.
+   */
   get found(): FoundCertificates | undefined {
     return this.#found;
   }
 
-  /** Milliseconds until the next refresh; undefined if CDIConfig names none. */
+  /** Milliseconds until the next refresh; undefined if CDIConfig names no ConfigMap. */
   get dueInMs(): number | undefined {
     return this.#name === "" ? undefined : Math.max(0, this.#dueAt - this.#options.now());
   }
@@ -62,7 +65,7 @@ export class ProxyCertificates {
   async #fetch(name: string): Promise<void> {
     const { now, namespace } = this.#options;
     const found = await this.#find(name);
-    // CDIConfig may name another one by now.
+    // CDIConfig may have been changed to name another ConfigMap during the request.
     if (name !== this.#name) return;
     const isMissing = "missing" in found;
     // Keep the previous certificates if the API server does not answer.

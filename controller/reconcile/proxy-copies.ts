@@ -1,6 +1,7 @@
 /**
- * Tracks the copies of the proxy's certificates of unfinished imports (plan/data-volume/worker/proxy-config-map.ts).
- * ConfigMaps are not watched, so a copy is fetched for each version of the certificates until it matches.
+ * Tracks the copies of the proxy's CA ConfigMap that unfinished imports use
+ * (plan/data-volume/worker/proxy-config-map.ts). ConfigMaps are not watched, so after each change of the certificates,
+ * this fetches a copy on every pass until it matches them.
  */
 import { CONFIG_MAP } from "../api/kinds.ts";
 import type { Claim, ConfigMap } from "../api/kube.ts";
@@ -18,7 +19,7 @@ export interface ProxyCopiesOptions {
 
 export class ProxyCopies {
   readonly #options: ProxyCopiesOptions;
-  /** By the UID of the claim: what its copy was seen to hold. */
+  /** The certificates that each PVC's copy was last seen to hold, by the PVC's UID. */
   readonly #seen = new Map<string, FoundCertificates>();
 
   constructor(options: ProxyCopiesOptions) {
@@ -26,7 +27,7 @@ export class ProxyCopies {
   }
 
   /**
-   * @param certificates has a stable identity while its content is unchanged
+   * @param certificates must be the same object for as long as its content is unchanged
    * @returns undefined if the copy need not be fetched
    */
   async fetch(claim: Claim, certificates: FoundCertificates | undefined): Promise<ObservedDataVolume["proxyCopy"]> {

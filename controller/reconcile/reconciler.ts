@@ -1,6 +1,6 @@
 /**
- * Reconciles one unit: observe, plan, execute. An import's state is in the cluster; between passes this keeps only recent
- * rejections and the events of pending objects, to avoid repeating calls.
+ * Reconciles one key of the work queue: observe, plan, execute. An import's state is in the cluster; between passes the
+ * reconciler keeps only recent rejections and the events of pending objects, to avoid repeating calls.
  */
 import type { Action } from "../api/action.ts";
 import type { NamespacedName } from "../api/cdi.ts";
@@ -63,7 +63,7 @@ export interface ReconcilerOptions {
   readonly installation: () => Installation | undefined;
   readonly health?: () => InstallationHealth | undefined;
   readonly progressOf: (key: string) => string | undefined;
-  /** See ClusterFacts. */
+  /** Whether the work queue is so deep that short-lived states are not written. */
   readonly isQueueDeep: () => boolean;
 }
 
@@ -76,7 +76,10 @@ interface RecentRejection {
 
 /** A quota or permission that was fixed is noticed within `maxMs`. */
 const BACKOFF = { minMs: 1_000, maxMs: 30_000 };
-/** A backoff outlasts passes that succeed: a copy creates its sender again before each try of its receiver. */
+/**
+ * How long a key's backoff is remembered. A successful pass does not reset it, because a clone whose receiver is
+ * rejected successfully recreates its sender before each retry.
+ */
 const REMEMBERED_MS = 300_000;
 
 export class Reconciler {
@@ -111,7 +114,7 @@ export class Reconciler {
     this.#copies.forget(uid);
   }
 
-  /** @throws Error only for a bug of a plan */
+  /** @throws Error only if a planner has a bug */
   async work(key: string): Promise<WorkResult> {
     const parsed = parseKey(key);
     const recent = this.#rejections.get(key);
@@ -173,7 +176,7 @@ export class Reconciler {
       grants.set(uid, await grantOf(dataVolume, cache.claims.get(namespace, name), this.#options));
     }
     const rest = { now: new Date(now()), rejected, cluster: this.#facts, mayObserveSource };
-    // A change of the cron has queued another pass.
+    // If the cron has changed meanwhile, nothing is planned: that change has already queued another pass.
     const isSame = (): boolean => cache.crons.get(namespace, name) === cron;
     return { plan: () => (isSame() ? planCron(observeCron(cache, cron, rest, grants)) : []) };
   }
@@ -193,7 +196,7 @@ export class Reconciler {
     const verified = dataVolume && (await grantOf(dataVolume, target, this.#options));
     const omitted = await readOmitted(observeWith({ grant: verified }), this.#options);
     const plan = (known: Partial<UncachedFacts>) => (): readonly Action[] => {
-      // The DataVolume or its grant may have been replaced while that was being verified.
+      // The DataVolume or its grant may have been replaced while the grant was being verified.
       const current = cache.dataVolumes.get(namespace, name);
       const isSame =
         current?.metadata.uid === dataVolume?.metadata.uid &&
@@ -207,7 +210,7 @@ export class Reconciler {
     // A PVC that is not ours to fill needs only the cache.
     if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) return { plan: plan({}) };
 
-    // A copy of a snapshot first waits for the PVC that this is restored to.
+    // A clone that copies from a snapshot first waits for the temporary PVC that the snapshot is restored to.
     const restored = cloneObjects.find(
       ({ metadata }) => metadata.name === cloneObjectNames(target.metadata.uid ?? "").restored,
     ) as Claim | undefined;

@@ -1,6 +1,7 @@
 /**
- * A plan that could cost a disk is made again from objects that the API server has just returned. Each kind has its own watch, so
- * the cache can show a combination that never existed, and no precondition covers more than the object that is written.
+ * A plan that could cost a disk is made again from objects that the API server has just returned. Each kind has its own
+ * watch, so the cache can show a combination that never existed, and no precondition covers more than the object that
+ * is written.
  */
 import type { Action } from "../api/action.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
@@ -20,7 +21,10 @@ interface RereadOptions {
   readonly cache: ClusterCache;
 }
 
-/** A cron's imports, and what may hold them in its namespace. */
+/**
+ * The kinds to reread for a cron: its imports, and the objects in its namespace that may keep an import from being
+ * deleted.
+ */
 const CRON_KINDS: readonly CachedKind[] = [
   "DataImportCron",
   "DataSource",
@@ -40,7 +44,7 @@ function risksClaim(action: Action, name: string): boolean {
   if (action.do === "create") {
     const { object } = action;
     if (object.kind === "Pod") return writtenClaims(object as Pod).includes(name);
-    // It is created with its owner, for a volume that exists.
+    // A PVC for an existing volume is a risk too: it is created with an owner, whose deletion would delete the disk.
     const volume = (object as Claim).spec?.volumeName ?? annotationsOf(object)[ANNOTATIONS.volumeList];
     return object.kind === "PersistentVolumeClaim" && volume !== undefined;
   }
@@ -62,7 +66,8 @@ export async function reread(parsed: ParsedKey, { client, cache }: RereadOptions
     }
     return;
   }
-  // The owner last: an orphaning delete marks it before it releases the PVC.
+  // The DataVolume is read last. An orphaning delete marks the DataVolume before it releases the PVC, so in this order
+  // a released PVC is never seen without that mark.
   for (const kind of ["PersistentVolumeClaim", "DataVolume"] as const) {
     const cached = cache.get(kind, namespace, name);
     const found = await client.find(CACHED_KINDS[kind], name, namespace);

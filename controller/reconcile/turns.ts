@@ -1,5 +1,6 @@
 /**
- * Counts the imports and clones that hold a turn under --max-imports and --max-clones, and shares free turns among namespaces.
+ * Enforces --max-imports and --max-clones. A turn is one of the slots that these limits allow. This counts the imports
+ * and clones that hold a turn, and shares the free turns among namespaces.
  */
 import type { Action } from "../api/action.ts";
 import { cloneObjectNames } from "../api/clone-objects.ts";
@@ -14,7 +15,10 @@ import { STUCK_AFTER_MS } from "../plan/data-volume/clone/turn.ts";
 import { measuringPodName } from "../plan/data-volume/size/measuring-pod.ts";
 import { workerNameOf } from "../plan/data-volume/worker/object-name.ts";
 
-/** A namespace that has not asked for this long no longer waits. Waiting imports ask every five seconds. */
+/**
+ * A namespace that has not asked for a turn for this long no longer counts as waiting. Waiting imports ask every five
+ * seconds.
+ */
 const WAITING_MS = 7000;
 
 /** By namespace: when it last asked for a turn without getting one. */
@@ -41,7 +45,7 @@ export class Turns {
     return { ...this.#share(holders, this.#waitingImports), byNode: countBy(holders, ({ spec }) => spec.nodeName) };
   }
 
-  /** A copy holds one turn for both its pods. The turn counts for the target's namespace, wherever they run. */
+  /** A clone's sender and receiver share one turn. It counts for the target's namespace, wherever the pods run. */
   get copies(): CopyCounts {
     // A sender runs until it is removed, so it holds the turn only while its receiver may still be starting.
     const pods = this.#indexed("copy").filter(
@@ -63,7 +67,10 @@ export class Turns {
     );
   }
 
-  /** Holds turns for the pods that a plan creates. Call it before any other plan is made. @returns the release */
+  /**
+   * Holds turns for the pods that a plan creates. Call it before any other plan is made.
+   * @returns a function that releases the turns
+   */
   reserve(actions: readonly Action[]): () => void {
     const pods = actions.flatMap((action) =>
       action.do === "create" && action.object.kind === "Pod" ? [action.object as Pod] : [],
@@ -111,7 +118,7 @@ export class Turns {
     return (status?.restartCount ?? 0) === 0 && this.#isNew(pod);
   }
 
-  /** The name that a worker of the pod's owner has. */
+  /** The name that a real worker would have, given the PVC or DataVolume that owns this pod. */
   #expectedName({ metadata: { namespace, ownerReferences: [owner] = [] } }: Pod): string | undefined {
     const [claim] = this.#cache.claims.by("uid", owner?.uid ?? "");
     if (claim !== undefined) return claim.metadata.namespace === namespace ? workerNameOf(claim) : undefined;

@@ -1,5 +1,6 @@
 /**
- * Creates the TLS Secrets of workers. The controller may not read them, so it remembers for a while which ones it has made.
+ * Creates the TLS Secrets of workers. The controller may not read them, so it remembers for a while which ones it has
+ * made.
  */
 import type { Secret } from "../api/kube.ts";
 import type { ApiClient } from "../kube/api-client.ts";
@@ -8,7 +9,7 @@ import { evictOldest } from "../kube/evict.ts";
 import { nameKey } from "../kube/store.ts";
 import type { Keyring } from "../pki/keyring.ts";
 
-/** Shorter than the planner's interval between attempts. */
+/** Shorter than the planner's retry interval, so that a retry does try to create the Secret again. */
 const REMEMBERED_MS = 25_000;
 const MAX_REMEMBERED = 2000;
 

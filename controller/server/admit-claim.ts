@@ -18,7 +18,10 @@ import { clusterFacts } from "../reconcile/observe.ts";
 import { Denied } from "./server-context.ts";
 import type { PatchOperation, ServerContext } from "./server-context.ts";
 
-/** The API server defaults volumeMode before admission, so this value has to ask for the profile's. */
+/**
+ * The volumeMode that asks for the StorageProfile's mode. Omitting the field cannot do that, because the API server
+ * fills in a default before admission.
+ */
 const FROM_PROFILE = "FromStorageProfile";
 
 /** @throws Denied */
@@ -44,7 +47,8 @@ export async function admitClaim(
     size,
   );
   if ("refused" in rendered) throw new Denied(422, `The StorageProfile cannot be applied: ${rendered.refused}`);
-  // The label is copied to restored PVCs, whose size is complete. Drivers refuse to restore into a larger one.
+  // A restored PVC inherits the applyStorageProfile label, but its size already includes the overhead. The size is
+  // kept, because drivers refuse to restore into a larger PVC.
   const isSized = size === undefined && (storageSource(claim)?.kind === "snapshot" || isRestored(claim));
   return [
     { op: "add", path: "/spec", value: isSized ? { ...rendered.spec, resources: storage.resources } : rendered.spec },

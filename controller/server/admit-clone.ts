@@ -1,8 +1,8 @@
 /**
- * Authorises clones across namespaces. The webhook sees every creation of such a DataVolume and every change that could widen its
- * grant, so the grant annotation holds only what the webhook put there.
- * The source is what the spec leads to, and the requester is the authenticated user. Labels and annotations often come from a
- * tenant's template by way of a powerful account, so they can only withhold or limit a grant.
+ * Authorises clones across namespaces. The webhook sees every creation of such a DataVolume and every change that could
+ * widen its grant, so the grant annotation holds only what the webhook put there.
+ * The source is what the spec leads to, and the requester is the authenticated user. Labels and annotations often come
+ * from a tenant's template by way of a powerful account, so they can only withhold or limit a grant.
  */
 import { randomBytes } from "node:crypto";
 import type { DataVolume, NamespacedName, DataSource } from "../api/cdi.ts";
@@ -28,13 +28,22 @@ import type { GrantState, SignedGrant } from "../pki/clone-grants.ts";
 import { Denied } from "./server-context.ts";
 import type { ServerContext, PatchOperation } from "./server-context.ts";
 
-/** KubeVirt skips its own permission check for these, and then creates the DataVolume under its own powerful account. */
+/**
+ * For a DataVolume with one of these annotations, KubeVirt skips its own permission check, and then creates it under
+ * its own powerful account.
+ */
 const UNCHECKED = [ANNOTATIONS.prePopulated, ANNOTATIONS.checkStaticVolume];
 
-/** In characters of JSON, which keeps a grant within the limit of tokens. */
+/**
+ * The longest user identity in a grant, in characters of JSON. It keeps the grant within the length limit of tokens.
+ */
 const MAX_USER_LENGTH = 1024;
 
-/** @param before undefined for a new DataVolume, which has no UID yet, whatever the request says @throws Denied */
+/**
+ * @param before the DataVolume before an update; undefined on creation, when it has no UID yet and any UID in the
+ *   request is ignored
+ * @throws Denied
+ */
 export async function admitClone(
   dataVolume: DataVolume,
   before: DataVolume | undefined,
@@ -52,7 +61,10 @@ export async function admitClone(
   return [{ op: "add", path: "/metadata/name", value: name }, ...grantPatch(dataVolume, token, decision.used)];
 }
 
-/** Whether an update needs a permission check. The matchConditions in deploy/api.yaml select these, and keepGrant's. */
+/**
+ * Whether an update needs a permission check. The matchConditions in deploy/api.yaml send the webhook these updates,
+ * and those that keepGrant handles.
+ */
 function needsReview(after: StringMap, before: StringMap): boolean {
   const { cloneGrant, cloneGrantUsed } = ANNOTATIONS;
   const [used, wasUsed] = [after[cloneGrantUsed], before[cloneGrantUsed]];
@@ -61,7 +73,10 @@ function needsReview(after: StringMap, before: StringMap): boolean {
   return UNCHECKED.some((name) => before[name] !== undefined && after[name] === undefined);
 }
 
-/** kubectl replace and Argo CD's Replace=true send the manifest, which never had the grant. An unfinished clone keeps it. */
+/**
+ * Puts back the grant of an unfinished clone if an update drops it. kubectl replace and Argo CD's Replace=true do so,
+ * because they send the manifest, which never had the grant.
+ */
 async function keepGrant(
   dataVolume: DataVolume,
   before: DataVolume,
@@ -73,7 +88,7 @@ async function keepGrant(
   return kept === undefined ? [] : grantPatch(dataVolume, annotationsOf(before)[ANNOTATIONS.cloneGrant], kept.used);
 }
 
-/** The grant to sign; undefined admits the DataVolume without one. */
+/** Returns the grant to sign, or undefined to admit the DataVolume without a grant. */
 async function decide(
   dataVolume: DataVolume,
   before: DataVolume | undefined,
@@ -109,22 +124,29 @@ async function decide(
 }
 
 function newGrant(needed: SignedGrant, dataVolume: DataVolume, requester: UserInfo): GrantState {
-  // KubeVirt acts for a VM's service account, and the controller for a cron's, whatever its own account is called.
+  // KubeVirt creates a DataVolume on behalf of a VM's service account, and the controller on behalf of a cron's. The
+  // grant then records no user, so that a later check uses the DataVolume's service account. Such a DataVolume is
+  // recognised by its owner or label, because the creator's account may have any name.
   const isDelegated = (controllerOf(dataVolume) ?? dataVolume.metadata.labels?.[LABELS.dataImportCron]) !== undefined;
   const user = isDelegated ? undefined : lastingIdentity(requester);
   return { grant: { ...needed, ...defined({ user }) } };
 }
 
-/** A restore brings back what was permitted, and no more, although the backup tool may clone anything. */
+/**
+ * The grant for a restored DataVolume. It permits no more than the backed-up grant did, although the backup tool's
+ * account may clone anything. Without a usable backed-up grant, the DataVolume's service account needs the permission.
+ */
 function restoredGrant(needed: SignedGrant, dataVolume: DataVolume, backedUp: GrantState | undefined): GrantState {
-  // Velero drops owners. With one, the grant may come from a template, and must not overrule a DataSource.
+  // Velero drops owner references. If the DataVolume has an owner, its grant may come from a template instead of a
+  // backup, and must not override what a DataSource names.
   const isKept = controllerOf(dataVolume) === undefined || directSource(dataVolume) !== undefined;
   return (isKept ? backedUp : undefined) ?? { grant: needed, used: withNoTarget() };
 }
 
 /**
- * Velero labels what it creates or overwrites. A tenant can set the coming restore's label in advance, so any update of a labelled
- * DataVolume by another namespace's service account counts too, unless it asks for a renewal.
+ * Whether the request is part of a restore. Velero labels what it creates or overwrites, so a new restore name in the
+ * label shows one. But a tenant can set that name in advance. So any update of a labelled DataVolume by another
+ * namespace's service account counts as a restore too, unless it asks to renew the grant.
  */
 function isRestore(dataVolume: DataVolume, before: DataVolume | undefined, user: UserInfo): boolean {
   if (!isRestored(dataVolume)) return false;
@@ -146,13 +168,17 @@ async function neededGrant(dataVolume: DataVolume, { client }: ServerContext): P
       : undefined;
   const dataSource = await find(reference);
   const source = dataSource && resolveDataSource(dataSource, await find(referencedDataSource(dataSource)));
-  // A DataSource that a DataImportCron has yet to fill: the user needs permission for all of its namespace.
+  // If the DataSource names no source yet, as before a cron's first import, the user needs permission for the
+  // DataSource's whole namespace.
   return source === undefined || "reason" in source
     ? { namespace: reference.namespace }
     : { namespace: source.namespace, source };
 }
 
-/** The user without an identity provider's groups, since nothing tells us when the user leaves them. */
+/**
+ * The identity to record in a grant, or undefined if it is too long. Groups from an identity provider are left out,
+ * since nothing tells us when the user leaves them.
+ */
 function lastingIdentity({ username, groups = [] }: UserInfo): UserInfo | undefined {
   const user = { username, groups: groups.filter((group) => group.startsWith("system:")) };
   return JSON.stringify(user).length > MAX_USER_LENGTH ? undefined : user;
@@ -173,7 +199,10 @@ function grantPatch(
   return needsMap ? [{ op: "add", path: "/metadata/annotations", value: {} }, ...operations] : operations;
 }
 
-/** The API server would generate the name only after the grant is signed. */
+/**
+ * Generates a name from generateName. The grant must contain the name, and the API server would generate it only after
+ * admission.
+ */
 function generatedName({ metadata }: DataVolume): string {
   const { generateName = "" } = metadata as { readonly generateName?: string };
   if (generateName === "") throw new Denied(422, "metadata.name or metadata.generateName is required");

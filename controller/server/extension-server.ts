@@ -25,11 +25,14 @@ const WEBHOOK_PATH = "/admit";
 /** An AdmissionReview holds two objects of at most 3 MiB each. */
 const MAX_BODY_BYTES = 7 * 1024 * 1024;
 
-/** Any pod can reach this port. Ordinary requests are smaller than this; larger ones share a budget. */
+/**
+ * Ordinary requests are smaller than this. Larger ones share the memory budget LARGE_BODIES_BYTES, because any pod can
+ * reach this port.
+ */
 const SMALL_BODY_BYTES = 64 * 1024;
 const LARGE_BODIES_BYTES = 4 * MAX_BODY_BYTES;
 
-/** Go's limit. The API server sends one header for each of a user's groups. */
+/** The header limit of Go's HTTP server. The API server sends one header for each of a user's groups. */
 const FRONT_PROXY_HEADER_BYTES = 1024 * 1024;
 
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -54,7 +57,8 @@ export class ExtensionServer {
       requestCert: true,
       // Webhook calls come without a client certificate.
       rejectUnauthorized: false,
-      // setSecureContext drops allowPartialTrustChain, but a context chosen by name keeps it. The API server always sends one.
+      // setSecureContext drops allowPartialTrustChain, but a context from SNICallback keeps it. The API server always
+      // sends a server name.
       SNICallback: (_, use) => use(null, this.#secureContext),
     };
     this.#server = https.createServer(
@@ -66,9 +70,10 @@ export class ExtensionServer {
       },
     );
     limitConnections(this.#server, MAX_CONNECTIONS);
-    // Further headers would be dropped silently.
+    // Lifts the limit on the number of headers, beyond which Node.js drops them silently.
     this.#server.maxHeadersCount = 0;
-    // Node.js reads the limit when it sets up a connection. Large headers on every connection would exhaust the pod's memory.
+    // Only a client with a trusted certificate may send large headers, since they could exhaust the pod's memory.
+    // Node.js reads maxHeaderSize when it sets up a connection, so it is set just before that.
     this.#server.prependListener("secureConnection", ({ authorized }) => {
       Object.assign(this.#server, {
         maxHeaderSize: authorized ? FRONT_PROXY_HEADER_BYTES : SERVER_LIMITS.maxHeaderSize,
@@ -81,7 +86,10 @@ export class ExtensionServer {
     return await listen(this.#server, port);
   }
 
-  /** Renews the certificate when it is due, and follows the API server's CA and the TLS profile. @throws ApiError */
+  /**
+   * Renews the certificate when it is due, and picks up changes of the API server's CA and the TLS profile.
+   * @throws ApiError
+   */
   async refresh(): Promise<void> {
     const { keyring, client, namespace } = this.#options;
     const certificate = await keyring.servingCertificate(this.#certificate, serviceNames(API_SERVICE_NAME, namespace));

@@ -1,5 +1,6 @@
 /**
- * What the webhook and the token API work with. Every replica serves them, so they use no cache.
+ * What the webhook and the token API work with. They do not use the cache, because every replica serves them and only
+ * the leader has one.
  */
 import type { ApiClient } from "../kube/api-client.ts";
 import type { Keyring } from "../pki/keyring.ts";

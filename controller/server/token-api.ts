@@ -52,7 +52,10 @@ export const DISCOVERY: ReadonlyMap<string, object> = new Map([
 /** How the API server identifies itself and the user, from the ConfigMap extension-apiserver-authentication. */
 export interface FrontProxy {
   readonly ca: string;
-  /** Empty: any certificate of that CA. */
+  /**
+   * The common names that the API server's client certificate may have. If empty, any certificate from `ca` is
+   * accepted.
+   */
   readonly allowedNames: readonly string[];
   readonly userHeaders: readonly string[];
   readonly groupHeaders: readonly string[];

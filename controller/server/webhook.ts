@@ -20,7 +20,7 @@ interface AdmissionRequest {
   readonly oldObject?: unknown;
 }
 
-/** @param body an AdmissionReview @throws Denied if it is none */
+/** Answers an AdmissionReview. @throws Denied if the body is not an AdmissionReview */
 export async function review(body: unknown, context: ServerContext): Promise<object> {
   const request = isMap(body) ? body["request"] : undefined;
   const object = isMap(request) ? request["object"] : undefined;

@@ -55,12 +55,15 @@ export class ProxyCredentials {
     return this.#own.context;
   }
 
-  /** A context that is chosen by name replaces only the certificate in these. */
+  /**
+   * The server's default TLS options. A context from SNICallback replaces only the certificate, so the TLS profile
+   * still applies.
+   */
   get serverOptions(): tls.SecureContextOptions {
     return { ...this.serving().pem, ...this.#own.profile };
   }
 
-  /** The administrator's certificate, except for a name that only ours covers. */
+  /** Returns the administrator's certificate if there is one, unless only the proxy's own certificate covers `name`. */
   serving(name?: string): KeyPair {
     const covers = ({ certificate }: KeyPair): boolean =>
       name !== undefined && certificate.checkHost(name) !== undefined;

@@ -24,7 +24,7 @@ export interface Destination {
   readonly claim: KubeObject;
 }
 
-/** CDI's proxy waits as long for a worker. */
+/** How often the PVC is polled for a ready worker. The total wait equals that of CDI's proxy. */
 const READY_POLLS = 10;
 const READY_POLL_MS = 1000;
 
@@ -56,7 +56,8 @@ export async function findDestination(
     }
     const { annotations = {} } = claim.metadata;
     if (annotations[ANNOTATIONS.podPhase] === "Succeeded") throw new HttpError(409, "the upload is already complete");
-    // Tenants can write the address. The worker's certificate is what proves it right.
+    // Tenants can write this address, so it is not trusted: the connection succeeds only if the worker there has the
+    // certificate for this PVC.
     const host = annotations[ANNOTATIONS.uploadAddress] ?? "";
     if (annotations[ANNOTATIONS.podReady] === "true" && isIP(host) !== 0 && !host.includes("%")) {
       const contentType = annotations[ANNOTATIONS.contentType] ?? "";

@@ -1,5 +1,6 @@
 /**
- * Passes one request to a worker over mutual TLS. A tenant can impersonate its own worker, so the response is untrusted.
+ * Passes one request to a worker over mutual TLS. A tenant can impersonate its own worker, so the response is
+ * untrusted.
  */
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from "node:http";
 import https from "node:https";
@@ -22,7 +23,7 @@ export interface WorkerResponse {
 
 const TUS_HEADERS = ["tus-resumable", "upload-offset", "upload-length", "upload-defer-length"];
 
-/** All others are dropped, the token among them. */
+/** The request headers that are forwarded to the worker. All others are dropped, including the token. */
 export const REQUEST_HEADERS = [
   ...TUS_HEADERS,
   ...UPLOAD_OPTIONS.map((name) => `x-decant-${name}`),
@@ -35,19 +36,20 @@ export const REQUEST_HEADERS = [
 
 export const RESPONSE_HEADERS = [...TUS_HEADERS, "tus-version", "tus-extension", "location", ERROR_CODE_HEADER];
 
-/** Numbers, lists, codes, and a relative location without dot segments. */
+/** The header values that a worker may return: numbers, lists, codes, and a relative location without dot segments. */
 const RESPONSE_VALUE = /^(?:tus\/)?\w[\w.,-]{0,127}$|^-[\w-]{0,63}$/;
 const MAX_RESPONSE_LENGTH = 16 * 1024;
 const CONNECT_TIMEOUT_MS = 10_000;
 
-/** The worker times silent clients out sooner. This allows for a slow volume's last flush. */
+/** This is long to allow for a slow volume's last flush. The worker itself disconnects a silent client sooner. */
 const IDLE_TIMEOUT_MS = 3_600_000;
 const KEEP_ALIVE_MS = 30_000;
 
 /** @throws HttpError, the same for every failure so that the proxy is useless as a port scanner */
 export async function forward(request: IncomingMessage, to: Upstream, signal: AbortSignal): Promise<WorkerResponse> {
   const { host, port, path, secureContext, identity: servername } = to;
-  // Without keep-alive, Node.js would close at an early response's end before it is read.
+  // Without keep-alive, Node.js would close the connection at the end of an early response, before that response has
+  // been read.
   const headers = { ...pick(request.headers, REQUEST_HEADERS), connection: "keep-alive" };
   const options = { host, port, path, secureContext, servername, headers, signal, method: request.method };
   const upstream = https.request({ ...options, agent: false, timeout: CONNECT_TIMEOUT_MS });
@@ -59,7 +61,8 @@ export async function forward(request: IncomingMessage, to: Upstream, signal: Ab
       upstream.once("socket", (socket) => {
         socket.once("secureConnect", () => {
           socket.setTimeout(IDLE_TIMEOUT_MS).setKeepAlive(true, KEEP_ALIVE_MS);
-          // A cut request never ends the upstream one, so the worker cannot take it for complete.
+          // If the client's request is cut off, pipe does not end the upstream request, so the worker cannot mistake
+          // the upload for complete.
           request.pipe(upstream);
         });
       });

@@ -3,7 +3,8 @@
  */
 import type { DetailedError, Upload } from "tus-js-client";
 
-// The parts of the DOM that it uses; TypeScript's own DOM library would apply to the whole project.
+// The parts of the DOM that the script uses. They are declared here because TypeScript's own DOM library would apply to
+// the whole project.
 interface PageEvent {
   readonly dataTransfer?: { readonly files: ArrayLike<File> };
   preventDefault(): void;
@@ -108,7 +109,7 @@ export function pageScript(window: PageWindow): void {
       /** The cause of a failure whose response did not arrive. */
       let lostCause: string | undefined;
       const upload = new window.tus.Upload(file, {
-        // A browser reads no response while it sends, so a short first request gets an early refusal shown.
+        // A browser reads no response while it is sending, so the first request is short, to show a refusal early.
         chunkSize: 4 * mib,
         // The rest is one request, since a token is checked only when a request starts.
         onChunkComplete: () => void (upload.options.chunkSize = Infinity),
@@ -145,7 +146,7 @@ export function pageScript(window: PageWindow): void {
       });
       upload.start();
     });
-    // Lets the worker exit at once. It does so by itself a little later.
+    // The DELETE lets the worker exit at once. If it fails, the worker exits by itself a little later.
     call("DELETE", id).catch(() => undefined);
   }
 

@@ -1,5 +1,6 @@
 /**
- * The upload page: one static document, whose policy allows its own inline script and style and nothing from elsewhere.
+ * The upload page: one static document, whose Content-Security-Policy allows its own inline script and style and
+ * nothing from elsewhere.
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";

@@ -32,7 +32,7 @@ export function createProxyMetrics(): ProxyMetrics {
     collect: () => open.forEach(countBytes),
   });
 
-  /** Reads the socket's own count, which keeps the metric off the path of the bytes. */
+  /** Reads the socket's own byte count, so that the metric adds no work for each chunk of an upload. */
   function countBytes({ req: { socket } }: ServerResponse): void {
     bytes.inc(Math.max(0, socket.bytesRead - (counted.get(socket) ?? 0)));
     counted.set(socket, socket.bytesRead);

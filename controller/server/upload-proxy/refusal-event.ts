@@ -1,6 +1,6 @@
 /**
- * The event for an upload that its worker refused. The worker keeps waiting, so no status shows it, and only the client would
- * know the cause.
+ * The event for an upload that its worker refused. The worker keeps waiting, so no status shows it, and only the client
+ * would know the cause.
  */
 import { defined } from "../../api/defined.ts";
 import type { KubeObject } from "../../api/kube.ts";
@@ -9,10 +9,15 @@ import { controllerOf } from "../../api/ownership.ts";
 import type { EventAction } from "../../kube/event-writer.ts";
 import type { WorkerResponse } from "./forward.ts";
 
-/** A refused image and a failed volume. Other statuses ask the client to retry or resume. */
+/**
+ * The statuses that cause an event: 400 for a refused image, 500 for a failed volume. Other statuses only ask the
+ * client to retry or resume.
+ */
 const REFUSALS: readonly number[] = [400, 500];
 
-/** Like the controller's events, it is on the PVC's DataVolume if there is one. */
+/**
+ * Like the controller's events, this event is recorded on the PVC's DataVolume if there is one, and else on the PVC.
+ */
 export function refusalEvent(claim: KubeObject, { status, text }: WorkerResponse): EventAction | undefined {
   // The response to a HEAD request has no text.
   if (!REFUSALS.includes(status) || text === "") return undefined;

@@ -33,7 +33,7 @@ import { refusalEvent } from "./refusal-event.ts";
 
 export interface ProxyOptions extends CredentialPaths {
   readonly port: number;
-  /** Plain HTTP, apart from the clients' connections; undefined: probes use /healthz on `port`. */
+  /** A separate plain HTTP port for probes and metrics. If undefined, probes use /healthz on `port`. */
   readonly probePort?: number | undefined;
   readonly workerPort: number;
   readonly api: ApiClient;
@@ -43,7 +43,10 @@ export interface ProxyOptions extends CredentialPaths {
 
 const MAX_CONNECTIONS = 1024;
 
-/** A worker takes one upload. The rest is for retries, and keeps one token from using up all connections. */
+/**
+ * A worker accepts one upload at a time, and the further requests allow for retries. The limit keeps one token from
+ * using up all connections.
+ */
 const MAX_REQUESTS_PER_PVC = 8;
 
 /** Any origin may call: the token is the only credential, and browsers do not add it by themselves. */
@@ -58,7 +61,10 @@ const PREFLIGHT_HEADERS = {
   "access-control-max-age": "3600",
 };
 
-/** Returns after the signal, once the running requests have ended. The pod's grace period is the only limit. */
+/**
+ * Serves until the signal is aborted, then waits for the running requests. Only the pod's grace period limits that
+ * wait.
+ */
 export async function runUploadProxy(options: ProxyOptions): Promise<void> {
   const { log, signal, probePort } = options;
   const credentials = new ProxyCredentials(options, log);
@@ -84,7 +90,8 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
     probePort === undefined ? undefined : await serveHealth({ port: probePort, isReady, metrics: proxy.metrics });
   log.info("listening", { port: await listen(server, options.port), probePort: probes?.port });
   if (!signal.aborted) await once(signal, "abort");
-  // The HTTPS server's own close stops enforcing headersTimeout, so half a request would delay the exit.
+  // Calls net.Server's close, because the HTTPS server's close stops enforcing headersTimeout, and a half-sent request
+  // would then delay the exit.
   net.Server.prototype.close.call(server);
   server.closeIdleConnections();
   log.info("shutting down after the running uploads", { uploads: proxy.uploads });
@@ -119,7 +126,8 @@ class UploadProxy {
     const request = response.req;
     const path = requestPath(request);
     response.setHeaders(COMMON_HEADERS);
-    // When a reused connection is cut, a browser silently sends the whole request again, at an offset that is stale by then.
+    // Browsers get a new connection for each request. When a reused connection is cut, a browser silently sends the
+    // whole request again, with an offset that is stale by then.
     if ("sec-fetch-mode" in request.headers) response.setHeader("connection", "close");
     if (path === "/healthz") return reply(response, 200, "OK");
     if (path === "/" && request.method === "GET") return reply(response, 200, this.#page.html, this.#page.headers);
