@@ -46,7 +46,7 @@ export interface WorkerConfig {
   readonly secretKey: string | undefined;
   /** Accompanies temporary credentials, such as those of AWS. */
   readonly sessionToken: string | undefined;
-  /** A mounted Secret, whose keys replace the three above. */
+  /** The directory of a mounted Secret, whose keys replace `accessKey`, `secretKey` and `sessionToken`. */
   readonly secretDir: string | undefined;
   /** Path of a service account's JSON. */
   readonly googleCredentials: string | undefined;
@@ -63,9 +63,9 @@ export interface WorkerConfig {
   /** Unvalidated; the import checks it. */
   readonly format: string | undefined;
   readonly member: string | undefined;
-  /** Unvalidated: the list of paths. */
+  /** The list of the overlays' paths, not yet validated. */
   readonly overlays: string | undefined;
-  /** Unvalidated: the selector of an artifact's layer. */
+  /** The selector of an artifact's layer, not yet validated. */
   readonly layer: string | undefined;
   readonly architecture: string | undefined;
   readonly nodePull: boolean;
@@ -190,15 +190,15 @@ export function hasOwnController(env: Environment): boolean {
 }
 
 /**
- * Whether the node's cloud identity may be used, which would lend it to everyone who can create a PVC.
- * Undefined under CDI's controller, which has no such setting.
+ * Whether the worker may use the node's cloud identity. Allowing it lends that identity to everyone who can create a
+ * PVC. Undefined under CDI's controller, which has no such setting.
  */
 export function allowsNodeIdentity(env: Environment): boolean | undefined {
   if (env["DECANT_ALLOW_NODE_IDENTITY" satisfies SettingName] === "1") return true;
   return hasOwnController(env) ? false : undefined;
 }
 
-/** JSON, for `tlsProfileOptions`. Works even if the rest of the environment is malformed. */
+/** The TLS profile as JSON, for `tlsProfileOptions`. Works even if the rest of the environment is malformed. */
 export function tlsProfileOf(env: Environment): string | undefined {
   return env["DECANT_TLS_PROFILE" satisfies SettingName];
 }
@@ -209,8 +209,9 @@ export function reportsTerminalErrors(env: Environment): boolean {
 }
 
 /**
- * False under CDI before 1.65, where a damaged layer or OVA must not exit with 0. CDI defines every variable that it knows, even
- * if it is empty, and it gained IMPORTER_CHECKSUM together with the reading of a mismatch.
+ * Whether the controller recognises a checksum mismatch that is reported with exit status 0. CDI before 1.65 does not,
+ * so there a damaged layer or OVA must exit with a failure. CDI defines every variable that it knows, even an empty
+ * one, and IMPORTER_CHECKSUM came with that feature, so its absence reveals an older CDI.
  */
 export function controllerKnowsChecksums(env: Environment): boolean {
   const defines = (name: SettingName): boolean => env[name] !== undefined;
@@ -218,7 +219,8 @@ export function controllerKnowsChecksums(env: Environment): boolean {
 }
 
 /**
- * A later CDI may select a disk by a variable that this worker does not know, and ignoring it could import another disk.
+ * Refuses unknown IMPORTER_REGISTRY_ variables. A later CDI may select a disk with one, and ignoring it could import
+ * the wrong disk.
  * @throws UsageError
  */
 export function refuseUnknownSelectors(env: Environment): void {
@@ -238,7 +240,9 @@ export function refuseContentType({ source, contentType }: WorkerConfig): void {
   throw new UsageError(`content type "${contentType.slice(0, 100)}" is not supported by the source ${source}`);
 }
 
-/** Whether to unpack a tar. Other sources ignore the content type and treat their data as a disk. */
+/**
+ * Whether to unpack a tar. Sources other than http and upload ignore the content type and treat their data as a disk.
+ */
 export function unpacksArchive({
   source,
   contentType,
@@ -322,7 +326,7 @@ function readPreallocation(text: string | undefined): boolean {
   );
 }
 
-/** Accepts at most one day. */
+/** Returns undefined for a malformed value, or for more than one day. */
 function readSeconds(text: string): number | undefined {
   return /^\d{1,5}(\.\d{1,3})?$/.test(text) && Number(text) <= 86_400 ? Number(text) : undefined;
 }

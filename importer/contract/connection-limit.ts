@@ -1,7 +1,8 @@
 /**
  * Limits a server's connections so that one client cannot lock the others out.
- * A fixed cap per address would throttle an ingress or an API server, which is one address with many users. So any address may
- * fill the server, and only then does the address with the most connections lose its oldest to each newcomer.
+ * A fixed cap per address would throttle an ingress or an API server, which is one address with many users. So any
+ * address may fill the server. At the limit, each new connection makes the server close the oldest connection of the
+ * address that has the most.
  */
 import type { Server, Socket } from "node:net";
 
@@ -45,7 +46,10 @@ export function limitConnections(server: Server, max: number): ConnectionLimit {
   };
 }
 
-/** Identifies a connection, whose TLS socket and TCP socket are two objects. */
+/**
+ * Identifies a connection by the peer's address and port, because its TLS socket and its TCP socket are different
+ * objects.
+ */
 function endpointOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

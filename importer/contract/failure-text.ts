@@ -1,8 +1,9 @@
 /**
  * Maps an error's code and stage to the termination message texts that controllers and their tests match on.
  *
- * The texts are CDI's, even where decant fails at another point: CDI detects a corrupt image when it converts, decant
- * in the first bytes, and both must report it alike. decant's own message is appended where CDI's says too little.
+ * The texts are CDI's, even where decant fails at another point: CDI detects a corrupt image when it converts, while
+ * decant detects it in the first bytes, and both must report it alike. decant's own message is appended where CDI's
+ * text says too little.
  */
 import { STATUS_CODES } from "node:http";
 import type { ErrorContext } from "../../formats/errors.ts";
@@ -13,7 +14,7 @@ import { errorCode, errorText } from "./outcome.ts";
 import type { ErrorCode } from "./outcome.ts";
 import type { Phase } from "../phases.ts";
 
-/** For the controller's event about a volume that zeros have filled. */
+/** Advice on keeping volumes thin, for the controller's event about a volume whose holes were filled with zeros. */
 export const THIN_ADVICE = wordRemedy(KEEP_THIN, "cluster");
 
 /**
@@ -157,21 +158,31 @@ export function failureText(error: unknown, site: FailureSite): string {
   const size = sizeToRequest(error);
   if (size !== undefined)
     return `the disk does not fit on its volume. Raise the DataVolume's size to at least ${size}, in its manifest (CDI: ${asCdi(own)})`;
-  // Some causes begin in CDI's words, which are matched together with their prefix.
+  // Some of decant's messages begin with CDI's words. Programs match those words together with CDI's prefix, so they
+  // are repeated after the prefix.
   const matched = asCdi(CDI_WORDS.exec(own)?.[0] ?? "").replace(/: $/, "");
   return own + (own.includes(matched) ? "" : ` (CDI: ${matched})`);
 }
 
-/** For a stream that was not read to its end. The margin is that of `filesystemFor`. */
+/**
+ * The size to advise if a stream was not read to its end, so that the disk's size is unknown. The margin is that of
+ * `filesystemFor`.
+ */
 const SIZE_OF_STREAM = "the disk's uncompressed size (plus 10 % and 128Mi on a filesystem volume)";
 
-/** Undefined unless a larger volume cures the error. It does not cure a filesystem's limit on files, which has an errno. */
+/**
+ * The PVC size that would fix the error, or undefined if a larger volume would not help. It does not help against a
+ * filesystem's limit on file size, which is the TARGET_TOO_SMALL that has an errno.
+ */
 export function sizeToRequest(error: unknown): string | undefined {
   const { claim = SIZE_OF_STREAM, errno } = contextOf(error);
   return errorCode(error) === "TARGET_TOO_SMALL" && errno === undefined ? text(claim) : undefined;
 }
 
-/** A sentence to append if an archive has no single disk, as a volume of files that KubeVirt exported; otherwise empty. */
+/**
+ * Advice to append if an archive holds no single disk, such as a volume of files that KubeVirt exported. Empty for any
+ * other error.
+ */
 export function archiveAdvice(error: unknown, source: string): string {
   const hasNoSingleDisk = errorCode(error) === "FORMAT_UNSUPPORTED" && contextOf(error)["members"] !== undefined;
   return hasNoSingleDisk && source !== "registry" ? " To unpack a tar of files instead, set contentType: archive." : "";

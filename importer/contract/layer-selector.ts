@@ -5,7 +5,10 @@ import { UsageError } from "../errors.ts";
 
 export const MAX_LAYER_ANNOTATIONS = 16;
 
-/** Follows the kind in IMPORTER_SOURCE. A worker that does not know selectors then fails, instead of guessing a disk. */
+/**
+ * Appended to the source kind in IMPORTER_SOURCE. An older worker that does not know layer selectors then fails,
+ * instead of guessing a disk.
+ */
 export const LAYER_SUFFIX = "+layer";
 
 /** @throws UsageError */

@@ -65,7 +65,8 @@ const WORKER_TERMINATED = 143;
 
 /**
  * The worker's exit status. Pods restart on failure, so 0 means "do not retry" and the termination message has the
- * result. A checksum mismatch exits with 0 if the controller knows checksums, other terminal errors only under decant's.
+ * result. A checksum mismatch exits with 0 if the controller knows checksums. Other terminal errors exit with 0 only
+ * under decant's controller.
  */
 export function workerExit(code: ErrorCode, ownController: boolean, knowsChecksums = true): number {
   if (code === "INTERRUPTED") return WORKER_TERMINATED;

@@ -10,7 +10,7 @@ export const PROGRESS_METRIC = {
   label: "ownerUID",
 } as const;
 
-/** A clone exports the same value under CDI's name for it too. */
+/** A clone exports its progress under this name too, which is CDI's name for the progress of clones. */
 export const CLONE_PROGRESS_METRIC = {
   name: "kubevirt_cdi_clone_progress_total",
   help: "The clone progress in percentage",

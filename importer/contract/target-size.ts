@@ -35,8 +35,9 @@ export function requiredSpace(overhead: number, requested: number): number {
 }
 
 /**
- * The size of a filesystem volume that surely holds a disk, for when nobody has chosen one. The configured overhead is too little:
- * ext4 by default takes 7 % and its journal, XFS its log, and mkfs.xfs refuses less than 300 MiB.
+ * The size of a filesystem volume that surely holds a disk, for when the user has given no size. The configured
+ * overhead is too little for that: ext4 by default takes 7 % and its journal, XFS takes its log, and mkfs.xfs refuses
+ * less than 300 MiB.
  */
 export function filesystemFor(diskSize: number): number {
   return Math.max(Math.ceil((diskSize * 1.1 + 128 * MIB) / MIB), 300) * MIB;
@@ -48,7 +49,10 @@ export function availableSpace(volume: Volume): number {
   return Math.min(volume.free, volume.requested ?? volume.free);
 }
 
-/** A filesystem far larger than the PVC, such as an NFS export. If it lacks room, other files have taken it. */
+/**
+ * Whether the filesystem is far larger than the PVC, as an NFS export is. If such a filesystem lacks space, other files
+ * have taken the space.
+ */
 export function isShared(volume: Volume): boolean {
   return volume.kind === "filesystem" && (volume.total ?? 0) >= 2 * (volume.requested ?? Infinity);
 }
@@ -70,12 +74,16 @@ export function finalDiskSize(virtualSize: number, volume: Volume): number {
  */
 export function blankDiskSize(volume: Volume, preallocation: boolean, requested?: number): number {
   if (volume.kind === "block") return preallocation ? Math.min(volume.capacity, requested ?? volume.capacity) : 0;
-  // CDI takes the overhead from the free space, which already lacks it. A storage migration needs the full size.
+  // The overhead is taken from the request if the result fits, because a storage migration needs the full size. CDI
+  // takes it from the free space, where the filesystem has already deducted its own overhead.
   const full = usableSpace(volume.overhead, volume.requested ?? volume.free);
   return withMargin(full) <= volume.free ? full : usableSpace(volume.overhead, availableSpace(volume));
 }
 
-/** Adds room for the extent tree of a full, fragmented disk: 16 bytes for each 4 KiB in half-empty nodes are 0.8 %. */
+/**
+ * Adds room for the filesystem's extent tree of a full, fragmented disk. At 16 bytes for each 4 KiB block, in
+ * half-empty nodes, the tree takes 0.8 % of the disk's size.
+ */
 function withMargin(diskSize: number): number {
   return diskSize * 1.01 + 16 * MIB;
 }
@@ -88,8 +96,11 @@ export function sizeWarning(volume: Volume, isBlank = false): string | undefined
 }
 
 /**
- * @param known `at least` for a stream whose length is announced; `so far` for one that may go on for any length
- * @throws TargetError TARGET_TOO_SMALL with the figures needed to choose a PVC size; TARGET_NO_SPACE if the PVC is large enough
+ * Throws unless a disk of `virtualSize` fits the volume.
+ * @param known how exact `virtualSize` is: `at least` for a stream whose length is announced, `so far` for a stream
+ *   that may go on for any length
+ * @throws TargetError TARGET_TOO_SMALL with the figures needed to choose a PVC size; TARGET_NO_SPACE if the PVC is
+ *   large enough but its shared filesystem is full
  */
 export function requireRoom(
   virtualSize: number,
@@ -119,7 +130,10 @@ export function requireRoom(
   });
 }
 
-/** Laxer than `requireRoom`, for the copy of a volume: a sparse disk that fitted its source must fit a PVC of that size, whatever the overhead. */
+/**
+ * A laxer `requireRoom`, for copying a volume: a sparse disk that fitted its source must fit a PVC of that size,
+ * whatever the overhead.
+ */
 export const requireCapacity: typeof requireRoom = (size, volume, known) => {
   if (volume.kind === "block" || size > Math.max(volume.free, volume.requested ?? 0)) requireRoom(size, volume, known);
 };
@@ -136,7 +150,7 @@ function claimFor(virtualSize: number, volume: Volume): number {
   return Math.ceil(Math.max(requiredSpace(overhead, virtualSize) + (isFull ? requested : 0), asSeen) / MIB);
 }
 
-/** A PVC size, in bytes, at which the guest can fill a sparse disk; undefined if it can already. */
+/** A PVC size, in bytes, at which the guest can fill a sparse disk; undefined if the volume is already large enough. */
 export function claimToFill(diskSize: number, volume: Volume): number | undefined {
   return volume.kind === "block" || diskSize <= volume.free ? undefined : claimFor(withMargin(diskSize), volume) * MIB;
 }

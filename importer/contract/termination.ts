@@ -23,13 +23,19 @@ export interface Ending {
 }
 
 export interface DiskFit {
-  /** In bytes; only if the filesystem had too little room for the requested size. */
+  /** The disk's size in bytes. Set only if the filesystem had too little space for the requested size. */
   readonly diskSize?: number | undefined;
   /** A PVC size that works, in bytes; only if a sparse clone is larger than the room on its filesystem. */
   readonly requiredSize?: number | undefined;
-  /** With either: other files have taken the room. */
+  /**
+   * Set together with `diskSize` or `requiredSize` if the filesystem is shared, so that other files have taken the
+   * space.
+   */
   readonly sharedFilesystem?: true | undefined;
-  /** Many holes of a block volume were filled, because its class is not declared to keep them zero. */
+  /**
+   * Many holes were filled with zeros on a block volume, because its storage class is not declared to keep unwritten
+   * blocks zero.
+   */
   readonly zerosWritten?: true | undefined;
 }
 
@@ -94,13 +100,14 @@ export interface FailureOptions {
 }
 
 /**
- * A pod of decant's controller may outlive it and be adopted by CDI's, which takes exit status 0 for a finished disk. These keys make
- * CDI replace the pod instead: the first an importer, the second the receiver of an upload or clone. decant's controller looks for a
- * failure before it reads them.
+ * A pod of decant's controller may outlive it and be adopted by CDI's, which takes exit status 0 for a finished disk.
+ * These keys make CDI replace the pod instead: `scratchSpaceRequired` works for an importer, and `deadlinePassed` for
+ * the receiver of an upload or clone. decant's controller is not misled, because it checks for a failure before it
+ * reads these keys.
  */
 const REPLACE_POD = { scratchSpaceRequired: true, deadlinePassed: true } as const;
 
-/** How an error ends the worker. */
+/** The exit status and termination message for an error. */
 export function failureEnding(error: unknown, site: FailureSite, options: FailureOptions): Ending {
   const { ownController, knowsChecksums, secrets } = options;
   const code = errorCode(error);

@@ -1,16 +1,16 @@
 /**
- * Turns CDIConfig's tlsSecurityProfile into the options of a TLS server. The controller passes the profile as JSON to workers and
- * the upload proxy. No profile allows less than TLS 1.2, and as in CDI, none limits the ciphers of TLS 1.3.
+ * Turns CDIConfig's tlsSecurityProfile into the options of a TLS server. The controller passes the profile as JSON to
+ * workers and the upload proxy. No profile allows less than TLS 1.2, and as in CDI, none limits the ciphers of TLS 1.3.
  * @see Mozilla's "Server Side TLS", which defines the named profiles
  */
 import tls from "node:tls";
 
 export type TlsProfileOptions = Pick<tls.SecureContextOptions, "minVersion" | "ciphers" | "ecdhCurve">;
 
-/** Its key in the upload proxy's Secret. */
+/** The key of the TLS profile in the upload proxy's Secret. */
 export const TLS_PROFILE_FILE = "tls-profile.json";
 
-/** The CRD does not validate it. */
+/** A tlsSecurityProfile. The CRD does not validate it, so its fields may have any type. */
 interface Profile {
   readonly type?: unknown;
   readonly custom?: { readonly minTLSVersion?: unknown; readonly ciphers?: unknown; readonly groups?: unknown } | null;
@@ -28,7 +28,7 @@ const GROUPS = [
   "secp384r1mlkem1024",
 ];
 
-/** Unknown ciphers and groups are left out, so that a typo stops no server. @throws SyntaxError */
+/** Unknown ciphers and groups are left out, so that a typo cannot keep a server from starting. @throws SyntaxError */
 export function tlsProfileOptions(json: string | undefined): TlsProfileOptions {
   const { type, custom } = (JSON.parse(json || "null") as Profile | null) ?? {};
   if (type === undefined || type === "Old") return {};
@@ -45,7 +45,7 @@ export function tlsProfileOptions(json: string | undefined): TlsProfileOptions {
   };
 }
 
-/** As a list for OpenSSL. */
+/** Returns those of `names` that are known, joined with colons as OpenSSL expects. */
 function knownOf(names: unknown, known: readonly string[]): string {
   if (!Array.isArray(names)) return "";
   return [...new Set(names)].filter((name) => typeof name === "string" && known.includes(name.toLowerCase())).join(":");

@@ -8,7 +8,7 @@ export const TRANSFER_PORT = 8443;
 /** Where a worker's Secret is mounted. */
 export const TLS_DIRECTORY = "/etc/tls";
 
-/** PEM. */
+/** A worker's private key, its certificate and the CA bundle, all in PEM. */
 export interface TlsCredentials {
   readonly key: string;
   readonly cert: string;
@@ -18,7 +18,10 @@ export interface TlsCredentials {
 /** The DNS name in the proxy's certificate. Upload workers accept no other client. */
 export const PROXY_IDENTITY = "upload-proxy.decant.internal";
 
-/** The DNS name in a worker's certificate. Tenants can read its key, so it is good for one role and one target PVC only. */
+/**
+ * The DNS name in a worker's certificate. Tenants can read the worker's key, so the certificate is valid for one role
+ * and one target PVC only.
+ */
 export function workerIdentity(role: "sender" | "receiver", targetUid: string): string {
   return `${targetUid}.${role}.decant.internal`;
 }

@@ -7,7 +7,9 @@ import type { AddressInfo, Server } from "node:net";
 
 export const TUS_PATH = "/v1beta1/tus/";
 
-/** An alternative to Authorization, which the API server's service proxy consumes. */
+/**
+ * Carries the token where the Authorization header cannot, because the API server's service proxy consumes that header.
+ */
 export const TOKEN_HEADER = "x-upload-token";
 
 /** Carries the error code of a failed conversion. */
@@ -22,13 +24,14 @@ export type UploadRoute =
   | { readonly kind: "body" | "form" | "archive"; readonly isAsync: boolean }
   | { readonly kind: "tus"; readonly id: string | undefined };
 
-/** No limit applies to a whole request: slow storage may take hours. */
+/** Options of the upload servers. A whole request has no timeout, because it may take hours on slow storage. */
 export const SERVER_LIMITS = {
   maxHeaderSize: 16 * 1024,
   handshakeTimeout: 10_000,
   headersTimeout: 10_000,
   requestTimeout: 0,
-  // A request that crosses our close fails, so the client must close first: the API server after 90 s, ingress-nginx after 60 s.
+  // A request fails if it is sent just as we close the idle connection, so the client must close first. The API server
+  // does so after 90 s, and ingress-nginx after 60 s.
   keepAliveTimeout: 120_000,
   connectionsCheckingInterval: 1000,
 } as const;
@@ -36,7 +39,7 @@ export const SERVER_LIMITS = {
 const POST_ROUTE = /^\/v1(?:alpha|beta)1\/upload(?:-(archive)|(?:-(form))?(-async)?)$/;
 const TUS_ROUTE = /^\/v1beta1\/tus(?:\/([\w-]{1,64})?)?$/;
 
-/** How long the rest of a rejected body is discarded. */
+/** How long the rest of a rejected body is read and discarded before the connection is closed. */
 const LINGER_MS = 30_000;
 
 export class HttpError extends Error {
@@ -67,7 +70,10 @@ export function uploadRoute(path: string): UploadRoute | undefined {
   return { kind: post[1] ? "archive" : post[2] ? "form" : "body", isAsync: post[3] !== undefined };
 }
 
-/** Also reaches a client that is still sending: closing at once would reset the connection before it reads the response. */
+/**
+ * Sends a response, even to a client that is still sending. The rest of the body is read and discarded, because closing
+ * at once would reset the connection before the client reads the response.
+ */
 export function reply(response: ServerResponse, status: number, text = "", headers: OutgoingHttpHeaders = {}): void {
   const request = response.req;
   const body = { "content-type": "text/plain; charset=utf-8", "content-length": Buffer.byteLength(text) };

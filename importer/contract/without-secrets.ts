@@ -1,5 +1,6 @@
 /**
- * Redacts secrets from text before it is shown. It backs up redact.ts for messages from other programs and libraries.
+ * Redacts secrets from text before it is shown. It is a second defence after http/redact.ts, for messages that come
+ * from other programs and libraries.
  */
 
 /** Redacting shorter secrets would garble ordinary text, and they are easy to guess anyway. */

@@ -3,10 +3,10 @@
  * user. Modes (including set-user-ID and similar bits) and times are kept, but owners are not. Existing files are
  * replaced, and existing directories reused. Zeros become holes, even in members that are not marked sparse.
  *
- * Nothing is created outside the directory (held-folder.ts), and links are never followed. Like tar, it rejects `..` in
- * names and devices, but it stops at the first such entry. It also fails where tar would follow a link from the
- * archive. Entries of unknown type are skipped with a warning, whereas tar extracts them as files. File sizes are
- * limited only by the filesystem.
+ * Nothing is created outside the directory (held-folder.ts), and links are never followed. Like tar, it rejects device
+ * nodes and names that contain `..`, but it stops at the first such entry. It also fails where tar would follow a link
+ * from the archive. Entries of unknown type are skipped with a warning, whereas tar extracts them as files. File sizes
+ * are limited only by the filesystem.
  */
 import fs from "node:fs";
 import { isZero } from "../../formats/bytes.ts";
@@ -46,7 +46,7 @@ export interface Unpacked {
   readonly warnings: readonly Warning[];
 }
 
-/** Counts headers of any kind. It can be high, because past entries take no memory. */
+/** The limit on tar headers of any kind. It can be high, because entries that have been unpacked take no memory. */
 const MAX_ENTRIES = 64 * 1024 * 1024;
 
 /** Further warnings are dropped. */
@@ -135,7 +135,8 @@ class Unpacker {
     try {
       await this.#unpackKind(entry);
     } catch (error) {
-      // Errors without an errno are already ours or the stream's; the rest come from the filesystem.
+      // An error with an errno comes from the filesystem, and is wrapped. Any other comes from this module or the
+      // stream, and passes unchanged.
       if (errnoName(error) === undefined) throw error;
       throw toTargetError(error, "unpack", quoted(entry.name));
     }
@@ -190,7 +191,7 @@ class Unpacker {
     this.#setAttributes(() => parent.setAttributesOf(name, readAttributes(entry)));
   }
 
-  /** The target may be unpacked earlier or already exist, but must be inside the directory. */
+  /** The link's target may be an earlier entry or a file that was already there, but must be inside the directory. */
   #makeHardLink(entry: TarEntry): void {
     const [fromName, fromFolder] = lastOf(namesOf(entry.link), entry);
     const { parent, name } = this.#place(entry);
@@ -201,7 +202,8 @@ class Unpacker {
         throw new FormatError("FORMAT_CORRUPT", what);
       }
       const old = parent.stat(name);
-      // A link to itself: removing what is in its place would lose the file.
+      // The name already refers to the target file. If the entry links to itself, removing the name would lose the
+      // file.
       if (old !== undefined && old.ino === found.ino && old.dev === found.dev) return;
       parent.remove(name);
       parent.createHardLink(name, from, fromName);

@@ -1,5 +1,5 @@
 /**
- * Tracks the current directory while unpacking, and holds all its ancestors up to the target open.
+ * Tracks the current directory while unpacking, and keeps it and its ancestors open, up to the target directory.
  *
  * An archive lists a directory before its contents. As in tar, a directory gets its mode and time only when it is left:
  * the mode might forbid creating entries, and creating them would change the time.

@@ -22,7 +22,7 @@ const SLASH = 0x2f;
 const NEW_FOLDER_MODE = 0o700;
 const NEW_FILE_MODE = 0o600;
 
-/** Reduced by the umask. */
+/** The mode of a parent directory that has no entry in the archive. The umask reduces it. */
 const IMPLIED_FOLDER_MODE = 0o777;
 
 export interface Attributes {
@@ -108,7 +108,6 @@ export class HeldFolder {
     if (modifiedAt !== undefined) fs.utimesSync(this.#self, modifiedAt, modifiedAt);
   }
 
-  /** Lists the entries' names. */
   list(): Buffer[] {
     return fs.readdirSync(this.#self, { encoding: "buffer" });
   }

@@ -1,10 +1,11 @@
 /**
- * Directories that the storage puts in a volume's root. They are not the user's, so they are neither cloned nor cleared.
+ * Directories that the storage puts in a volume's root. They are not the user's, so they are neither cloned nor
+ * cleared.
  */
 import fs from "node:fs";
 import path from "node:path";
 
-/** Of fsck; then the snapshots of NetApp (NFS, SMB), ZFS and Synology. */
+/** fsck's lost+found, then the snapshot directories of NetApp (NFS, SMB), ZFS and Synology. */
 const NAMES = ["lost+found", ".snapshot", "~snapshot", ".zfs", "#snapshot"];
 
 export function storageFolders(root: string): string[] {

@@ -9,7 +9,7 @@ import type { FilePart, RandomAccess, ReadSpec } from "./random-access.ts";
 
 const read = promisify(fs.read);
 
-/** A shorter read costs less than handing it over, so it is made at once. */
+/** Shorter reads are made synchronously, because that costs less than handing them to a libuv thread. */
 const MIN_BACKGROUND_READ = 64 * 1024;
 
 export function openBackgroundAccess(spec: ReadSpec): RandomAccess {

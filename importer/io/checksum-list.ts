@@ -1,5 +1,6 @@
 /**
- * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD, OpenSSL and PowerShell, plain or clearsigned.
+ * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD, OpenSSL and PowerShell, plain or
+ * clearsigned.
  */
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
@@ -17,11 +18,14 @@ interface ChecksumEntry extends Checksum {
   readonly name: string;
 }
 
-/** Room for a path of PATH_MAX. It bounds the time of the patterns. */
+/**
+ * Leaves room for a path of PATH_MAX. Longer lines are skipped, which bounds the time that the regular expressions
+ * take.
+ */
 const MAX_LINE_LENGTH = 4400;
 const MAX_ENTRIES = 50_000;
 
-/** In the name of one build, or of a link to the newest. */
+/** Matches the file name of a specific build, or of an alias for the newest build. */
 const BUILD_OR_ALIAS = /(?:build|snapshot)[._-]?\d|current|latest/i;
 
 const PIECE_SUFFIX = /(?:[._-]part)?[._-]?(?:\d+|aa+)$/i;
@@ -30,16 +34,19 @@ const SEPARATOR = /[/\\]/;
 
 const GNU_LINE = /^(?<hex>[\da-f]{32,128})(?:[ \t]+\*?(?<name>.*))?$/is;
 const BSD_LINE = /^(?<tag>[\w-]+) ?\((?<name>.*)\) ?= ?(?<hex>[\da-f]{32,128})$/is;
-/** Get-FileHash as a table, and through Export-Csv. */
+/** The output of PowerShell's Get-FileHash: as a table, and through Export-Csv. */
 const TABLE_LINE = /^(?<tag>\w+) +(?<hex>[\da-f]{32,128})(?: +(?<name>.*))?$/is;
 const CSV_LINE = /^"(?<tag>\w+)"[,;]"(?<hex>[\da-f]{32,128})"[,;]"(?<name>.*)"$/is;
-/** Get-FileHash through Format-List, up to the path. */
+/** A record of Get-FileHash through Format-List. The match ends where the path begins. */
 const LIST_RECORD = /^Algorithm +: (\w+) *\r?\nHash +: (\w+) *\r?\nPath +: /gm;
 
-/** Gentoo names the algorithm in a comment above GNU lines. These have the lengths of supported ones. */
+/**
+ * Gentoo names the algorithm in a comment above GNU lines. These unsupported algorithms have the same digest lengths as
+ * supported ones, so only the heading tells them apart.
+ */
 const FOREIGN_HEADING = /^# (?:BLAKE|WHIRLPOOL|SHA3[-_]|RMD|STREEBOG)\w* HASH/i;
 
-/** Lines that are no checksum of a supported algorithm are skipped. @throws UsageError */
+/** Lines that do not hold a checksum of a supported algorithm are skipped. @throws UsageError */
 export function parseChecksumList(text: string): ChecksumList {
   const signed = signedText(text);
   const entries: ChecksumEntry[] = [];
@@ -55,10 +62,11 @@ export function parseChecksumList(text: string): ChecksumList {
 }
 
 /**
- * Finds the strongest checksum of a file. Among entries with its name, those that share most of its directories count.
- * Another name is refused here, since a mismatch would show only once the target is overwritten.
- * @param file its path; undefined if it has none, and the list must then be of one file
- * @param listName safe to show
+ * Finds the strongest checksum of a file. If several entries have its name, those that match most of its directories
+ * are used. A list that names only other files is refused here, since a mismatch would show only after the target is
+ * overwritten.
+ * @param file the file's path; if the source has none, undefined, and the list must then name only one file
+ * @param listName the list's name for messages, without secrets
  * @throws UsageError
  */
 export function findChecksum({ entries }: ChecksumList, file: string | undefined, listName: string): Checksum {
@@ -85,8 +93,9 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
 }
 
 /**
- * The name under which a list has the sum of joined pieces: that of the file before it was split, or else `first`.
- * @throws UsageError if it has only sums of single pieces
+ * For a file that was split into pieces, returns the name to look up in the list: the name before the split if the list
+ * has it, or else `first`.
+ * @throws UsageError if the list has only checksums of the single pieces
  */
 export function joinedName(
   { entries }: ChecksumList,
@@ -104,7 +113,9 @@ export function joinedName(
   });
 }
 
-/** Text outside the signed part is ignored: someone who checked the signature has not checked that (RFC 9580, 7). */
+/**
+ * Text outside the signed part is ignored: someone who checked the signature has not checked that text (RFC 9580, 7).
+ */
 function signedText(text: string): string | undefined {
   const start = text.search(/^-----BEGIN PGP SIGNED MESSAGE-----/m);
   if (start < 0) return undefined;
@@ -114,7 +125,7 @@ function signedText(text: string): string | undefined {
   return rest.slice(Math.max(0, headersEnd), end < 0 ? undefined : end).replaceAll(/^- /gm, "");
 }
 
-/** @param isForeign a line that names no algorithm has an unsupported one */
+/** @param isForeign a heading has named an unsupported algorithm, so a line that names no algorithm is skipped */
 function entryOf(line: string, isForeign: boolean): ChecksumEntry | undefined {
   // coreutils starts a line with a backslash if it has escaped the name.
   const isEscaped = line.startsWith("\\");
@@ -136,7 +147,8 @@ function unescaped(name: string): string {
 }
 
 /**
- * 0 for another file name. A name that matches as a whole ranks above one with as many matching parts.
+ * Scores how well an entry's name matches a path, by their common trailing components; 0 if the file names differ. A
+ * name that matches completely ranks above a longer name with as many matching components.
  * @param wanted the parts of a path, last first
  */
 function closeness(name: string, wanted: readonly string[]): number {

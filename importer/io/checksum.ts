@@ -32,7 +32,7 @@ export function parseChecksum(text: string): Checksum {
   return { algorithm, hex };
 }
 
-/** Prefixes bare digits, or a line of sha256sum's output, with the algorithm of their length. */
+/** Prefixes bare digits, or a line of sha256sum's output, with the algorithm that the number of digits implies. */
 export function withAlgorithm(text: string): string {
   const [, digits = ""] = /^\s*([\da-f]+)(?:\s+[^\n]*)?$/i.exec(text.trim()) ?? [];
   const [algorithm] = Object.entries(HEX_LENGTHS).find(([, length]) => length === digits.length) ?? [];
@@ -67,7 +67,7 @@ export class ChecksummedStream implements ByteStream {
 
   /**
    * Reads what is left of the stream and compares.
-   * @param wrappers of the image, outermost first
+   * @param wrappers the codecs and archives around the image, outermost first
    * @throws SourceError SOURCE_CHECKSUM
    */
   async verify([wrapper]: readonly string[] = []): Promise<void> {

@@ -11,14 +11,14 @@ export class Crc32cStream implements ByteStream {
   readonly #name: string;
   #sum = 0;
 
-  /** @param name of the source, safe to show */
+  /** @param name the source's name for messages, without secrets */
   constructor(stream: ByteStream, expected: number, name: string) {
     this.#stream = stream;
     this.#expected = expected;
     this.#name = name;
   }
 
-  /** @throws SourceError SOURCE_CHANGED at the end; reading it all again may help */
+  /** @throws SourceError SOURCE_CHANGED if the CRC differs at the end of the stream; a new download may succeed */
   read(into: Uint8Array): number | Promise<number> {
     const result = this.#stream.read(into);
     return typeof result === "number" ? this.#passed(into, result) : result.then((count) => this.#passed(into, count));

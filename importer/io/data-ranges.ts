@@ -1,7 +1,8 @@
 /**
  * Finds holes in the image file itself (a sparse raw file or tar member, a preallocated qcow2), which need not be read.
  *
- * SEEK_DATA and SEEK_HOLE are called lazily, so a file without holes costs two calls. Without them everything counts as data.
+ * SEEK_DATA and SEEK_HOLE are called lazily, so a file without holes costs two calls. If they are unavailable,
+ * everything counts as data.
  */
 import { alignDown, alignUp } from "../../formats/bytes.ts";
 import type { Extent } from "../../formats/disk-format.ts";
@@ -11,7 +12,10 @@ import { firstSegmentEndingAfter } from "./random-access.ts";
 import type { RandomAccess } from "./random-access.ts";
 
 export interface DataRanges {
-  /** The extent, cut where its bytes in the file are a hole; such parts become zero extents with their host offset. */
+  /**
+   * Splits a data extent where the image file has holes. The parts in holes become zero extents that keep their host
+   * offset.
+   */
   split(extent: Extent): readonly Extent[];
 }
 
@@ -20,10 +24,13 @@ interface Range {
   readonly end: number;
 }
 
-/** The first data range that ends after a host offset. Beyond the end it is data, so that the read reports truncation. */
+/**
+ * Finds the first data range that ends after a host offset. Everything past the end of the file counts as data, so that
+ * reading it reports the truncation.
+ */
 type FindData = (offset: number) => Range;
 
-/** @param grain holes count only in whole multiples of it */
+/** @param grain the alignment of holes; the unaligned edges of a hole count as data */
 export function dataRanges(file: RandomAccess, grain = 1): DataRanges {
   const find = file.spec.segments === undefined ? findInFile(file) : findInSegments(file.spec.segments, file.size);
   let data: Range = { start: 0, end: 0 };

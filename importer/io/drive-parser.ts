@@ -9,7 +9,7 @@ import type { RandomAccess } from "./random-access.ts";
 
 /**
  * Runs `parsing` to its end. The buffers that it is sent are reused from Need to Need.
- * @throws FormatError; SourceError where the bytes are not to be had
+ * @throws FormatError; SourceError if the bytes cannot be read
  */
 export async function driveParser<T>(parsing: Parsing<T>, file: Pick<RandomAccess, "readAt">): Promise<T> {
   let buffer = new Uint8Array(0);
@@ -20,7 +20,7 @@ export async function driveParser<T>(parsing: Parsing<T>, file: Pick<RandomAcces
     if (buffer.length < need.length) buffer = new Uint8Array(need.length);
     const into = buffer.subarray(0, need.length);
     const answer = file.readAt(into, need.offset);
-    // A local file answers at once, and a pause for each of its thousands of tables would take longer than reading them.
+    // A local read is synchronous and is not awaited: thousands of awaits would take longer than reading the tables.
     const count = typeof answer === "number" ? answer : await answer;
     step = parsing.next(into.subarray(0, checkFulfilled(need, count)));
   }
@@ -33,7 +33,7 @@ export function checkNeed(need: Need): void {
   }
 }
 
-/** @throws FormatError FORMAT_INVALID if the file ended before what a parser must have */
+/** @throws FormatError FORMAT_INVALID if the file ended before the bytes that the parser requires */
 export function checkFulfilled(need: Need, count: number): number {
   if (count < need.length && need.shortAtEnd !== true) {
     throw new FormatError(

@@ -1,6 +1,6 @@
 /**
- * Lists an image's extents in virtual order. For a remote file several windows of tables are parsed concurrently, since each
- * table costs a round trip.
+ * Lists an image's extents in virtual order. For a remote file several windows of tables are parsed concurrently, since
+ * each table costs a round trip.
  */
 import { aliasCheck } from "../../formats/alias-check.ts";
 import type { DiskImage, Extent } from "../../formats/disk-format.ts";
@@ -8,7 +8,7 @@ import { driveParser } from "./drive-parser.ts";
 import type { Span } from "./pieces.ts";
 import type { RandomAccess } from "./random-access.ts";
 
-/** Windows that are parsed at once over the network. */
+/** A window is a range of the virtual disk. For a remote file, this many windows are parsed concurrently. */
 const WINDOWS = 8;
 
 /** The window length until the density of extents is known: the range of one default qcow2 L2 table. */
@@ -26,8 +26,8 @@ interface Window {
 }
 
 /**
- * @param image       its virtual size is known
- * @param firstLength of the first windows over the network; a power of two
+ * @param image       must have a known virtual size
+ * @param firstLength the length of the first windows of a remote file; a power of two
  * @returns the extents as the parser returns them, table by table; contiguous, ascending, up to the virtual size
  */
 export async function* extentsAhead(
@@ -95,7 +95,10 @@ export async function* extentsOf(
   }
 }
 
-/** Powers of two, so that windows begin where tables do. */
+/**
+ * Halves or doubles the window length to approach EXTENTS_PER_WINDOW. Lengths stay powers of two, so that windows begin
+ * where tables do.
+ */
 function nextLength(length: number, count: number, least: number): number {
   if (count > EXTENTS_PER_WINDOW) return Math.max(least, length / 2);
   return count < EXTENTS_PER_WINDOW / 2 ? length * 2 : length;

@@ -1,5 +1,5 @@
 /**
- * Several local files, end to end, as one.
+ * Reads several local files as if they were concatenated into one.
  */
 import { partitionPoint } from "../../formats/partition-point.ts";
 import { openLocalAccess } from "./random-access.ts";
@@ -32,7 +32,7 @@ export class JoinedFiles implements RandomAccess {
   }
 }
 
-/** Undefined beyond the last. */
+/** The part that contains `offset`; undefined past the end of the last part. */
 export function partAt(parts: readonly FilePart[], offset: number): FilePart | undefined {
   return parts[
     partitionPoint(parts.length, (index) => (parts[index]?.start ?? 0) + (parts[index]?.size ?? 0) <= offset)

@@ -19,7 +19,10 @@ export class PeekedStream implements ByteStream {
     return PeekedStream.peekInto(stream, new Uint8Array(length));
   }
 
-  /** `head` may be reused once the stream has been read past it. */
+  /**
+   * Like `peek`, but into the caller's buffer. The caller may reuse `head` once the stream has been read past those
+   * bytes.
+   */
   static async peekInto(stream: ByteStream, head: Uint8Array): Promise<{ head: Uint8Array; stream: PeekedStream }> {
     const count = await readFully(stream, head);
     return { head: head.subarray(0, count), stream: new PeekedStream(stream, head.subarray(0, count)) };

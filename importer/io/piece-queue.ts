@@ -16,9 +16,9 @@ interface Piece extends PieceRange {
 }
 
 export interface PieceSource {
-  /** All bytes of the range. */
+  /** Resolves to all bytes of the range. */
   readonly fetch: (range: PieceRange) => Promise<Uint8Array>;
-  /** Called with what `fetch` gave, once all of it was taken: it may be used again. */
+  /** Called with a buffer from `fetch` once all its bytes have been taken, so that the buffer can be reused. */
   readonly taken?: (bytes: Uint8Array) => void;
 }
 
@@ -34,7 +34,7 @@ export class PieceQueue {
     this.#source = source;
   }
 
-  /** The one to be taken next. */
+  /** The piece that `take` reads next. */
   get first(): PieceRange | undefined {
     return this.#pieces[0];
   }
@@ -59,9 +59,9 @@ export class PieceQueue {
   }
 
   /**
-   * Copies what the first piece has from offset `at` on; with its last byte the piece is gone.
+   * Copies bytes of the first piece, from offset `at` on. The piece leaves the queue once its last byte is copied.
    * @returns how many bytes, at least one
-   * @throws as `fetch` does; Interrupted where the queue was closed meanwhile
+   * @throws as `fetch` does; Interrupted if the queue was closed meanwhile
    */
   take(into: Uint8Array, at: number): number | Promise<number> {
     const [piece] = this.#pieces;

@@ -3,7 +3,7 @@
  */
 import { MIB } from "../../formats/bytes.ts";
 
-/** A response reads through gaps up to this length. A longer one is worth a new request. */
+/** The longest gap between pieces that is downloaded and discarded. Skipping a longer gap is worth a new request. */
 export const MAX_GAP = MIB;
 
 export interface Span {
@@ -15,11 +15,11 @@ export function endOf({ offset, length }: Span): number {
   return offset + length;
 }
 
-/** @param offset in the file; by default the piece's */
+/** Fills `into` with downloaded bytes. @param offset their position in the file; by default the start of the piece */
 export type FillPiece = (into: Uint8Array, offset?: number) => Promise<void>;
 
 export interface PieceSink<P extends Span> {
-  /** Bytes that all connections together may have requested. */
+  /** The most bytes that all connections together may have requested at one time. */
   readonly window: number;
   /** Whether all pieces up to this one can be taken without waiting for an earlier one. */
   admits(piece: P): boolean;
@@ -32,22 +32,28 @@ export interface PieceSink<P extends Span> {
 export interface PieceDownloader {
   readonly size: number;
   /**
-   * One call at a time; after a failure the file must be closed.
+   * Downloads the pieces into the sink. Only one call may run at a time, and after a failure the file must be closed.
    * @param pieces mostly ascending, within the file
-   * @throws SourceError, Interrupted, or what the sink does
+   * @throws SourceError, Interrupted, or what the sink throws
    */
   download<P extends Span>(pieces: Iterator<P>, sink: PieceSink<P>): Promise<void>;
-  /** Whether the download is a single response, which has the span just ahead. */
+  /** Whether the download uses a single response, and that response is about to reach the span. */
   isAt(span: Span): boolean;
-  /** Reads a table between two calls of `download`. The next piece may lie in the gap before it. @returns its length */
+  /**
+   * Reads a table between two calls of `download`. The next piece may lie in the gap before the table.
+   * @returns the number of bytes read
+   */
   readNext(into: Uint8Array, offset: number): Promise<number>;
 }
 
 export interface ReadCache {
   /** Whether the bytes are cached, once pending requests have ended. */
   has(span: Span): Promise<boolean>;
-  /** Fetches them if the server allows a further connection. @throws SourceError, Interrupted */
+  /** Fetches the span into the cache if the server allows a further connection. @throws SourceError, Interrupted */
   prefetch(span: Span): Promise<void>;
-  /** Reads and caches bytes whatever their length. @returns 0 if they might push out earlier ones */
+  /**
+   * Reads bytes and caches them, however long the read is.
+   * @returns the number of bytes; 0, without reading, if they might evict bytes that were cached earlier
+   */
   readInAdvance(into: Uint8Array, offset: number): number | Promise<number>;
 }

@@ -1,6 +1,6 @@
 /**
  * Bytes of an image file at any offset: a local file, a file that is read in ranges over the network, or a member of an
- * archive that lies in one.
+ * archive in such a file.
  *
  * A RandomAccess is made from a ReadSpec, plain data that crosses to worker threads. Threads share the process's file
  * descriptors and read with positions, so none of them seeks and none opens a path a second time. A remote file stays
@@ -15,28 +15,29 @@ import type { PieceDownloader, ReadCache } from "./pieces.ts";
 export interface RandomAccess {
   readonly size: number;
   /**
-   * Fills `into` from `offset` on; several may be on their way at once. A local file answers at once, the network later.
+   * Fills `into` from `offset` on; several reads may be pending at once. A local file returns a number, and a remote
+   * file a promise.
    * @returns how many bytes; fewer than asked only at the end of the file
    * @throws SourceError
    */
   readAt(into: Uint8Array, offset: number): number | Promise<number>;
   readonly spec: ReadSpec;
-  /** Of a remote file: reads its data in long responses. */
+  /** Only for a remote file: downloads its data in long responses. */
   readonly downloader?: PieceDownloader | undefined;
-  /** Of a remote file: holds its tables. */
+  /** Only for a remote file: caches the image's tables. */
   readonly cache?: ReadCache | undefined;
   /** Cancels pending reads. The descriptor is closed by its owner. */
   close(): void;
 }
 
-/** Plain data. */
+/** Describes a file as plain data, which can be sent to a worker thread. */
 export type ReadSpec = ReadLocation & {
-  /** Safe to show. */
+  /** The name for messages, without secrets. */
   readonly name: string;
   readonly size: number;
   /**
-   * For a member of an archive: [member offset, length, host offset] triples, ascending; what they leave out reads as
-   * zeros. Undefined: the whole file.
+   * For a member of an archive: [member offset, length, host offset] triples, ascending; the gaps between them read as
+   * zeros. If undefined, the whole file is read.
    */
   readonly segments?: Float64Array;
 };
@@ -46,7 +47,7 @@ type ReadLocation =
   | { readonly fd?: undefined; readonly remote?: undefined; readonly parts: readonly FilePart[] }
   | { readonly fd?: undefined; readonly remote: true; readonly parts?: undefined };
 
-/** One of several files that lie end to end. */
+/** One of several files that are read as if they were concatenated. */
 export interface FilePart extends FileSpan {
   readonly fd: number;
 }

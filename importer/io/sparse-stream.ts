@@ -1,8 +1,8 @@
 /**
  * The sparse encoding in which clones and `decant upload` send a byte stream without its zeros.
  *
- * A frame starts with a 16-bit type and a 48-bit length, big-endian. Data frames carry their bytes and zero frames none. The
- * end frame carries a digest of everything before it. An error frame carries the sender's message.
+ * A frame starts with a 16-bit type and a 48-bit length, big-endian. Data frames carry their bytes and zero frames
+ * none. The end frame carries a digest of everything before it. An error frame carries the sender's message.
  */
 import { readFully, zerosAtOnce } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
@@ -78,7 +78,7 @@ export async function* encodeSparse(
   yield [...batch, header(FRAME.end, DIGEST_LENGTH), hash.digest()];
 }
 
-/** May follow any batch. */
+/** Encodes the sender's error. The frame may be sent after any batch of `encodeSparse`. */
 export function errorFrame(message: string): Uint8Array[] {
   const text = Buffer.from(message).subarray(0, MAX_ERROR_LENGTH);
   return [header(FRAME.error, text.length), text];
@@ -91,7 +91,10 @@ function header(type: number, length: number): Uint8Array {
   return bytes;
 }
 
-/** Ends only after the digest has matched. It never reads past the end frame, so another stream may follow. */
+/**
+ * Decodes a sparse stream, and reports its end only after the digest has matched. It never reads past the end frame, so
+ * another stream may follow.
+ */
 export class SparseDecoder implements ByteStream {
   /** Decoded bytes so far. */
   position = 0;

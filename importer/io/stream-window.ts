@@ -21,7 +21,7 @@ export class StreamWindow {
 
   /**
    * Skips to `offset`, which is not before `position`, and looks at the next `length` bytes.
-   * @returns fewer only at the end of the stream; valid until the next call
+   * @returns the bytes, fewer than `length` only at the end of the stream; they are valid until the next call
    */
   async peek(offset: number, length: number): Promise<Uint8Array> {
     await this.skipTo(offset);
@@ -35,7 +35,7 @@ export class StreamWindow {
     return this.#ahead.subarray(0, length);
   }
 
-  /** The next bytes; 0 at the end of the stream. */
+  /** Reads the next bytes. Returns their number, or 0 at the end of the stream. */
   async read(into: Uint8Array): Promise<number> {
     let count = Math.min(into.length, this.#ahead.length);
     if (count > 0) {

@@ -1,6 +1,6 @@
 /**
  * A copy of a stream in a file without a name, for commands that must look at an image in any order (`map`, `compare`).
- * Importing never needs one.
+ * An import never needs such a copy.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -15,12 +15,12 @@ import type { LocalAccess } from "./random-access.ts";
 
 const BLOCK = 1024 * 1024;
 
-/** A file of `openUnnamed` that still has its name: a process was killed between creating and unlinking it. */
+/** Matches a file that `openUnnamed` left behind, because its process was killed between creating and unlinking it. */
 export const TEMPORARY_NAME = /^\.decant-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 /**
  * Copies the stream to its end, sparsely.
- * @param folder where the file's space is taken from
+ * @param folder the directory in which the file is created
  * @returns the copy; closing its descriptor frees the space
  */
 export async function copyToTemporary(stream: ByteStream, folder: string): Promise<LocalAccess> {
@@ -47,7 +47,9 @@ export async function copyToTemporary(stream: ByteStream, folder: string): Promi
   }
 }
 
-/** Opens a file for reading and writing that has no name: its space is free again when it is closed, whatever happens. */
+/**
+ * Opens a file for reading and writing that has no name: its space is free again when it is closed, whatever happens.
+ */
 export function openUnnamed(folder: string): number {
   const name = path.join(folder, `.decant-${randomUUID()}`);
   const { O_RDWR, O_CREAT, O_EXCL, O_NOFOLLOW } = fs.constants;

@@ -3,7 +3,7 @@
  */
 import { isZero } from "../../formats/bytes.ts";
 
-/** The grain in which zeros are dropped. */
+/** The grain is the size of the blocks that are tested for zeros. A block is skipped only if all of it is zero. */
 export const ZERO_GRAIN = 4096;
 
 const STRIDE = 64 * 1024;
@@ -31,7 +31,8 @@ export function splitZeros(
     if (!zero) {
       end = Math.min(at + grain - ((offset + at) % grain), bytes.length);
       zero = isZero(bytes, at, end);
-      // Most grains of data differ in their first byte, and in this short loop their cache misses overlap.
+      // Skips the following grains whose first byte is not zero, as in most data. The loop is tight, so that the CPU
+      // overlaps its cache misses.
       if (!zero) while (end < bytes.length && bytes[end] !== 0) end = Math.min(end + grain, bytes.length);
     }
     if (zero !== runZero) {

@@ -1,8 +1,8 @@
 /**
  * Aligned memory for O_DIRECT, from @ronomon/direct-io.
  *
- * The package is native, optional and loaded on demand, also in worker threads. It needs a compiler, so without it koffi
- * finds a page boundary.
+ * The package is native, optional and loaded on demand, also in worker threads. Installing it needs a compiler. If it
+ * is missing, a buffer is aligned to a page by its address, which koffi provides.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -47,7 +47,7 @@ export function canAlignBuffers(): boolean {
   return (load() ?? loadKernel()) !== undefined;
 }
 
-/** Adds a notice if not. */
+/** Like `canAlignBuffers`, but adds a notice to `findings` if O_DIRECT cannot be used. */
 export function canUseDirectIo(findings: { notice(message: string): void }): boolean {
   if (canAlignBuffers()) return true;
   findings.notice(

@@ -3,7 +3,7 @@
  */
 import fs from "node:fs";
 
-/** Changes with the content of a regular file; undefined for anything else. */
+/** Returns a string that changes when a regular file is written, or undefined if `fd` is not a regular file. */
 export function fileVersion(fd: number | undefined): string | undefined {
   const stat = fd === undefined ? undefined : fs.fstatSync(fd, { bigint: true });
   return stat?.isFile() === true ? `${stat.ino}-${stat.size}-${stat.mtimeNs}` : undefined;

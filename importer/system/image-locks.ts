@@ -1,9 +1,9 @@
 /**
  * QEMU's image locks, so that decant and QEMU keep out of each other's files and devices.
  *
- * A user of an image holds a shared lock on byte 100 + n for each permission n that it uses, and on byte 200 + n for each
- * that it denies to others. It takes its own locks first, then looks for opposing ones. The locks belong to the open file
- * description, and end when that is closed.
+ * A user of an image holds a shared lock on byte 100 + n for each permission n that it uses, and on byte 200 + n for
+ * each that it denies to others. It takes its own locks first, then looks for opposing ones. The locks belong to the
+ * open file description, and end when that is closed.
  * @see block/file-posix.c in QEMU
  */
 import fs from "node:fs";
@@ -12,7 +12,7 @@ import type { ByteRange, Kernel } from "./kernel.ts";
 
 const USES = 100;
 const DENIES = 200;
-/** QEMU has had up to five permissions. */
+/** The last byte that QEMU locks. Its versions define up to five permissions. */
 const LAST_BYTE = DENIES + 4;
 
 const READ = 0;
@@ -31,13 +31,15 @@ export type Access = keyof typeof CLAIMS;
 export type LockHolder = "qemu" | "other";
 
 /**
- * Takes the locks until `fd` is closed. Without native calls it only looks, and without lock support it does nothing.
+ * Takes the locks until `fd` is closed. Without native calls it only checks for conflicting locks, and on a filesystem
+ * without locks it does nothing.
  * @param fd open for reading
- * @returns who is in the way, if anybody
+ * @returns who holds a conflicting lock; undefined if there is none
  */
 export function lockImage(fd: number, access: Access, kernel: Kernel | undefined): LockHolder | undefined {
   const { uses, denies } = CLAIMS[access];
-  // A failure means no lock support, or an exclusive lock, which the search below finds.
+  // A failure to lock is ignored. Either locks are unsupported, or somebody holds an exclusive lock, which lockHolder
+  // finds.
   for (const byte of bytesOf(uses, denies)) kernel?.shareByte(fd, byte);
   return lockHolder(fd, access, kernel);
 }
@@ -58,7 +60,9 @@ function bytesOf(uses: readonly number[], denies: readonly number[]): number[] {
   return [...uses.map((permission) => USES + permission), ...denies.map((permission) => DENIES + permission)];
 }
 
-/** This machine's locks on the file, from lines like `1: OFDLCK ADVISORY READ -1 fe:00:1234 100 101` (proc_locks(5)). */
+/**
+ * This machine's locks on the file, from lines like `1: OFDLCK ADVISORY READ -1 fe:00:1234 100 101` (proc_locks(5)).
+ */
 function listedLocks(fd: number): ByteRange[] {
   const { dev, ino } = fs.fstatSync(fd, { bigint: true });
   const device = deviceNumber(Number(dev)).replaceAll(/\d+/g, (part) => Number(part).toString(16).padStart(2, "0"));

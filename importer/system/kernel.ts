@@ -15,7 +15,8 @@ export type Errno = string;
 
 /**
  * The modes of fallocate. `allocate` reserves space and grows the file; the others keep its size. `punch-hole` and
- * `zero-range` promise that the range reads as zeros; a device may unmap the first and keeps the second mapped.
+ * `zero-range` promise that the range reads as zeros; a device may unmap the range for `punch-hole`, and keeps it
+ * mapped for `zero-range`.
  */
 export type FallocateMode = "allocate" | "keep-size" | "punch-hole" | "zero-range";
 

@@ -12,7 +12,7 @@ export const PAGE = 4096;
 /** glibc's header before a large allocation. It is assumed if the real address is unavailable. */
 const LIKELY_REMAINDER = 16;
 
-/** Not zeroed. */
+/** Allocates a page-aligned buffer, whose content is not zeroed. */
 export function pageAligned(length: number): Buffer<ArrayBuffer> {
   const memory = Buffer.allocUnsafeSlow(length + PAGE);
   const start = pageStart(memory);

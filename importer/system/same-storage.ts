@@ -1,8 +1,8 @@
 /**
  * Checks whether two paths share storage, so that writing one would change the other.
  *
- * A loop device counts as its backing file. A partition overlaps its disk, and a mapped device its slaves, but two
- * partitions of one disk do not overlap. Paths count as distinct if sysfs shows no relation.
+ * A loop device counts as its backing file. A partition overlaps its disk, and a device-mapper device overlaps the
+ * devices below it, but two partitions of one disk do not overlap. Paths count as distinct if sysfs shows no relation.
  */
 import fs from "node:fs";
 import path from "node:path";

@@ -1,11 +1,12 @@
 /**
- * What --verbose prints. It is a diagnostics channel, so no layer needs a logger and programs can listen too.
+ * The messages that --verbose prints. They go through a diagnostics_channel, so no layer needs a logger and programs
+ * can listen too.
  */
 import { channel } from "node:diagnostics_channel";
 
 const traces = channel("decant");
 
-/** @param message safe to show, like that of an error */
+/** @param message must not contain secrets, like an error's message */
 export function trace(message: string): void {
   traces.publish(message);
 }

@@ -23,12 +23,12 @@ export function connectionOf(config: WorkerConfig): HttpOptions {
     headers: config.extraHeaders.map(({ name, value }) => [name, value] as const),
     stallMs: config.stallMs,
     outage: outagePolicy(config.outageSeconds),
-    // A checksum verifies the data even over plain HTTP.
+    // A redirect from HTTPS to plain HTTP is allowed only if a checksum verifies the data.
     allowsDowngrade: config.checksum !== undefined,
   };
 }
 
-/** Needs both a user name and a password. */
+/** Returns undefined unless both a user name and a password are set. */
 function basicAuth({ accessKey, secretKey }: WorkerConfig): Credentials | undefined {
   if (accessKey === undefined || secretKey === undefined) return undefined;
   return { kind: "basic", user: accessKey, password: secretKey };

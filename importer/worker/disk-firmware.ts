@@ -10,7 +10,7 @@ import type { WorkerPaths } from "./paths.ts";
 import { volumeKind } from "./volume.ts";
 import { diskPath } from "./worker-target.ts";
 
-/** Undefined for an archive, and under a controller that has no use for it. */
+/** Returns undefined for an archive, and under any controller but decant's, since only that one uses the hint. */
 export function diskFirmware(paths: WorkerPaths, config: WorkerConfig): Firmware | undefined {
   if (!config.ownController || unpacksArchive(config)) return undefined;
   try {

@@ -1,5 +1,6 @@
 /**
- * Detects a finished disk for which its filesystem has too little room, or whose zeros take up room, so that the controller can say so.
+ * Detects that a finished disk has too little space on its filesystem, or that its zeros take up space on a block
+ * volume, so that the controller can report it.
  */
 import fs from "node:fs";
 import type { Warning } from "../../formats/disk-format.ts";
@@ -11,7 +12,10 @@ import type { WorkerPaths } from "./paths.ts";
 import { probeVolume, volumeKind } from "./volume.ts";
 import { diskPath } from "./worker-target.ts";
 
-/** @param sizing a clone or a VM artifact's layer keeps its source's size, so it may be too large; a grown disk may be too small */
+/**
+ * @param sizing `cloned` if the disk keeps its source's size, and so may be larger than the free space; `grown` if it
+ *   was grown to the PVC's request, and so may have ended up smaller. A VM artifact's layer is checked for both.
+ */
 export function diskFit(
   paths: WorkerPaths,
   config: WorkerConfig,

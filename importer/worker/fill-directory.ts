@@ -1,5 +1,6 @@
 /**
- * Keeps the files of a failed attempt out of the next one's result, without deleting anything that was there before.
+ * Keeps the files of a failed attempt out of the next attempt's result, without deleting anything that was there
+ * before.
  */
 import path from "node:path";
 import fs from "node:fs";

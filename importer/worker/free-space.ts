@@ -1,6 +1,6 @@
 /**
- * Measures a filesystem. The space of a removed file returns late on some: XFS frees it in the background, and Btrfs with
- * its next transaction.
+ * Measures a filesystem. Some filesystems free the space of a removed file with a delay: XFS frees it in the
+ * background, and Btrfs with its next transaction.
  */
 import fs from "node:fs";
 import { MIB } from "../../formats/bytes.ts";
@@ -8,7 +8,10 @@ import { toTargetError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 
 const POLL_MS = 20;
-/** Space that a snapshot or another link holds never returns. */
+/**
+ * The wait ends when the free space has not grown for this long. Space that a snapshot or another hard link holds is
+ * never freed.
+ */
 const MAX_IDLE_MS = 2000;
 const MAX_WAIT_MS = 30_000;
 
@@ -27,7 +30,10 @@ export function freeSpace(folder: string): number {
   return filesystemSpace(folder).free;
 }
 
-/** Blocks, as unlink does on other filesystems, until about `expected` bytes are free or the free space stops growing. */
+/**
+ * Waits until about `expected` bytes are free, or the free space stops growing. It blocks the thread, as unlink itself
+ * does on filesystems that free space at once.
+ */
 export function waitForSpace(folder: string, expected: number): void {
   const start = performance.now();
   let [most, deadline] = [-1, start];
@@ -45,6 +51,6 @@ export function commitRemovals(folder: string): void {
     loadKernel()?.syncFilesystem(fd);
     fs.closeSync(fd);
   } catch {
-    // Writing to the volume reports what is wrong with it.
+    // The error is ignored: if the volume is broken, writing to it will report that.
   }
 }

@@ -104,7 +104,8 @@ export function readingOptions(
     ...engine,
     format: namedFormat(config),
     member: config.member,
-    // A raw disk may begin with a tar, and another controller has no annotation to say so.
+    // A tar without a disk in it is imported as a raw disk, which may begin with a tar. That applies only under other
+    // controllers, because they have no annotation for naming the format.
     keepsTar: !config.ownController && config.member === undefined,
     archives: config.ownController || config.member !== undefined || config.format !== "raw",
     verify: false,

@@ -1,10 +1,10 @@
 /**
  * The worker's metrics endpoint: HTTPS on port 8443 with a self-signed certificate, no authentication, and the same
- * response on every path. The controller scrapes it every two seconds, so responses come from memory and never wait for
- * the import.
+ * response on every path. A controller scrapes it as often as every two seconds, so responses come from memory and
+ * never wait for the import.
  *
  * The key is generated at start and never stored; scrapers do not verify it. Libraries are loaded only when the server
- * starts. If it cannot start, the caller logs that and the import continues.
+ * starts. If the server cannot start, the caller logs that and the import continues.
  */
 import https from "node:https";
 import type { IncomingMessage, ServerResponse } from "node:http";

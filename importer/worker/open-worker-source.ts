@@ -25,7 +25,7 @@ import { contractLines } from "./log.ts";
 import type { Log } from "./log.ts";
 import { endpointOfDisk } from "./ready-file.ts";
 
-/** The kinds that have an image. */
+/** The source kinds that have an image to read, which excludes a blank disk. */
 export type ImageSourceKind = Exclude<SourceKind, "none">;
 
 export interface WorkerSource {
@@ -43,9 +43,9 @@ export interface OpenWorkerSourceOptions {
   readonly decoding: DecodeOptions;
   readonly signal: AbortSignal;
   readonly log: Log;
-  /** See SourceOptions. */
+  /** Collects what the source must release on its server, even after an interrupt while it is being opened. */
   readonly resources?: Resources;
-  /** See HttpOptions. */
+  /** The length of the first range request, for a caller that needs only the start of the file. */
   readonly firstLength?: number;
 }
 
@@ -54,7 +54,7 @@ const LABELS_STALL_MS = 5000;
 
 const OUTAGE_LOG_INTERVAL_MS = 5000;
 
-/** CDI's tests search their proxy's log for it. */
+/** The user agent of CONNECT requests for a registry. CDI's tests search their proxy's log for this text. */
 const REGISTRY_TUNNEL_USER_AGENT = "Go-http-client/1.1";
 
 const NO_NODE_IDENTITY =
@@ -103,7 +103,9 @@ export async function probeWorkerOverlays(
   return overlays;
 }
 
-/** Polls, because the requests are made in other threads. */
+/**
+ * Logs that the server is unavailable or being waited for. It polls, because the requests are made in other threads.
+ */
 function logOutages({ outage }: HttpOptions, log: Log): void {
   const check = (): void => {
     if (isReconnecting(outage)) log.warn("the server is unavailable; retrying");
@@ -151,7 +153,10 @@ export function workerSourceOptions(
   };
 }
 
-/** Undefined: the identity of the pod's service account, else the node's if allowed, else anonymous. */
+/**
+ * Returns undefined without keys. S3 then uses the identity of the pod's service account, else the node's identity if
+ * that is allowed, else anonymous access.
+ */
 function awsKeys({ accessKey, secretKey, sessionToken }: WorkerConfig): OpenS3Options["credentials"] {
   if (accessKey === undefined || secretKey === undefined) return undefined;
   return { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken };

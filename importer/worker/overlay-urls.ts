@@ -1,8 +1,8 @@
 /**
  * Resolves the paths in DECANT_OVERLAYS against the source's URL.
  *
- * They are untrusted, and are requested with the source's credentials. So they are never parsed as URLs: each is split into
- * segments, which are encoded again after the source's own server and bucket.
+ * The paths are untrusted, and are requested with the source's credentials. So they are never parsed as URLs: each is
+ * split into segments, which are encoded again and appended to the source's own server and bucket.
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { unpacksArchive } from "../contract/config.ts";
@@ -21,7 +21,10 @@ interface Location {
   readonly encode: (segment: string) => string;
 }
 
-/** Empty without overlays. The source's query string is not passed on. @throws UsageError */
+/**
+ * Returns the overlays' URLs, or an empty list if there are no overlays. The source's query string is not passed on.
+ * @throws UsageError
+ */
 export function overlayUrls(config: Settings): string[] {
   const { source, endpoint, overlays } = config;
   if (overlays === undefined) return [];
@@ -45,7 +48,7 @@ function locate(endpoint: string, source: string): { readonly location: Location
     const file = directory.pop() ?? "";
     return { location: { server, directory, encode }, file };
   };
-  // In these the key is literal.
+  // In an s3:// or gs:// URL the object key is literal, so its segments are not percent-encoded.
   const [, scheme, key] = /^(s3:\/|gs:\/)\/(.*)$/is.exec(endpoint) ?? [];
   if (scheme !== undefined && key !== undefined) return at(scheme, key, (segment) => segment);
   if (source !== "http") {
@@ -57,13 +60,16 @@ function locate(endpoint: string, source: string): { readonly location: Location
   return at(new URL("/", url).href.slice(0, -1), url.pathname.slice(1), encodeKey);
 }
 
-/** @param hasBucket the first segment may be a bucket, so it must stay, and none may be added */
+/**
+ * @param hasBucket the first segment of `directory` may be a bucket, so the path must neither leave that segment nor
+ *   add a first directory
+ */
 function resolve(path: string, index: number, { server, directory, encode }: Location, hasBucket: boolean): string {
   const segments = path.split("/").map(decode);
   const start = segments[0] === "." ? 1 : 0;
   const ups = segments.slice(start).findIndex((segment) => segment !== "..");
   const names = segments.slice(start + ups);
-  // Not shown, since it may be a URL with a password or a signature.
+  // The message omits the entry, since it may be a URL with a password or a signature.
   if (ups === -1 || /[?#]/.test(path) || !names.every(isFileName))
     throw refusal(`must have relative paths without a query, which entry ${index + 1} is not`);
   const kept = directory.length - ups;

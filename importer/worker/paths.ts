@@ -13,7 +13,7 @@ export interface WorkerPaths {
   readonly device: string;
   /** The directory of the scratch volume, if one is mounted. */
   readonly scratch: string;
-  /** Outlives the container, and holds the checkpoint of a block volume. */
+  /** A directory that survives a restart of the container, and holds the checkpoint of a block volume. */
   readonly state: string | undefined;
   readonly terminationLog: string;
   /** The directory of secret headers, one per file. */

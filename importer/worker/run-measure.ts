@@ -1,6 +1,7 @@
 /**
- * Measures an import's disk. It starts the import itself, without a target, so that both choose the same disk, and stops as soon
- * as the size is known. IMPORTER_IMAGE_SIZE is a limit: a larger result may be only a lower bound.
+ * Measures an import's disk. It runs the real import code without a target, so that it selects the same disk as the
+ * import will, and stops as soon as the size is known. IMPORTER_IMAGE_SIZE is a limit: a larger result may be only a
+ * lower bound.
  */
 import type { WorkerConfig } from "../contract/config.ts";
 import { requireSource } from "../contract/config.ts";

@@ -84,7 +84,9 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
   return { exit, phases: attempt.phases };
 }
 
-/** The import neither waits for the server nor fails without it. */
+/**
+ * Starts the metrics server, and only logs a failure to start. The import neither waits for the server nor needs it.
+ */
 export async function serveMetrics(
   { env, paths, log }: Worker,
   attempt: Pick<Attempt, "progress">,
@@ -104,7 +106,10 @@ export async function serveMetrics(
   }
 }
 
-/** Other controllers may expect a volume to be empty after a failure. A checkpoint covers only one image. */
+/**
+ * Whether a failed import keeps its partial disk for resuming. It does not under other controllers, which may expect an
+ * empty volume after a failure, nor with overlays, because a checkpoint covers only one image.
+ */
 function resumes(config: WorkerConfig): boolean {
   return config.ownController && config.source !== "none" && !unpacksArchive(config) && config.overlays === undefined;
 }
@@ -156,7 +161,8 @@ class Attempt {
       return scratchEnding();
     }
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
-    // Restarts with a rejected password would lock the account.
+    // A rejected login is terminal even with DECANT_RESTART_ERRORS, because repeating a wrong password would lock the
+    // account.
     const ownController = errorCode(error) === "SOURCE_LOGIN" ? hasOwnController(env) : reportsTerminalErrors(env);
     const knowsChecksums = controllerKnowsChecksums(env);
     const ending = failureEnding(error, this.#site(), { ownController, knowsChecksums, secrets });
@@ -209,7 +215,8 @@ class Attempt {
       readyFile === undefined ? undefined : await waitForReadyFile(readyFile, systemClock, signal, ownController);
     await using resources = new Resources();
     const options = { config, servedName, env, decoding, signal, log, resources };
-    // Before the stage `connect`, whose messages do not say which file is missing.
+    // The overlays are probed before the stage `connect`, because that stage's error messages do not say which file is
+    // missing.
     const overlays = await probeWorkerOverlays(kind, urls, options, decoding);
     this.#stage = "connect";
     const open = (): Promise<WorkerSource> =>
@@ -217,7 +224,8 @@ class Attempt {
     const opened = await open();
     const transfer = (): Promise<Report> =>
       this.#transfer(opened.source, { overlays, reopenBase: async () => (await open()).source }, volume, config);
-    // After a correction, our controller starts a worker for another archive on the same volume.
+    // A failed archive's files are removed, because decant's controller unpacks another archive onto the same volume
+    // once the user has corrected the source.
     const fillsDirectory = ownController && unpacksArchive(config) && volume.kind === "filesystem";
     const { notes } = await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
     this.#sync(volume, config);

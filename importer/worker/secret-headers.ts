@@ -12,7 +12,7 @@ import { errnoName, UsageError } from "../errors.ts";
 /** Each Secret has its own directory, so a real tree is two levels deep. */
 const MAX_DEPTH = 8;
 
-/** Counts files and directories. Servers reject requests with more headers. */
+/** The limit on files and directories together. Servers reject requests with more headers than this. */
 const MAX_ENTRIES = 256;
 
 /** Servers refuse longer headers. */

@@ -1,5 +1,6 @@
 /**
- * Reads the Secret that `secretRef` names. The controller reads no Secret, so it mounts all keys, and the worker chooses.
+ * Reads the Secret that `secretRef` names. The controller reads no Secret, so it mounts all of the Secret's keys, and
+ * the worker chooses which ones to use.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -44,7 +45,8 @@ function credentialVariables(env: Environment, log: Log): Environment {
     requireLogin(pullSecret, endpoint);
     return variables("", pullSecret);
   }
-  // Charts leave these empty for a public source, and secretKey alone may hold a pull secret.
+  // Empty values of accessKeyId and secretKey are accepted: Helm charts leave both empty for a public source, and
+  // secretKey alone may hold a pull secret.
   const [user, password] = CDI_KEYS.map(read);
   if (user !== undefined && password !== undefined) {
     log.warn("accessKeyId or secretKey is empty in the Secret of secretRef");
@@ -69,7 +71,7 @@ function requireLogin(pullSecret: string, endpoint: string): void {
   });
 }
 
-/** Kubernetes limits a Secret to 1 MiB. */
+/** Returns undefined for a missing key. The read needs no size limit, because Kubernetes limits a Secret to 1 MiB. */
 function readKey(folder: string, key: string): string | undefined {
   try {
     return fs.readFileSync(path.join(folder, key), "utf8");

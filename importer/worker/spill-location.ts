@@ -1,6 +1,7 @@
 /**
  * Chooses where to spill a stream that is too far out of order for memory: the scratch volume if there is one, else the
- * target volume if it has room for both. Otherwise the worker requests a restart with a scratch volume.
+ * target volume if it has room for both the disk and the spill file. Otherwise the worker requests a restart with a
+ * scratch volume.
  */
 import fs from "node:fs";
 import type { Spill } from "../io/spill.ts";

@@ -39,7 +39,8 @@ export async function runTask(task: Task, worker: Worker, options: TaskOptions):
   try {
     secrets = secretsOf(readSourceConfig(worker));
     log.hide(secrets);
-    // A server must fail before it listens: only a new container gets the device with another owner.
+    // Device access is checked before a server starts listening. The container must exit on a denial, because a
+    // corrected device owner takes effect only in a new container.
     requireDeviceAccess(options.source, "source");
     requireDeviceAccess(paths.device, "target");
     ending = { exit: EXIT_OK, ...encodeMessage(await task(worker, options)) };

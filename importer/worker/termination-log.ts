@@ -5,7 +5,7 @@
 import fs from "node:fs";
 import { targetCall } from "../errors.ts";
 
-/** Applies only to a new file. In a pod the kubelet creates it. */
+/** The mode applies only if the file is new. In a pod, the kubelet has already created it. */
 const MODE = 0o600;
 
 /**

@@ -18,7 +18,10 @@ import { commitRemovals, filesystemSpace, freeSpace, waitForSpace } from "./free
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
 
-/** Anything but ENOENT means a block volume. Other errors surface when it is opened. */
+/**
+ * The volume is a block volume unless the device's path is missing (ENOENT). Other errors surface when the device is
+ * opened.
+ */
 export function volumeKind(paths: WorkerPaths): Volume["kind"] {
   try {
     fs.statSync(paths.device);
@@ -33,7 +36,7 @@ interface LeftoverOptions {
   readonly keepsDisk?: boolean;
   /** Keep a partial disk that has a checkpoint. */
   readonly resumes?: boolean;
-  /** The free space beyond which there is no need to wait for that of the leftovers. */
+  /** The free space that the caller needs, in bytes. The wait for the leftovers' space ends once this much is free. */
   readonly needed?: number | undefined;
 }
 
@@ -74,9 +77,11 @@ export function removeLeftovers(
  */
 export function probeVolume(kind: Volume["kind"], paths: WorkerPaths, config: WorkerConfig): Volume {
   if (kind === "block") return { kind, capacity: probeDevice(paths.device) };
-  // An attempt that failed a moment ago has removed its own files.
+  // If space is short, syncs first: the filesystem may not yet have freed the files that a failed attempt has just
+  // removed.
   if (freeSpace(paths.data) < (config.imageSize ?? 0)) commitRemovals(paths.data);
-  // A partial disk that was kept for resuming becomes the disk, or is emptied.
+  // The space of a partial disk that was kept for resuming counts as free, since that file becomes the disk or is
+  // emptied.
   const partial = partialPath(path.join(paths.data, DISK_NAME));
   const { free, total } = filesystemSpace(paths.data);
   return {
@@ -105,7 +110,8 @@ function probeDevice(device: string): number {
 }
 
 /**
- * Container runtimes leave devices owned by root by default. Anything but a denied device is left to whoever opens it.
+ * Throws if permission to open a block device is denied, which is common, because container runtimes leave devices
+ * owned by root by default. Other errors are left to the code that opens the device.
  * @throws SourceError SOURCE_DENIED, TargetError TARGET_DENIED
  */
 export function requireDeviceAccess(device: string, role: "source" | "target"): void {

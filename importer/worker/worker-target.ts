@@ -1,5 +1,5 @@
 /**
- * The worker's target: disk.img on a filesystem volume, or the whole block volume. An archive needs none.
+ * The worker's target: disk.img on a filesystem volume, or the whole block volume. An archive needs no target.
  */
 import path from "node:path";
 import { unpacksArchive } from "../contract/config.ts";
@@ -14,7 +14,7 @@ import type { Target } from "../targets/target.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
 
-/** The virtual machine runs as another user in the same group. */
+/** The disk is group-writable, because the virtual machine runs as another user in the same group. */
 const DISK_MODE = 0o660;
 
 /** The path to show and to sync. For an archive it is the data directory. */

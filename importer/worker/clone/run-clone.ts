@@ -61,7 +61,10 @@ async function* localFrames({ source, content }: TaskOptions): AsyncGenerator<Ui
   for await (const batch of encodeVolume(source, content)) yield* batch;
 }
 
-/** Without `options.once` it serves the volume until the pod is deleted, since the receiver may restart. */
+/**
+ * The sender of a clone. Without `options.once` it serves the volume until the pod is deleted, since the receiver may
+ * restart.
+ */
 export async function runCloneSource({ env, log, signal }: Worker, options: TaskOptions): Promise<TerminationMessage> {
   const { handshakeTimeout } = SERVER_LIMITS;
   let current: TLSSocket | undefined;
@@ -103,7 +106,7 @@ async function send(socket: TLSSocket, { source, content }: TaskOptions): Promis
   socket.end();
 }
 
-/** Reports 0 for a volume without disk.img. */
+/** Reports the size of the source's disk.img in the termination message, or 0 if there is no such file. */
 export function runCloneSize(_: Worker, { source }: TaskOptions): Promise<TerminationMessage> {
   return Promise.resolve({ message: String(diskFileSize(source) ?? 0) });
 }

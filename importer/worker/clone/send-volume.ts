@@ -44,7 +44,8 @@ export async function* encodeVolume(volume: string, content: CloneContent): Asyn
       disk = openFile(path.join(volume, DISK_NAME), locks);
     else if (content === "disk") throw new SourceError("SOURCE_NOT_FOUND", `it has no file ${DISK_NAME}`);
 
-    // A leftover with the name of the receiver's unfinished disk would replace it, and be committed.
+    // A leftover partial disk on the source is not sent. Unpacking it would replace the receiver's unfinished disk of
+    // the same name, which would then be committed.
     const excluded = disk === undefined ? [] : [DISK_NAME, partialPath(DISK_NAME)];
     let filesSize: number | undefined;
     if (isDirectory && content !== "disk") {

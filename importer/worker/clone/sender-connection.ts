@@ -1,5 +1,6 @@
 /**
- * The receiver's connection to the sender. The receiver dials, because only a client socket can read into a reused buffer.
+ * The receiver's connection to the sender. The receiver dials, because only a client socket can read into a reused
+ * buffer.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import type { TLSSocket } from "node:tls";
@@ -17,9 +18,9 @@ export const KEEP_ALIVE_MS = 30_000;
 const CONNECT_TIMEOUT_MS = 30_000;
 const READ_LENGTH = 64 * 1024;
 
-/** A read waits until `into` is full, so ask only for bytes that are due. */
+/** A read waits until `into` is full, so callers must ask only for bytes that the sender is going to send. */
 export class SenderConnection implements ByteStream {
-  /** Bytes so far. */
+  /** The number of bytes received so far. */
   received = 0;
   readonly #socket: TLSSocket;
   /** What was already decrypted when the socket paused. */

@@ -52,7 +52,10 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   return report;
 }
 
-/** An upload cannot be repeated by restarting the pod with a scratch volume. */
+/**
+ * Turns a request for scratch space into a refusal, because a pod that restarts with a scratch volume could not replay
+ * the upload.
+ */
 function explainScratch(error: unknown): never {
   if (!(error instanceof ScratchNeeded)) throw error;
   throw new FormatError("FORMAT_UNSUPPORTED", "the image is too far out of order to be converted as a stream", {

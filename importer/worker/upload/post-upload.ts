@@ -1,6 +1,6 @@
 /**
- * An upload in one POST, as a plain body or a multipart form. The response waits for the outcome even on the async routes,
- * because virtctl never notices a later failure.
+ * An upload in one POST, as a plain body or a multipart form. The response waits for the outcome even on the async
+ * routes, because virtctl never notices a later failure.
  */
 import type { IncomingMessage } from "node:http";
 import { finished } from "node:stream";
@@ -29,7 +29,7 @@ export async function receivePost(request: IncomingMessage, isForm: boolean, slo
   await requireSuccess(session);
 }
 
-/** The content of the part named `file`. It fails if the form ends inside that part. */
+/** The content of the part named `file`. The stream fails if the form ends inside that part. */
 async function openForm(request: IncomingMessage): Promise<Readable> {
   const { default: busboy } = await import("busboy");
   try {

@@ -36,7 +36,7 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
   const { env, log, signal } = worker;
   const config = readConfig(env);
   const slot = new UploadSlot(worker);
-  // Clients without a certificate get as far as /healthz.
+  // A client without a certificate may connect, but can use only /healthz.
   const tlsOptions = {
     ...readCredentials(options),
     ...tlsProfileOptions(tlsProfileOf(env)),

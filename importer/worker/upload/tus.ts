@@ -23,10 +23,13 @@ import { errorCode, errorText } from "../../contract/outcome.ts";
 const VERSION = "1.0.0";
 const EXTENSIONS = "creation,creation-defer-length,termination";
 
-/** Between two requests, the slot is kept for this long. */
+/** After a request of an upload, no other upload may replace that upload for this long. */
 const BETWEEN_REQUESTS_MS = 5000;
 
-/** After a disconnect, socket buffers may hold megabytes that the client need not send again. */
+/**
+ * How long a HEAD request waits for the rest of an interrupted body. Socket buffers may hold megabytes of it, which the
+ * client then need not send again.
+ */
 const DRAIN_MS = 1000;
 
 /** @throws HttpError */

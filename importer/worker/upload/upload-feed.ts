@@ -1,6 +1,6 @@
 /**
- * Joins the bodies of successive requests into the one stream that a conversion reads. It holds nothing but the chunk being
- * read, so a slow volume slows the client down.
+ * Joins the bodies of successive requests into the one stream that a conversion reads. It holds nothing but the chunk
+ * being read, so a slow volume slows the client down.
  */
 import { finished } from "node:stream";
 import type { Readable } from "node:stream";

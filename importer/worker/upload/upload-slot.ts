@@ -14,20 +14,23 @@ import { archiveAdvice, sizeToRequest } from "../../contract/failure-text.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
 export interface UploadSession {
-  /** Only resumable uploads have one. */
+  /** The tus upload ID; undefined for an upload in one POST. */
   readonly id: string | undefined;
   readonly feed: UploadFeed;
   /** Resolves when the conversion has ended and cleaned up: to the response for a failure, or to undefined. */
   readonly outcome: Promise<HttpError | undefined>;
   length: number | undefined;
-  /** From then on another upload may replace this one. Infinity while a request or the conversion's end is in progress. */
+  /**
+   * The time, as of performance.now(), from which another upload may replace this one. Infinity while a request is
+   * running or the conversion is finishing.
+   */
   replaceableAt: number;
   hasFailed: boolean;
   /** Resolves when the client has deleted a resumable upload, and so needs no more responses. */
   readonly released: PromiseWithResolvers<void>;
 }
 
-/** The client can fix these. */
+/** The error codes that the client can fix, which get status 400. */
 const CLIENT_ERRORS = /^(?:FORMAT_|SOURCE_|USAGE|TARGET_TOO_SMALL|TARGET_NO_SPACE)/;
 const CAPACITY_ERRORS: readonly ErrorCode[] = ["TARGET_TOO_SMALL", "TARGET_NO_SPACE"];
 /** CDI's tests search the response and the log for this. */
@@ -36,7 +39,7 @@ const TOO_LARGE = "effective image size is larger than the reported available st
 export class UploadSlot {
   current: UploadSession | undefined;
   isComplete = false;
-  /** Of the upload that has succeeded. */
+  /** The report of the successful upload. */
   report: Report | undefined;
   readonly #worker: Worker;
   readonly #completion = Promise.withResolvers<void>();
@@ -103,7 +106,7 @@ export async function requireSuccess({ outcome }: UploadSession): Promise<void> 
   if (failure !== undefined) throw failure;
 }
 
-/** The prefixes are CDI's. */
+/** The response to a failed conversion. Its message begins with the same words as CDI's. */
 function failureResponse(error: unknown): HttpError {
   const code = errorCode(error);
   // The pod is being replaced, so the client should retry.
