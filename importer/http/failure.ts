@@ -36,7 +36,10 @@ const TRANSIENT_CODES = new Set([
 /** The prefix of this client's own error code for a refused CONNECT. The proxy's status follows it. */
 export const PROXY_STATUS = "PROXY_STATUS_";
 
-/** Precedes the reason of a failure before the tunnel exists. node-fetch passes on only an error's code and text. */
+/**
+ * The message prefix of a failure to open a proxy tunnel. It marks such a failure in the text, because node-fetch
+ * passes on only an error's code and message.
+ */
 export const PROXY_REASON = "cannot open a tunnel: ";
 
 /**
@@ -91,7 +94,10 @@ const NAME_REMEDY = "Use a host name that the certificate lists, or have it issu
 
 const DATE_REMEDY = "Check this machine's clock. If that is right, the server's certificate or its CA must be renewed.";
 
-/** Alerts come from the server. TLS 1.2 has none of its own for a missing certificate. */
+/**
+ * TLS alerts with which a server may reject a client certificate. TLS 1.2 has no specific alert for a missing
+ * certificate, so the generic handshake failure is included.
+ */
 const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;
 const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: advise`pass one that it accepts with ${OPTION.certAndKey}`, pod: "download the image yourself and upload it" }}.`;
 
@@ -116,8 +122,8 @@ const PROXY_REMEDY = "Give the right user name and password in the proxy URL.";
 /**
  * Describes a response with an unexpected status.
  * @param nowMs used if Retry-After is a date
- * @param asRegistry see HttpOptions
- * @param proxy without a tunnel, the response may be its own
+ * @param asRegistry the server is already addressed as a registry, so the hint to use docker:// is omitted
+ * @param proxy named in the message for plain http, where the response may come from the proxy itself
  */
 export function statusFailure(
   { status, headers }: { readonly status: number; readonly headers: ResponseHeaders },
@@ -166,7 +172,7 @@ function failureOf(
   return { error: new SourceError(code, message, { ...details, context }) };
 }
 
-/** For an error of another library's HTTP client. */
+/** Whether an error from another library's HTTP client is transient, judging by its code or HTTP status. */
 export function isOutage(error: unknown, status: unknown): boolean {
   return TRANSIENT_CODES.has(codeOf(error) ?? "") || isTransientStatus(Number(status));
 }
@@ -183,7 +189,7 @@ function remedyFor(
   asRegistry: boolean,
 ): Remedy | undefined {
   if (status === 407) return PROXY_REMEDY;
-  // nginx reports a missing certificate only after the handshake.
+  // nginx reports a missing client certificate with status 400, after the TLS handshake has succeeded.
   if (status === 400 && location.current.protocol === "https:" && headers.get("server")?.startsWith("nginx"))
     return CLIENT_REMEDY;
   if (codeFor(status) === "SOURCE_UNAVAILABLE") return undefined;

@@ -33,17 +33,18 @@ import { reasonOf, redactRedirect } from "./redact.ts";
 import { traceRequest, traceResponse } from "./trace-exchange.ts";
 
 export interface GetRequest {
-  /** Added to the headers of the options, and sent to every origin. */
+  /** Added to `HttpOptions.headers`. Unlike those headers, these are also sent after a redirect to another origin. */
   readonly headers?: Readonly<Record<string, string>>;
   /** The accepted statuses: [200], plus 206, 412 and 416 for a range. A redirect listed here is not followed. */
   readonly statuses: readonly number[];
   readonly signal?: AbortSignal;
   /**
-   * `continuation`: the transfer has already started, so an outage is waited out. `optional`: the transfer can do without this
-   * request, which gets one attempt and a short timeout.
+   * - `continuation`: the transfer has already started, so the request is retried for as long as `HttpOptions.outage`
+   *   allows.
+   * - `optional`: the transfer can do without this request, so it gets one attempt and a short timeout.
    */
   readonly policy?: "continuation" | "optional";
-  /** The body is an image: it is received into fixed buffers, and not by node-fetch. */
+  /** True for image data, which `BulkTransport` receives into fixed buffers. Other requests use node-fetch. */
   readonly isBulk?: boolean;
   /** Whether to retry after a transient failure. Default: yes, except for a POST, which may have taken effect. */
   readonly repeats?: boolean;
@@ -64,20 +65,29 @@ export interface HttpResponse {
 
 type Response = Omit<HttpResponse, "body"> & { readonly body: ByteStream };
 
-/** A transient failure is first retried in place: another mirror may have another ETag, which restarts the import. */
+/**
+ * After a transient failure, a redirect target gets this many attempts before the original URL is requested again. That
+ * URL may lead to another mirror with another ETag, which would restart the import.
+ */
 const ATTEMPTS_AT_PINNED_URL = 3;
 
-/** A server may insist on escapes, or a signature may cover them. */
+/**
+ * After these statuses, a URL that was sent as written is retried with percent-escapes. The server may require the
+ * escapes, or the URL's signature may have been computed with them.
+ */
 const REFUSED_SPELLING: readonly number[] = [400, 403, 404];
 
-/** A server that allows one connection queues a request behind our own open response. */
+/**
+ * The idle timeout of optional requests. It is short because a server that allows only one connection leaves them
+ * waiting for as long as our other response is open.
+ */
 const OPTIONAL_STALL_MS = 5000;
 
 export class HttpClient {
   readonly options: HttpOptions;
   readonly clock: Clock;
   readonly #agents: Agents;
-  /** For hosts that a redirect leads to, which get no client certificate. */
+  /** The agents for other hosts that a redirect leads to. They do not present the client certificate. */
   readonly #otherAgents: Agents;
   readonly #bulk = new BulkTransport();
   readonly #authorizer: Authorizer;
@@ -98,7 +108,7 @@ export class HttpClient {
     checkHeaders(options);
   }
 
-  /** Skipped certificates. The list is complete after the first request. */
+  /** Warnings about certificate files that were skipped. The list is complete after the first request. */
   get warnings(): readonly string[] {
     return [...new Set([...this.#agents.warnings, ...this.#otherAgents.warnings])];
   }
@@ -147,7 +157,10 @@ export class HttpClient {
     this.#bulk.close();
   }
 
-  /** A redirect target may have expired, with any status, or become unreachable. Then the original URL is retried. */
+  /**
+   * Makes one attempt, starting at the remembered redirect target if there is one. Falls back to the original URL if
+   * that target fails, because it may have expired (with any status) or become unreachable.
+   */
   async #try(
     location: SourceLocation,
     request: SendRequest,
@@ -161,11 +174,15 @@ export class HttpClient {
     if (!("error" in outcome) || (outcome.error.context.transient === true && attempt < ATTEMPTS_AT_PINNED_URL))
       return outcome;
     const renewed = await this.#tryMirrors(location, { url: location.first, isTrusted: true }, request, signal);
-    // The original URL may be single-use, while its target can still recover.
+    // If both URLs fail, prefer the redirect target's transient error, so that `send` retries. The original URL may be
+    // single-use, while the target can still recover.
     return "error" in renewed && outcome.error.context.transient === true ? outcome : renewed;
   }
 
-  /** A redirector may pick another mirror when it is asked again. `send` retries the failures that need a pause. */
+  /**
+   * Repeats the request at once if a mirror fails permanently, because the redirecting server may then pick another
+   * mirror. Transient failures are returned to `send`, which retries them after a pause.
+   */
   async #tryMirrors(
     location: SourceLocation,
     start: Hop,
@@ -177,7 +194,7 @@ export class HttpClient {
       const outcome = await this.#follow(location, start, request, signal);
       if (!("error" in outcome) || outcome.error.context.transient === true) return outcome;
       const { mirror, status } = outcome.error.context;
-      // A single-use URL must not hide the first failure.
+      // If the original URL fails now, it may be single-use. The earlier mirror's failure is then the real cause.
       if (mirror === undefined) return ofMirror ?? outcome;
       // Repeating a wrong password can lock an account.
       if (attempt === MAX_ATTEMPTS || request.policy === "optional" || status === 401 || status === 407) return outcome;
@@ -186,7 +203,7 @@ export class HttpClient {
     }
   }
 
-  /** Sends one request and follows its redirects. A URL is pinned only after an accepted response. */
+  /** Sends one request and follows its redirects. If the status is accepted, `location` remembers the final URL. */
   async #follow(
     location: SourceLocation,
     start: Hop,
@@ -223,7 +240,7 @@ export class HttpClient {
     }
   }
 
-  /** Retries once with the URL escaped, if it is refused as it was spelled. */
+  /** Sends the URL as it was written. If the server refuses it, retries once with the URL percent-escaped. */
   async #requestAsSpelled(
     location: SourceLocation,
     hop: Hop,
@@ -317,7 +334,7 @@ export class HttpClient {
   }
 }
 
-/** A token service that is down is waited for like the server itself. */
+/** Turns a thrown transient error into a `Failure`, so that an outage of a token service is retried like any other. */
 function asOutage(error: unknown): Failure {
   if (error instanceof SourceError && error.context.transient === true) return { error };
   throw error;

@@ -8,17 +8,17 @@ import { noProxies } from "./connection/proxies.ts";
 import type { RateLimit } from "./timing/rate-limit.ts";
 import type { ClientCertificate } from "./connection/tls-trust.ts";
 
-/** It holds secrets. */
+/** These options contain secrets, so they must not be logged. */
 export interface HttpOptions extends AgentSettings {
   /** Sent only to the origin that the user specified. User info in the URL takes precedence. */
   readonly auth: Credentials | undefined;
   /** Sent only to the origin that the user specified. */
   readonly headers: readonly (readonly [name: string, value: string])[];
-  /** Shown only to the host that the user specified. */
+  /** Presented only to the host that the user specified. */
   readonly clientCertificate?: ClientCertificate | undefined;
   /** The idle timeout while a read is waiting. */
   readonly stallMs: number;
-  /** If undefined, a resumed request gets only as many attempts as a first one. */
+  /** How long to retry requests that resume a transfer. If undefined, they get the usual `MAX_ATTEMPTS` attempts. */
   readonly outage?: OutagePolicy | undefined;
   /** Allows redirects from https to http. Set it only if a digest will be verified. */
   readonly allowsDowngrade: boolean;
@@ -26,7 +26,7 @@ export interface HttpOptions extends AgentSettings {
   readonly asRegistry?: boolean;
   /** The size of the first range, for callers that need only the start. If undefined, the whole file is requested. */
   readonly firstLength?: number | undefined;
-  /** The most connections that the server allows one download. */
+  /** The server's limit on concurrent connections for one download. */
   readonly maxConnections?: number;
   /** Shared by all clients created from these options or a copy. Undefined means unlimited. */
   readonly rateLimit?: RateLimit | undefined;

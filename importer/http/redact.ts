@@ -5,7 +5,7 @@
  * Errors of `node-fetch` contain the whole URL and are never passed on unchanged.
  */
 
-/** The longest external text that is quoted. */
+/** Text from a server or library is cut to this length before it appears in a message. */
 const MAX_TEXT_LENGTH = 400;
 
 /** Returns `scheme://host:port/path`. An invalid URL is hidden entirely, since any part could be a password. */
@@ -14,7 +14,7 @@ export function redactUrl(url: string | URL): string {
   return parsed === null ? "an invalid URL" : `${parsed.protocol}//${parsed.host}${parsed.pathname}`;
 }
 
-/** For a URL that a server chose. Any part of its path may be a signature. */
+/** Reduces a redirect target to its origin, because any part of a path that a server chose may be a signature. */
 export function redactRedirect(url: URL): string {
   return `${url.origin}/…`;
 }

@@ -1,5 +1,5 @@
 /**
- * Requests and responses for --verbose. Any header may hold a secret, so only listed ones are shown.
+ * Logs requests and responses for --verbose. Any header may hold a secret, so only `SHOWN_HEADERS` are logged.
  */
 import { trace } from "../system/trace.ts";
 import { plainText, redactRedirect, redactUrl } from "./redact.ts";
@@ -10,7 +10,7 @@ const SHOWN_HEADERS = ["Content-Length", "Content-Range", "Accept-Ranges", "ETag
 
 let lastNumber = 0;
 
-/** @returns the number that ties the response to it, since requests overlap */
+/** @returns the request's number, which matches it to its response in the log when requests overlap */
 export function traceRequest(
   { method, headers }: { readonly method: string; readonly headers?: Readonly<Record<string, string>> },
   { isSecret, name, current, isPinned }: SourceLocation,
@@ -31,7 +31,7 @@ export function traceResponse(number: number, status: number, headers: ResponseH
   );
 }
 
-/** Also hides path parameters such as `;jsessionid=…`, and the tokens that CDNs put into a path as `name=value`. */
+/** Like `redactUrl`, but also hides `name=value` parts of the path, such as `;jsessionid=…` and CDN tokens. */
 function shownUrl(url: URL): string {
   return plainText(redactUrl(url).replaceAll(/=[^/]*/g, "=…"));
 }

@@ -39,13 +39,13 @@ export class Agents {
   readonly #closing = new AbortController();
   #warnings: readonly string[] = [];
 
-  /** @param client shown to servers, but not to proxies */
+  /** @param client the TLS client certificate, which is presented to servers but not to proxies */
   constructor(settings: AgentSettings, client?: ClientCertificate) {
     this.#client = client;
     this.#settings = settings;
   }
 
-  /** Skipped certificates; empty until TLS is first used. */
+  /** Warnings about certificate files that were skipped. Empty until TLS is first used. */
   get warnings(): readonly string[] {
     return this.#warnings;
   }
@@ -88,7 +88,10 @@ export class Agents {
     return new HttpProxyAgent(proxy.url, { ...KEPT_ALIVE, ...trust, headers: proxy.headers });
   }
 
-  /** It connects as an image request does, so that both make the same tunnel and the same checks. */
+  /**
+   * The agent connects through `prepareDial`, like `BulkTransport`, so that proxy tunnels and certificate checks are
+   * the same for all requests.
+   */
   #secureAgent(): http.Agent {
     const agent = new https.Agent(KEPT_ALIVE);
     agent.createConnection = (target, done) => void this.#connect(target, done as Connected);

@@ -1,7 +1,8 @@
 /**
  * A connection that receives into one fixed ring buffer.
  *
- * Node.js's HTTP client allocates a buffer per 64 KiB. Collecting them took six times the CPU of a whole 1 GB import.
+ * Node.js's HTTP client allocates a buffer per 64 KiB. Garbage-collecting those buffers took six times the CPU of a
+ * whole 1 GB import.
  */
 import type net from "node:net";
 import { copyBytes } from "../../../formats/bytes.ts";
@@ -9,10 +10,10 @@ import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { watchCloseNotify } from "./close-notify.ts";
 import { codeOf, SocketError } from "../redact.ts";
 
-/** The socket pauses while this much is unread. */
+/** The socket is paused while at least this many bytes are unread. */
 const HIGH_WATER = 256 * 1024;
 const READ_LENGTH = 256 * 1024;
-/** TLS still delivers the records it has received when it is paused, about 80 KiB. */
+/** The last term leaves room for the TLS records that a paused socket still delivers, about 80 KiB. */
 const RING_LENGTH = HIGH_WATER + READ_LENGTH + 256 * 1024;
 
 const LINE_FEED = 10;
@@ -20,10 +21,10 @@ const LINE_FEED = 10;
 export class BufferedSocket implements ByteStream {
   /** For writing only. */
   readonly socket: net.Socket;
-  /** Its TLS ended without close_notify, so the peer may have meant to send more. */
+  /** True if the TLS connection ended without a close_notify alert, so the peer may have meant to send more. */
   lacksCloseNotify = false;
   readonly #ring = Buffer.allocUnsafeSlow(RING_LENGTH);
-  /** Bytes since the connection began. */
+  /** `#received` and `#taken` count bytes since the connection was opened. */
   #received = 0;
   #taken = 0;
   #isPaused = false;
@@ -39,7 +40,7 @@ export class BufferedSocket implements ByteStream {
     this.socket.on("end", () => this.#finish(undefined));
   }
 
-  /** Open, with nothing unread. */
+  /** Whether the connection is open and has no unread bytes. */
   get isIdle(): boolean {
     return this.#end === undefined && this.#received === this.#taken;
   }
@@ -53,7 +54,7 @@ export class BufferedSocket implements ByteStream {
   }
 
   /**
-   * @returns the next line without its end; undefined if with its end it is longer than `maxLength`
+   * @returns the next line without its line break; undefined if the line, including the break, exceeds `maxLength`
    * @throws SocketError
    */
   async readLine(maxLength: number): Promise<string | undefined> {
@@ -63,7 +64,7 @@ export class BufferedSocket implements ByteStream {
         start,
         start + Math.min(maxLength - line.length, this.#received - this.#taken),
       );
-      // Without unread bytes, this waits for one.
+      // If the buffer is empty, a read of one byte waits for more data.
       const part = Buffer.allocUnsafe(unread.indexOf(LINE_FEED) + 1 || unread.length || 1);
       if ((await this.read(part)) === 0) throw prematureClose();
       line += part.toString("latin1");
@@ -77,7 +78,7 @@ export class BufferedSocket implements ByteStream {
     this.socket.write(request, "latin1");
   }
 
-  /** Until the next request it keeps no process alive. */
+  /** Stops the idle socket from keeping the process alive, until the next request is sent. */
   park(): void {
     this.socket.unref();
   }
@@ -102,7 +103,7 @@ export class BufferedSocket implements ByteStream {
     }
   }
 
-  /** False pauses the socket. */
+  /** Records `count` received bytes. Returns false if the socket must pause, as Node.js's `onread` callback does. */
   #add(count: number): boolean {
     this.#received += count;
     this.#isPaused ||= this.#received - this.#taken >= HIGH_WATER;
@@ -128,14 +129,17 @@ export class BufferedSocket implements ByteStream {
     this.#wakeReader();
   }
 
-  /** After the event loop has read all that is there: TLS delivers 16 KiB at a time, and each wake-up passes through every layer. */
+  /**
+   * Wakes the reader only after the event loop has read all available data. TLS delivers 16 KiB at a time, and waking
+   * the reader for each record would run every layer above this socket each time.
+   */
   #wakeReader(): void {
     if (this.#wake !== undefined) setImmediate(this.#wake);
     this.#wake = undefined;
   }
 }
 
-/** With the code that Node.js's client gives it. */
+/** The error for a connection that closed too early. It has the same code as in Node.js's own HTTP client. */
 export function prematureClose(): Error {
   return new SocketError("the connection was closed", "ERR_STREAM_PREMATURE_CLOSE");
 }

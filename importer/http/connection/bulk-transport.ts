@@ -1,5 +1,5 @@
 /**
- * The HTTP/1.1 client for image bytes: sends GETs over buffered sockets, and keeps those alive.
+ * The HTTP/1.1 client for image bytes: sends GETs over buffered sockets, and keeps the sockets open for reuse.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { BufferedSocket } from "./buffered-socket.ts";
@@ -20,7 +20,7 @@ export interface BulkResponse extends ResponseHead {
 
 export interface BulkRequest extends Route {
   readonly headers: readonly (readonly [string, string])[];
-  /** Ends the request and its body. */
+  /** Aborts the request, including the reading of its response body. */
   readonly signal: AbortSignal;
 }
 
@@ -36,7 +36,7 @@ export class BulkTransport {
     this.#idle = this.#idle.filter(({ socket }) => socket.isIdle);
     const at = this.#idle.findLastIndex((idle) => idle.origin === origin);
     const [kept] = at === -1 ? [] : this.#idle.splice(at, 1);
-    // A server may close an idle connection at any moment.
+    // A server may close an idle connection at any moment, so a failure on a reused socket is retried on a new socket.
     const response = await (kept && this.#exchange(kept.socket, request).catch(() => undefined));
     if (response !== undefined) return response;
     request.signal.throwIfAborted();

@@ -1,13 +1,14 @@
 /**
  * Tells whether a TLS connection ended with the alert close_notify (RFC 8446, 6.1), which Node.js does not report.
  *
- * Node.js ends the stream at the alert, or else at the end of the TCP connection. libuv stops reading only in the second case.
+ * Node.js ends the stream at the alert, or else at the end of the TCP connection. Only in the second case has libuv
+ * stopped reading, so `readStart()` tells the two cases apart.
  */
 import type net from "node:net";
 import os from "node:os";
 
 interface Handle {
-  /** False while the socket is paused, when the end of the TCP connection cannot arrive. */
+  /** False while the socket is paused. A paused socket cannot have seen the end of the TCP connection. */
   readonly reading?: boolean;
   readonly _parent?: { readonly readStart?: () => number; readonly setNoDelay?: unknown; readonly _parent?: unknown };
 }
@@ -23,7 +24,7 @@ export function watchCloseNotify(socket: net.Socket, onMissing: () => void): voi
 
 function hasTransportEnded(socket: net.Socket): boolean {
   const { reading, _parent: tcp } = (socket as { readonly _handle?: Handle | null })._handle ?? {};
-  // Within the tunnel of an https proxy the transport is another TLS stream, which does not tell.
+  // Through an https proxy, the underlying transport is another TLS stream, which does not reveal whether it ended.
   if (reading !== true || tcp?.readStart === undefined || tcp.setNoDelay === undefined || tcp._parent !== undefined)
     return false;
   return tcp.readStart() !== -os.constants.errno.EALREADY;

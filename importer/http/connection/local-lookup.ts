@@ -22,5 +22,8 @@ export const localLookup: LookupFunction = (hostname, options, callback) => {
   else callback(null, first?.address ?? "127.0.0.1", first?.family ?? 4);
 };
 
-/** Node.js gives up on all but a host's last address after 250 ms, which is less than the round trip to a distant server. */
+/**
+ * By default, Node.js gives each address of a host except the last only 250 ms to connect. A round trip to a distant
+ * server takes longer, so the timeout is raised.
+ */
 export const CONNECT_OPTIONS = { lookup: localLookup, autoSelectFamilyAttemptTimeout: 2000 };

@@ -2,12 +2,13 @@
  * Selects a URL's proxy from `http_proxy`, `https_proxy` and `no_proxy`, in lower or upper case.
  *
  * `no_proxy` is a comma-separated list of `*`, `host` (with its subdomains), `.domain` (subdomains only), either with
- * `:port`, IP addresses and CIDR blocks. Loopback never uses a proxy, because node pull connects to localhost.
+ * `:port`, IP addresses and CIDR blocks. Loopback never uses a proxy, because an import with `pullMethod: node`
+ * connects to localhost.
  */
 import { BlockList, isIP } from "node:net";
 import { UsageError } from "../../errors.ts";
 
-/** Plain data. The URLs may hold a password. */
+/** The values of the proxy variables. The URLs may contain a password. */
 export interface ProxySettings {
   readonly http: string | undefined;
   readonly https: string | undefined;
@@ -97,7 +98,7 @@ function splitPort(entry: string): { readonly name: string; readonly onlyPort: s
   return { name: parts?.[1] ?? entry, onlyPort: parts?.[2] };
 }
 
-/** IPv6 has many spellings of one address. */
+/** Compares parsed addresses rather than text, because one IPv6 address can be written in many ways. */
 function sameAddress(a: string, b: string): boolean {
   if (isIP(a) === 0 || isIP(a) !== isIP(b)) return false;
   const list = new BlockList();

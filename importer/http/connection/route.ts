@@ -1,5 +1,5 @@
 /**
- * Opens a connection for either HTTP client: directly, to a proxy, or through a proxy's tunnel.
+ * Opens a connection for `BulkTransport` or node-fetch: directly, to a proxy, or through a proxy's tunnel.
  */
 import http from "node:http";
 import https from "node:https";
@@ -10,26 +10,29 @@ import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { codeOf, SocketError } from "../redact.ts";
 import { connectPinned } from "./thumbprint.ts";
 
-/** A response may be silent for hours. Probes keep firewalls from dropping its connection, and detect a dead peer. */
+/**
+ * A response may be silent for hours. TCP keep-alive probes stop firewalls from dropping the connection, and detect a
+ * dead peer.
+ */
 const KEEP_ALIVE_MS = 60_000;
 
 export interface Route {
   readonly url: URL;
   readonly proxy: Proxy | undefined;
-  /** Called only for https, since it reads the certificates. */
+  /** Called only for https, because it reads the CA certificates from disk. */
   readonly tlsOptions: () => tls.ConnectionOptions;
-  /** Of the server; see AgentSettings. */
+  /** Thumbprints of server certificates that are accepted without a CA. They do not apply to the proxy. */
   readonly thumbprints?: readonly string[] | undefined;
 }
 
 interface Proxy {
   readonly url: URL;
-  /** They hold its credentials. */
+  /** Headers for the proxy, which may contain its credentials. */
   readonly headers: Readonly<Record<string, string>>;
   readonly tlsOptions: Route["tlsOptions"];
 }
 
-/** Starts the connection at once, so that the caller can listen for its errors first. */
+/** Starts connecting and returns the socket synchronously, so that the caller can attach an error listener in time. */
 export type Dial = (onread?: net.OnReadOpts) => net.Socket;
 
 /** Sets up the proxy's tunnel, if one is needed. @throws SocketError */
@@ -50,7 +53,10 @@ function dial(url: URL, { tlsOptions, thumbprints }: Route, more: tls.Connection
       .setKeepAlive(true, KEEP_ALIVE_MS);
 }
 
-/** A Host header names the server, as in Node.js's client. A certificate for the URL's own host is valid too. */
+/**
+ * Takes the TLS server name (SNI) from the Host header, as Node.js's client does. The certificate may be for that name
+ * or for the URL's host.
+ */
 function identity({ url, tlsOptions }: Route, hostHeader: string): tls.ConnectionOptions {
   const named = bareHost(URL.parse(`https://${hostHeader}`) ?? url);
   const { checkServerIdentity: check = tls.checkServerIdentity } = tlsOptions();
@@ -87,7 +93,7 @@ function portOf(url: URL): number {
   return Number(url.port) || (url.protocol === "https:" ? 443 : 80);
 }
 
-/** An address is not sent as a name (RFC 6066, section 3). */
+/** The name for TLS SNI. It is empty for an IP address, which SNI does not allow (RFC 6066, section 3). */
 function serverName(host: string): string {
   return net.isIP(host) === 0 ? host : "";
 }

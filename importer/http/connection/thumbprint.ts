@@ -1,5 +1,6 @@
 /**
- * Trust in a certificate by its thumbprint, for servers that no CA vouches for. Neither its names nor its dates then matter.
+ * Trusts a certificate by its thumbprint, for servers that no CA vouches for. If the thumbprint matches, the
+ * certificate's host names and validity dates are not checked.
  */
 import { createHash } from "node:crypto";
 import tls from "node:tls";
@@ -8,7 +9,7 @@ import { UsageError } from "../../errors.ts";
 /** This client's own error code for a certificate that neither a CA nor a thumbprint vouches for. */
 export const UNKNOWN_THUMBPRINT = "ERR_TLS_UNKNOWN_THUMBPRINT";
 
-/** By the number of hex digits. */
+/** The hash algorithm of a thumbprint, by its number of hex digits. */
 const ALGORITHMS: Readonly<Record<number, string>> = { 40: "sha1", 64: "sha256" };
 
 /** @returns lower-case hex digits; undefined unless `text` is a SHA-1 or SHA-256 digest, with or without colons */

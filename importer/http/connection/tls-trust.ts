@@ -10,7 +10,7 @@ import path from "node:path";
 import tls from "node:tls";
 import { decodeText } from "../../../formats/text.ts";
 
-/** PEM. It holds a secret. */
+/** A TLS client certificate and its private key, in PEM. The key is a secret. */
 export interface ClientCertificate {
   readonly cert: string;
   readonly key: string;
@@ -25,7 +25,7 @@ export interface TrustSettings {
 }
 
 export interface OwnCertificates {
-  /** One PEM block each. */
+  /** Each string is one certificate in PEM. */
   readonly certificates: readonly string[];
   /** Skipped files, with the reasons. */
   readonly warnings: readonly string[];
@@ -43,7 +43,7 @@ const SYSTEM_BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 
-/** Reads all files and directories. An unusable one causes a warning, not an error. */
+/** Reads the certificates in the given files and directories. An unusable path causes a warning, not an error. */
 export function readOwnCertificates(places: Pick<TrustSettings, "folders" | "files">): OwnCertificates {
   const certificates: string[] = [];
   const warnings: string[] = [];
@@ -76,11 +76,11 @@ export function tlsOptions(
 
 interface TrustedConnection {
   readonly options: tls.ConnectionOptions;
-  /** Skipped certificates. */
+  /** Warnings about certificate files that were skipped. */
   readonly warnings: readonly string[];
 }
 
-/** The clients of one import share their settings, and with them the parsed certificates. */
+/** A cache of TLS options. The clients of one import share a settings object, so they share the parsed certificates. */
 const connections = new WeakMap<TrustSettings, Map<ClientCertificate | undefined, TrustedConnection>>();
 
 /** Like `tlsOptions`, but reads the certificates that the settings name, and caches the result. */
@@ -113,7 +113,7 @@ function systemCertificates(): readonly string[] {
   return bundle === undefined ? tls.rootCertificates : [fs.readFileSync(bundle, "utf8")];
 }
 
-/** Node.js's check, with a message that lists the certificate's names. */
+/** Runs Node.js's host name check, but fails with a message that lists the names in the certificate. */
 function checkServerIdentity(host: string, certificate: tls.PeerCertificate): Error | undefined {
   const error = tls.checkServerIdentity(host, certificate);
   if (error === undefined) return undefined;
@@ -163,7 +163,7 @@ const PEM_BLOCK = /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[\s\S]*?-----END 
  *   later
  */
 function parseCertificates(bytes: Buffer): string[] {
-  // PEM that was copied out of YAML is indented.
+  // Lines are trimmed because PEM that was copied out of YAML is indented.
   const lines = decodeText(bytes)
     .split(/[\r\n]/)
     .map((line) => line.trim());

@@ -6,7 +6,7 @@
 import { basicHeader } from "./basic-auth.ts";
 import type { BasicAuth } from "./basic-auth.ts";
 
-/** Plain data. It holds secrets. */
+/** A user name and password, or a bearer token. They are secrets. */
 export type Credentials =
   | ({ readonly kind: "basic" } & BasicAuth)
   | { readonly kind: "bearer"; readonly token: string };

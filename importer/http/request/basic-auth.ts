@@ -2,7 +2,6 @@
  * Basic authentication (RFC 7617, UTF-8), from a URL's user info to an Authorization header.
  */
 
-/** Plain data. */
 export interface BasicAuth {
   readonly user: string;
   readonly password: string;
@@ -27,7 +26,7 @@ export function basicHeader(auth: BasicAuth): string {
   return `Basic ${Buffer.from(`${auth.user}:${auth.password}`).toString("base64")}`;
 }
 
-/** A percent sign outside a valid escape is literal. */
+/** Decodes percent-escapes. Text with an invalid escape is returned unchanged, so its percent signs are literal. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -1,6 +1,6 @@
 /**
- * Cookies that redirects set, for the requests that follow them (RFC 6265). Paths and lifetimes are ignored, since a jar serves
- * one file. They are secrets.
+ * Stores the cookies that redirect responses set, for the requests that follow (RFC 6265). Cookie paths and lifetimes
+ * are ignored, since a jar is used for only one file. Cookies are secrets.
  */
 import { isIP } from "node:net";
 
@@ -19,7 +19,7 @@ export class CookieJar {
 
   /** @param header the Set-Cookie fields of a response from `url`, joined by commas */
   store(url: URL, header: string | null): void {
-    // An expiry date has a comma too, but no name follows it.
+    // Split only at commas that `name=` follows, because an expiry date contains a comma too.
     for (const text of header?.split(/, (?=[^;,=\s]{1,256}=)/) ?? []) {
       const [pair = "", ...attributes] = text.split(";").map((part) => part.trim());
       const named = attributes.map((part) => /^domain=\.?(.+\..+)/i.exec(part)?.[1]?.toLowerCase()).findLast(Boolean);

@@ -1,8 +1,8 @@
 /**
  * Resolves and validates redirects. Location may be relative (RFC 9110 15.4).
  *
- * A redirect to another origin drops the credentials for all later hops, because an untrusted server could send them
- * anywhere. An upgrade from http to https on the same host keeps them.
+ * A redirect to another origin drops the credentials for all later hops, because an untrusted server could redirect
+ * them anywhere. An upgrade from http to https on the same host keeps them.
  */
 import { SourceError } from "../../errors.ts";
 import { authOf } from "./basic-auth.ts";
@@ -14,16 +14,16 @@ export interface Hop {
   readonly url: URL;
   /** Whether credentials and extra headers are sent. */
   readonly isTrusted: boolean;
-  /** The user info of a redirect to this origin. */
+  /** Credentials from the user info of a redirect's Location. They are kept for later hops on the same origin. */
   readonly auth?: BasicAuth | undefined;
 }
 
 export interface RedirectRules {
-  /** What messages call the source. The first hop may be the target of an earlier redirect. */
+  /** The source's name in error messages. The first hop may not show it, being the target of an earlier redirect. */
   readonly name?: string;
   /** Allows https to http, for callers that verify a digest. */
   readonly allowsDowngrade: boolean;
-  /** A cookie was set, so a URL may be requested again. */
+  /** The response set a new cookie, so a redirect to a URL that was already requested does not count as a loop. */
   readonly hasNewCookie?: boolean;
 }
 
@@ -69,12 +69,15 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
   return { url, isTrusted: from.isTrusted && (url.origin === from.url.origin || isUpgrade), ...(auth && { auth }) };
 }
 
-/** A server may redirect to another spelling. */
+/** Compares URLs as they are sent, so that a redirect that changes only the escaping does not count as a loop. */
 function isSameUrl(one: URL, other: URL): boolean {
   return one.origin === other.origin && requestTarget(one) === requestTarget(other);
 }
 
-/** A header arrives as one character per byte; the URL parser would encode each of them as UTF-8 again. */
+/**
+ * Percent-encodes a header's non-ASCII bytes. Each byte arrives as one character, which the URL parser would otherwise
+ * encode as UTF-8 a second time.
+ */
 function percentEncoded(header: string): string {
   return header.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
 }

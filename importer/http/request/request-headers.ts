@@ -1,6 +1,6 @@
 /**
- * Builds a request's headers from the defaults, the user's headers, the request's own and the credentials. After a
- * redirect to another origin, the user's headers and credentials are omitted.
+ * Builds a request's headers from the defaults, the user's headers, the headers of the individual request, and the
+ * credentials. After a redirect to another origin, the user's headers and credentials are omitted.
  */
 import { validateHeaderName, validateHeaderValue } from "node:http";
 import { UsageError } from "../../errors.ts";
@@ -17,7 +17,8 @@ export interface HeaderSources {
 }
 
 /**
- * The user's headers override the defaults. The request's own override both, since a second Range would be invalid.
+ * The user's headers override the defaults. `request.headers` override both, since sending two Range headers would be
+ * invalid.
  * @throws SourceError if no credentials are available
  */
 export async function requestHeaders(
@@ -29,11 +30,12 @@ export async function requestHeaders(
   const own: [string, string][] = [
     ["User-Agent", options.userAgent],
     ["Accept", "*/*"],
-    // Sizes, checksums and ranges refer to the stored bytes.
+    // Ask for no compression, because sizes, checksums and ranges refer to the stored bytes.
     ["Accept-Encoding", "identity"],
   ];
   const extra = hop.isTrusted ? options.headers.map(([name, value]): [string, string] => [name, value.trim()]) : [];
-  // A registry's session cookie is a credential, and its storage may be on the same host.
+  // A registry's session cookie is a credential. It is withheld from blob storage that is reached over plain http,
+  // which would otherwise get the cookie if it is on the registry's host.
   const isPlainStorage = options.asRegistry === true && !hop.isTrusted && hop.url.protocol === "http:";
   const unsigned = withCookies(
     merged(own, merged(extra, Object.entries(request.headers ?? {}))),
@@ -41,7 +43,7 @@ export async function requestHeaders(
   );
   const asking = location.auth === undefined ? authorizer : basicAuthorizer(location.auth);
   const auth = hop.isTrusted ? await asking.headers({ method: request.method, url: hop.url, headers: unsigned }) : [];
-  // The user's own credentials outrank those of a redirect.
+  // The user's credentials take precedence over credentials in a redirect's URL.
   const offered: [string, string][] = hop.auth === undefined ? [] : [["Authorization", basicHeader(hop.auth)]];
   return merged(
     merged(
@@ -70,7 +72,7 @@ export function isHeader(name: string, value: string): boolean {
   }
 }
 
-/** A request has only one Cookie header, so the user's cookies join those of redirects. */
+/** A request has only one Cookie header, so the user's cookies and the cookies set by redirects are joined. */
 function withCookies(headers: [string, string][], cookies: string): [string, string][] {
   if (cookies === "") return headers;
   const given = headers.filter(([name]) => name.toLowerCase() === "cookie").map(([, value]) => value);

@@ -1,21 +1,25 @@
 /**
- * Remembers how a URL's path and query were spelled. The URL parser escapes characters such as `'` and `{`, which breaks a
- * signature over the original text.
+ * Remembers how a URL's path and query were spelled. The URL parser escapes characters such as `'` and `{`, which
+ * breaks a signature over the original text.
  */
 import { withoutAuth } from "./basic-auth.ts";
 
 const spellings = new WeakMap<URL, string>();
 
-/** Path and query, after any scheme and authority. */
+/** Captures a URL's path and query, skipping any scheme and authority. */
 const PARTS = /^(?:(?:[a-z][a-z\d+.-]*:)?\/\/[^/?#\\]+)?([^?#]*)(\?[^#]*)?/i;
 
-/** An absolute path that the parser only escapes: it has no backslash and no dot segment. */
+/** Matches an absolute path without backslashes or dot segments, which the URL parser escapes but does not rewrite. */
 const PLAIN_PATH = /^(?:\/(?!\.\.?(?:\/|$))[^/\\]*)+$/;
 
-/** @param parsed from `text`, which may be relative @returns a copy without user info and fragment */
+/**
+ * Returns a copy of `parsed` without user info and fragment, and remembers how `text` wrote its path and query.
+ * @param text the URL that `parsed` was made from; it may be relative
+ */
 export function spelledAs(parsed: URL, text: string): URL {
   const url = withoutAuth(parsed);
-  // The parser drops these, and they cannot be sent.
+  // The parser drops tabs, line breaks, surrounding spaces and extra leading slashes. Text that has them cannot be sent
+  // as written, so the parsed form is used.
   if (/[\t\n\r]|^[\0- ]|[\0- ]$|^\/\/\//.test(text)) return url;
   const [, path = "", query] = PARTS.exec(text) ?? [];
   const target = `${PLAIN_PATH.test(path) ? path : url.pathname}${query ?? url.search}`;
@@ -24,7 +28,7 @@ export function spelledAs(parsed: URL, text: string): URL {
   return url;
 }
 
-/** What a request line names. */
+/** The path and query for the HTTP request line, as originally written if that spelling was remembered. */
 export function requestTarget(url: URL): string {
   return spellings.get(url) ?? `${url.pathname}${url.search}`;
 }

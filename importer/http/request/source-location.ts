@@ -1,8 +1,8 @@
 /**
  * The location of a source: the URL that the user specified, and the one that it redirects to.
  *
- * The redirect target is pinned, so that thousands of range requests do not each follow the redirects. Credentials and
- * extra headers are dropped permanently at the first redirect to another origin.
+ * The redirect target is remembered ("pinned"), so that thousands of range requests do not each follow the redirects.
+ * Credentials and extra headers are dropped permanently at the first redirect to another origin.
  */
 import { UsageError } from "../../errors.ts";
 import { authOf } from "./basic-auth.ts";
@@ -13,10 +13,10 @@ import type { Hop } from "./redirects.ts";
 import { spelledAs } from "./request-target.ts";
 
 export class SourceLocation {
-  /** Safe to show. */
+  /** The source's name for messages. It contains no secrets. */
   readonly name: string;
   readonly first: URL;
-  /** From the URL's user info. */
+  /** The credentials from the URL's user info. */
   readonly auth: BasicAuth | undefined;
   /** The path is secret: it is never shown, and redirects are not followed because they could repeat it. */
   readonly isSecret: boolean;
@@ -47,7 +47,7 @@ export class SourceLocation {
     return new SourceLocation(spelledAs(url, text), authOf(url), name);
   }
 
-  /** A location that can be pinned elsewhere without changing this one. */
+  /** Returns a copy that starts at the given hop. Redirects that the copy follows do not change this location. */
   copy({ url, isTrusted, auth }: Hop = this.hop): SourceLocation {
     const location = new SourceLocation(this.first, this.auth, this.isSecret ? this.name : undefined, this.cookies);
     location.pin(url, isTrusted, auth);
@@ -66,12 +66,12 @@ export class SourceLocation {
     return this.#current;
   }
 
-  /** The origin of `current` if that is another server. Its path may be signed. */
+  /** The origin of `current`, if a redirect led to another host. The path is omitted because it may be signed. */
   get mirror(): string | undefined {
     return this.#current.host === this.first.host ? undefined : this.#current.origin;
   }
 
-  /** Like `name`, for a failure that may be a mirror's. */
+  /** `name`, followed by the mirror's origin if there is a mirror. For errors that the mirror may have caused. */
   get nameWithMirror(): string {
     return this.mirror === undefined ? this.name : `${this.name} (redirected to ${this.mirror})`;
   }
@@ -81,7 +81,7 @@ export class SourceLocation {
     return this.#current.origin + this.#current.pathname;
   }
 
-  /** Whether `current` may see credentials and extra headers. */
+  /** Whether credentials and extra headers may be sent to `current`. */
   get isTrusted(): boolean {
     return this.#isTrusted;
   }

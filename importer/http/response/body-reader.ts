@@ -26,12 +26,12 @@ export class BodyReader implements ByteStream {
     this.#throttle = throttle;
   }
 
-  /** The timeout, if a read has run into it. */
+  /** The idle timeout in milliseconds if a read has timed out; otherwise undefined. */
   get stalledMs(): number | undefined {
     return this.#watch.stalled ? this.#watch.limitMs : undefined;
   }
 
-  /** The TLS connection has ended without being shut down. */
+  /** Whether the TLS connection ended without a close_notify alert, so that the body may be truncated. */
   get lacksCloseNotify(): boolean {
     return this.#body.lacksCloseNotify === true;
   }

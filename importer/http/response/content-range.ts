@@ -10,7 +10,7 @@ export interface ContentRange {
   readonly total: number | undefined;
 }
 
-/** Undefined if the header is missing, of another unit, contradicts itself, or has numbers beyond 2^53 - 1. */
+/** Undefined if the header is missing, has a unit other than bytes, contradicts itself, or exceeds 2^53 - 1. */
 export function parseContentRange(header: string | null): ContentRange | undefined {
   const parts = /^\s*bytes\s+(?:(\d+)-(\d+)|\*)\/(?:(\d+)|\*)\s*$/i.exec(header ?? "");
   if (parts === null) return undefined;

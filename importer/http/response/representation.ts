@@ -1,5 +1,5 @@
 /**
- * Describes the version of a file that a server sends, and checks whether a later response has the same one.
+ * Describes the version of a file that a server sends, and checks whether a later response is of the same version.
  *
  * Responses may be joined only under a strong validator: a strong ETag (RFC 9110 8.8.3), or a Last-Modified date at
  * least a minute old, since two changes within its resolution give the same date (8.8.2.2). A weak ETag does not
@@ -13,7 +13,10 @@ export interface Representation {
   readonly validator: string | undefined;
   readonly etag: string | undefined;
   readonly lastModified: string | undefined;
-  /** Last-Modified is the time of the response, as scripts send it, so a strong ETag alone tells versions apart. */
+  /**
+   * Set if the ETag is strong and Last-Modified is just the time of the response, as scripts often send it. A response
+   * with the same ETag then counts as the same version, whatever its date.
+   */
   readonly isDatedNow?: true;
   /** From Accept-Ranges. With `unstated`, ranges are still tried. */
   readonly ranges: "bytes" | "none" | "unstated";
@@ -29,7 +32,7 @@ export interface ResponseHeaders {
 /** The minimum age of a Last-Modified date that serves as a validator. */
 const SETTLED_MS = 60_000;
 
-/** Two dates of one response may be rounded differently. */
+/** A Last-Modified date within this time of the Date header counts as "now". The two may be rounded differently. */
 const NOW_MS = 2000;
 
 const STRONG_ETAG = /^"[\x21\x23-\x7e\x80-\xff]*"$/;
@@ -63,14 +66,14 @@ export function isChunked(headers: ResponseHeaders): boolean {
   return /\bchunked$/i.test(headers.get("transfer-encoding") ?? "");
 }
 
-/** Whether `later` may be the same version as `first`. A header that either lacks is ignored. */
+/** Whether `later` may be the same version as `first`. A header is compared only if both responses have it. */
 export function isSame(first: Representation, later: Representation): boolean {
   if (first.isDatedNow === true && first.etag === later.etag) return true;
   const differ = (a: string | undefined, b: string | undefined) => a !== undefined && b !== undefined && a !== b;
   return !differ(first.etag, later.etag) && !differ(first.lastModified, later.lastModified);
 }
 
-/** For noticing a new image: a strong ETag, else the date and length, else a weak ETag. */
+/** A string that changes when the image is replaced: the strong ETag, else the date and length, else the weak ETag. */
 export function versionOf({ etag, lastModified, size }: Representation): string | undefined {
   return STRONG_ETAG.test(etag ?? "") || lastModified === undefined ? etag : `${lastModified} ${size}`;
 }

@@ -1,5 +1,6 @@
 /**
- * Reads the body of an HTTP/1.x response: by its length, in chunks, or until the connection closes (RFC 9112, sections 6 to 8).
+ * Reads the body of an HTTP/1.x response: by its length, in chunks, or until the connection closes (RFC 9112, sections
+ * 6 to 8).
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { prematureClose } from "../connection/buffered-socket.ts";
@@ -8,13 +9,13 @@ import { contentLength, isChunked } from "./representation.ts";
 import type { ResponseHeaders } from "./representation.ts";
 import { invalidResponse } from "./response-head.ts";
 
-/** A chunk's size with its extensions, or all trailers. */
+/** The length limit for a chunk's size line, including extensions, and for all trailers together. */
 const MAX_FRAMING_LENGTH = 16 * 1024;
 
 export class ResponseBody implements ByteStream {
   readonly #socket: BufferedSocket;
   readonly #ended: () => void;
-  /** Bytes left of the body or the chunk; Infinity until the connection closes. */
+  /** The bytes left in the body or the current chunk. Infinity if the body lasts until the connection closes. */
   #missing: number;
   #nextChunk: "first" | "later" | undefined;
 
@@ -24,7 +25,7 @@ export class ResponseBody implements ByteStream {
    */
   constructor(socket: BufferedSocket, headers: ResponseHeaders, ended: () => void) {
     const length = contentLength(headers);
-    // Chunks override Content-Length. ResumingReader still takes that as a minimum.
+    // Chunked encoding overrides Content-Length. `ResumingReader` still treats Content-Length as a minimum.
     const isCoded = headers.get("transfer-encoding") !== null && !isChunked(headers);
     if (headers.get("content-length") !== null && (length === undefined || isCoded))
       throw invalidResponse("its Content-Length is malformed or contradicts another header");

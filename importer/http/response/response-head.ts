@@ -5,7 +5,7 @@ import type { BufferedSocket } from "../connection/buffered-socket.ts";
 import { SocketError } from "../redact.ts";
 import type { ResponseHeaders } from "./representation.ts";
 
-/** Includes the heads of interim responses. */
+/** The length limit for a response's head, together with any interim (1xx) responses before it. */
 const MAX_HEAD_LENGTH = 128 * 1024;
 
 const FRAMING = ["content-length", "content-range", "transfer-encoding"];
@@ -46,11 +46,13 @@ export async function readHead(socket: BufferedSocket): Promise<ResponseHead> {
   }
 }
 
-/** Skips a field with a control character, unless the body depends on it. */
+/**
+ * Skips a header that contains a control character, but throws if that header determines the body's length or range.
+ */
 function parseFields(lines: readonly string[]): ResponseHeaders {
   const fields = new Map<string, string[]>();
   for (const line of lines) {
-    // Spaces are trimmed apart from the pattern, which would backtrack over them.
+    // Spaces are trimmed afterwards, because matching them in the pattern would cause backtracking.
     const [, name, value = ""] = /^([^:]*):([^]*)$/.exec(line) ?? [];
     if (name === undefined) throw invalidResponse("a header line is malformed");
     const key = name.trimEnd().toLowerCase();
@@ -65,7 +67,7 @@ function parseFields(lines: readonly string[]): ResponseHeaders {
   // A repeated value counts once, which RFC 9110, 8.6 allows for Content-Length.
   const joined = new Map([...fields].map(([name, values]) => [name, [...new Set(values)].join(", ")]));
   if (joined.get("transfer-encoding")?.toLowerCase() === "identity") joined.delete("transfer-encoding");
-  // RFC 9112, 6.3.
+  // A connection must not be reused after a response that has both headers (RFC 9112, 6.3).
   if (joined.has("transfer-encoding") && joined.has("content-length")) joined.set("connection", "close");
   return { get: (name) => joined.get(name.toLowerCase()) ?? null };
 }

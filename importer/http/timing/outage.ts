@@ -6,9 +6,9 @@ export const DEFAULT_OUTAGE_SECONDS = 300;
 
 export interface OutagePolicy {
   readonly limitMs: number;
-  /** The requests that are being retried. */
+  /** The number of requests that are currently being retried. */
   waiting: number;
-  /** What a source waits for although its server is available. It completes "waiting for". */
+  /** What the source is waiting for while its server is available. The progress line shows it after "waiting for". */
   waitingFor?: string | undefined;
 }
 

@@ -1,5 +1,6 @@
 /**
- * A download rate limit shared by all connections. Each reserves the time for the bytes it has read, and waits until then.
+ * A download rate limit shared by all connections. After each read, a connection reserves the time that its bytes take
+ * at the limit, and waits until that reservation ends.
  */
 import type { Throttle } from "../response/body-reader.ts";
 import type { Clock } from "./clock.ts";

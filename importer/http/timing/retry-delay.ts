@@ -6,7 +6,10 @@
 /** The limit on attempts per request, and on consecutive connections without progress. */
 export const MAX_ATTEMPTS = 6;
 
-/** A connection must deliver this much to count as progress, or a server that drops each one could loop forever. */
+/**
+ * A connection must deliver this many bytes to count as progress. Otherwise a server that drops every connection after
+ * a few bytes would be retried forever.
+ */
 export const WORTHWHILE_LENGTH = 64 * 1024;
 
 const FIRST_DELAY_MS = 250;

@@ -18,7 +18,7 @@ export class StallWatch {
     if (outer?.aborted === true) abort();
   }
 
-  /** Aborts on a stall, on `abort` and with the outer signal. */
+  /** This signal aborts when the timeout expires, when `abort()` is called, or when the outer signal aborts. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
