@@ -1,26 +1,26 @@
 /**
- * Caches small reads of a remote file, since parsers read scattered headers and tables and each request costs a round trip.
- * Long reads bypass the cache, unless they were made in advance.
+ * Caches small reads of a remote file, since parsers read scattered headers and tables and each request costs a round
+ * trip. Long reads bypass the cache, unless `readInAdvance` has fetched their bytes.
  */
 import { endOf } from "../io/pieces.ts";
 import type { ReadCache, Span } from "../io/pieces.ts";
 import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
 import { LruCache } from "../../formats/lru-cache.ts";
 
-/** Small enough that the data around a scattered table is not fetched twice for nothing. */
+/** Blocks are small because the image data around a table is fetched with it, and again by the download. */
 const BLOCK_LENGTH = 16 * 1024;
 
-/** 4 MiB: the tables of a few windows that are parsed at once. */
+/** 4 MiB in total: enough for the tables of the few windows of the disk that are parsed at the same time. */
 const MAX_BLOCKS = 256;
 const MAX_BLOCKS_IN_ADVANCE = (MAX_BLOCKS * 3) / 4;
 
-/** Longer reads would only push out what is worth keeping. */
+/** Longer reads bypass the cache, because they would only evict blocks that are worth keeping. */
 const MAX_CACHED_LENGTH = 256 * 1024;
 
 type Block = Uint8Array | Promise<Uint8Array>;
 
 export interface UncachedAccess extends RandomAccess {
-  /** @param isOptional it fails instead of disturbing the download */
+  /** @param isOptional if no extra connection is available, fail instead of interrupting the main download */
   readAt(into: Uint8Array, offset: number, isOptional?: boolean): number | Promise<number>;
 }
 
@@ -31,7 +31,7 @@ export class CachedAccess implements RandomAccess, ReadCache {
   /** By block number. */
   readonly #blocks = new LruCache<Block>(MAX_BLOCKS);
 
-  /** @param head the file's first bytes, which are there already */
+  /** @param head the file's first bytes, which have already been downloaded */
   constructor(file: UncachedAccess, head: Uint8Array) {
     this.#file = file;
     this.#head = head;

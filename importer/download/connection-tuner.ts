@@ -2,10 +2,10 @@
  * Decides how many connections a download uses: one, and more only while they raise the rate.
  */
 
-/** What a download did in a period. */
+/** Measurements of a download over one sampling period. */
 export interface RateSample {
   readonly bytesPerMs: number;
-  /** The share of the time in which only the network was waited for. */
+  /** The fraction of the period in which the download was idle, waiting for the network. */
   readonly starved: number;
 }
 
@@ -13,7 +13,10 @@ export interface TunedDownload {
   connections: number;
   /** Rejects once the download is closed. */
   sample(ms: number): Promise<RateSample>;
-  /** The rate with one more connection, whose bytes are discarded: splitting the first response could not be undone. */
+  /**
+   * Measures the total rate with one trial connection added, whose bytes are discarded. Giving it real work would split
+   * the first response, which cannot be undone.
+   */
   probe(ms: number): Promise<number>;
 }
 
@@ -21,13 +24,16 @@ const STEPS = [4, 8, 16];
 const MIN_GAIN = 1.2;
 const MIN_STARVED = 0.5;
 const SAMPLE_MS = 500;
-/** The pause after more connections brought no gain. A sample can mislead, limits change, and a refusing server recovers. */
+/**
+ * The pause before more connections are tried again, after they brought no gain. Trying again is worthwhile because a
+ * sample can mislead, limits change, and a server that refused connections can recover.
+ */
 const FIRST_BACKOFF_MS = 2000;
 const MAX_BACKOFF_MS = 32_000;
 
-/** Runs until a sample rejects. */
+/** Keeps adjusting `download.connections` until the download is closed, which makes `sample` reject. */
 export async function tuneConnections(download: TunedDownload): Promise<never> {
-  // What was buffered, and a server's initial burst, say nothing about the rate.
+  // Discard the first sample: buffered data and a server's initial burst say nothing about the rate.
   await download.sample(SAMPLE_MS / 2);
   for (let backoffMs = FIRST_BACKOFF_MS; ;) {
     const before = await download.sample(SAMPLE_MS);

@@ -1,9 +1,10 @@
 /**
- * The connections of one download. The import depends on the main connection; every other one is optional.
+ * The connections of one download. The import depends on the main connection; the extra connections are optional.
  *
- * The main connection starts as the first GET. It serves what lies just ahead of it, and otherwise stays open in reserve.
- * Any failure of an extra connection lowers the connection limit for a while. With none left, the main connection skips forward
- * to the wanted bytes. It is closed only for bytes that it has already passed.
+ * The main connection starts as the first GET. It serves reads just ahead of its position, and otherwise stays open in
+ * reserve. Any failure of an extra connection lowers the connection limit for a while. If no extra connection is
+ * allowed, the main connection skips forward to the wanted bytes. It is closed only to read bytes that it has already
+ * passed.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -18,14 +19,17 @@ import { ResponseCursor } from "./response-cursor.ts";
 import type { NextRead } from "./response-cursor.ts";
 import { ResumingReader } from "./resuming-reader.ts";
 
-/** How long a lowered limit holds. It doubles each time. */
+/** How long the connection limit stays lowered after a failure. The time doubles with each new backoff period. */
 const FIRST_BACKOFF_MS = 4000;
 const MAX_BACKOFF_MS = 64_000;
 
-/** Servers close a response that is not read, and a link may have expired by then. So the reserve is requested anew. */
+/**
+ * An idle main connection is replaced after this time. Servers close a response that is not being read, and by then the
+ * URL may have expired.
+ */
 const MAX_RESERVE_MS = 15_000;
 
-/** How much the main connection skips before an extra connection may be tried again. */
+/** How many bytes the main connection skips at a time. After each step, an extra connection may be tried again. */
 const SKIP_LENGTH = 4 * MIB;
 const MAX_GAP_IF_REFUSED = 8 * MIB;
 
@@ -44,16 +48,19 @@ interface Run {
 
 export class Connections {
   readonly meter = new RateMeter();
-  /** A read fails instead of giving up the first GET. */
+  /** If true, a read that would have to close the first GET fails instead. */
   keepsFirstGet = false;
   readonly #file: RemoteFile;
   readonly #size: number;
   readonly #changed = new ChangeSignal();
   readonly #extras = new Set<ResumingReader>();
-  /** Oldest first. Only the oldest uses the main connection, which therefore passes no bytes that another may need. */
+  /**
+   * The active runs, oldest first. Only the oldest may use the main connection, so that this connection never skips
+   * bytes that another run still needs.
+   */
   readonly #runs = new Set<Run>();
   #main: Connection;
-  /** Takes the main connection's place for one read. */
+  /** The connection that `#readInstead` opens for a single read, while the main connection is disconnected. */
   #substitute: ResumingReader | undefined;
   #mainQueue: Promise<unknown> = Promise.resolve();
   #mainUsedMs: number;
@@ -64,7 +71,7 @@ export class Connections {
 
   /**
    * @param body the bytes of `first` from the start of the file
-   * @param file what further connections read
+   * @param file the file that later connections read from
    */
   constructor(first: ResumingReader, body: ByteStream, size: number, file = first.file) {
     this.#file = file;
@@ -73,7 +80,7 @@ export class Connections {
     this.#mainUsedMs = this.#nowMs;
   }
 
-  /** Reads ascending pieces of a span. `use` must not wait for a span that was begun later. */
+  /** Lets `use` read pieces of a span in ascending order. `use` must not wait for a run that was started later. */
   async readRun(span: Span, use: (fill: Fill) => Promise<void>): Promise<void> {
     const run: Run = { end: endOf(span) };
     this.#runs.add(run);
@@ -85,14 +92,14 @@ export class Connections {
     }
   }
 
-  /** Whether the main connection has the span just ahead. */
+  /** Whether the span is at or shortly after the main connection's position, so that it needs no new request. */
   isAt(span: Span): boolean {
     return this.#main.cursor.covers(span);
   }
 
   /**
    * Reads bytes out of order, such as a table.
-   * @param isOptional it fails instead of using the main connection
+   * @param isOptional if no extra connection is available, fail instead of interrupting the main connection
    * @throws SourceError, Interrupted
    */
   async readAt(into: Uint8Array, offset: number, isOptional = false): Promise<void> {
@@ -107,7 +114,7 @@ export class Connections {
     }
   }
 
-  /** Opens one more connection on trial, and closes it after `use`. @returns why it was refused */
+  /** Opens a trial connection, and closes it after `use`. @returns the error if the server refused the connection */
   async probe(span: Span, use: (body: ByteStream) => Promise<void>): Promise<SourceError | undefined> {
     const run: Run = { end: endOf(span) };
     const isServed =
@@ -160,7 +167,7 @@ export class Connections {
     return { reader, cursor: new ResponseCursor(reader, { offset: start, length: end - start }, this.meter) };
   }
 
-  /** @returns false if the limit allows no further connection */
+  /** Opens an extra connection for `run`. @returns false if the connection limit does not allow it */
   #takesExtra(run: Run, offset: number): boolean {
     const { maxConnections = Infinity } = this.#file.client.options;
     if (this.#extras.size >= Math.min(this.#limit, maxConnections - 1)) return false;
@@ -170,7 +177,10 @@ export class Connections {
     return true;
   }
 
-  /** @returns false if the connection failed, and was released */
+  /**
+   * Runs `work` on the run's extra connection.
+   * @returns false if that connection failed; it is then closed, and the connection limit is lowered
+   */
   async #onExtra(run: Run, work: (extra: Connection) => Promise<unknown>): Promise<boolean> {
     try {
       await work(run.extra as Connection);
@@ -193,7 +203,10 @@ export class Connections {
     this.#changed.notify();
   }
 
-  /** Serializes work on the main connection. Once the first GET is closed, a failure asks for a restart without ranges. */
+  /**
+   * Serializes work on the main connection. Once the first GET has been closed, errors are marked `ranges: "unusable"`,
+   * which asks for a restart of the import without range requests.
+   */
   async #onMain(work: () => Promise<void>): Promise<void> {
     const done = this.#mainQueue.then(work);
     this.#mainQueue = done.catch(() => undefined);
@@ -211,7 +224,10 @@ export class Connections {
     }
   }
 
-  /** The old response is closed only once the new one has begun. */
+  /**
+   * Replaces the idle main connection with a request from `offset`. The old response is closed only once the new
+   * response has begun.
+   */
   async #renewMain(offset: number): Promise<void> {
     this.#mainUsedMs = this.#nowMs;
     const run: Run = { end: this.#size };
@@ -223,10 +239,14 @@ export class Connections {
     this.#main = renewed;
   }
 
-  /** The server refuses further requests, so a new response runs to the end of the file. */
+  /**
+   * Moves the main connection towards `piece`, by skipping bytes or with a new request. A new request extends to the
+   * end of the file, because the server is refusing extra connections.
+   */
   async #moveMain(piece: Span): Promise<void> {
     const { reader, cursor } = this.#main;
-    // A server that allows one connection has already accepted a replacement for the first GET.
+    // After a transient refusal, a long gap is not worth skipping if the first GET was replaced before: the server may
+    // allow only one connection, but it is known to accept a replacement.
     const isReplaceable = this.#hasClosedFirstGet && this.#refusal?.error.context.transient === true;
     if (reader.isConnected && cursor.covers(piece, isReplaceable ? MAX_GAP_IF_REFUSED : Infinity))
       return await cursor.skip(piece.offset, SKIP_LENGTH);
@@ -235,7 +255,7 @@ export class Connections {
     this.#main = this.#open(piece.offset, this.#size);
   }
 
-  /** The server may allow only one connection, so the main one is paused. */
+  /** Disconnects the main connection and reads with a new request, because the server may allow only one connection. */
   async #readInstead(into: Uint8Array, offset: number): Promise<void> {
     this.#hasClosedFirstGet = true;
     this.#main.reader.disconnect();

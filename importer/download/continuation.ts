@@ -22,7 +22,7 @@ export interface RangeResponse {
 
 export interface ByteRange {
   readonly start: number;
-  /** Undefined: the rest of the file. */
+  /** Exclusive. If undefined, the range extends to the end of the file. */
   readonly end: number | undefined;
 }
 
@@ -34,15 +34,19 @@ export function rangeHeaders(range: ByteRange, validator: string | undefined): R
   return validator === undefined ? headers : { ...headers, "If-Range": validator };
 }
 
-/** Some servers send a range with the status 200. Its length must bear that out. */
+/**
+ * Whether the body is the whole file. Some servers send a range with status 200; such a response counts as a range only
+ * if its Content-Length matches its Content-Range.
+ */
 export function isWholeFile({ status, headers }: Head): boolean {
   const { start = 0, end = 0, total = 0 } = parseContentRange(headers.get("content-range")) ?? {};
   return status === 200 && !(end - start < total && contentLength(headers) === end - start);
 }
 
 /**
- * Whether a response shows that the file was written since `startedMs`. A refusal in the form of a web page does not, nor does a
- * copy of the same size and an earlier date, which each server behind a balancer gives its own validator.
+ * Whether a response shows that the file was modified after `startedMs`. Two cases do not count as a change: an error
+ * page that is sent with status 200, and a file of the same size with an earlier date, because servers behind a load
+ * balancer may each give their copy a different validator.
  */
 export function showsChange(response: Head, whole: Representation, startedMs = 0, isBySize = false): boolean {
   const now = representationOf(response.headers, 0);
@@ -54,7 +58,10 @@ export function showsChange(response: Head, whole: Representation, startedMs = 0
   return !isBySize && !isEarlier && (response.status === 412 || !isSame(whole, now));
 }
 
-/** The whole file came although its ETag is the one in If-Range. Some servers take only a date there, and others no range. */
+/**
+ * Whether the server sent the whole file although its ETag matches If-Range. Some servers accept only a date in
+ * If-Range, and others support no ranges at all.
+ */
 export function ignoresIfRange(response: Head, whole: Representation): boolean {
   return (
     isWholeFile(response) &&
@@ -66,7 +73,7 @@ export function ignoresIfRange(response: Head, whole: Representation): boolean {
 
 /**
  * @param whole the representation from the first response
- * @param isConditional false if the request had no If-Range, so that only the response's ETag vouches for it
+ * @param isConditional false if the request had no If-Range, so that only the response's ETag can prove the version
  * @throws SourceError SOURCE_CHANGED if the file has changed, SOURCE_TRUNCATED if the server does not support ranges,
  *   SOURCE_UNAVAILABLE if it returns the wrong range
  */
@@ -82,7 +89,7 @@ export function checkRangeResponse(
   if (!isConditional && now.etag === undefined) throw noRanges(location);
   if (isWholeFile(response)) {
     if (whole.size !== now.size) throw changed(location, "its size differs");
-    // A 200 means either that ranges are unsupported or that If-Range failed. Only a validator can tell which.
+    // A 200 means either that ranges are unsupported or that If-Range failed. Only a validator can tell the two apart.
     if (now.validator === undefined || whole.validator === undefined)
       throw changed(location, "the server sent the whole file, with no validator to show that it is unchanged", {
         rangeIgnored: true,

@@ -1,6 +1,7 @@
 /**
- * Proves that a new response continues what one reader has received. Without a validator, or if a redirect now leads
- * elsewhere, it must repeat the reader's last bytes. If those are zeros, an earlier non-zero sample is compared too.
+ * Verifies that a new response continues the data that a reader has received. If there is no validator, or a redirect
+ * now leads elsewhere, the response must repeat the reader's last bytes. If those bytes are all zeros, an earlier
+ * non-zero sample is compared too.
  */
 import { isZero } from "../../formats/bytes.ts";
 import type { SourceError } from "../errors.ts";
@@ -10,15 +11,19 @@ import { Overlap, sampleOf } from "./overlap.ts";
 import type { Sample } from "./overlap.ts";
 import type { RemoteFile } from "./remote-file.ts";
 
-/** What the reader does for the proof. */
+/** The operations that `Continuity` needs from its reader. */
 export interface Requests {
-  /** Replaces the response by one from `start` on. @returns the offset at which it ends */
+  /** Replaces the reader's response with a new request from `start`. @returns the offset where the response ends */
   open(location: SourceLocation, start: number): Promise<number>;
-  /** Reads so many bytes of that response. */
+  /** Reads exactly `length` bytes of the reader's current response. */
   take(length: number): Promise<Uint8Array>;
-  /** Closes it, unless the reader is an extra one: some servers allow only one connection. @returns whether it did */
+  /**
+   * Closes the current response, because some servers allow only one connection. The reader of an extra connection
+   * keeps its response open.
+   * @returns whether the response was closed
+   */
   release(): boolean;
-  /** Reads a short range with a request of its own. */
+  /** Reads a short range with a separate request. */
   fetch(file: RemoteFile, start: number, end: number): Promise<Uint8Array>;
 }
 
@@ -27,9 +32,12 @@ export class Continuity {
   readonly #requests: Requests;
   readonly #isOpenEnded: boolean;
   #overlap: Overlap | undefined;
-  /** What a short range has left of the overlap to compare. */
+  /** The part of the overlap that is still to be compared, because the last response ended before covering it. */
   #uncompared: Uint8Array | undefined;
-  /** It was compared before the current response began, and the file may have changed in between. */
+  /**
+   * A sample that `confirm` must compare again. It was compared before the current response began, and the file may
+   * have changed in between.
+   */
   #unconfirmed: Sample | undefined;
 
   /** @param isOpenEnded the reader reads to the end of the file */
@@ -51,8 +59,9 @@ export class Continuity {
   }
 
   /**
-   * Opens a response that continues at `position`, and reads it up to there.
-   * @returns the offset at which it ends, which may be before `position`; the next call then compares the rest
+   * Opens a response that continues at `position`, and checks the repeated bytes before that position.
+   * @returns the offset at which the response ends, which may be before `position`; the next call then compares the
+   *   rest
    * @throws SourceError, Interrupted
    */
   async resume(position: number): Promise<number> {
@@ -83,13 +92,13 @@ export class Continuity {
     return end;
   }
 
-  /** Called when a response has ended. @throws SourceError, Interrupted */
+  /** Compares the unconfirmed sample again, once a response has ended. @throws SourceError, Interrupted */
   async confirm(): Promise<void> {
     if (this.#unconfirmed !== undefined) await this.#compare(this.#file.location.copy(), this.#unconfirmed);
     this.#unconfirmed = undefined;
   }
 
-  /** Called after a failure, which makes a partial comparison void. */
+  /** Discards a partial comparison. Called after a failure, so that the next response repeats the whole overlap. */
   reset(): void {
     this.#uncompared = undefined;
   }

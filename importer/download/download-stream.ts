@@ -1,5 +1,5 @@
 /**
- * A whole remote file in order. Pieces that arrive early wait in a bounded window.
+ * Streams a whole remote file in order. Pieces that arrive early are buffered, up to a fixed window.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { copyBytes, MIB } from "../../formats/bytes.ts";
@@ -11,12 +11,12 @@ import type { Downloader } from "./downloader.ts";
 
 const PIECE_LENGTH = MIB / 2;
 const WINDOW = 16 * MIB;
-/** The window for a single connection, which reads ahead in its socket buffer anyway. */
+/** A single connection needs only a small window, because it reads ahead into its socket buffer anyway. */
 const SINGLE_WINDOW = 2 * PIECE_LENGTH;
 
 export class DownloadStream implements ByteStream {
   readonly #downloader: Downloader;
-  /** By offset. */
+  /** The pieces that have arrived but have not been read yet, by file offset. */
   readonly #arrived = new Map<number, Uint8Array>();
   readonly #spare: Uint8Array[] = [];
   readonly #changed = new ChangeSignal();

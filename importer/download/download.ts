@@ -17,19 +17,19 @@ import type { RemoteFile } from "./remote-file.ts";
 import type { ResumingReader } from "./resuming-reader.ts";
 import { mayExpire } from "./signed-url.ts";
 
-/** A shorter file arrives on its first GET before range requests would pay off. */
+/** A smaller file is read from its first GET alone, because range requests would not pay off. */
 const MIN_LENGTH_FOR_RANGES = 4 * MIB;
 
 export class Download {
   readonly file: RemoteFile;
   readonly openedMs: number;
-  /** As the first response stated it. */
+  /** The file's size according to the first response. */
   readonly size: number | undefined;
   /** The service shows a file only once it is complete, as object stores do. */
   readonly isAtomic: boolean;
-  /** Whether the image depends on range requests, so that a single GET may succeed where they fail. */
+  /** Whether the import relies on range requests. If it then fails, a retry with a single GET may still succeed. */
   usesRanges = false;
-  /** The first range requests failed, but only with a transient error. */
+  /** True if the first range requests failed with a transient error, so that the server may still support ranges. */
   mayHaveRanges = false;
   readonly #first: ResumingReader;
   #connections: Connections | undefined;
@@ -44,7 +44,10 @@ export class Download {
     this.openedMs = first.file.client.clock.now();
   }
 
-  /** The size is known, there is a validator, and the server does not deny ranges. No range has been tried yet. */
+  /**
+   * Whether range requests should work, judging by the headers alone: the size is known, there is a validator, and
+   * Accept-Ranges is not `none`.
+   */
   get hasRanges(): boolean {
     const { size, validator, ranges } = this.file.representation;
     return size !== undefined && validator !== undefined && ranges !== "none";
@@ -55,7 +58,10 @@ export class Download {
     return this.file.client.options.firstLength !== undefined;
   }
 
-  /** False also for a URL that is known to expire soon: a dropped connection is then the only reason for a second request. */
+  /**
+   * Whether range requests should work and the file is large enough to gain from them. False for a signed URL that may
+   * expire during the download, which is requested again only if its connection drops.
+   */
   get prefersRanges(): boolean {
     const { location, client } = this.file;
     if (!this.hasRanges || this.#size < MIN_LENGTH_FOR_RANGES) return false;
@@ -79,10 +85,11 @@ export class Download {
   }
 
   /**
-   * Reads the file in order, over several connections once they prove faster. There is only one if just the start is needed,
-   * under a rate limit, and through a proxy, which caches a whole GET best.
-   * @param body the first GET from its first byte
-   * @param isChecksummed the content's own checksums detect a mix of two versions, so only another size counts as a change
+   * Reads the file in order, over several connections once they prove faster. A single connection is used if only the
+   * start is needed, if a rate limit is set, or if there is a proxy, since proxies cache a whole GET best.
+   * @param body the body of the first GET, from its first byte
+   * @param isChecksummed the content's own checksums detect a mix of two versions, so only a different size counts as a
+   *   change
    */
   inOrder(body: ByteStream, isChecksummed = false): ByteStream {
     const { policy } = this.file;
@@ -96,8 +103,8 @@ export class Download {
 
   /**
    * Tries to open the file for random access, while the first GET stays open as a fallback.
-   * @param head the first bytes of `body`, which is the first GET from its first byte
-   * @param use  reads from the file; while `isOnTrial`, only over extra connections
+   * @param head the first bytes of `body`, which is the whole body of the first GET
+   * @param use reads from the file; while `isOnTrial` is true, its reads use only extra connections
    * @param waitsForRanges retry transient failures, even if that closes the first GET
    * @returns undefined if range requests fail; `body` is then untouched
    */
@@ -121,9 +128,9 @@ export class Download {
         if (!(error instanceof SourceError) || !connections.keepsFirstGet) throw error;
         if (this.file.change !== undefined) throw this.file.change;
         if (error.context.transient !== true) return undefined;
-        // A server that allows one connection answers 503, or not at all, for as long as the first GET is open.
+        // A server that allows one connection answers 503, or does not answer, for as long as the first GET is open.
         if (attempt > 1 || error.context.stalled === true) {
-          // A 500 for every range is a common way of not supporting them.
+          // Servers without range support often answer every range request with 500.
           this.mayHaveRanges = !waitsForRanges && error.context.status !== 500;
           if (!waitsForRanges) return undefined;
           [connections.keepsFirstGet, this.usesRanges] = [false, true];
@@ -147,10 +154,11 @@ export class Download {
   }
 
   /**
-   * Random access beside the stream, for an index at the end. The caller must compare what it reads with the stream.
-   * @param need if `optional`, it needs a validator; only if `required` may a read give up the first GET
+   * Opens random access alongside the stream, to read an archive's index at the end of the file. The caller must
+   * compare what it reads with the stream.
+   * @param need with `optional`, the file must have a validator; only with `required` may a read close the first GET
    * @param isOneStream ranges failed in an earlier attempt, so `preferred` never becomes `required`
-   * @returns undefined if the server has no ranges, or refuses them for good and they are only `preferred`
+   * @returns undefined if the server has no ranges, or refuses them permanently while `need` is `preferred`
    * @throws SourceError
    */
   async openRandomAccess(
@@ -159,7 +167,8 @@ export class Download {
   ): Promise<RandomAccess | undefined> {
     if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
     if (need === "optional" && !this.hasRanges) return undefined;
-    // An index that is needed is covered by the archive's checksums, and servers behind a balancer may differ in their validators.
+    // Unless the index is optional, validators are ignored: the archive's checksums cover the index, and servers behind
+    // a load balancer may send different validators.
     const { location, representation } = this.file;
     const unvalidated = { ...representation, validator: undefined, etag: undefined, lastModified: undefined };
     const connections = this.#connect(

@@ -1,8 +1,8 @@
 /**
- * Schedules the pieces of a remote file as long runs.
+ * Groups the wanted pieces of a remote file into long runs, each of which one response serves.
  *
- * With one connection a run has all pieces that lie close together. With several, each fetches one segment of consecutive pieces
- * at a time.
+ * With one connection, a run includes all pieces that lie close together. With several connections, each fetches one
+ * segment of consecutive pieces at a time.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -15,10 +15,13 @@ import type { RateSample, TunedDownload } from "./connection-tuner.ts";
 import type { Connections } from "./connections.ts";
 import { ChangeSignal } from "../system/change-signal.ts";
 
-/** Pieces that are planned at once. */
+/** The maximum number of pieces that are scheduled in one batch. */
 const MAX_PLANNED = 1024;
 
-/** The share of the wanted bytes that may be downloaded twice, so that a scattered image is not fetched many times over. */
+/**
+ * A run may download bytes a second time to bridge the gaps between its pieces, but only up to this fraction of the
+ * wanted bytes. Otherwise a fragmented image could be fetched many times over.
+ */
 const MAX_WASTE = 1 / 4;
 
 const MIN_SEGMENT = 2 * MIB;
@@ -32,7 +35,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
   readonly #server: Connections;
   readonly #tuned = new ChangeSignal();
   readonly #closing = new AbortController();
-  /** The ends of the last piece that was begun, and of the furthest. */
+  /** `#position` is the end of the piece that was started last, and `#furthest` the highest such end so far. */
   #position = 0;
   #furthest = 0;
   #mayProbe = true;
@@ -44,7 +47,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
   }
 
   async download<P extends Span>(pieces: Iterator<P>, sink: PieceSink<P>): Promise<void> {
-    // It ends by rejecting when the file is closed.
+    // The tuner runs until the download is closed and then rejects, so its rejection is ignored.
     if (!this.#isTuned) tuneConnections(this).catch(() => undefined);
     this.#isTuned = true;
     const active = new Set<Promise<unknown>>();
@@ -95,7 +98,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
       const reading = this.#discard(body, () => (hasData = true));
       rate = (await this.#server.meter.during(Promise.race([reading, this.#sleep(ms)]))).bytesPerMs;
     });
-    // A caching proxy that lacks the file is silent while it fetches up to that range, and again for every probe.
+    // Stop probing if the probe got no data. A caching proxy that lacks the file sends nothing while it fetches the
+    // file up to that range, and would do so again for every probe.
     this.#mayProbe = refusal === undefined ? hasData : refusal.context.stalled !== true;
     return rate;
   }
@@ -105,7 +109,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
     this.#server.close();
   }
 
-  /** Shorter towards the end, so that all connections have work until then. */
+  /** Segments get shorter towards the end of the queue, so that all connections stay busy until the end. */
   #segmentLength(queue: readonly Span[], { window }: Pick<PieceSink<Span>, "window">): number {
     const left = queue.reduce((sum, { length }) => sum + length, 0);
     return Math.min(window / this.connections, Math.max(MIN_SEGMENT, left / (2 * this.connections)));
@@ -113,8 +117,9 @@ export class Downloader implements PieceDownloader, TunedDownload {
 
   /**
    * Fetches the first `count` pieces as one run.
-   * @param isAlone there is one connection: wait for the sink before each piece, and stop once more are in use
-   * @returns how many it has fetched
+   * @param isAlone true with a single connection: wait for the sink before each piece, and stop as soon as the tuner
+   *   adds connections
+   * @returns the number of pieces that were fetched
    */
   async #fetch<P extends Span>(
     pieces: readonly P[],
@@ -165,7 +170,7 @@ function take<P>(pieces: Iterator<P>): P[] {
 
 /**
  * How many of the first pieces one response can serve; at least one.
- * @param fetched the file may have been downloaded up to here
+ * @param fetched the offset up to which the file may already have been downloaded
  */
 function runLength(pieces: readonly Span[], maxLength: number, fetched: number): number {
   const start = pieces[0]?.offset ?? 0;

@@ -20,7 +20,8 @@ export interface FirstGet {
 }
 
 /**
- * Requests the whole file. With `firstLength` it requests only the start, because a server would send megabytes ahead.
+ * Requests the whole file. With `firstLength` it requests only the start, because the server would otherwise send
+ * megabytes that are never read.
  * @throws SourceError
  */
 export async function firstGet(client: HttpClient, location: SourceLocation, signal?: AbortSignal): Promise<FirstGet> {
@@ -41,7 +42,7 @@ export async function firstGet(client: HttpClient, location: SourceLocation, sig
   throw statusFailure(response, location, client.clock.now()).error;
 }
 
-/** Undefined unless the body is the start of the file. */
+/** Returns undefined if the response's body does not begin at the start of the file. */
 function describe(response: HttpResponse, nowMs: number): FirstGet | undefined {
   const { status, headers } = response;
   const representation = representationOf(headers, nowMs);

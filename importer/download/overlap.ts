@@ -1,5 +1,6 @@
 /**
- * Received bytes that a response must repeat if it has no validator: a reader's last ones, and a sample that is not zeros.
+ * Keeps the bytes that a resumed response is compared with if it has no validator: the last bytes that a reader
+ * received, and a non-zero sample.
  */
 import { isZero } from "../../formats/bytes.ts";
 
@@ -10,7 +11,7 @@ export class Overlap {
   readonly #ring = new Uint8Array(OVERLAP_LENGTH);
   #total = 0;
 
-  /** Copies what it needs of `bytes`. */
+  /** Appends a copy of `bytes`. Only the last `OVERLAP_LENGTH` bytes are kept. */
   push(bytes: Uint8Array): void {
     const kept = bytes.subarray(Math.max(0, bytes.length - OVERLAP_LENGTH));
     const at = (this.#total + bytes.length - kept.length) % OVERLAP_LENGTH;
@@ -35,7 +36,10 @@ export interface Sample {
   readonly bytes: Uint8Array;
 }
 
-/** Copies the last non-zero block. Zeros would match in any two disks. @param offset of `bytes` in the file */
+/**
+ * Copies the last non-zero block of `bytes`. Zeros are useless as a sample, because they would match in any two disks.
+ * @param offset the position of `bytes` in the file
+ */
 export function sampleOf(bytes: Uint8Array, offset: number): Sample | undefined {
   if (isZero(bytes)) return undefined;
   let end = bytes.length;

@@ -29,7 +29,7 @@ export class RateMeter {
     const [started, loop] = [performance.now(), performance.eventLoopUtilization()];
     await period;
     const ms = performance.now() - started;
-    // A read also stays pending while this thread decodes.
+    // A read also stays pending while this thread is decoding, so busy time does not count as waiting.
     const busyMs = performance.eventLoopUtilization(loop).active;
     return { bytesPerMs: (this.bytes - bytes) / ms, starved: (this.readingMs - readingMs - busyMs) / ms };
   }

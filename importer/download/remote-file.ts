@@ -1,7 +1,7 @@
 /**
- * One version of a file on a server, as all its readers share it. It decides whether a response is still of that version.
+ * The state that all readers of a remote file share. It decides whether a response is still of the same version.
  *
- * A validator is trusted only at the URL that sent it. Without one,  `Continuity` compares bytes.
+ * A validator is trusted only at the URL that sent it. If there is no validator, `Continuity` compares bytes.
  */
 import type { SourceError } from "../errors.ts";
 import type { HttpResponse, GetRequest, HttpClient } from "../http/http-client.ts";
@@ -20,14 +20,20 @@ import type { Sample } from "./overlap.ts";
 
 /** What the importer does about a file that may have changed. */
 export interface ChangePolicy {
-  /** A redirect to another path fails. Otherwise the new URL is trusted if it repeats bytes that were received. */
+  /**
+   * If true, a redirect to a different path than before fails the download. Otherwise the new URL is trusted if it
+   * repeats bytes that were already received.
+   */
   readonly refusesMoves?: boolean;
   /**
-   * Once any response shows another version, all readers fail: the first GET may be reading a file that is overwritten.
-   * `of-size`: only another size counts, since the content has checksums of its own.
+   * If set, all readers fail once any response shows a different version, because the first GET may be reading a file
+   * that is being overwritten. With `of-size` only a different size counts, since the content has its own checksums.
    */
   readonly refusesChanges?: boolean | "of-size";
-  /** Another date under the same strong ETag is trusted if the response repeats bytes that were received. */
+  /**
+   * If true, a response with the same strong ETag but a different date is trusted if it repeats bytes that were already
+   * received.
+   */
   readonly allowsOtherDates?: boolean;
 }
 
@@ -35,9 +41,12 @@ export class RemoteFile {
   readonly client: HttpClient;
   /** When the first response was sent, by the server's clock. */
   readonly startedMs: number;
-  /** Leads to the last URL that proved to serve this version. */
+  /** The location of the last URL that proved to serve this version. */
   location: SourceLocation;
-  /** Without a validator, a reader of a part must know by other means that the content is the same. */
+  /**
+   * The version that responses must match. If it has no validator, a caller that reads a range must know by other means
+   * that the content is unchanged.
+   */
   representation: Representation;
   policy: ChangePolicy = {};
   /** How often a body was interrupted or stalled, and then resumed. */
@@ -46,12 +55,15 @@ export class RemoteFile {
   sample: Sample | undefined;
   /** The body had no length and its TLS ended without close_notify, so it may be truncated. */
   mayBeCut = false;
-  /** An extra connection was shown another version, whether or not that ended the download. */
+  /** True if a response on an extra connection showed a different version, even if the download continued. */
   wasSeenChanged = false;
-  /** A response was continued without a validator. Equal bytes at the joint do not rule out another version. */
+  /**
+   * True if the download was resumed without a validator. Matching bytes at the resume point do not rule out a
+   * different version.
+   */
   wasJoinedUnvalidated = false;
   #change: SourceError | undefined;
-  /** The server answers If-Range with the whole file although that is unchanged. */
+  /** True if the server answers If-Range with the whole file although the file is unchanged. */
   #ignoresIfRange = false;
 
   constructor(client: HttpClient, location: SourceLocation, representation: Representation, startedMs = 0) {
@@ -66,7 +78,7 @@ export class RemoteFile {
     return this.#change;
   }
 
-  /** The same version, for reading bytes that the caller checks itself. */
+  /** Returns a copy for reading bytes that the caller checks itself. The copy has `refusesChanges` turned off. */
   copy(location: SourceLocation, representation = this.#expectedIfCompared): RemoteFile {
     const copy = new RemoteFile(this.client, location, representation, this.startedMs);
     copy.policy = { ...this.policy, refusesChanges: false };
@@ -74,7 +86,10 @@ export class RemoteFile {
     return copy;
   }
 
-  /** Whether the validator alone proves a response to be of this version. @param location where the response came from */
+  /**
+   * Whether the validator alone proves a response to be of this version.
+   * @param location where the response came from
+   */
   isValidated(location: SourceLocation, requested: URL): boolean {
     const hasValidator = this.representation.validator !== undefined && !this.#ignoresDates;
     return hasValidator && location.current.href === requested.href;
@@ -102,9 +117,9 @@ export class RemoteFile {
   }
 
   /**
-   * @param isCompared the range repeats bytes that were received
+   * @param isCompared the range overlaps bytes that were already received, which the caller compares
    * @returns the offset at which the response ends
-   * @throws SourceError unless it is that range of this version
+   * @throws SourceError unless the response holds the requested range of this version
    */
   check(response: HttpResponse, range: ByteRange, location: SourceLocation, isCompared: boolean): number {
     const expected = isCompared ? this.#expectedIfCompared : this.representation;
@@ -114,9 +129,11 @@ export class RemoteFile {
   }
 
   /**
-   * Runs a request, and checks where its redirects led. A validator holds for one resource (RFC 9110, 8.8.1): nginx gives two
-   * files of one size and date the same ETag. So another path may be another release, unless every request gets a new path.
-   * @param request closes its earlier response, if it is run again
+   * Runs a request and, under `refusesMoves`, fails if its redirects now lead to a different path. That path may be
+   * another release even if the validator matches: a validator holds for one resource only (RFC 9110, 8.8.1), and nginx
+   * gives two files of equal size and date the same ETag. The request is repeated first, because some servers redirect
+   * every request to a new path, which is allowed.
+   * @param request may be run twice, and must then close its first response
    */
   async withoutMove<T>(location: SourceLocation, request: () => Promise<T>): Promise<T> {
     const before = location.resource;
@@ -141,7 +158,7 @@ export class RemoteFile {
     return this.#ignoresDates ? { ...this.representation, lastModified: undefined } : this.representation;
   }
 
-  /** Records a change that an extra connection sees, since the errors of those are otherwise ignored. */
+  /** Records a change of the file that an extra connection sees, since errors of extra connections are ignored. */
   #noteChange(response: HttpResponse, location: SourceLocation): void {
     const { refusesChanges = false } = this.policy;
     if (refusesChanges === false || location.resource !== this.location.resource) return;

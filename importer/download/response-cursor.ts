@@ -6,10 +6,13 @@ import { endOf, MAX_GAP } from "../io/pieces.ts";
 import type { Span } from "../io/pieces.ts";
 import type { RateMeter } from "./rate-meter.ts";
 
-/** Compressed clusters share their last sector, also with a piece that is not known yet. */
+/**
+ * The last 512 bytes read are always kept, because a compressed cluster may share its last sector with the next piece,
+ * even if that piece is not known yet.
+ */
 const MIN_KEPT = 512;
 
-/** The offset of the read that follows, or `earlier` if it may begin in the gap before this one. */
+/** The offset of the next read, or `earlier` if the next read may begin in the gap before the current read. */
 export type NextRead = number | "earlier";
 
 export class ResponseCursor {
@@ -20,7 +23,7 @@ export class ResponseCursor {
   /** The bytes just before the position. */
   #kept: Uint8Array = new Uint8Array(0);
   #skipped: Uint8Array | undefined;
-  /** The last read kept its gap, so one that follows at once has nothing to keep. */
+  /** True if the last read kept the gap before it. A read that directly follows then has no gap to keep. */
   #keptGap = false;
 
   constructor(body: ByteStream, span: Span, meter: RateMeter) {
@@ -30,7 +33,7 @@ export class ResponseCursor {
     this.#meter = meter;
   }
 
-  /** Whether it reaches the span over a gap that is not worth a new request. */
+  /** Whether this response can supply the span after skipping at most `maxGap` bytes, so that no request is needed. */
   covers(span: Span, maxGap = MAX_GAP): boolean {
     const gap = span.offset - this.#position;
     return gap >= -this.#kept.length && gap <= maxGap && endOf(span) <= this.#end;
@@ -61,7 +64,10 @@ export class ResponseCursor {
     this.#kept = new Uint8Array(into.subarray(Math.max(0, into.length - keptLength)));
   }
 
-  /** QEMU packs the first compressed clusters of a table into the space that is left before it. */
+  /**
+   * Reads like `#fill`, but keeps the bytes of the gap before `offset` for the next read. QEMU packs the first
+   * compressed clusters of an L2 table into the space that is left before the table.
+   */
   async #fillKeepingGap(into: Uint8Array, offset: number): Promise<void> {
     if (offset === this.#position && this.#keptGap) return await this.#fill(into, offset, Infinity);
     const reached = this.#position - Math.min(MIN_KEPT, this.#kept.length);

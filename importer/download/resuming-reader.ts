@@ -1,5 +1,6 @@
 /**
- * Reads a remote file or a range of it as one stream, and continues after cuts, stalls and short responses.
+ * Reads a remote file or a range of it as one stream, and resumes after dropped connections, stalls and short
+ * responses.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -19,7 +20,10 @@ import type { FirstGet } from "./first-get.ts";
 import { RemoteFile } from "./remote-file.ts";
 import { trace } from "../system/trace.ts";
 
-/** A server that limits connections answers 403 until it notices that an earlier one is closed. */
+/**
+ * A 403 gets several attempts, because a server that limits connections answers 403 until it notices that an earlier
+ * connection is closed.
+ */
 const ATTEMPTS_IF_FORBIDDEN = 3;
 
 interface OpenBody {
@@ -27,7 +31,7 @@ interface OpenBody {
   /** The offset at which the body must end, if the server has said so. */
   readonly end: number | undefined;
   readonly minEnd?: number | undefined;
-  /** It has no length and no chunks, so its end looks like a dropped connection. */
+  /** The body has no length and is not chunked, so its end looks the same as a dropped connection. */
   readonly isUnframed?: boolean;
 }
 
@@ -36,7 +40,7 @@ class TruncatedBody extends SourceError {}
 
 export class ResumingReader implements ByteStream {
   readonly file: RemoteFile;
-  /** Each request gets one short attempt. Otherwise an outage is waited out. */
+  /** If true, each request gets one attempt with a short timeout. Otherwise requests are retried through an outage. */
   isOptional = false;
   /** The response headers of the first GET, if this reader has sent it. */
   headers: ResponseHeaders = { get: () => null };
@@ -48,12 +52,12 @@ export class ResumingReader implements ByteStream {
   #isFirstGet = false;
   /** The length of the next range, for a caller that needs only the start. */
   #step = Infinity;
-  /** Where the last failure happened, and where the last complete range ended. */
+  /** The file offsets at which the last failure happened and the last complete range ended. */
   #failedAt: number;
   #rangeEndedAt: number | undefined;
   #failures = 0;
 
-  /** Sends no request yet. @param end undefined: the end of the file */
+  /** Sends no request yet. @param end if undefined, the reader reads to the end of the file */
   constructor(file: RemoteFile, start: number, end?: number) {
     this.file = file;
     this.#position = this.#failedAt = start;
@@ -95,7 +99,7 @@ export class ResumingReader implements ByteStream {
     return 0;
   }
 
-  /** Requests what is missing; `read` does so by itself. @throws SourceError, Interrupted */
+  /** Requests the bytes not yet read. `read` calls this when needed. @throws SourceError, Interrupted */
   async connect(): Promise<void> {
     if (this.#isFirstGet && this.#position === 0) return await this.#startOver();
     if (this.file.representation.ranges === "none") throw noRanges(this.file.location);
@@ -159,7 +163,7 @@ export class ResumingReader implements ByteStream {
   async #request(location: SourceLocation, start: number): Promise<number> {
     const { file } = this;
     this.disconnect();
-    // Some servers ignore a range without an end.
+    // State the end whenever it is known, because some servers ignore an open-ended range.
     const wantedEnd = Math.min(this.#end ?? file.representation.size ?? Infinity, this.#position + this.#step);
     const range = { start, end: wantedEnd === Infinity ? undefined : wantedEnd };
     this.#step *= 2;
@@ -174,13 +178,16 @@ export class ResumingReader implements ByteStream {
     return end;
   }
 
-  /** A 416 ends a file of unknown size if it states this size, or comes from a server whose last range worked. */
+  /**
+   * Whether a 416 confirms that a file of unknown size ends at the current position. The response must state that size;
+   * if it states no size, the last complete range must have ended at this position.
+   */
   #confirmsEnd({ status, headers }: HttpResponse): boolean {
     if (status !== 416 || this.file.representation.size !== undefined) return false;
     return (parseContentRange(headers.get("content-range"))?.total ?? this.#rangeEndedAt) === this.#position;
   }
 
-  /** Reads a short range into memory, and closes the reader. @throws as `read` */
+  /** Reads a short range into memory, and closes the reader. @throws the same errors as `read` */
   async readAll(signal?: AbortSignal): Promise<Uint8Array> {
     const into = new Uint8Array((this.#end ?? this.#position) - this.#position);
     const close = (): void => this.close();
@@ -195,7 +202,10 @@ export class ResumingReader implements ByteStream {
     }
   }
 
-  /** The one place that decides whether a body is complete. @returns undefined if it has ended */
+  /**
+   * Reads from the response. Only this method decides whether a body is complete.
+   * @returns the number of bytes read, or undefined if the body has ended
+   */
   async #readResponse(
     { body, end = Infinity, minEnd = 0, isUnframed }: OpenBody,
     into: Uint8Array,
@@ -205,7 +215,7 @@ export class ResumingReader implements ByteStream {
       if (end !== Infinity || this.#position < minEnd) throw this.#truncated(undefined);
       this.disconnect();
       if (isUnframed === true && (await this.#findsMore())) return undefined;
-      // A 416 has set the end if it confirmed it.
+      // If a 416 has confirmed the end of the file, `#end` is already set and the body was not truncated.
       this.file.mayBeCut = isUnframed === true && body.lacksCloseNotify && this.#end === undefined;
       this.#end = this.#position;
       return undefined;
@@ -219,7 +229,7 @@ export class ResumingReader implements ByteStream {
     return count;
   }
 
-  /** Asks a server that has ranges whether a closed connection was the end of the file. */
+  /** After a body without a length has ended, uses a range request to find out whether the file continues. */
   async #findsMore(): Promise<boolean> {
     if (this.file.representation.ranges !== "bytes" || this.#position === 0) return false;
     this.isOptional = true;
@@ -267,7 +277,7 @@ export class ResumingReader implements ByteStream {
     });
   }
 
-  /** Waits before the next attempt. @throws `error` if there is none */
+  /** Waits before the next attempt. @throws `error` if it cannot be retried or no attempts are left */
   async #recover(error: unknown): Promise<void> {
     this.disconnect();
     this.#continuity.reset();

@@ -1,5 +1,5 @@
 /**
- * Asks a server again for a new file, to see whether it is still being written.
+ * Requests a recently modified file again, to see whether it is still being written on the server.
  */
 import { SourceError } from "../errors.ts";
 import type { HttpClient, HttpResponse } from "../http/http-client.ts";
@@ -9,20 +9,27 @@ import { trace } from "../system/trace.ts";
 import { changed, RANGE_STATUSES, showsChange } from "./continuation.ts";
 import type { Download } from "./download.ts";
 
-/** An older file counts as complete. */
+/** A file that was last modified at least this long ago counts as complete. */
 export const RECENT_MS = 60_000;
 
-/** A longer wait is shown in the progress. */
+/** A wait longer than this is shown in the progress display. */
 const SILENT_MS = 5000;
 
 interface Comparison {
-  /** Asked if the file has changed. */
+  /** Called if the file has changed on the server. If it returns true, the change is ignored. */
   readonly isSame?: () => Promise<boolean>;
-  /** By default only where ranges rely on the validator, since scripts make up new ones. */
+  /**
+   * Whether a different validator counts as a change, and not only a different size. By default it counts only if range
+   * requests were used, because scripts make up a new validator for each response.
+   */
   readonly trustsValidator?: boolean;
 }
 
-/** @param quietMs how long after the file's date to look @throws SourceError SOURCE_CHANGED */
+/**
+ * Checks that a recently modified file has not changed again.
+ * @param quietMs how long after the file's modification time the check is made
+ * @throws SourceError SOURCE_CHANGED
+ */
 export async function confirmStill(
   { file, ageMs, openedMs, usesRanges, isAtomic, size }: Download,
   quietMs: number,
@@ -41,14 +48,17 @@ export async function confirmStill(
   const location = file.location.copy();
   const response = await requestFirstByte(client, location, signal);
   if (response === undefined || location.resource !== file.location.resource) return;
-  // A copy may set the length first, so the size alone does not tell.
+  // A program that copies the file may set its final length first, so an unchanged size proves nothing.
   if (!showsChange(response, representation, file.startedMs, !trustsValidator)) return;
   if ((await isSame?.()) === true) return;
   file.wasSeenChanged = true;
   throw changed(location, "it is still being written");
 }
 
-/** @returns undefined if it fails: a link may be good for one request only. A request limit is waited out. */
+/**
+ * Waits and retries if the server is limiting requests (429 or 503).
+ * @returns undefined if the request fails, which is no error because the URL may be single-use
+ */
 async function requestFirstByte(
   client: HttpClient,
   location: SourceLocation,
