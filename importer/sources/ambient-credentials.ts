@@ -1,5 +1,6 @@
 /**
- * Credentials that a helper program or a service supplies. A public image does not need them, so their failure must not block it.
+ * Uses credentials that a helper program or a service supplies. If they cannot be obtained, anonymous access is tried,
+ * because a public image does not need them.
  */
 import { SourceError } from "../errors.ts";
 import { pause, systemClock } from "../http/timing/clock.ts";
@@ -7,7 +8,7 @@ import { retryDelayMs } from "../http/timing/retry-delay.ts";
 import { trace } from "../system/trace.ts";
 import type { Source } from "./source.ts";
 
-/** Few, since a helper may prompt the user each time. */
+/** The limit is low, because a credential helper may prompt the user at each lookup. */
 const MAX_LOOKUPS = 3;
 
 /**
@@ -36,7 +37,9 @@ export async function withAmbientCredentials<C, S extends Source>(
   }
 }
 
-/** Services also answer 404 for what a stranger may not see. */
+/**
+ * Swallows an error that denies access. That includes 404, with which services hide what anonymous users may not see.
+ */
 function unlessRefused(error: unknown): undefined {
   if (error instanceof SourceError && (error.code === "SOURCE_DENIED" || error.code === "SOURCE_NOT_FOUND"))
     return undefined;

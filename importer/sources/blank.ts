@@ -26,7 +26,7 @@ export function openBlank(name: string): Source {
 }
 
 export function blankSource(size: number, name = `${BLANK}${size}`): Source {
-  // The file has no stored segments, so its descriptor is never used.
+  // The file has no stored segments, so the invalid file descriptor is never used.
   const file = openLocalAccess({ fd: -1, name, size, segments: new Float64Array(0) });
   return { name, path: undefined, size, file, stream: () => new FileStream(file), close: () => undefined };
 }

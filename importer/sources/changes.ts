@@ -1,6 +1,6 @@
 /**
- * Tells whether a source has changed while it was read. A file may still be being copied to its server or folder, and each
- * reading of it is complete in itself, so only a later look can tell.
+ * Detects a source that changed while it was read. A file may still be being copied to its server or folder. Reading
+ * such a file ends without an error, so only a later check can reveal the change.
  */
 import { FormatError } from "../../formats/errors.ts";
 import { confirmStill, RECENT_MS } from "../download/still-written.ts";
@@ -9,7 +9,10 @@ import { pause, systemClock } from "../http/timing/clock.ts";
 import { reopenWhenStable, STABLE_MS } from "./reopen-when-stable.ts";
 import type { Source } from "./source.ts";
 
-/** How long a file must have been left alone if nothing suggests that it is short. Dates have whole seconds. */
+/**
+ * How long a file must have been unmodified if nothing suggests that it is incomplete. HTTP dates have a resolution of
+ * one second.
+ */
 const QUIET_MS = 2000;
 
 export interface Reading {
@@ -18,16 +21,17 @@ export interface Reading {
   readonly isRetry?: boolean;
 }
 
-/** Called before a source is read: decides what a download does about signs of another version. */
+/** Called before a source is read. Sets how its download reacts to signs that the file has changed on the server. */
 export function expectChanges(
   { download, integrity }: Source,
   { hasChecksum, canRestart, isRetry = false }: Reading,
 ): void {
   if (download === undefined) return;
   download.file.policy = {
-    // A retry compares a sample instead, so that a server whose paths or dates keep changing can be read.
+    // A retry accepts a redirect to a new path and compares a sample of bytes instead, so that a server whose paths or
+    // dates keep changing can still be read.
     refusesMoves: !isRetry && !hasChecksum,
-    // A digest shows a mixed file by itself.
+    // A checksum or digest already detects a mix of two versions.
     refusesChanges: !hasChecksum && integrity === undefined && canRestart,
     allowsOtherDates: isRetry,
   };
@@ -37,25 +41,34 @@ export interface ChangeCheck {
   readonly strict: boolean;
   readonly signal: AbortSignal;
   /**
-   * - `none`: a wrapper's checksum would have shown that data is missing
-   * - `short`: the disk is shorter than its partitions
-   * - `changed`: the file has changed before
+   * How much reason there is to suspect an incomplete file:
+   * - `none`: the checksum of a codec or archive would have revealed missing data
+   * - `usual`: there is no evidence either way
+   * - `short`: the disk is smaller than its partition table says
+   * - `changed`: the file has already been seen to change
    */
   readonly doubt: "none" | "usual" | "short" | "changed";
-  /** Decodes the source again. Undefined for an archive that is read once, as one stream, for several disks. */
+  /**
+   * Decodes the source again, and returns whether it yields the same disk. Undefined for an archive whose disks are all
+   * read in one pass.
+   */
   readonly givesSameDisk?: (source: Source) => Promise<boolean>;
 }
 
-/** Called before the commit. A changed local file only gets a warning. @throws SourceError SOURCE_CHANGED */
+/**
+ * Checks, before the commit, that the source has not changed. A changed local file only causes a warning.
+ * @throws SourceError SOURCE_CHANGED
+ */
 export async function confirmUnchanged(
   source: Source,
   { strict, signal, doubt, givesSameDisk }: ChangeCheck,
 ): Promise<void> {
   const { locks, download } = source;
-  // A conversion of a new local file may fit between two writes of a slow copy.
+  // Wait if the local file is new, because a whole conversion may fit between two writes of a slow copy.
   if (strict && doubt !== "none") await wait(QUIET_MS - Math.max(0, locks?.ageMs ?? Infinity), signal);
   await locks?.warnOfChanges(async () => {
-    // A copy that has set the length first and is writing zeros gives the same disk too, but its date keeps changing.
+    // The same disk is not proof enough: a copy that set the length first and is now writing zeros yields it too. Such
+    // a file's modification time keeps changing, which the wait reveals.
     const started = systemClock.now();
     if ((await givesSameDisk?.(source)) !== true) return false;
     await wait(started + STABLE_MS - systemClock.now(), signal);
@@ -65,17 +78,22 @@ export async function confirmUnchanged(
   if (doubt !== "usual") return await confirmStill(download, doubt === "changed" ? RECENT_MS : STABLE_MS, signal);
   if (download.ageMs === undefined) return;
   const isSame = async (): Promise<boolean> => {
-    // Unless strict mode makes it wait, a restart costs no more than this.
+    // Comparing the disks pays only in strict mode, where a restart has to wait. Otherwise a restart costs no more.
     if (!strict || source.reopen === undefined || givesSameDisk === undefined) return false;
     const again = await reopenWhenStable(source.reopen.bind(source), source, signal);
     return await givesSameDisk(again).finally(() => again.close());
   };
-  // The validator of an archive counts as it does when one disk is read from it.
+  // For an archive that was read in one pass, trust the validator whenever reading a single disk from the archive would
+  // have used ranges.
   const trustsValidator = download.usesRanges || (givesSameDisk === undefined && download.prefersRanges);
   await confirmStill(download, QUIET_MS, signal, { isSame, trustsValidator });
 }
 
-/** Called before an error ends the import for good. @throws SourceError SOURCE_CHANGED in its place */
+/**
+ * Called before an error finally ends the import. If the error says that the data is damaged, checks whether the real
+ * cause is that the remote file is still being written.
+ * @throws SourceError SOURCE_CHANGED, which replaces `error`
+ */
 export async function confirmDamaged(
   { download, capacity }: Source,
   error: unknown,

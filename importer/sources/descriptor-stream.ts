@@ -1,6 +1,6 @@
 /**
- * A stream from a pipe, socket or character device. Reads block outside the main thread, so that signals are still
- * handled.
+ * A stream from a pipe, socket or character device. Blocking reads run outside the main thread, so that signals are
+ * still handled.
  */
 import fs from "node:fs";
 import type { ByteStream } from "../../formats/byte-stream.ts";

@@ -1,5 +1,6 @@
 /**
- * Renews credentials shortly before they expire. While the old ones are still valid, a failed renewal is not an error.
+ * Renews credentials shortly before they expire. While the old credentials are still valid, a failed renewal is not an
+ * error.
  */
 const RENEW_AHEAD_MS = 3 * 60 * 1000;
 const RETRY_INTERVAL_MS = 5000;

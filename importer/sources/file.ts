@@ -16,7 +16,8 @@ import type { Source } from "./source.ts";
 /**
  * Opens `path` for reading only.
  * @param locks for a file that a virtual machine may be using
- * @throws SourceError SOURCE_NOT_FOUND, SOURCE_DENIED, SOURCE_UNAVAILABLE (a directory, a failing device, an image in use)
+ * @throws SourceError SOURCE_NOT_FOUND, SOURCE_DENIED, SOURCE_UNAVAILABLE (a directory, a failing device, an image in
+ *   use)
  */
 export function openFile(path: string, locks?: SourceLocks): Source {
   return sourceOf(path, openDescriptor(path), locks);
@@ -29,7 +30,7 @@ export function openFile(path: string, locks?: SourceLocks): Source {
 export async function openPath(path: string, signal: AbortSignal, locks?: SourceLocks): Promise<Source> {
   if (!isFifo(path)) return openFile(path, locks);
   using stack = new DisposableStack();
-  // Only a writer can end a blocked open.
+  // A blocked open of a FIFO returns only when a writer appears, so on abort this process opens it as a writer.
   stack.use(addAbortListener(signal, () => stack.use(openAsWriter(path))));
   const fd = await promisify(fs.open)(osPath(path), "r").catch((error: unknown) => {
     throw openFailure(path, error);
@@ -47,7 +48,7 @@ export function isFifo(path: string): boolean {
 
 function openAsWriter(path: string): Disposable | undefined {
   try {
-    // Unlike O_WRONLY, this succeeds even if the reader's thread has not reached its open yet.
+    // Unlike O_WRONLY, opening for reading and writing succeeds even if the reader's thread has not called open yet.
     const fd = fs.openSync(osPath(path), "r+");
     return { [Symbol.dispose]: () => fs.closeSync(fd) };
   } catch {
@@ -102,7 +103,7 @@ function describe(path: string, fd: number, locks: SourceLocks | undefined): Sou
   };
 }
 
-/** A second close could hit a descriptor that has been reused. */
+/** Returns a function that closes `fd` at most once, because the number may be reused after the first close. */
 function closeOnce(fd: number): () => void {
   let isOpen = true;
   return () => {

@@ -43,11 +43,11 @@ export async function openHttp(url: string, client: HttpClient, isAtomic = false
 
 export interface UrlOptions {
   readonly http: HttpOptions;
-  /** Replace `http.auth`. */
+  /** Credentials for a cloud service, which are used instead of `http.auth`. */
   readonly service?: ServiceCredentials | undefined;
   /** Cancels the first request. */
   readonly signal?: AbortSignal | undefined;
-  /** See Download. */
+  /** The service shows a file only once it is complete, as object stores do. */
   readonly isAtomic?: boolean;
   readonly clock?: Clock | undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * A file that was cut into numbered pieces, as one source.
+ * Joins a file that was split into numbered pieces into one source.
  */
 import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
@@ -19,9 +19,12 @@ import { piecesAround } from "./pieces-around.ts";
 import type { Source } from "./source.ts";
 
 /**
- * @param first the path of `source`, whose bytes `file` has
- * @returns undefined if it is read alone, and without a doubt
- * @throws SourceError if a piece is missing or short; UsageError if it is unclear what to join; as `ImageDirectory.open`
+ * @param first the path of `source`
+ * @param file random access to the bytes of `source`
+ * @returns the joined source, or `source` with a warning that it may be a piece; undefined if `source` is to be read
+ *   alone without a warning
+ * @throws SourceError if a piece is missing or short; UsageError if it is unclear what to join; any error of
+ *   `ImageDirectory.open`
  */
 export async function joinPieces(
   source: Source,
@@ -72,7 +75,7 @@ export async function joinPieces(
   const size = pieces.reduce((sum, piece) => sum + piece.size, 0);
   const joined = new JoinedFiles({ name, size, parts: directory.parts }, directory.parts);
   const required = requiredSize(await readHead(joined));
-  // After a shorter piece there is no other.
+  // The last piece can be missing only if the final file has the full piece length, since a shorter piece is the end.
   if (required !== undefined && required.minSize > size && pieces.at(-1)?.size === file.size)
     throw incomplete(
       `the last piece is missing: the ${required.name} describes ${required.minSize} bytes, not ${size}`,

@@ -6,7 +6,7 @@
  */
 import { UsageError } from "../errors.ts";
 
-/** Encodes as signatures require: every UTF-8 byte except letters, digits, `-._~` and slashes. */
+/** Percent-encodes a key as request signatures require: every UTF-8 byte except letters, digits, `-._~` and slashes. */
 export function encodeKey(key: string): string {
   return encodeURIComponent(key.toWellFormed())
     .replaceAll("%2F", "/")
@@ -37,10 +37,10 @@ export function splitUrl(text: string): UrlParts {
 
 /**
  * The parameter of a URL that selects one version of an object, as a query string; empty if there is none.
- * @throws UsageError if it is empty or ambiguous, since the service would send the current version
+ * @throws UsageError if the parameter is empty or repeated, since the service would then send the current version
  */
 export function versionQuery(url: string, parameter: string): string {
-  // Version IDs contain plus signs, never spaces.
+  // Keep `+` literal instead of decoding it as a space: version IDs contain plus signs, but never spaces.
   const query = new URLSearchParams(/^[^?#]*\?([^#]*)/.exec(url)?.[1]?.replaceAll("+", "%2B"));
   const [version, ...others] = [...query].flatMap(([name, value]) =>
     name.toLowerCase() === parameter.toLowerCase() ? value : [],

@@ -1,5 +1,6 @@
 /**
- * An OVF descriptor beside its files. They are read as the OVA that they would make, so both forms have the same checks.
+ * Reads an OVF descriptor and the files beside it. They are packed into an OVA stream on the fly, so that the same
+ * checks apply as to an OVA.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -28,8 +29,9 @@ import type { Source } from "./source.ts";
 const CHUNK_LENGTH = 64 * 1024;
 
 /**
- * @param descriptor the path of `source`, whose bytes `file` has
- * @returns undefined unless it is a descriptor
+ * @param descriptor the path of `source`
+ * @param file random access to the bytes of `source`
+ * @returns undefined if `source` is not an OVF descriptor
  * @throws FormatError, SourceError, UsageError
  */
 export async function openOvfFiles(
@@ -52,7 +54,7 @@ export async function openOvfFiles(
   const chosen = (): readonly OvfDisk[] => (allDisks ? ova.machines.disks : [ova.onlyDisk()]);
   const disk = member === undefined || ova.hasDisk ? chosen().flatMap((one) => diskFiles(one, exists)) : [member];
   const directory = new ImageDirectory(descriptor, options);
-  // A CD that is elsewhere only gets a warning.
+  // A CD image that is missing or outside the descriptor's directory is left out, which only causes a warning.
   const isBeside = (name: string): boolean => exists(name) && !/(?:^|\/)\.\.\//.test(name) && !path.isAbsolute(name);
   const cdroms = allDisks ? ova.machines.cdroms.flatMap((one) => diskFiles(one, exists)).filter(isBeside) : [];
   const files = [...new Set([own, ...manifests.slice(0, 1), ...disk, ...cdroms])].map((name) => ({
@@ -79,7 +81,10 @@ export async function openOvfFiles(
   return { ...source, paths, size, file: undefined, stream, warnings };
 }
 
-/** A descriptor that was renamed leaves its manifest behind. Those of other machines do not list this disk. */
+/**
+ * Warns about manifests that list `disk` but are not named after the descriptor, as happens if the descriptor was
+ * renamed. Manifests of other VMs in the directory do not list this disk, so they cause no warning.
+ */
 function uncheckedManifests(folder: string, disk: string): Warning[] {
   const listsDisk = (file: string): boolean => {
     try {
@@ -98,7 +103,10 @@ function uncheckedManifests(folder: string, disk: string): Warning[] {
     }));
 }
 
-/** At least one name unless the disk is blank, so that opening it reports a missing file. */
+/**
+ * The names of a disk's file or chunks; none for a blank disk. The first name is returned even if no such file exists,
+ * so that opening it reports the missing file.
+ */
 function diskFiles({ href, chunkSize }: OvfDisk, exists: (name: string) => boolean): readonly string[] {
   if (href === undefined) return [];
   const nameOf = (stem: string, index: number): string => (chunkSize === undefined ? stem : chunkName(stem, index));

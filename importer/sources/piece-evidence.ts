@@ -1,7 +1,8 @@
 /**
  * Decides whether numbered files are pieces of one file, or separate disks.
  *
- * The first file's own structure decides where it can, then what the next file begins with, and only then names and lengths.
+ * The strongest evidence is the first file's own structure, followed by the start of the next file. Names and lengths
+ * count last.
  */
 import fs from "node:fs";
 import { isZero, SECTOR } from "../../formats/bytes.ts";
@@ -21,7 +22,7 @@ import { readHead } from "../unwrap/detect-image.ts";
 import { openFile } from "./file.ts";
 import type { PieceNames, PieceStyle } from "../../formats/identify/piece-names.ts";
 
-/** `may-be-whole` is read alone and `may-be-pieces` is joined, both with a warning. */
+/** With `may-be-whole` the file is read alone, and with `may-be-pieces` the files are joined. Both cause a warning. */
 export type Verdict = "whole" | "may-be-whole" | "unclear" | "may-be-pieces" | "pieces";
 
 type Row = Readonly<Record<PieceStyle, Verdict>>;
@@ -42,26 +43,31 @@ const row = (split: Verdict, padded: Verdict, dotted: Verdict, fromZero: Verdict
   other,
 });
 
-/** The strongest evidence first. Names alone never give a join without a warning. */
+/**
+ * The verdict for each kind of evidence (rows, strongest first) and each style of file name (columns). If only the
+ * names suggest pieces, joining them always causes a warning.
+ */
 const VERDICTS = {
   completeImage: row(WHOLE, WHOLE, WHOLE, WHOLE, WHOLE),
-  // A filesystem may happen to end where a piece does.
+  // The first file is a complete raw disk. It may still be a piece, if its filesystem happens to end at the cut.
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
-  // Data may lie after the last partition.
+  // A complete raw disk is followed by a file of unknown data, which may be what lies after the last partition.
   completeRawBesideData: row(WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE, WHOLE),
-  // Disks have round sizes, so those of a VM may add up to it by chance.
+  // The sizes add up to the size that the first file states. Separate disks have round sizes and may do so by chance.
   totalIsStated: row(JOIN, JOIN, JOIN, JOIN_WARN, WHOLE_WARN),
-  // A piece may happen to begin with a partition, or with a guest's image file.
+  // The first file is too short, and the next looks like a disk but may be the rest: a piece may happen to begin with a
+  // partition, or with an image file that the guest stores.
   shortRawBesideItsRest: row(JOIN_WARN, JOIN_WARN, JOIN_WARN, WHOLE_WARN, WHOLE_WARN),
-  // Pieces that were cut by hand may have any length.
+  // The first file is too short, and the next looks like another disk or is larger. They may still be pieces, because
+  // pieces that were cut by hand can have any length.
   shortRawBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   mayBeCutBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE),
   besideDisk: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
-  // Joined, they would end inside a sector, which is rare for a raw disk.
+  // The next file is compressed or an archive. Joined, the files would end mid-sector, which is rare for a raw disk.
   rawBesideWrapped: row(WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
-  // A truncated disk must not be completed from its neighbour.
+  // The first file is too short. It may just be truncated, and must then not be completed from an unrelated file.
   short: row(JOIN, JOIN_WARN, JOIN_WARN, REFUSE, REFUSE),
-  // A wrapper notices by itself if it is cut or followed by other data.
+  // The first file is compressed or an archive, whose decoder detects truncation or trailing data by itself.
   wrapped: row(JOIN, JOIN, JOIN, WHOLE, WHOLE),
   partialSector: row(JOIN, JOIN, JOIN, REFUSE, WHOLE_WARN),
   dataAcrossCut: row(JOIN_WARN, JOIN_WARN, REFUSE, REFUSE, WHOLE_WARN),
@@ -74,19 +80,25 @@ type Evidence = keyof typeof VERDICTS;
 
 interface FirstFile extends MemberClass {
   readonly size: number;
-  /** What its own structure says of its length. `spare`: a raw disk with unused space at its end. */
+  /**
+   * How the file's length compares with what its own structure states. `spare`: a raw disk with unused space at its
+   * end.
+   */
   readonly length: "complete" | "short" | "spare" | "unknown";
   readonly endsWithData: boolean;
   /** The size of the partition that begins where this file ends, if one does. */
   readonly roomAtCut: number | undefined;
-  /** The next file begins with the same bytes, as a second attempt at a download does. */
+  /** The next file begins with the same bytes, as it would if it were a second download of the same file. */
   readonly isRepeated: boolean;
 }
 
 interface NextFile extends MemberClass {
   readonly head: Uint8Array;
   readonly beginsWithData: boolean;
-  /** It begins with a filesystem that is larger than the file, as a piece does that is cut at a backup superblock. */
+  /**
+   * The file begins with a filesystem that is larger than the file, as happens if a piece is cut at a backup
+   * superblock.
+   */
   readonly isShortVolume: boolean;
 }
 
@@ -116,10 +128,12 @@ function evidenceOf(
   const total = sum(sizes);
   // `split -n` may give the remainder to the last piece.
   const isNextLarger = (sizes[1] ?? 0) > size + sizes.length;
-  // A boot sector's two bytes alone occur by chance, and a guest's filesystem is full of compressed files.
+  // A boot signature or a compressed file alone does not mark a new disk: the signature's two bytes occur by chance,
+  // and a guest's filesystem is full of compressed files.
   const beginsDisk =
     next?.kind === "image" || next?.minSize !== undefined || (next?.kind === "wrapped" && kind === "wrapped");
-  // A partition table at the cut may be nested or extended, but then the files must add up to a whole disk.
+  // A partition table at the start of the next file may be a nested or extended table of the first disk, but only if
+  // the files together are large enough for that disk.
   const isOtherDisk = next?.kind === "image" || (next?.isCertain === true && total < (first.minSize ?? 0));
   const beginsPartition = !isOtherDisk && (next?.minSize ?? 0) <= (first.roomAtCut ?? -1);
   const isTotalStated = length === "short" && first.minSize === total;
@@ -128,7 +142,7 @@ function evidenceOf(
     if (length === "short" && kind === "raw") {
       if (first.isRepeated) return "besideDisk";
       const lengthsFit = isTotalStated || Math.abs((sizes[1] ?? 0) - size) <= 1;
-      // Both have a partition table, or both a bare filesystem.
+      // Whether both files have a partition table, or both are a bare filesystem.
       const isAlike = next?.kind === kind && next.isCertain === first.isCertain;
       const mayBeRest = beginsPartition || (!isNextLarger && next?.isShortVolume === true) || (lengthsFit && !isAlike);
       return mayBeRest ? "shortRawBesideItsRest" : "shortRawBesideDisk";
@@ -140,13 +154,16 @@ function evidenceOf(
   if (kind === "wrapped") return "wrapped";
   if (size % SECTOR !== 0) return "partialSector";
   if (isSingleDigit && next?.kind === "wrapped" && total % SECTOR !== 0) return "rawBesideWrapped";
-  // Most disks end with zeros, and most without a known layout begin with zeros.
+  // Data on both sides of the cut suggests pieces: most disks end with zeros, and most disks without a known layout
+  // begin with zeros.
   if (first.endsWithData && next?.beginsWithData === true) return "dataAcrossCut";
   if (length !== "spare") return "none";
   return sizes.length > 2 && sizes[1] === size && (sizes.at(-1) ?? 0) < size ? "spareAndShortLast" : "spare";
 }
 
-/** Undefined if the file cannot be opened, which is reported only if it is needed. */
+/**
+ * Runs `use` on the file. Returns undefined if it cannot be read; that is reported later, only if the file is needed.
+ */
 async function reading<T>(path: string | undefined, use: (file: RandomAccess) => Promise<T>): Promise<T | undefined> {
   using stack = new DisposableStack();
   try {
@@ -182,7 +199,7 @@ async function examineFirst(file: RandomAccess, next: NextFile | undefined): Pro
   if (format.name !== "raw") return withLength((await isCompleteImage(file, format)) ? "complete" : "short");
   const required = requiredSize(head)?.minSize ?? 0;
   if (required > size) return withLength("short");
-  // A GPT also states where its backup is.
+  // A GPT also states where its backup is, which gives the disk's full size.
   const described = Math.max(required, content.minSize ?? 0);
   if (described === size) return withLength("complete");
   return withLength(described === 0 ? "unknown" : "spare");
@@ -223,7 +240,7 @@ async function endsOutside(extent: Extent, file: RandomAccess): Promise<boolean>
   if (extent.kind !== "data" || extent.stored.encoding === "inline") return false;
   const { encoding, offset, length } = extent.stored;
   if (encoding !== "vmdk-grain" || offset + length < file.size) return offset + length > file.size;
-  // A grain's length is only a bound. Its marker ends with the real one.
+  // The length of a grain's extent is only an upper bound. The last field of the grain marker has the real length.
   const marker = Buffer.alloc(GRAIN_MARKER_LENGTH);
   await file.readAt(marker, offset);
   return offset + marker.length + marker.readUInt32LE(marker.length - 4) > file.size;

@@ -11,7 +11,7 @@ import type { Source } from "./source.ts";
 
 export function openReadable(input: AsyncIterable<Uint8Array>): Source {
   const stream = new ReadableBytes(input);
-  // An fs.ReadStream names its file, which must not be the target as well.
+  // Report the path of an fs.ReadStream, so that the same file is refused as the target.
   const path = "path" in input && typeof input.path === "string" ? input.path : undefined;
   return {
     name: "input stream",
@@ -32,7 +32,7 @@ class ReadableBytes implements ByteStream {
 
   constructor(input: AsyncIterable<Uint8Array>) {
     if (input instanceof ReadableStream && input.locked) throw new UsageError("the input stream is locked by a reader");
-    // Unlike its iterator, the adapter can cancel a web stream during a read.
+    // A web stream is wrapped in a Node.js stream, because its own iterator cannot cancel it during a read.
     this.#input = input instanceof ReadableStream ? Readable.fromWeb(input) : input;
     this.#chunks = this.#input[Symbol.asyncIterator]();
     // The next read reports the error; without a listener it would crash the process first.
@@ -71,7 +71,9 @@ class ReadableBytes implements ByteStream {
   }
 }
 
-/** By shape: packages such as tar-stream have their own stream classes. */
+/**
+ * Checks for methods rather than with `instanceof`, because packages such as tar-stream have their own stream classes.
+ */
 function isNodeStream(input: object): input is Readable {
   return "on" in input && "destroy" in input;
 }

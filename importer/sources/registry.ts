@@ -1,5 +1,6 @@
 /**
- * The registry of source types. The library and the command line choose one by name, the worker by its configuration.
+ * The registry of source types. The library and the command line choose the type from the source's name. The worker
+ * takes it from its configuration.
  *
  * Network sources are imported on demand: the HTTP client alone would cost a local conversion 40 ms and 15 MB.
  */
@@ -34,7 +35,9 @@ interface CommonOptions {
   readonly http: HttpOptions;
   /** Cancels opening. */
   readonly signal: AbortSignal;
-  /** Takes what a source must release on its server, even after an interrupt while it is being opened. */
+  /**
+   * A source registers here what it must release on its server, so that this happens even if opening is interrupted.
+   */
   readonly resources?: Resources | undefined;
 }
 
@@ -56,10 +59,10 @@ export interface SourceOptions extends CommonOptions {
 }
 
 interface SourceType {
-  /** The names that select it. */
+  /** Matches the source names that select this type. */
   readonly pattern?: RegExp;
   open(name: string, options: SourceOptions): Source | Promise<Source>;
-  /** For a name that stands for a virtual machine. */
+  /** Present for source types whose names refer to a whole virtual machine. */
   listDisks?(name: string, options: SourceOptions): Promise<DiskList>;
 }
 
@@ -119,7 +122,7 @@ export type SourceTypeName = keyof typeof sourceTypes;
  * @throws UsageError for an unknown scheme
  */
 export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTypeName {
-  // These prefixes are also the start of a valid file name.
+  // A file name may also start with one of these prefixes, so an existing file takes precedence.
   if (/^(?:oci|docker-archive|nbds?(?:\+unix)?):/i.test(name) && existsSync(name)) return "file";
   const [type] = Object.entries<SourceType>(sourceTypes).find(([, { pattern }]) => pattern?.test(name)) ?? [];
   if (type !== undefined) return type === "http" ? urlKind : (type as SourceTypeName);
@@ -135,7 +138,7 @@ export async function openSource(name: string, options: SourceOptions, type = so
   return await sourceTypes[type].open(name, withTrustedFiles(options, type));
 }
 
-/** Undefined unless the name stands for a virtual machine. @throws as `openSource` */
+/** Undefined unless the name refers to a virtual machine. @throws the same errors as `openSource` */
 export async function listDisks(
   name: string,
   options: SourceOptions,

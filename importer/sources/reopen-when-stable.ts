@@ -1,5 +1,6 @@
 /**
- * Reopens a source for another attempt. A remote file that is still being written would give half a disk, so it waits for that.
+ * Reopens a source for another attempt. If a remote file is still being written, this waits until it stops changing,
+ * since it would otherwise yield an incomplete disk.
  */
 import { SourceError } from "../errors.ts";
 import type { Source } from "./source.ts";
@@ -10,7 +11,7 @@ import { trace } from "../system/trace.ts";
 export const STABLE_MS = 5000;
 const MAX_POLLS = 60;
 
-/** A new ETag on an older file is not a sign of writing. */
+/** A different ETag counts as a sign of writing only if the file was modified within this time. */
 const FRESH_MS = 10_000;
 
 /** @param failed the source of the last attempt @throws SourceError, Interrupted */
@@ -21,13 +22,14 @@ export async function reopenWhenStable(
 ): Promise<Source> {
   const outage = failed.download?.file.client.options.outage;
   const comparesEtags = failed.download?.file.policy.refusesChanges === true;
-  // A file that is being written never has the same state twice. Servers behind a balancer do, by turns.
+  // Any state seen before counts as stable. A file that is being written never returns to an earlier state, whereas
+  // servers behind a load balancer may take turns reporting their own.
   const seen = [failed];
   try {
     for (let polls = 0; polls < MAX_POLLS; polls++) {
       const source = await orInterrupted(reopen(), signal, (late) => late.close());
       const { download, size } = source;
-      // A date alone proves nothing: scripts send the time of the request.
+      // Dates are not compared, because scripts send the time of the request as Last-Modified.
       const isAlike = (other: Source): boolean =>
         size === other.size &&
         (!comparesEtags || (download?.ageMs ?? Infinity) >= FRESH_MS || etagOf(source) === etagOf(other));

@@ -6,7 +6,7 @@ import type { Authorizer } from "../http/request/authorization.ts";
 import type { GoogleToken } from "./gcs/google-token.ts";
 import type { AwsSigning } from "./s3/aws-authorizer.ts";
 
-/** Holds secrets. */
+/** These credentials are secrets. */
 export type ServiceCredentials = ({ readonly kind: "aws" } & AwsSigning) | ({ readonly kind: "google" } & GoogleToken);
 
 /**

@@ -48,14 +48,16 @@ export class SourceLocks {
     this.#warn(use);
   }
 
-  /** The time since any of the files was written. */
+  /** The time since the most recent write to any of the files. */
   get ageMs(): number {
     return Date.now() - this.#files.reduce((last, { fd }) => Math.max(last, fs.fstatSync(fd).mtimeMs), 0);
   }
 
   /**
-   * Call while the files are still open. A program that copies a file takes no lock.
-   * @param isSame asked if only a date has changed, which must not change again meanwhile
+   * Warns if a file was modified since it was added. Locks cannot prevent that, because a program that copies a file
+   * takes none. Call this while the files are still open.
+   * @param isSame called if modification times have changed but sizes have not. If it returns true and no file changes
+   *   again meanwhile, there is no warning.
    */
   async warnOfChanges(isSame: () => Promise<boolean>): Promise<void> {
     const changed = this.#files.find(({ fd, version }) => fileVersion(fd) !== version);

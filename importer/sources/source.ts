@@ -24,9 +24,15 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
    * digest, as a layer does, a mismatch fails the stream at its end.
    */
   stream(): ByteStream;
-  /** Warnings about the connection, available after the first bytes. The image has its own. */
+  /**
+   * Warnings about the source or its connection, available after the first bytes. Warnings about the image are reported
+   * separately.
+   */
   warnings?(): readonly Warning[];
-  /** The bytes are a guest's own, which may start like any image or archive, or are those under one layer of compression. */
+  /**
+   * Set if the bytes are the guest's disk itself, so that no format may be detected in them: a guest's data can start
+   * like any image or archive. With `compressed`, one layer of compression is removed first.
+   */
   readonly guestDisk?: "plain" | "compressed" | undefined;
   /**
    * Called before the disk is committed: confirms that the transfer was complete.
@@ -44,25 +50,29 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
 
 /** A file or directory that may stand for several files. */
 interface LocalCapability {
-  /** If `path` is a directory or a descriptor: the files that may be read. */
+  /** If `path` is a directory or an OVF descriptor, the files that may be read through it. */
   paths?(): readonly string[];
-  /** Also locks the other files that the image names. */
+  /** The locks on this source. Other files that the image refers to are added to them. */
   readonly locks?: SourceLocks | undefined;
 }
 
 /** A file on a web server or in an object store. */
 interface HttpCapability {
-  /** The other ways to read the file whose first GET is the stream. */
+  /** Offers other ways to read the file, such as range requests. `stream()` is this download's first GET. */
   readonly download?: Download;
   /**
-   * The unverified stream, and a function that verifies one, for data that arrives partly by range requests.
+   * For a source with its own checksum, whose data may arrive partly by range requests: `unchecked` is the stream
+   * without verification, and `check` adds the verification to any stream of the whole file.
    */
   readonly integrity?: { readonly unchecked: ByteStream; readonly check: (bytes: ByteStream) => ByteStream };
 }
 
 /** A disk inside a container image. */
 interface ContainerCapability {
-  /** The member option, or the start of its path, if that has selected these bytes. The rest applies to an archive in them. */
+  /**
+   * The `member` option, or the leading part of its path, if that selected this file. The rest of the path then selects
+   * a member of the archive that the file contains.
+   */
   readonly selectedBy?: string | undefined;
   /** `NAME=value` entries from the configuration of a container image. */
   readonly environment?: readonly string[];
@@ -75,15 +85,20 @@ interface ContainerCapability {
 
 /** The disk of a VM, which a hypervisor describes, and locks during the transfer. */
 interface HypervisorCapability {
-  /** The format that a hypervisor exports. Anything else is an error. */
+  /** The format that the hypervisor exports. Data in any other format is an error. */
   readonly format?: DiskFormat["name"];
   /** The disk's size in bytes, as a hypervisor states it. An image of another size is an error. */
   readonly capacity?: number;
-  /** Identifies the state of the VM that the disk belongs to. A checkpoint holds for only one. */
+  /**
+   * Identifies the state of the VM that the disk belongs to. An import resumes only from a checkpoint of that state.
+   */
   readonly revision?: string;
   /** Which of several ways the source reads the disk, for the log. */
   readonly transport?: string;
-  /** Called with the error of a failed run. Returns a better one if the source knows the cause, such as an early end. */
+  /**
+   * Called with the error of a failed run. Returns a more precise error if the source knows the cause, such as a
+   * transfer that ended early.
+   */
   explain?(error: unknown): SourceError | undefined;
   /**
    * Tells the server whether the transfer succeeded, which releases its locks. It never fails; a warning reports

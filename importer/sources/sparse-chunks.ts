@@ -13,7 +13,8 @@ import { dataRanges } from "../io/data-ranges.ts";
 import { SourceError } from "../errors.ts";
 
 /**
- * Chunks end at multiples of 1 MiB, so equal content encodes alike wherever its holes are. Resumed uploads rely on that.
+ * Chunks end at multiples of 1 MiB, so that equal content has the same encoding wherever the file's holes are. Resumed
+ * uploads rely on that.
  * @throws SourceError, SOURCE_CHANGED if a file is modified meanwhile
  */
 export async function* sparseChunks(source: Source): AsyncGenerator<SparseChunk> {
@@ -45,7 +46,7 @@ export async function* sparseChunks(source: Source): AsyncGenerator<SparseChunk>
 
 function* extentsOf(file: RandomAccess): Generator<Extent> {
   const ranges = dataRanges(file);
-  // In steps, which bounds the list for a fragmented file.
+  // The file is split in steps, which bounds the list of extents for a fragmented file.
   const step = 256 * MIB;
   for (let offset = 0; offset < file.size; offset += step) {
     const length = Math.min(step, file.size - offset);

@@ -31,7 +31,10 @@ export function openStandardInput(locks?: SourceLocks): Source {
   };
 }
 
-/** A lock on the inherited descriptor would outlive this process, since the parent shares it. */
+/**
+ * Opens a redirected standard input again, to get a descriptor that can be locked. A lock on the inherited descriptor
+ * would outlive this process, since the parent shares that descriptor.
+ */
 function reopenRedirected(): number | undefined {
   try {
     const stat = fs.fstatSync(STDIN);

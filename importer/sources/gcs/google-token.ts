@@ -15,12 +15,12 @@ import type { Authorizer } from "../../http/request/authorization.ts";
 import { EarlyRenewal } from "../early-renewal.ts";
 import { isOutage } from "../../http/failure.ts";
 
-/** Plain data. It holds secrets. */
+/** An access token, which is a secret, and what is needed to renew it. */
 export interface GoogleToken {
   readonly token: string;
   /** Milliseconds since the epoch; undefined if unknown. */
   readonly expiresAtMs: number | undefined;
-  /** The token's origin; undefined for ambient credentials. */
+  /** The file that the token was obtained with; undefined for ambient credentials. */
   readonly credentialsFile: string | undefined;
   readonly isOwnFile?: boolean;
 }
@@ -90,7 +90,7 @@ function clientFor(
       ? google.ExternalAccountClient.fromJSON({ ...(json as ExternalAccountClientOptions), ...options })
       : null;
   if (client !== null) return client;
-  // Any other type is untrusted text.
+  // The message names no other type, because `json.type` is untrusted text.
   throw new SourceError(
     "SOURCE_DENIED",
     `Google credentials of ${isFederated ? "type external_account" : "this type"} are not accepted here`,
@@ -146,7 +146,9 @@ export class GoogleAuthorizer implements Authorizer {
   }
 }
 
-/** Omits the cause, which contains the request with its signed assertion. */
+/**
+ * Describes a failure to get a token. The cause is omitted, because it contains the request with its signed assertion.
+ */
 function unavailable(error: unknown, credentialsFile: string | undefined): SourceError {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const reason = /^\w{1,64}$/.test(code) ? ` (${code})` : "";

@@ -14,14 +14,14 @@ import { EngineSession } from "./engine-session.ts";
 import type { Login } from "./engine-session.ts";
 
 export interface EngineOptions extends Login {
-  /** Its credentials and extra headers are ignored, because the engine has its own login. */
+  /** The credentials and extra headers in these options are ignored, because the engine has its own login. */
   readonly http: HttpOptions;
   /** `https://host/ovirt-engine/api` */
   readonly endpoint: string;
   readonly clock: Clock;
 }
 
-/** Real responses have a few KiB. */
+/** Real responses are only a few KiB long. */
 const MAX_RESPONSE_LENGTH = 1024 * 1024;
 
 /** The default path if the endpoint has none. */

@@ -10,9 +10,9 @@ import { FormatError } from "../../../formats/errors.ts";
 
 export interface TransferState {
   readonly id: string;
-  /** The engine's name for it, such as `transferring`. */
+  /** The phase as the engine names it, such as `transferring`. */
   readonly phase: string;
-  /** The host's URL, then that of the engine's proxy. Both are secrets. */
+  /** The transfer's URL on the host, then its URL on the engine's proxy. Both URLs are secrets. */
   readonly urls: readonly string[];
 }
 

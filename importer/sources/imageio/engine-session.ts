@@ -115,7 +115,7 @@ export class EngineSession implements Authorizer {
   }
 }
 
-/** The fields of a JSON object, or of the first object in an array. Anything else has none. */
+/** The fields of a JSON object, or of the first object in an array. Any other input yields an empty object. */
 function fieldsOf(json: Uint8Array): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(json));

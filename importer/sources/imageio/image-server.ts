@@ -22,9 +22,9 @@ import type { DiskExtents } from "./extents.ts";
 export interface ServedDisk {
   readonly size: number | undefined;
   readonly stream: ByteStream;
-  /** Bytes received; present only if zeros are skipped. */
+  /** The number of bytes received so far. The method exists only if the stream skips zeros. */
   fetched?(): number;
-  /** A small read that keeps the transfer alive. */
+  /** Makes a small read that keeps the transfer alive. */
   touch?(): Promise<void>;
   resumes(): number;
 }
@@ -99,7 +99,10 @@ async function fetchExtents(client: HttpClient, location: SourceLocation): Promi
   }
 }
 
-/** The size that the ticket allows, which may be less than the volume's. Undefined without range support. */
+/**
+ * The size that the transfer's ticket gives access to, which may be less than the volume's size. Undefined if the
+ * server does not support ranges.
+ */
 async function fetchSize(client: HttpClient, location: SourceLocation, listed: number): Promise<number | undefined> {
   if (listed === 0) return undefined;
   const response = await client.get(location, { headers: { Range: "bytes=0-0" }, statuses: [200, 206] });

@@ -1,7 +1,7 @@
 /**
  * Reads an oVirt disk through an image transfer: the engine creates it, and a host serves the data.
  *
- * `finish` must end the transfer, or the disk stays locked. Nothing that the engine issues is ever shown, since the
+ * `finish` must end the transfer, or the disk stays locked. The engine's tokens and URLs are never shown, since the
  * transfer URL alone grants read access.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
@@ -35,7 +35,7 @@ export interface ImageioOptions {
 /** The transfer is extended after this long without a fetch. */
 const KEEP_ALIVE_MS = 30_000;
 
-/** The image server's statuses after the transfer has ended. */
+/** The statuses that the image server returns once the transfer has ended. */
 const ENDED_STATUSES: readonly unknown[] = [401, 403, 404, 410];
 
 /**
@@ -58,7 +58,7 @@ export async function openImageio(options: ImageioOptions): Promise<Source> {
     try {
       const [direct = "", proxied] = transfer.urls;
       const disk = await openServedDisk(client, locationOf(direct, engine, options, name)).catch((error: unknown) => {
-        // A cluster often reaches the engine but not its hosts.
+        // Fall back to the engine's proxy, because a cluster can often reach the engine but not its hosts.
         if (proxied === undefined || !(error instanceof SourceError) || error.code !== "SOURCE_UNAVAILABLE")
           throw error;
         return openServedDisk(client, locationOf(proxied, engine, options, name));
@@ -124,7 +124,7 @@ class ImageioSource implements Source {
 
   /** Cancels the transfer unless it was finished. */
   close(): void {
-    // A caller of `finish` gets the error.
+    // The error is ignored here. Any caller of `finish` still gets it.
     this.finish(false).catch(() => undefined);
   }
 
@@ -187,7 +187,7 @@ function locationOf(text: string, engine: OvirtEngine, { http }: ImageioOptions,
   return SourceLocation.parse(url.href, name);
 }
 
-/** Rewords the statuses that mean that the transfer no longer exists. */
+/** Rewords an HTTP error whose status means that the transfer no longer exists. Other errors are returned unchanged. */
 function orEnded(error: unknown, name: string): unknown {
   if (!(error instanceof SourceError) || !ENDED_STATUSES.includes(error.context["status"])) return error;
   return new SourceError("SOURCE_UNAVAILABLE", `the image transfer of ${name} ended before the download was complete`, {

@@ -97,7 +97,8 @@ function failureOf(state: TransferState | undefined): string {
 }
 
 /**
- * Retries, because the engine may be briefly unreachable or busy. It ignores interrupts, since it cleans up after one.
+ * Finalizes or cancels a transfer, with retries because the engine may be briefly unreachable or busy. It cannot be
+ * interrupted, since it also has to clean up after an interrupt.
  */
 async function endTransfer(
   engine: OvirtEngine,

@@ -1,20 +1,23 @@
 /**
- * A connection that is read in exact lengths. That lets the kernel fill the reader's own buffer, with one wake-up and no copy.
+ * A connection whose reads fill a buffer of an exact length. The kernel can then write into the reader's own buffer,
+ * with one wake-up and no copy.
  */
 import type net from "node:net";
 import { prematureClose } from "../../http/connection/buffered-socket.ts";
 import { codeOf, SocketError } from "../../http/redact.ts";
 
-/** Receives while no read is waiting, since Node.js asks for the next buffer in advance. */
+/**
+ * The size of a spare buffer that receives data while no read is waiting. Node.js asks for its next buffer in advance.
+ */
 const SPARE_LENGTH = 8 * 1024;
 
 export class ExactSocket {
   /** For writing and closing only. */
   readonly socket: net.Socket;
   readonly #spare = new Uint8Array(SPARE_LENGTH);
-  /** A part of the spare buffer. The socket is paused until it is taken. */
+  /** The bytes in the spare buffer that no read has taken yet. The socket stays paused until they are taken. */
   #unread = this.#spare.subarray(0, 0);
-  /** What the waiting read still lacks. */
+  /** The part of the pending read's buffer that is not filled yet. */
   #missing: Uint8Array = this.#unread;
   #waiting: PromiseWithResolvers<void> | undefined;
   #end: Error | undefined;
@@ -37,8 +40,8 @@ export class ExactSocket {
   }
 
   /**
-   * One at a time.
-   * @returns undefined if `into` is full already
+   * Fills `into` completely. Only one call may be pending at a time.
+   * @returns undefined if buffered bytes have filled `into` at once
    * @throws SocketError, after the bytes that came before it
    */
   fill(into: Uint8Array): Promise<void> | undefined {

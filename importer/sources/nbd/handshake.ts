@@ -1,6 +1,6 @@
 /**
- * The NBD handshake: structured replies and block status if the server supports them, then the export. Older servers are asked
- * as far as they understand. TLS is not supported.
+ * The NBD handshake. It negotiates structured replies and block status if the server supports them, and then selects
+ * the export. Older servers get the older forms of the handshake. TLS is not supported.
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError } from "../../errors.ts";
@@ -9,9 +9,11 @@ import * as nbd from "./protocol.ts";
 import type { Wire } from "./wire.ts";
 
 export interface Export {
-  /** Bytes. */
+  /** The export's size in bytes. */
   readonly size: number;
-  /** Requests must be aligned to this, and no longer than `maxReadLength`, which is a multiple of it. */
+  /**
+   * Requests must be aligned to `blockSize`, and no longer than `maxReadLength`, which is a multiple of `blockSize`.
+   */
   readonly blockSize: number;
   readonly maxReadLength: number;
   readonly isStructured: boolean;
@@ -19,20 +21,20 @@ export interface Export {
   readonly allocation: number | undefined;
 }
 
-/** The longest option reply. Real ones are below 100 bytes. */
+/** The length limit for an option reply. Real replies are shorter than 100 bytes. */
 const MAX_REPLY_LENGTH = 64 * 1024;
 
-/** The most replies to one option. Real servers send four, or one for each export. */
+/** The limit on replies to one option. Real servers send four replies, or one for each export. */
 const MAX_REPLIES = 256;
 
-/** What every server accepts unless it states a limit, and the lowest limit that it may state. */
+/** The request length that every server accepts unless it states a limit, and the lowest limit that it may state. */
 const DEFAULT_MAX_PAYLOAD = 32 * 1024 * 1024;
 const LOWEST_MAX_PAYLOAD = 512;
 
 /** The largest minimum block size that a server may state. */
 export const MAX_BLOCK_SIZE = 64 * 1024;
 
-/** Ends an old handshake, unless both sides have agreed to leave it out. */
+/** The zero padding that ends an oldstyle or OPT_EXPORT_NAME handshake, unless FLAG_NO_ZEROES was negotiated. */
 const PADDING_LENGTH = 124;
 
 const DEFAULTS = { blockSize: 1, maxReadLength: DEFAULT_MAX_PAYLOAD, isStructured: false, allocation: undefined };
@@ -53,7 +55,7 @@ export async function handshake(wire: Wire, name: string): Promise<Export> {
   if (greeting !== nbd.NBDMAGIC + nbd.IHAVEOPT) throw wire.violation("invalid greeting");
   const flags = (await wire.read(2)).readUInt16BE(0) & (nbd.FLAG_FIXED_NEWSTYLE | nbd.FLAG_NO_ZEROES);
   wire.write(Buffer.of(0, 0, 0, flags));
-  // Without the fixed handshake, any other option may end the connection.
+  // A server without FLAG_FIXED_NEWSTYLE may close the connection on any option other than OPT_EXPORT_NAME.
   if ((flags & nbd.FLAG_FIXED_NEWSTYLE) === 0) return { ...DEFAULTS, size: await exportName(wire, name, flags) };
   try {
     const isStructured = (await sendOption(wire, nbd.OPT_STRUCTURED_REPLY, NO_DATA)).refusal === undefined;
@@ -61,7 +63,7 @@ export async function handshake(wire: Wire, name: string): Promise<Export> {
     const found = (await go(wire, name)) ?? { size: await exportName(wire, name, flags) };
     return { ...DEFAULTS, ...found, isStructured, allocation };
   } catch (error) {
-    // A server logs a connection that just ends as an error.
+    // Send OPT_ABORT, because a server logs an error if the connection just ends.
     if (error instanceof SourceError && "reply" in error.context) wire.close(nbd.optionRequest(nbd.OPT_ABORT, NO_DATA));
     throw error;
   }
@@ -76,7 +78,7 @@ async function negotiateBlockStatus(wire: Wire, name: string): Promise<number | 
   return found?.data.readUInt32BE(0);
 }
 
-/** @returns undefined if the server lacks this option */
+/** Selects the export with OPT_GO. @returns undefined if the server does not support that option */
 async function go(wire: Wire, name: string): Promise<Pick<Export, "size" | "blockSize" | "maxReadLength"> | undefined> {
   const request = Buffer.concat([nbd.lengthAnd(name), Buffer.from([0, 1, 0, nbd.INFO_BLOCK_SIZE])]);
   const { replies, refusal } = await sendOption(wire, nbd.OPT_GO, request);
@@ -102,7 +104,10 @@ async function go(wire: Wire, name: string): Promise<Pick<Export, "size" | "bloc
   return { size: sizeIn(wire, info, 2), blockSize, maxReadLength: most - (most % blockSize) };
 }
 
-/** The old way to choose an export, which a server can refuse only by closing the connection. @returns its size */
+/**
+ * Selects the export with the older OPT_EXPORT_NAME, which a server can refuse only by closing the connection.
+ * @returns the export's size
+ */
 async function exportName(wire: Wire, name: string, flags: number): Promise<number> {
   wire.write(nbd.optionRequest(nbd.OPT_EXPORT_NAME, Buffer.from(name)));
   try {
@@ -113,7 +118,7 @@ async function exportName(wire: Wire, name: string, flags: number): Promise<numb
   }
 }
 
-/** Only for a message, so a failure gives no names. */
+/** The names are needed only for an error message, so a failure just yields an empty list. */
 async function listExports(wire: Wire): Promise<string[]> {
   const { replies = [] } = (await sendOption(wire, nbd.OPT_LIST, NO_DATA).catch(() => undefined)) ?? {};
   return replies

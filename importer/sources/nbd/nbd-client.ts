@@ -31,20 +31,20 @@ export interface BlockStatus {
   readonly isZero: boolean;
 }
 
-/** The most separate ranges in the reply to one read: 2 MiB in shuffled sectors. */
+/** The limit on separate ranges in the reply to one read. It allows for 2 MiB sent as shuffled 512-byte sectors. */
 const MAX_FRAGMENTS = 4096;
 
 /** The protocol allows 2^20 extents after the context ID. */
 const MAX_STATUS_LENGTH = 4 + 8 * 2 ** 20;
 
-/** Bounds memory; the rest of the range is requested again. */
+/** The limit on extents kept from one block status reply, which bounds memory. The rest are requested again. */
 const MAX_KEPT_EXTENTS = 65_536;
 
 const MAX_ERROR_LENGTH = 4096 + 32;
 
 interface ServerError {
   readonly number: number;
-  /** Empty unless a structured reply has one. */
+  /** The server's error message. Only structured replies have one, so it may be empty. */
   readonly text: string;
 }
 
@@ -52,7 +52,7 @@ interface Pending {
   readonly offset: number;
   /** The buffer of a read request. */
   readonly bytes: Buffer;
-  /** The ranges of it that were received. */
+  /** The ranges of `bytes` that have been received. */
   readonly filled: { readonly start: number; end: number }[];
   readonly status: BlockStatus[];
   error: ServerError | undefined;
@@ -112,7 +112,7 @@ export class NbdClient {
 
   /**
    * The extents from `offset` on, which may cover more or less than `length`.
-   * @returns undefined if the server cannot tell
+   * @returns undefined if the server does not support block status, or returns an error or no extents
    */
   async blockStatus(offset: number, length: number): Promise<readonly BlockStatus[] | undefined> {
     if (this.#export.allocation === undefined) return undefined;
@@ -227,7 +227,10 @@ export class NbdClient {
     this.#markFilled(pending, start, start + count);
   }
 
-  /** Overlapping chunks could add up to the right length, and leave old bytes in the buffer. */
+  /**
+   * Records a received range. Overlapping chunks are rejected, because they could add up to the right length while
+   * leaving stale bytes in the buffer.
+   */
   #markFilled({ filled }: Pending, start: number, end: number): void {
     if (filled.some((range) => range.start < end && start < range.end))
       throw this.#wire.violation("overlapping chunks");

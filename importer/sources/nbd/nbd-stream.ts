@@ -10,12 +10,12 @@ import { PieceQueue } from "../../io/piece-queue.ts";
 import type { PieceRange } from "../../io/piece-queue.ts";
 import type { NbdClient } from "./nbd-client.ts";
 
-/** The total of the concurrent reads. */
+/** The limit on the total bytes of all reads in flight. */
 const WINDOW_LENGTH = 6 * 1024 * 1024;
 
 const MAX_CONCURRENT_READS = 64;
 
-/** The range of one block status request. */
+/** The number of bytes that one block status request asks about. */
 const STATUS_LENGTH = 1024 * 1024 * 1024;
 
 interface Run {
@@ -28,9 +28,11 @@ export class NbdStream implements ByteStream {
   readonly #readLength: number;
   readonly #end: number;
   readonly #pieces: PieceQueue;
-  /** The extents of the last block status. */
+  /** The extents from the last block status reply. */
   #runs: Run[] = [];
-  /** The next byte to deliver and the next to request, each with the index of its run. */
+  /**
+   * `#at` is the next byte to deliver and `#asked` the next byte to request. `#atRun` and `#askedRun` index their runs.
+   */
   #at: number;
   #atRun = 0;
   #asked: number;
@@ -74,7 +76,7 @@ export class NbdStream implements ByteStream {
     this.#pieces.close();
   }
 
-  /** Fetches the next block status. Without one, the whole range counts as data. */
+  /** Fetches the next block status. If the server provides none, the whole range counts as data. */
   async #learn(): Promise<void> {
     const until = Math.min(this.#end, this.#at + STATUS_LENGTH);
     const { blockSize } = this.#client;
@@ -84,7 +86,7 @@ export class NbdStream implements ByteStream {
     let [reported, end] = [this.#at, this.#at];
     for (const { length, isZero } of status ?? []) {
       reported += length;
-      // Extents may be finer than requests may be. A block that holds any data is read whole.
+      // Extents need not be aligned to the block size, but requests must be. A block with any data is read whole.
       const edge = Math.min(this.#end, (isZero && reported < this.#end ? alignDown : alignUp)(reported, blockSize));
       if (edge > end) this.#runs.push({ end: (end = edge), isZero });
     }
@@ -92,7 +94,9 @@ export class NbdStream implements ByteStream {
     this.#runs.push({ end: status === undefined ? until : Math.min(until, this.#at + blockSize), isZero: false });
   }
 
-  /** Keeps the read queue full, also across holes: a fragmented disk would otherwise cost a round trip for each extent. */
+  /**
+   * Keeps the read queue full, also across holes: a fragmented disk would otherwise cost a round trip for each extent.
+   */
   #request(): void {
     while (!this.#pieces.isFull) {
       const run = this.#runs[this.#askedRun];

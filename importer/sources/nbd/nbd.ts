@@ -21,7 +21,7 @@ import { parseNbdUri } from "./uri.ts";
 export interface NbdOptions {
   readonly http: Pick<HttpOptions, "stallMs" | "rateLimit">;
   readonly signal: AbortSignal;
-  /** Any but raw makes the export an image file. Otherwise it is the disk itself. */
+  /** With any format other than raw, the export is decoded as an image file. Otherwise it is the disk itself. */
   readonly format?: DiskFormat["name"] | undefined;
 }
 
@@ -58,7 +58,10 @@ export function nbdSource(name: string, client: NbdClient, readLength: number): 
   };
 }
 
-/** A server may export an image file undecoded, and a guest may write an image's header to its disk. Only the user knows which. */
+/**
+ * Refuses an export that looks like an image file. The server may be exporting that file undecoded, or a guest may have
+ * written an image header to its own disk. Only the user knows which is the case, and must name the format.
+ */
 async function refuseImageFile(client: NbdClient, name: string): Promise<void> {
   const { size } = client;
   const head = await readRange(client, 0, Math.min(size, HEAD_LENGTH));
@@ -67,7 +70,7 @@ async function refuseImageFile(client: NbdClient, name: string): Promise<void> {
   const found = (wrapper ?? detectFormat(head, tail.subarray(-TAIL_LENGTH))).name;
   if (found === "raw") {
     const type = identifyFile(head, tail.subarray(-TAIL_LENGTH), size);
-    // A guest's disk may well begin with text or a document.
+    // Refuse only file types that may contain a disk, because a guest's disk may well begin with text or a document.
     return refuseFileType(type?.mayHoldDisk === true ? type : undefined, name);
   }
   const decode =

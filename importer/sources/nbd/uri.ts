@@ -19,7 +19,10 @@ const DEFAULT_PORT = 10_809;
 /** The protocol's limit on strings, in bytes. */
 const MAX_EXPORT_NAME_LENGTH = 4096;
 
-/** The URL class would remove `..` from an export name, and read `+` in a socket's path as a space. */
+/**
+ * The URI is split by hand, because the URL class would remove `..` from an export name, and read `+` in a socket's
+ * path as a space.
+ */
 const URI = /^([^:]+):\/\/([^/?#]*)([^?#]*)(?:\?([^#]*))?$/;
 
 /** @throws UsageError */

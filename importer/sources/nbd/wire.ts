@@ -25,7 +25,7 @@ export class Wire {
   readonly #limitMs: number;
   readonly #throttle: Throttle | undefined;
   readonly #closing = new AbortController();
-  /** Runs while a read waits. */
+  /** The idle timer, which runs only while a read is waiting. */
   #stallTimer: NodeJS.Timeout | undefined;
   #stallCheck: NodeJS.Immediate | undefined;
   #hasStalled = false;
@@ -65,7 +65,10 @@ export class Wire {
     return wire;
   }
 
-  /** The next `length` bytes. @throws SourceError SOURCE_UNAVAILABLE, SOURCE_TRUNCATED; Interrupted once it was closed */
+  /**
+   * Reads the next `length` bytes.
+   * @throws SourceError SOURCE_UNAVAILABLE, SOURCE_TRUNCATED; Interrupted once the connection was closed with `close`
+   */
   async read(length: number): Promise<Buffer> {
     const bytes = Buffer.alloc(length);
     await this.readInto(bytes);
@@ -122,7 +125,8 @@ export class Wire {
       this.#hasStalled = true;
       this.#socket.destroy();
     };
-    // The socket is polled first: this process may have been suspended, or blocked by its target.
+    // `setImmediate` lets the event loop poll the socket once more before giving up. Data may be waiting if this
+    // process was suspended, or blocked while writing to its target.
     this.#stallTimer = setTimeout(() => (this.#stallCheck = setImmediate(giveUp)), this.#limitMs);
     return filling.finally(() => {
       clearTimeout(this.#stallTimer);

@@ -2,7 +2,7 @@
  * OCI artifacts: manifests whose blobs are plain files instead of filesystem layers, so that a blob is the disk.
  *
  * A manifest is an artifact if it has an artifactType, if its config is not an image config, or if none of its layers
- * is declared as a tar. The selected blob is used, else the only one that may be a disk.
+ * is declared as a tar. The disk is the blob that the user selected, or else the only blob that may be a disk.
  * @see OCI image specification, "Guidelines for artifact usage"
  */
 import { classifyMember, isBesideDisk } from "../../../formats/archives/classify-member.ts";
@@ -24,20 +24,23 @@ const EMPTY = "application/vnd.oci.empty.v1+json";
 /** Media types of layers: `…image.layer.v1.tar+gzip`, `…image.rootfs.diff.tar.gzip`. */
 const LAYER = /\btar\b/;
 
-/** The most names in an error's context. */
+/** The limit on names listed in an error's context. */
 const MAX_NAMES = 20;
 
-/** The most blobs that are opened to tell the disk from its companions. */
+/** The limit on blobs that are opened to tell the disk from companion files such as notes. */
 const MAX_EXAMINED_BLOBS = 16;
 
-/** oras gives every file a title, even if it declares it as a layer of an image. */
+/**
+ * Whether every blob has a title annotation. oras gives each file a title, even when it declares the file as an image
+ * layer.
+ */
 export function hasOnlyTitledBlobs({ layers }: ImageManifest): boolean {
   return layers.every(({ annotations }) => annotations[TITLE] !== undefined);
 }
 
 /**
- * Like chooseBlob, but looks at the content where names do not decide.
- * @throws FormatError as chooseBlob, SourceError
+ * Like `chooseBlob`, but also inspects the start of the blobs to tell the disk from companion files.
+ * @throws the FormatErrors of `chooseBlob`; SourceError
  */
 export async function findBlob(
   store: ImageStore,

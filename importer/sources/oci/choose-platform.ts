@@ -1,5 +1,5 @@
 /**
- * Selects a manifest from an index: that of the requested platform, else of this machine's.
+ * Selects the manifest for the requested platform from an index. The default is this machine's platform.
  *
  * The OS is always Linux, since it describes the container and not the guest. Among several matches the one without a
  * variant is preferred, then the first. The error texts are CDI's.
@@ -16,13 +16,13 @@ const OS = "linux";
 /** Maps Node.js's architecture names to Go's, which registries use. */
 const GO_NAMES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", ppc64: "ppc64le", loong64: "loong64" };
 
-/** The names of `uname -m`, which some indexes use and people type. */
+/** Maps the names that `uname -m` prints to Go's. Some indexes use these names, and users type them. */
 const UNAME_NAMES: ReadonlyMap<string, string> = new Map([
   ["x86_64", "amd64"],
   ["aarch64", "arm64"],
 ]);
 
-/** podman marks a second copy of an image that differs only in compression. */
+/** The annotation with which podman marks a second copy of an image that differs only in compression. */
 const RECOMPRESSED = "io.github.containers.compression.zstd";
 
 function isSameArchitecture(one: string, other: string): boolean {
@@ -101,10 +101,10 @@ export function checkArchitecture(asked: string | undefined, found: string): voi
   });
 }
 
-/** The most platforms in an error's context. */
+/** The limit on platforms listed in an error's context. */
 const MAX_SHOWN = 20;
 
-/** The longest name of an architecture that a message shows. */
+/** An architecture name is cut to this length before it appears in a message. */
 const MAX_ARCHITECTURE_LENGTH = 40;
 
 /** Formats platforms as `linux/arm64/v8`, and skips attestations, which use `unknown/unknown`. */

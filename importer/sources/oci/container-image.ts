@@ -46,7 +46,7 @@ export interface ContainerImageOptions {
   readonly login?: RegistryLogin | undefined;
   /** If this is a pull secret (`.dockerconfigjson`), its credentials are used. */
   readonly pullSecret?: string | undefined;
-  /** A GOARCH name such as `amd64`. Default: this machine's, or any if the image has only one. */
+  /** A GOARCH name such as `amd64`. Default: this machine's architecture, or any if the image has only one. */
   readonly architecture?: string | undefined;
   /** Skips certificate verification and allows plain HTTP. Default: as in `http`. */
   readonly insecure?: boolean;
@@ -68,7 +68,7 @@ export interface ContainerImage extends Source {
   readonly environment: readonly string[];
 }
 
-/** The deepest nesting of indexes, which is more than any real image has. */
+/** The limit on the nesting of indexes. No real image nests them this deeply. */
 const MAX_INDEXES = 4;
 
 /**
@@ -141,7 +141,7 @@ function givenLogin(reference: RegistryReference, options: ContainerImageOptions
 
 interface ChosenManifest {
   readonly manifest: ImageManifest;
-  /** The selector, unless it was used up by selecting the manifest. */
+  /** The `member` option, or undefined if it has already served to select the manifest. */
   readonly member: string | undefined;
   readonly warnings: readonly Warning[];
 }
@@ -234,12 +234,18 @@ async function openImage(
   return { ...source, selectedBy, confirm: () => lowerLayerWarnings(disk) };
 }
 
-/** `member` names a file, or a file in an archive: `vm.ova/d2.img`. */
+/**
+ * The selectors to try for `member`: the whole name, then the archive that it begins with (`vm.ova` in
+ * `vm.ova/d2.img`).
+ */
 function selectorsOf(member: string | undefined): string[] {
   return [member, leadingArchive(member ?? "")].filter((selector) => selector !== undefined);
 }
 
-/** If the image has no file `member`, that may be in its only file, such as an OVA. */
+/**
+ * Finds the file that `member` selects. If the image has no such file but its only file is an archive, such as an OVA,
+ * that archive is returned, since `member` may be inside it.
+ */
 async function findDiskOrArchive(
   reading: LayerReading,
   options: ContainerImageOptions,
@@ -303,7 +309,7 @@ class LayerReading {
     return this.#opened.reduce((sum, { blob }) => sum + blob.resumes(), 0);
   }
 
-  /** The topmost layer first. */
+  /** Functions that open each layer, the topmost layer first. */
   openers(): (() => Promise<Layer>)[] {
     const { layers } = this.#manifest;
     return layers.map((descriptor) => () => this.#open(descriptor)).toReversed();

@@ -1,7 +1,7 @@
 /**
  * Tracks which paths upper layers hide from lower ones, through whiteouts, opaque directories and replaced entries.
  *
- * A whiteout never affects its own layer, so each layer's effects apply from the next one on.
+ * A whiteout never affects its own layer, so each layer's effects apply from the next lower layer on.
  * @see OCI image specification, "Image layer filesystem changeset": Whiteouts
  */
 import { FormatError } from "../../../formats/errors.ts";
@@ -10,12 +10,12 @@ import { baseOf, folderOf, isBelow } from "./image-path.ts";
 const WHITEOUT = ".wh.";
 const OPAQUE = ".wh..wh..opq";
 
-/** The limit on the total length of all paths, enough for tens of thousands. */
+/** The limit on the total length of the recorded paths. It is enough for tens of thousands of paths. */
 const MAX_LENGTH = 4 * 1024 * 1024;
 
 type Effect = "removed" | "opaque" | "folder";
 
-/** Across layers, the effect that hides more wins. */
+/** If several layers affect one path, the effect that hides more wins. */
 const RANKS: Readonly<Record<Effect, number>> = { folder: 1, opaque: 2, removed: 3 };
 
 export class CoveredPaths {
@@ -72,7 +72,7 @@ export class CoveredPaths {
     this.#present.clear();
   }
 
-  /** A directory that one layer removes and recreates acts as opaque. */
+  /** Records an effect of the current layer. A directory that the layer both removes and recreates acts as opaque. */
   #remember(path: string, effect: Effect): void {
     const before = this.#present.get(path);
     if (before === undefined) this.#length += path.length + 1;

@@ -16,7 +16,7 @@ import type { RegistryLogin } from "./token-auth.ts";
 /** A file with a hundred registries has about 20 KiB. */
 export const MAX_CONFIG_LENGTH = 1024 * 1024;
 
-/** At most two wildcards, which bounds backtracking. */
+/** A host name label with wildcards. At most two wildcards are allowed, which bounds backtracking. */
 const LABEL_GLOB = /^[\w-]{0,63}(?:\*[\w-]{0,63}){0,2}$/;
 
 /** Docker Hub's name in files that docker writes. */
@@ -65,7 +65,7 @@ export function parseHelperOutput(text: string, what: string): RegistryLogin | u
   return loginOf(textAt(answer, "Username"), textAt(answer, "Secret"), undefined);
 }
 
-/** From the whole repository down to the host: `quay.io/team/image`, `quay.io/team`, `quay.io`. */
+/** The keys to look up, from the most specific to the least: `quay.io/team/image`, `quay.io/team`, `quay.io`. */
 function namesOf({ registry, repository }: RegistryReference): string[] {
   const parts = [registry, ...repository.split("/")];
   return parts.map((_, dropped) => parts.slice(0, parts.length - dropped).join("/"));
@@ -80,7 +80,7 @@ function bestEntry(auths: JsonObject, names: readonly string[]): JsonObject | un
   for (const [key, value] of Object.entries(auths)) {
     const entry = asObject(value);
     const name = plainKey(key);
-    // A plain key takes precedence over a legacy one with a scheme and an API path.
+    // A plain key takes precedence over a legacy key, which has a scheme and an API path.
     if (entry !== undefined && (!entries.has(name) || name === key)) entries.set(name, entry);
   }
   const patterns = [...entries].filter(([key]) => key.includes("*"));
@@ -89,7 +89,7 @@ function bestEntry(auths: JsonObject, names: readonly string[]): JsonObject | un
     .find((entry) => entry !== undefined);
 }
 
-/** As the kubelet: a wildcard stays within one label of the host name, and port and path are literal. */
+/** Matches as the kubelet does: a wildcard stays within one label of the host name, and port and path are literal. */
 function matches(key: string, name: string): boolean {
   const [keyHost = "", keyRest] = key.split(/([:/].*)/s);
   const [host = "", rest] = name.split(/([:/].*)/s);
@@ -98,7 +98,7 @@ function matches(key: string, name: string): boolean {
   return globs.every((glob, index) => LABEL_GLOB.test(glob) && path.matchesGlob(labels[index] ?? "", glob));
 }
 
-/** Without the scheme and the paths that old clients wrote. */
+/** Normalizes a key: strips the scheme and API path that old clients wrote, and maps Hub aliases to `docker.io`. */
 function plainKey(key: string): string {
   const name = key.replace(/^https?:\/\//, "").replace(/\/+$/, "");
   const isUrl = name !== key;

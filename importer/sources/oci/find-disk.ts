@@ -1,9 +1,10 @@
 /**
  * Finds the disk in a container image: the single file in `/disk` of the merged filesystem.
  *
- * Layers are streamed from the top down, and nothing is stored. The topmost layer with a disk in the directory decides;
- * notes and other companion files count only if there is nothing else. That layer is read to its end, to detect a second
- * disk and to verify its digest. Of lower layers only the start is checked, to avoid downloading a base image.
+ * Layers are streamed from the top down, and nothing is stored. The disk comes from the topmost layer that has one in
+ * that directory. Notes and other companion files are chosen only if there is nothing else. That layer is read to its
+ * end, to detect a second disk and to verify its digest. Only the start of each lower layer is checked, to avoid
+ * downloading a base image.
  *
  * A link restarts the search at its target, which may be in a lower layer but never outside the image. A hard link
  * refers to its own layer or a lower one, even if an upper layer replaces that path.
@@ -39,15 +40,17 @@ export interface FoundDisk {
   disksBelow(): Promise<string[]>;
 }
 
-/** How far a lower layer is read in search of another disk. A layer that adds one has little in front of it. */
+/**
+ * How far a lower layer is read in search of another disk. In a layer that adds a disk, little data precedes that disk.
+ */
 const MAX_LOWER_LAYER_LENGTH = 4 * MIB;
 
-/** What all layers of one search share. */
+/** The state that is shared by all layers during one search. */
 interface Search {
   readonly layers: readonly OpenLayer[];
   readonly wanted: Wanted;
   readonly covered: CoveredPaths;
-  /** Undefined if every file counts as a disk. */
+  /** Decides whether a file is a companion, such as a note, to pass over. Undefined if every file counts as a disk. */
   readonly skips: ((path: string, head: Uint8Array) => Promise<boolean>) | undefined;
 }
 
@@ -65,7 +68,7 @@ const MAX_LINKS = 16;
 /** The limit on the total length of the recorded file names. */
 const MAX_NAMES_LENGTH = 1024 * 1024;
 
-/** The most names in an error's context. */
+/** The limit on names listed in an error's context. */
 const MAX_NAMES = 20;
 
 const NAME_IT = orUnderCdi(
@@ -201,7 +204,7 @@ class LayerSearch {
 
   /**
    * Advances to the next matching file, and records whiteouts and links on the way.
-   * @param limit gives up instead of passing over content beyond this offset in the tar
+   * @param limit the search gives up if it would have to skip file content beyond this offset in the tar
    */
   async untilFile(limit = Infinity): Promise<FoundFile | undefined> {
     const { path: wanted, kind: wantedKind } = this.#search.wanted;
@@ -257,7 +260,7 @@ class LayerSearch {
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", message);
   }
 
-  /** A chain of links within the directory counts as its last target. */
+  /** The single path that this layer's candidate links lead to. A chain of links counts as its final target. */
   #onlyLink(): Wanted | undefined {
     if (this.#links.size === 0) return undefined;
     const ends = new Map([...this.#links.values()].map((next) => [next.path, next]));

@@ -13,10 +13,10 @@ export interface ImageConfig {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Artifacts have no image config. */
+/** The empty config that stands in for an artifact, which has no image config. */
 export const NO_CONFIG: ImageConfig = { architecture: "", environment: [], labels: {} };
 
-/** A history of hundreds of layers has about 100 KiB. */
+/** The size limit for a config. Even with a history of hundreds of layers, a config has about 100 KiB. */
 export const MAX_CONFIG_LENGTH = 4 * 1024 * 1024;
 
 /** Labels that mark an image as a bootable root filesystem. */

@@ -2,7 +2,7 @@
  * Paths inside a container image. They are relative to its root, and cannot escape it.
  */
 
-/** As `a/b`; empty for the root. `..` cannot leave the root. */
+/** Normalizes a path to the form `a/b`, which is empty for the root. `..` cannot leave the root. */
 export function imagePath(name: string): string {
   const parts: string[] = [];
   for (const part of name.split("/")) {
@@ -29,7 +29,7 @@ export function baseOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }
 
-/** Every other path is below the root. */
+/** Whether `path` is inside `folder`. The root, which is the empty string, contains every path but itself. */
 export function isBelow(path: string, folder: string): boolean {
   return folder === "" ? path !== "" : path.startsWith(`${folder}/`);
 }

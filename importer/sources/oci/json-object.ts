@@ -15,7 +15,7 @@ export function parseObject(bytes: Uint8Array, what: string): JsonObject {
   try {
     value = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
   } catch {
-    // Without the cause: its message quotes the document.
+    // The cause is omitted, because its message quotes the document.
     throw new FormatError("FORMAT_INVALID", `${what} is not JSON`);
   }
   const object = asObject(value);

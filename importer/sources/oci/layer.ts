@@ -31,7 +31,7 @@ export interface LayerOptions {
   readonly decoding: DecodeOptions;
 }
 
-/** True for the error of `Layer.open` about a blob that is not a layer. */
+/** Whether `error` is the one that `Layer.open` throws for a blob that is not a tar. */
 export function isNotALayer(error: unknown): boolean {
   return error instanceof FormatError && error.context["isTar"] === false;
 }
@@ -127,7 +127,7 @@ export class Layer {
   }
 }
 
-/** An empty layer has no bytes, or only tar's end marker. */
+/** Accepts a tar, and also an empty layer, which has no bytes or only tar's end marker. */
 function startsAsLayer(head: Uint8Array): boolean {
   return startsAsTar(head) || isZero(head.subarray(0, 1024));
 }

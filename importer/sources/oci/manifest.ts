@@ -20,10 +20,10 @@ export interface Platform {
 
 /** A manifest's reference to one piece of content. */
 export interface Descriptor {
-  /** Untrusted, and never decisive by itself. */
+  /** Untrusted, so no decision rests on the media type alone. */
   readonly mediaType: string;
   readonly digest: ContentDigest;
-  /** Bytes as they are stored. */
+  /** The size in bytes as stored, before any decompression. */
   readonly size: number;
   readonly annotations: Readonly<Record<string, string>>;
   /** Present only in an index. */
@@ -46,7 +46,7 @@ export interface ImageManifest {
 /** The size limit that registries apply. */
 export const MAX_MANIFEST_LENGTH = 4 * 1024 * 1024;
 
-/** overlayfs supports 500 layers. */
+/** A generous limit: overlayfs supports only 500 layers. */
 const MAX_LAYERS = 1024;
 
 /** Generous, because an index also lists attestations and, in some registries, artifacts. */

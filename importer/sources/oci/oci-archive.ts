@@ -1,5 +1,6 @@
 /**
- * An OCI image layout in a directory or a tar file, as written by `skopeo copy … oci-archive:` and `docker buildx --output type=oci`.
+ * An OCI image layout in a directory or a tar file, as written by `skopeo copy … oci-archive:` and `docker buildx
+ * --output type=oci`.
  *
  * The tar's headers are indexed once, and blobs are then read in place.
  * @see OCI image specification, "Image layout"
@@ -30,7 +31,7 @@ import type { ArchiveReference } from "./reference.ts";
 const INDEX = "index.json";
 const BLOB = /^blobs\/sha(?:256|512)\/[0-9a-f]{64,128}$/;
 
-/** The index of this many blobs takes about 10 MiB. */
+/** The limit on blobs in a tar. The in-memory index of this many blobs takes about 10 MiB. */
 const MAX_BLOBS = 65_536;
 
 /** The standard tag annotation, and containerd's. */
@@ -38,7 +39,7 @@ const REF_NAMES = ["org.opencontainers.image.ref.name", "io.containerd.image.nam
 
 /** The files of a layout. */
 interface LayoutFiles {
-  /** Undefined if there is none. */
+  /** Returns undefined if the layout has no such file. */
   open(name: string): LocalAccess | undefined;
   close(): void;
 }
@@ -151,7 +152,9 @@ function tarFiles(path: string): LayoutFiles {
   }
 }
 
-/** Names are `index.json` or made of a digest, and every blob is checked against its digest. */
+/**
+ * The names need no path check, since each is `index.json` or built from a digest. Blobs are verified by their digests.
+ */
 function directoryFiles(path: string): LayoutFiles {
   const opened = new Map<string, Source>();
   return {

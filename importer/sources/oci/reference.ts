@@ -1,6 +1,7 @@
 /**
  * Parses image references: `docker://host[:port]/repository[:tag][@digest]`, `oci-archive:file[:tag]` and
- * `oci:directory[:tag]`. `oras://`, `oci://` and an http(s) URL that the user declared to be a registry are parsed like `docker://`.
+ * `oci:directory[:tag]`. `oras://`, `oci://` and an http(s) URL that the user declared to be a registry are parsed like
+ * `docker://`.
  *
  * As in docker and skopeo, the host defaults to Docker Hub, the namespace there to `library`, and the tag to `latest`.
  * The first component is a host if it has a dot or a port, or is `localhost`. A digest takes precedence over a tag.
@@ -20,7 +21,7 @@ export interface RegistryReference {
   /** Set for `http://`, in which case https is not tried. */
   readonly isPlain?: true;
   readonly repository: string;
-  /** Undefined where there is a digest. */
+  /** Undefined if the reference has a digest. */
   readonly tag: string | undefined;
   readonly digest: ContentDigest | undefined;
   /** The full reference, for display. */
@@ -32,7 +33,7 @@ export interface ArchiveReference {
   readonly path: string;
   /** The layout is a directory, not a tar. */
   readonly isDirectory?: true;
-  /** Undefined: the only image. */
+  /** If undefined, the archive's only image is used. */
   readonly tag: string | undefined;
   readonly name: string;
 }
@@ -112,7 +113,7 @@ function parseArchive(text: string): ArchiveReference {
   return { kind: "archive", path, tag: tag === "" ? undefined : tag, name: `oci-archive:${text}` };
 }
 
-/** Does not quote the reference, since a password in it would be a reason for this error. */
+/** The message does not quote the reference, because a password in it may be the very thing that makes it invalid. */
 function malformed(why: string): UsageError {
   return new UsageError(`invalid image reference: ${why}`, {
     remedy: "Use docker://HOST/NAME:TAG or docker://HOST/NAME@sha256:DIGEST.",

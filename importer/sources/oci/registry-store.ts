@@ -67,7 +67,7 @@ export class RegistryStore implements ImageStore {
     const hostname = reference.host.replace(/:\d+$/, "").toLowerCase();
     const access = { hostname, repository: reference.repository, login, allowsPlain, header: undefined };
     const auth = new TokenAuth(access, http);
-    // The probe asks for no token, which a public image may not need.
+    // The client that probes for the scheme requests no token, since a public image may not need one.
     const probing = new HttpClient({ ...http, auth: undefined, asRegistry: true });
     const scheme = await closeOnFailure(probing, options.signal, async () =>
       !allowsPlain ? "https" : reference.isPlain ? "http" : await detectScheme(probing, reference.host),
@@ -99,7 +99,7 @@ export class RegistryStore implements ImageStore {
     const location = this.#blobLocation(digest);
     try {
       const first = await ResumingReader.open(this.#blobClient, location);
-      // The digest needs the bytes in order, even if several ranges fetch them.
+      // `inOrder` may fetch several ranges at once, but delivers the bytes in order, as the digest requires.
       const stream = this.#asOneStream ? first : new Download(first).inOrder(first);
       return { stream, resumes: () => first.file.resumes };
     } catch (error) {
@@ -112,7 +112,7 @@ export class RegistryStore implements ImageStore {
     this.#blobClient.close();
   }
 
-  /** The digest under which the registry serves what the reference names now. */
+  /** The digest of the manifest or index that the reference currently points to. */
   async rootDigest(): Promise<string> {
     const { tag = "latest", digest } = this.#reference;
     const bytes = await this.#manifestBytes(digest?.text ?? tag, digest);
@@ -170,12 +170,12 @@ export class RegistryStore implements ImageStore {
   }
 }
 
-/** Docker's rule for registries that need no encryption. */
+/** Whether the registry is on loopback, in which case Docker also allows it to be unencrypted. */
 function isThisMachine(host: string): boolean {
   return /^(?:localhost|127\.\d{1,3}\.\d{1,3}\.\d{1,3}|\[::1\])(?::\d+)?$/.test(host);
 }
 
-/** Plain http if the port does not speak TLS, or if https is unreachable and http answers, as on port 80. */
+/** Chooses plain http if the port does not speak TLS, or if https is unreachable and http answers, as on port 80. */
 async function detectScheme(client: HttpClient, host: string): Promise<"https" | "http"> {
   const probe = async (scheme: "https" | "http", repeats: boolean): Promise<typeof scheme> => {
     const response = await client.send(SourceLocation.parse(`${scheme}://${host}/v2/`), {
@@ -190,11 +190,12 @@ async function detectScheme(client: HttpClient, host: string): Promise<"https" |
     probe("https", repeats).catch(async (error: unknown) => {
       if (!(error instanceof SourceError)) throw error;
       if (NO_TLS.includes(String(error.context["reason"]))) return "http" as const;
-      // An explicit port that failed otherwise is the same port for http, unless a proxy refused the tunnel.
+      // With an explicit port, http would connect to the port that has just failed. So it is tried only if the failure
+      // was a proxy's.
       if ((/:\d+$/.test(host) && error.context["proxy"] !== true) || error.code === "SOURCE_TLS") throw error;
       return await probe("http", false).catch(() => Promise.reject(error));
     });
-  // Retries come second, so that a closed port 443 costs no time.
+  // The first round makes no retries, so that a closed port 443 causes no delay.
   return await probeBoth(false).catch(() => probeBoth(true));
 }
 

@@ -41,7 +41,7 @@ export async function storedLogin(reference: RegistryReference, env: Environment
   return undefined;
 }
 
-/** In order of precedence. REGISTRY_AUTH_FILE replaces all others. */
+/** The auth files in order of precedence. If REGISTRY_AUTH_FILE is set, only that file is used. */
 function configFiles(env: Environment): string[] {
   const named = env["REGISTRY_AUTH_FILE"] ?? "";
   if (named !== "") return [named];
@@ -86,7 +86,7 @@ async function queryHelper(helper: string, server: string, env: Environment): Pr
   if (NOT_FOUND.test(output)) return undefined;
   throw new SourceError("SOURCE_DENIED", `the credential helper ${name} failed for ${server} (${failure})`, {
     remedy: "Log in with skopeo login, or set REGISTRY_AUTH_FILE to a file with the credentials.",
-    // It has run, and may have failed to reach its own service.
+    // An exit code means that the helper ran. It may have failed to reach its own service, so it is retried.
     context: /^\d+$/.test(failure) ? { transient: true } : {},
   });
 }

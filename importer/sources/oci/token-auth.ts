@@ -21,13 +21,13 @@ import { parseObject, textAt } from "./json-object.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { trace } from "../../system/trace.ts";
 
-/** Plain data. It holds secrets. */
+/** Credentials for a registry. They are secrets. */
 export type RegistryLogin =
   | { readonly kind: "password"; readonly user: string; readonly password: string }
-  /** Stored by a login instead of a password. It can only be exchanged for tokens. */
+  /** `docker login` may store an identity token instead of a password. It can only be exchanged for bearer tokens. */
   | { readonly kind: "identity-token"; readonly token: string };
 
-/** It holds secrets. */
+/** The authentication state for one repository. It contains secrets. */
 export interface RegistryAccess {
   /** The registry's host, without a port. */
   readonly hostname?: string;
@@ -43,7 +43,7 @@ export interface RegistryAccess {
 /** The limit on a token response. Cloud registries issue tokens of several KiB. */
 const MAX_RESPONSE_LENGTH = 256 * 1024;
 
-/** Servers reject longer headers. */
+/** A longer token is refused, because servers would reject the header. */
 const MAX_TOKEN_LENGTH = 64 * 1024;
 
 export class TokenAuth implements Authorizer {
@@ -92,7 +92,7 @@ export class TokenAuth implements Authorizer {
       try {
         return await this.#fetchToken(url, query, { ...network, clientCertificate: undefined });
       } catch (error) {
-        // Some servers refuse a client without a certificate by closing the connection.
+        // Retry with the client certificate even without a status: some servers close the connection if it is missing.
         if (!(error instanceof SourceError) || (error.context.status ?? 0) >= 500) throw error;
         trace(`the token service ${url.host} gave no token without the client certificate, so that is presented`);
       }
@@ -131,7 +131,7 @@ export class TokenAuth implements Authorizer {
 
 type Query = Readonly<Record<string, string | undefined>>;
 
-/** Refusals are handled here instead of by the client. */
+/** The statuses that the client returns instead of throwing, so that refusals get this module's own errors. */
 const STATUSES = [200, 400, 401, 403, 404];
 
 interface TokenRequest {
@@ -160,7 +160,10 @@ function networkOf(options: HttpOptions): Partial<HttpOptions> {
   return { trust, proxies, userAgent, tunnelUserAgent, stallMs, clientCertificate };
 }
 
-/** The registry's own request is retried if this is transient, as a maintenance page in place of a token is. */
+/**
+ * Rewords an error as a failure of the token service. An unparsable response, such as a maintenance page, counts as
+ * transient. After a transient error, the request to the registry is retried.
+ */
 function ofTokenService(error: unknown): unknown {
   if (!(error instanceof SourceError || error instanceof FormatError)) return error;
   const message = `the registry's token service failed: ${error.message}`;

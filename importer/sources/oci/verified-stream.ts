@@ -1,6 +1,6 @@
 /**
- * Verifies a blob against its descriptor while it is streamed. A wrong digest fails at the end, and excess length at
- * once.
+ * Verifies a blob against its descriptor while it is streamed. A wrong digest is reported at the end of the stream, and
+ * excess bytes as soon as they arrive.
  */
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
@@ -11,9 +11,9 @@ import type { ContentDigest } from "./content-digest.ts";
 
 export interface ExpectedContent {
   readonly digest: ContentDigest;
-  /** Bytes. */
+  /** The expected size in bytes. */
   readonly size: number;
-  /** Names it in messages. */
+  /** The content's name in error messages. */
   readonly what: string;
 }
 

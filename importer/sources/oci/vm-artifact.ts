@@ -42,7 +42,7 @@ export function matchLayer({ layers }: ImageManifest, selector: Readonly<Record<
   );
 }
 
-/** For a layer that was chosen by its content. */
+/** Warns about the artifact's other volumes, for use when the user did not select `chosen`. */
 export function ignoredVolumes({ layers }: ImageManifest, chosen: Descriptor): Warning[] {
   const others = layers.filter((layer) => layer !== chosen && isVolume(layer)).map(volumeName);
   if (others.length === 0) return [];

@@ -2,7 +2,7 @@
  * Signs S3 requests with AWS Signature Version 4.
  *
  * The signature covers the host, the range and every `x-amz-` header, including the session token; a proxy may change
- * the rest. Temporary credentials are renewed shortly before they expire, since a transfer may outlast them.
+ * the other headers. Temporary credentials are renewed shortly before they expire, since a transfer may outlast them.
  */
 import { SignatureV4 } from "@smithy/signature-v4";
 import { SourceError } from "../../errors.ts";
@@ -13,7 +13,7 @@ import { queryProviderChain } from "./aws-credentials.ts";
 import type { AwsCredentials } from "./aws-credentials.ts";
 import { Sha256 } from "./sha256.ts";
 
-/** Plain data. It holds secrets. */
+/** The parameters for signing requests. The credentials are secrets. */
 export interface AwsSigning {
   readonly credentials: AwsCredentials;
   readonly region: string;
@@ -70,7 +70,7 @@ async function sign(
     region,
     credentials: { accessKeyId, secretAccessKey, ...(sessionToken === undefined ? {} : { sessionToken }) },
     sha256: Sha256,
-    // The key is encoded once, and signed as it is sent.
+    // The object key in the path is already percent-encoded, and S3 signs it as it is sent.
     uriEscapePath: false,
   });
   const given = signedHeaders(request);

@@ -10,7 +10,7 @@ import { Agents } from "../../http/connection/agents.ts";
 import type { AgentSettings } from "../../http/connection/agents.ts";
 import { isOutage } from "../../http/failure.ts";
 
-/** Plain data. It holds secrets. */
+/** AWS access keys. They are secrets. */
 export interface AwsCredentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;

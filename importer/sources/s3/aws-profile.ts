@@ -1,12 +1,16 @@
 /**
- * The endpoint and region of an AWS profile. Without them, keys meant for MinIO or Ceph would sign a request to Amazon.
+ * The endpoint and region of an AWS profile. If they were ignored, keys meant for MinIO or Ceph would sign a request to
+ * Amazon.
  */
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import type { Environment } from "../../contract/config.ts";
 
-/** Adds the profile's settings where `env` has none of its own. Keys in `env` mean that no profile is in use. */
+/**
+ * Adds the profile's endpoint and region to `env`, unless it sets them already. If `env` has an access key, no profile
+ * is in use and `env` is returned unchanged.
+ */
 export async function withProfileSettings(env: Environment): Promise<Environment> {
   const configFilepath = env["AWS_CONFIG_FILE"] || (env["HOME"] && path.join(env["HOME"], ".aws", "config"));
   if (env["AWS_ACCESS_KEY_ID"] || !configFilepath || !fs.existsSync(configFilepath)) return env;

@@ -1,7 +1,8 @@
 /**
  * Interprets S3 error responses, whose XML has a code and sometimes the bucket's region.
  *
- * Only the codes in the table below are shown. The rest is untrusted, and some services echo the request in it.
+ * Only the codes in the table below are shown. The rest of the response is untrusted, and some services echo the
+ * request in it.
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html
  */
 import { children, parseXml } from "../../../formats/archives/xml.ts";
@@ -86,7 +87,7 @@ export function readS3Error({ status, headers, bytes }: Document): S3ErrorRespon
 }
 
 /**
- * The error for a response that no correction can fix.
+ * The error for a response that correcting the region or clock cannot fix. Undefined for an unknown response.
  * @param name the object's name, safe to show
  * @param anonymous the request had no credentials
  */

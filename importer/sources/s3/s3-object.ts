@@ -12,7 +12,7 @@ import { checkObject, encodeKey, splitPath, splitUrl, versionQuery } from "../ob
 export interface S3Object {
   /** Safe to show. */
   readonly name: string;
-  /** Empty if another service has it in the host name. */
+  /** Empty if the service is not AWS and the bucket is part of its host name. */
   readonly bucket: string;
   readonly key: string;
   readonly query?: string;
@@ -21,11 +21,11 @@ export interface S3Object {
   readonly service: AwsService | OtherService;
 }
 
-/** The AWS host name is derived from the region. */
+/** AWS itself, whose host name is derived from the region. */
 interface AwsService {
   readonly kind: "aws";
   readonly scheme: string;
-  /** Between `s3` and the region. */
+  /** The part of the host name between `s3` and the region. */
   readonly variant: "" | ".dualstack" | "-fips" | "-fips.dualstack";
 }
 
@@ -121,7 +121,7 @@ function fromUrl(text: string, region: string | undefined, settings: S3Settings)
   const { bucket, key } = inHost === undefined ? splitPath(path) : { bucket: inHost, key: path };
   const name = `${origin.origin}/${path}`;
   const common = { name, query: versionQuery(text, "versionId"), ...endpointOf(origin, region, settings.region) };
-  // A lone file name: the bucket is in the host name, as Alibaba OSS and Huawei OBS require.
+  // If the path is only a file name, the bucket is in the host name, as Alibaba OSS and Huawei OBS require.
   if (common.service.kind === "other" && /^[^/]+\.\w+$/.test(path)) return { ...common, bucket: "", key: path };
   checkObject(name, bucket, key);
   return { ...common, bucket, key };

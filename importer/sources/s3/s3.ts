@@ -1,8 +1,8 @@
 /**
  * Reads an object from AWS S3 or a compatible service, as a URL with signed requests.
  *
- * A rejected request is repeated to read its error body, which may reveal the bucket's region or clock skew. Each is
- * corrected once. Without credentials, requests are anonymous.
+ * A rejected request is repeated to read its error body, which may reveal the bucket's region or clock skew. The region
+ * and the clock are each corrected at most once. Without credentials, requests are anonymous.
  */
 import { closeOnFailure } from "../../system/or-interrupted.ts";
 import { clientFor, openUrl } from "../http.ts";
@@ -54,7 +54,7 @@ interface Correction extends SignedObject {
   readonly kind: "region" | "clock";
 }
 
-/** Statuses whose body is read for the cause. Some services send it in a redirect without a location. */
+/** The statuses whose body is read to find the cause. Some services report it in a redirect that has no Location. */
 const READ_STATUSES: readonly number[] = [200, 206, 301, 302, 307, 308, 400, 401, 403, 404, 405, 410, 416];
 
 /**
@@ -123,7 +123,9 @@ async function fetchErrorResponse(
   }
 }
 
-/** Excludes overload statuses, which were already retried. */
+/**
+ * Whether the service itself sent an error response. Overload statuses are excluded, since they were already retried.
+ */
 function isErrorResponse({ code, context }: SourceError): boolean {
   const { proxy, errno, stalled, status } = context;
   if (proxy === true || errno !== undefined || stalled === true) return false;

@@ -1,5 +1,5 @@
 /**
- * Opens a disk by an export lease, or from its datastore if something prevents the export.
+ * Opens a disk through an export lease, or reads it from its datastore if something prevents the export.
  */
 import { advise } from "../../../formats/remedy.ts";
 import type { Remedy } from "../../../formats/remedy.ts";
@@ -24,17 +24,17 @@ export interface ChosenDisk {
 
 interface OpenTransport {
   readonly transport: Transport;
-  /** For the log. */
+  /** Describes the chosen transport, for the log. */
   readonly how: string;
 }
 
-/** Why there is no export. */
+/** The error code and remedy for whatever prevents the export. */
 interface Obstacle {
   readonly code: SourceErrorCode;
   readonly remedy: Remedy;
 }
 
-/** Holds no lease if it fails. @throws SourceError, Interrupted */
+/** If this fails, no lease remains held. @throws SourceError, Interrupted */
 export async function chooseTransport(chosen: ChosenDisk): Promise<OpenTransport> {
   const { scope, state, disk, name } = chosen;
   throwIfInterrupted(scope.signal);
@@ -52,7 +52,10 @@ export async function chooseTransport(chosen: ChosenDisk): Promise<OpenTransport
   }
 }
 
-/** Undefined for any other failure, which may mean that the VM is changing. */
+/**
+ * Recognizes the export failures after which the datastore is tried instead. Returns undefined for any other failure,
+ * which may mean that the VM is changing.
+ */
 function obstacleOf(error: SourceError, { scope, state }: ChosenDisk): Obstacle | undefined {
   const denied = (remedy: string): Obstacle => ({ code: "SOURCE_DENIED", remedy });
   if (error.context["hostUnreachable"] === true) return { code: error.code, remedy: error.advice ?? "" };
@@ -90,7 +93,8 @@ async function openFromDatastore(chosen: ChosenDisk, why: string, obstacle: Obst
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
     const { message, advice: remedy, context, cause } = error;
-    // An export that is allowed remains the main problem, except that a rejected password must not be tried again.
+    // If the export was permitted but failed, its error code is the one reported. A rejected login keeps its own code,
+    // so that the password is not tried again.
     const code = obstacle.code === "SOURCE_DENIED" || error.code === "SOURCE_LOGIN" ? error.code : obstacle.code;
     const remedies =
       remedy === undefined ? obstacle.remedy : advise`${obstacle.remedy} As for the datastore: ${remedy}`;

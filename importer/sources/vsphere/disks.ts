@@ -7,7 +7,7 @@ import { child, childCount, referenceOf, typeOf } from "./soap.ts";
 import type { Reference } from "./soap.ts";
 
 export interface VirtualDisk {
-  /** The device key, which a later disk in the same slot gets again. */
+  /** The device key. It is reused if another disk is later attached to the same slot. */
   readonly key: string;
   /** Such as `Hard disk 1`. */
   readonly label: string;
@@ -20,9 +20,11 @@ export interface VirtualDisk {
   readonly datastore: Reference | undefined;
   /** Controller type, bus and unit as an export lease names them: `ParaVirtualSCSIController0:1`. */
   readonly slot: string;
-  /** Snapshots do not freeze it. */
+  /** The disk is in independent mode, so snapshots do not freeze it. */
   readonly isIndependent: boolean;
-  /** Why its data is not in a flat file that only this VM writes; undefined if it is. */
+  /**
+   * The reason why the disk's data is not in a flat file that only this VM writes; undefined if it is in such a file.
+   */
   readonly whyNotFlat: string | undefined;
 }
 
@@ -42,7 +44,7 @@ function parseDisk(device: XmlNode, controller: XmlNode): VirtualDisk | undefine
   if (key === undefined || capacity === undefined) return undefined;
   const backing = child(device, "backing") ?? {};
   const parents: string[] = [];
-  // The XML parser limits the depth.
+  // This loop is bounded, because the XML parser limits the nesting depth.
   for (let parent = child(backing, "parent"); parent !== undefined; parent = child(parent, "parent")) {
     parents.push(childText(parent, "fileName") ?? "");
   }
@@ -66,14 +68,17 @@ function whyNotFlat(backing: XmlNode): string | undefined {
   return childText(backing, "sharing") === "sharingMultiWriter" ? "other VMs may be writing to the disk" : undefined;
 }
 
-/** The disks that have this label or file, else those with such a parent. A file may be named without its folder. */
+/**
+ * The disks whose label or file is `name`; if there are none, the disks with a parent file of that name. A file may be
+ * named without its folder.
+ */
 export function disksNamed(disks: readonly VirtualDisk[], name: string): VirtualDisk[] {
   const isNamed = (file: string): boolean => file === name || file.replace(/^\[.*?\] (?:.*\/)?/s, "") === name;
   const direct = disks.filter(({ label, file }) => label === name || isNamed(file));
   return direct.length > 0 ? direct : disks.filter(({ parents }) => parents.some(isNamed));
 }
 
-/** Whether both are states of one disk, as in a VM and its snapshot. */
+/** Whether `a` and `b` are the same disk at different times, such as in a VM and in its snapshot. */
 export function isSameDisk(a: VirtualDisk, b: VirtualDisk): boolean {
   return a.key === b.key && (a.parents.at(-1) ?? a.file) === (b.parents.at(-1) ?? b.file);
 }

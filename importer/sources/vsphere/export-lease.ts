@@ -1,8 +1,9 @@
 /**
- * Reads a disk through an HttpNfcLease, for which a host streams it as a streamOptimized VMDK without length or ranges.
+ * Reads a disk through an HttpNfcLease. The host sends the disk as a streamOptimized VMDK, with no Content-Length and
+ * no range support.
  *
- * A lease blocks operations on the VM until it is completed or aborted, and expires without progress reports. Its URLs grant
- * access by themselves, so they are never shown.
+ * A lease blocks operations on the VM until it is completed or aborted, and expires without progress reports. Its URLs
+ * grant access by themselves, so they are never shown.
  */
 import { X509Certificate } from "node:crypto";
 import { children, childText, textOf } from "../../../formats/archives/xml.ts";
@@ -26,7 +27,9 @@ const POLL_MS = 500;
 const MAX_POLLS = 600;
 
 const DEFAULT_TIMEOUT_SECONDS = 300;
-/** Several reports may be lost before the lease expires. */
+/**
+ * Progress is reported this many times per lease timeout, so that several reports can be lost before the lease expires.
+ */
 const REPORTS_PER_TIMEOUT = 5;
 const MAX_REPORT_INTERVAL_MS = 30_000;
 
@@ -73,7 +76,7 @@ export class ExportLease {
     const thumbprints = [this.#session.http.thumbprints ?? [], hostThumbprint(device) ?? []].flat();
     const isHeld = (): Promise<boolean> => this.#isHeld(signal);
     const stream = new ExportStream(this.#session, { name: this.#name, location, thumbprints, isHeld }, signal);
-    // A lower bound, since the length of the stream is unknown.
+    // The percentage is a lower bound: it is based on the disk's capacity, since the stream's length is unknown.
     const percent = (): number => Math.min(99, Math.floor((100 * stream.received) / Math.max(1, disk.capacity)));
     const timeoutSeconds = childCount(info, "leaseTimeout") || DEFAULT_TIMEOUT_SECONDS;
     void this.#keepAlive(timeoutSeconds, percent, AbortSignal.any([signal, this.#ending.signal]));
@@ -100,7 +103,7 @@ export class ExportLease {
     });
   }
 
-  /** A `*` stands for the server that was asked. */
+  /** Parses a URL of the lease. A `*` as its host stands for the server that this session is connected to. */
   #locationOf(text: string): SourceLocation {
     const { host, hostname } = this.#session.url;
     const url = URL.parse(
@@ -138,7 +141,10 @@ export class ExportLease {
   }
 }
 
-/** The verified server vouches for its host's certificate. Since vSphere 9 it may send that instead of a thumbprint. */
+/**
+ * The thumbprint of the ESXi host's certificate, as stated by the server that we have already verified. Since vSphere
+ * 9, the server may send the certificate itself instead of a thumbprint.
+ */
 function hostThumbprint(device: XmlNode): string | undefined {
   const stated = parseThumbprint(childText(device, "sslThumbprint") ?? "");
   try {
@@ -149,8 +155,9 @@ function hostThumbprint(device: XmlNode): string | undefined {
 }
 
 /**
- * Keys look like `/vm-21/ParaVirtualSCSIController0:0`, but their form is not documented. So a key is trusted only if every
- * exported disk has the slot of one of the VM's.
+ * Finds the exported device for the disk in `slot`. Device keys look like `/vm-21/ParaVirtualSCSIController0:0`, but
+ * their form is not documented. So keys are trusted only if each exported disk's key ends with the slot of one of the
+ * VM's disks.
  * @param all the slots of the VM's disks
  * @throws SourceError instead of guessing
  */

@@ -1,8 +1,8 @@
 /**
  * The download of an export from an ESXi host: one response without ranges, and usually without a length.
  *
- * A host sends nothing while it reads zeros, so silence is not an error while the lease is held. Neither is the end of the
- * response a success: a host that gives up may end it as if it were complete.
+ * A host sends nothing while it reads zeros, so silence is not an error while the lease is held. The end of the
+ * response does not prove success, because a host that gives up may end the response as if it were complete.
  */
 import { FormatError } from "../../../formats/errors.ts";
 import { asError, SourceError } from "../../errors.ts";
@@ -19,16 +19,16 @@ import type { Transport } from "./transport.ts";
 /** Enough for 8 TB of zeros at 100 MB/s. */
 const MAX_SILENCE_MS = 24 * 3600 * 1000;
 
-/** A new lease starts at the first byte. */
+/** An export cannot be resumed, because a new lease starts again at the first byte. */
 const RESTART = { restart: "from-zero" } as const;
 
 export interface Export {
   /** For messages. */
   readonly name: string;
   readonly location: SourceLocation;
-  /** Of certificates that the host may have. */
+  /** The thumbprints of the certificates that are accepted from the host. */
   readonly thumbprints: readonly string[];
-  /** @throws SourceError if the server does not tell */
+  /** Whether the lease is still valid. @throws SourceError if the server cannot be asked */
   readonly isHeld: () => Promise<boolean>;
 }
 
@@ -38,7 +38,7 @@ export class ExportStream {
   readonly #export: Export;
   readonly #signal: AbortSignal;
   readonly #client: HttpClient;
-  /** Why the wait for a silent host has ended. */
+  /** The error from the lease check that ended the wait for a silent host. */
   #failure: Error | undefined;
   #hasEnded = false;
 
@@ -94,7 +94,10 @@ export class ExportStream {
     }
   }
 
-  /** A firewall that drops packets is as silent as a host that reads zeros, but only the host answers another request. */
+  /**
+   * Sends a second request to see whether the host is reachable. A firewall that drops packets is as silent as a host
+   * that is reading zeros, but the host would answer this request.
+   */
   async #requireReachable(probe: HttpClient): Promise<undefined> {
     const { first, name } = this.#export.location;
     await probe
@@ -129,7 +132,7 @@ export class ExportStream {
     }
   }
 
-  /** Checks the lease after each stall timeout. */
+  /** Runs `receive`, and checks after each stall timeout that the lease is still held. */
   async #whileHeld(receive: () => Promise<number>): Promise<number> {
     const { outage, stallMs } = this.#session.http;
     let [isChecking, isWaiting] = [false, true];
@@ -158,7 +161,10 @@ export class ExportStream {
     }
   }
 
-  /** Only the image's parser can tell that the response ended early. Strict mode's errors are about a complete image. */
+  /**
+   * Reports a format error after the end of the response as a truncated export, since only the image's parser can tell
+   * that the response ended early. Errors of strict mode are left alone, because they concern a complete image.
+   */
   #explain(error: unknown): SourceError | undefined {
     if (!this.#hasEnded || !(error instanceof FormatError) || "warnings" in error.context) return undefined;
     const message = `${this.#export.name} ended after ${this.received} bytes without a complete disk`;
@@ -175,7 +181,10 @@ function isUnreachable({ context }: SourceError): boolean {
   return ["errno", "stalled", "proxy"].some((key) => key in context);
 }
 
-/** A 404 or 401 here says nothing about the user's input. */
+/**
+ * Reports any failure of the host as SOURCE_UNAVAILABLE. Its URL comes from the lease, so a 404 or 401 does not mean
+ * that the user's input is wrong.
+ */
 function hostFailure(error: SourceError): SourceError {
   return new SourceError("SOURCE_UNAVAILABLE", error.message, {
     remedy: "The export comes from the VM's ESXi host: check that it is reachable under that name, and the VM's tasks.",

@@ -1,7 +1,9 @@
 /**
- * Reads a disk's flat file from its datastore, by the server's `/folder` URLs. The file is the raw disk, and has ranges.
+ * Reads a disk's flat file from its datastore, through the server's `/folder` URLs. The file is the raw disk, and the
+ * server supports range requests for it.
  *
- * The descriptor names the file: after a rename or a restore, `NAME-flat.vmdk` may be a leftover.
+ * The file's name is taken from the VMDK descriptor, because after a rename or a restore, `NAME-flat.vmdk` may be a
+ * leftover.
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { bytesStream } from "../../../formats/byte-stream.ts";
@@ -38,7 +40,10 @@ const REMEDIES: Readonly<Record<string, string>> = {
   500: "The file may be locked by a running VM.",
 };
 
-/** Undefined if the flat file holds the disk as of `state`, and nothing writes to it. */
+/**
+ * The reason why the flat file cannot be used. Undefined if it holds the disk in the given VM state, and nothing writes
+ * to it.
+ */
 export function whyNoFlatFile({ vm, snapshot }: VmState, disk: VirtualDisk): string | undefined {
   const isWritten = snapshot !== undefined && vm.disks.some(({ file }) => file === disk.file);
   return disk.whyNotFlat ?? (isWritten ? "the snapshot has not frozen the disk's flat file" : undefined);
@@ -98,8 +103,9 @@ export async function openFlatFile(
 }
 
 /**
- * vSphere is reported to decode these values twice, and its simulator does so once. The spelling that cannot name another
- * datastore comes first: decoded once too often, `a+b` is `a b` and `a&b` is `a`.
+ * Returns two encodings of the query, in the order to try them. vSphere is reported to percent-decode the values twice,
+ * while its simulator decodes them once. The encoding that cannot select the wrong datastore comes first: if decoded
+ * once too often, `a+b` becomes `a b` and `a&b` becomes `a`.
  */
 function queriesOf(dcPath: string, dsName: string): readonly [string, string] {
   const queryOf = (escape: (name: string) => string): string =>

@@ -13,17 +13,17 @@ import type { Session } from "./session.ts";
 import { child, referenceOf } from "./soap.ts";
 import type { Reference } from "./soap.ts";
 
-/** vSphere allows 496. */
+/** vSphere allows a VM at most 496 snapshots. */
 const MAX_SNAPSHOTS = 512;
 
-/** From a datastore up to the root folder. */
+/** The limit on parents that are followed from a datastore up to the root folder. */
 const MAX_FOLDER_DEPTH = 32;
 
 const DEVICES = "config.hardware.device";
 
 export interface Snapshot {
   readonly reference: Reference;
-  /** The names from the root of the tree down to its own. */
+  /** The snapshot names from the root of the snapshot tree down to this snapshot. */
   readonly path: readonly string[];
 }
 
@@ -32,7 +32,7 @@ export interface VirtualMachine {
   readonly name: string;
   /** `poweredOff`, `poweredOn` or `suspended`. */
   readonly powerState: string;
-  /** Changes with the configuration. */
+  /** Changes whenever the VM's configuration changes. */
   readonly revision: string;
   readonly disks: readonly VirtualDisk[];
   readonly snapshots: readonly Snapshot[];
@@ -54,7 +54,10 @@ export class Inventory {
     this.#options = { signal };
   }
 
-  /** @param snapshotName its ID, name or path in the tree @throws SourceError, UsageError */
+  /**
+   * @param snapshotName the snapshot's ID, name or path in the snapshot tree
+   * @throws SourceError, UsageError
+   */
   async readState(reference: Reference, snapshotName: string | undefined): Promise<VmState> {
     const paths = ["name", "runtime.powerState", "config.changeVersion", DEVICES, "snapshot"];
     const values = await this.#session.properties(reference, paths, this.#options);
@@ -74,9 +77,10 @@ export class Inventory {
   }
 
   /**
-   * A snapshot renames a disk's file, so a name from any state of the VM selects that disk in `state`.
-   * @param name undefined: the only disk
-   * @throws SourceError SOURCE_NOT_FOUND; UsageError if there are several
+   * Selects a disk of `state`. Taking a snapshot changes a disk's file name, so the name that the disk has in the VM or
+   * in any of its snapshots is accepted.
+   * @param name if undefined, the VM must have only one disk
+   * @throws SourceError SOURCE_NOT_FOUND; UsageError if several disks match
    */
   async chooseDisk(state: VmState, name: string | undefined): Promise<VirtualDisk> {
     const { vm, snapshot, disks } = state;

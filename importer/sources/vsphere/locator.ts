@@ -8,7 +8,7 @@ import { UsageError } from "../../errors.ts";
 import { authOf } from "../../http/request/basic-auth.ts";
 import type { BasicAuth } from "../../http/request/basic-auth.ts";
 
-/** Paths have the names as the vSphere client shows them. */
+/** Identifies a VM. The names in a path are written as the vSphere client shows them, without the API's escapes. */
 export type VmAddress =
   | { readonly path: readonly string[] }
   | { readonly uuid: string; readonly isBios?: boolean }
@@ -23,13 +23,13 @@ export interface Locator {
   readonly auth: BasicAuth | undefined;
 }
 
-/** @throws UsageError, which does not quote the text: any part of an invalid one could be a password */
+/** @throws UsageError, which does not quote the text: any part of an invalid locator could be a password */
 export function parseLocator(text: string): Locator {
   const [, base = text, key, value = ""] = /^(.*?)\?(uuid|bios|moref|ds|ip|dns)=(.*)$/s.exec(text) ?? [];
   const [, userInfo = "", host = "", rest = ""] = /^vi:\/\/([^/]*@)?([^/]*)(.*)$/is.exec(base) ?? [];
   // A Windows account is written CORP\user.
   const authority = userInfo.replaceAll("\\", "%5C") + host;
-  // The query would be a part of the password.
+  // If an `@` follows the apparent query, that query is really part of a password, and the URL is rejected.
   const isInUserInfo = rest === "" && /^[^/]*@/.test(value);
   const server = /[?#\\]/.test(authority) || isInUserInfo ? null : URL.parse(`https://${authority}`);
   const path = rest.split("/").flatMap((name) => (name === "" ? [] : percentDecoded(name)));
@@ -60,7 +60,7 @@ function vmAddressOf(path: readonly string[], key: string | undefined, value: st
   });
 }
 
-/** A percent sign outside a valid escape stays. */
+/** Decodes percent-escapes. A percent sign that is not part of a valid escape is kept. */
 function percentDecoded(name: string): string {
   return name.replaceAll(/(?:%[0-9a-f]{2})+/gi, (escapes) => {
     const bytes = Buffer.from(escapes.replaceAll("%", ""), "hex");
@@ -79,7 +79,7 @@ export function chooseLogin(
 ): BasicAuth {
   const named = auth?.user || env["GOVC_USERNAME"] || undefined;
   const govc = { user: env["GOVC_USERNAME"] || (named ?? ""), password: env["GOVC_PASSWORD"] ?? "" };
-  // Another user's password would count as a failed login.
+  // Skip entries for other users, because sending their password would count as a failed login.
   const login = [auth, govc, netrc].find((one) => one?.user && one.password && one.user === (named ?? one.user));
   if (login !== undefined) return login;
   throw new UsageError(`no user name and password for ${url.host}`, {

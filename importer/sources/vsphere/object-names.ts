@@ -1,5 +1,5 @@
 /**
- * The API escapes three characters in the names of its objects.
+ * Converts between the displayed names of vSphere objects and the API's names, in which `%`, `/` and `\` are escaped.
  */
 
 export function apiName(name: string): string {

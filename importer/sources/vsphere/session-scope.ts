@@ -1,5 +1,5 @@
 /**
- * Owns what an import holds on a vSphere server, a session and perhaps a lease, and ends both however the import ends.
+ * Owns the session and any lease that an import holds on a vSphere server, and ends them however the import ends.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
 import { errorText } from "../../contract/outcome.ts";
@@ -9,7 +9,7 @@ import type { ExportLease } from "./export-lease.ts";
 import type { Session } from "./session.ts";
 import type { Transport } from "./transport.ts";
 
-/** Well within a pod's grace period of 30 s. */
+/** The time limit for cleanup, which is well within a pod's termination grace period of 30 s. */
 const MAX_CLEANUP_MS = 10_000;
 
 export class SessionScope {
@@ -28,7 +28,7 @@ export class SessionScope {
     this.signal = AbortSignal.any([signal, this.#ending.signal]);
   }
 
-  /** Logs in and runs `work`. If that fails, the scope has ended when the error is thrown. */
+  /** Logs in and runs `work`. On failure, the scope is ended before the error is thrown. */
   async start<T>(work: () => Promise<T>): Promise<T> {
     const opening = this.session.open(this.signal).then(work);
     this.#opening = opening.catch(() => undefined);
@@ -42,7 +42,7 @@ export class SessionScope {
     }
   }
 
-  /** Never fails. Only the first call counts, and all wait for it. */
+  /** Releases the lease and the session. Never fails. Later calls only wait for the first call to finish. */
   end(succeeded: boolean): Promise<void> {
     return (this.#end ??= this.#release(succeeded));
   }

@@ -1,7 +1,8 @@
 /**
  * A session with vCenter or ESXi: login, method calls, property reads and logout.
  *
- * An expired session is renewed once per call. A rejected password is never sent again, since a few failures lock the account.
+ * An expired session is renewed once per call. A rejected password is never sent again, since a few failures lock the
+ * account.
  */
 import { children, childText } from "../../../formats/archives/xml.ts";
 import type { XmlNode } from "../../../formats/archives/xml.ts";
@@ -24,7 +25,7 @@ import type { Arguments, Fault, Reference } from "./soap.ts";
 /** The devices of a VM with 60 disks take about 200 KiB. */
 const MAX_RESPONSE_LENGTH = 4 * MIB;
 
-/** For the first request, which tells the server's own version. */
+/** The API version of the first request, whose response states the server's own version. */
 const OLDEST_VERSION = "6.0";
 const VERSION = /^\d{1,3}(?:\.\d{1,3}){1,3}$/;
 
@@ -34,9 +35,9 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /** The call creates something, so it is not sent again after a lost response. */
   readonly creates?: boolean;
-  /** The target belongs to this session, so another login cannot help. */
+  /** The call's target, such as a lease, exists only in this session, so logging in again cannot help. */
   readonly isOfSession?: boolean;
-  /** A transfer is under way, so an outage is waited out. */
+  /** A transfer is under way, so the call is retried through an outage. */
   readonly policy?: "continuation";
 }
 
@@ -51,14 +52,14 @@ interface Service {
 export class Session {
   /** `https://host/sdk` */
   readonly url: URL;
-  /** Without credentials. */
+  /** The HTTP options, with the credentials removed. */
   readonly http: HttpOptions;
   readonly clock: Clock;
   readonly #client: HttpClient;
   readonly #login: BasicAuth;
   #cookies = new CookieJar();
   #service: Service | undefined;
-  /** The latest login. A failed one stays, and fails every later call. */
+  /** The latest login. If it failed, the rejected promise is kept, so that every later call fails too. */
   #loggingIn: Promise<unknown> | undefined;
 
   constructor(url: URL, login: BasicAuth, http: HttpOptions, clock: Clock) {
@@ -103,7 +104,10 @@ export class Session {
     return await this.#renewing(options, () => this.#send(method, target, values, options));
   }
 
-  /** @returns the values by path; an unset property is absent @throws as `call` */
+  /**
+   * @returns the values by property path; an unset property is absent
+   * @throws the same errors as `call`
+   */
   async properties(
     target: Reference,
     paths: readonly string[],

@@ -36,7 +36,7 @@ export interface Fault {
   /** Such as `InvalidLogin`. */
   readonly type: string;
   readonly text: string;
-  /** The missing one, of a `NoPermission`. */
+  /** For a `NoPermission` fault, the privilege that is missing. */
   readonly privilege: string | undefined;
 }
 
@@ -61,7 +61,7 @@ function element(name: string, value: Argument): string {
   return `<${name}>${typeof value === "object" ? elements(value) : escaped(String(value))}</${name}>`;
 }
 
-/** A parser would turn a literal carriage return into a line feed. */
+/** Escapes text for XML, including carriage returns, which a parser would otherwise turn into line feeds. */
 function escaped(text: string): string {
   return text.replaceAll(/[&<>"\r]/g, (character) => `&#${character.charCodeAt(0)};`);
 }

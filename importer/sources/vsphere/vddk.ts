@@ -1,6 +1,6 @@
 /**
- * The worker's source `vddk`. Despite CDI's name for it, it reads through vSphere's API, unless the user serves the disk with
- * an nbdkit of their own.
+ * The worker's `vddk` source. The name comes from CDI, but VDDK is not used: the disk is read through vSphere's API, or
+ * from an nbdkit that the user runs.
  */
 import { UsageError } from "../../errors.ts";
 import { plainText } from "../../http/redact.ts";

@@ -14,14 +14,14 @@ import type { Arguments, Reference } from "./soap.ts";
 
 const ESXI_DATACENTER = "ha-datacenter";
 
-/** Each name takes a request. */
+/** The limit on folder entries listed in an error, because looking up each name takes a request. */
 const MAX_LISTED_ENTRIES = 20;
 
 interface Search {
   readonly found: readonly Reference[];
-  /** Completes "no VM has". */
+  /** What was searched for, to follow "no VM has" in the error message. */
   readonly what: string;
-  /** Completes "Check". */
+  /** What the user should verify, to follow "Check" in the remedy. */
   readonly check: string;
 }
 
@@ -69,7 +69,10 @@ export class VmFinder {
     return { found, what: `the path ${quoted(path.join("/"))}`, check };
   }
 
-  /** Clones share a BIOS UUID, and FindByUuid would return any of them. */
+  /**
+   * Searches by instance UUID, then by BIOS UUID. Uses FindAllByUuid, because clones share a BIOS UUID and FindByUuid
+   * would return an arbitrary one of them.
+   */
   async #byUuid(uuid: string, isBios: boolean): Promise<Reference[]> {
     const found = await this.#querySearchIndex("FindAllByUuid", { uuid, vmSearch: true, instanceUuid: !isBios });
     return found.length > 0 || isBios ? found : await this.#byUuid(uuid, true);

@@ -32,9 +32,9 @@ export interface VsphereOptions {
   readonly http: HttpOptions;
   /** Cancels the import. */
   readonly signal: AbortSignal;
-  /** Closing them waits for the session to end, even if the source is still being opened. */
+  /** Closing these resources waits for the session to end, even if the source is still being opened. */
   readonly resources?: Resources | undefined;
-  /** The disk's label or file; undefined: the only one. */
+  /** The disk's label or file name. If undefined, the VM must have only one disk. */
   readonly member?: string | undefined;
   readonly snapshot?: string | undefined;
   readonly thumbprint?: string | undefined;
@@ -50,14 +50,20 @@ export interface VsphereAddress {
   readonly tlsHints?: readonly Remedy[];
 }
 
-/** A variable that is left over from another tool must not change whom decant trusts. */
+/**
+ * govc's TLS variables, with the equivalent options for a hint. The variables themselves are ignored, because a setting
+ * left over from another tool must not change whom decant trusts.
+ */
 const GOVC_TLS_OPTIONS = {
   GOVC_INSECURE: OPTION.insecure,
   GOVC_TLS_CA_CERTS: OPTION.cacert,
   GOVC_TLS_KNOWN_HOSTS: OPTION.thumbprint,
 };
 
-/** @param http its credentials are those of netrc @throws UsageError */
+/**
+ * @param http its `auth` holds the credentials from netrc, if any
+ * @throws UsageError
+ */
 export function addressOf(
   name: string,
   { env, http }: { readonly env: Readonly<Record<string, string | undefined>>; readonly http: HttpOptions },
@@ -104,7 +110,7 @@ export async function openVsphere(address: VsphereAddress, options: VsphereOptio
   return await scope.start(() => waitWhileBusy(scope, open)).catch(withGovcHint(address));
 }
 
-/** Starts no export. @throws as `openVsphere` */
+/** Lists the VM's disks without starting an export. @throws the same errors as `openVsphere` */
 export async function listVsphereDisks(address: VsphereAddress, options: VsphereOptions): Promise<DiskList> {
   const scope = newScope(address, options);
   const { state, disks } = await scope
@@ -146,7 +152,9 @@ async function lookUp(
   return { inventory, state: await inventory.readState(await new VmFinder(session, signal).find(vm), snapshot) };
 }
 
-/** A user who logs in with govc's variables may expect its TLS variables to apply too. */
+/**
+ * Adds hints to a TLS error, since a user who logs in with govc's variables may expect its TLS variables to apply too.
+ */
 function withGovcHint({ tlsHints = [] }: VsphereAddress): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof SourceError) || error.code !== "SOURCE_TLS" || tlsHints.length === 0) throw error;
@@ -175,7 +183,10 @@ function refusalOf({ vm, snapshot }: VmState, disk: VirtualDisk): SourceError | 
   });
 }
 
-/** Unlike a lease, reading a file does not keep anybody from starting the VM or deleting the snapshot. */
+/**
+ * Checks that the disk cannot have changed while its flat file was read. Unlike a lease, reading a file does not stop
+ * anybody from starting the VM or deleting the snapshot.
+ */
 async function requireUnchanged({ inventory, state, disk, name }: ChosenDisk): Promise<undefined> {
   const { vm } = await inventory.readState(state.vm.reference, undefined);
   const now = { ...state, vm };

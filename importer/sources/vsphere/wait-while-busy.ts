@@ -1,5 +1,6 @@
 /**
- * Waits for a busy VM or server as for an outage. The disks of one VM are often imported at the same time.
+ * Retries while a VM or server is busy, for as long as an outage would be waited out. A VM may be busy because its
+ * disks are often imported at the same time.
  */
 import { SourceError } from "../../errors.ts";
 import { pause } from "../../http/timing/clock.ts";
@@ -7,7 +8,7 @@ import { retryDelayMs } from "../../http/timing/retry-delay.ts";
 import type { SessionScope } from "./session-scope.ts";
 import { faultType } from "./session.ts";
 
-/** Repeats `work` until the outage timeout. @throws its last error; Interrupted */
+/** Repeats `work` while it fails as busy, until the outage timeout. @throws the last error of `work`; Interrupted */
 export async function waitWhileBusy<T>({ session, signal }: SessionScope, work: () => Promise<T>): Promise<T> {
   const { http, clock } = session;
   const { outage } = http;
