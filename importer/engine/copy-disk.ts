@@ -16,10 +16,10 @@ import { readAhead } from "./jobs/read-ahead.ts";
 import { openBackgroundAccess } from "../io/background-access.ts";
 
 /**
- * @param image its virtual size is known
- * @param signal stops it between two batches
+ * @param image must have a known virtual size
+ * @param signal stops the copy between two batches
  * @returns once every job has succeeded
- * @throws FormatError, SourceError, TargetError: the first one stops all
+ * @throws FormatError, SourceError, TargetError: the first error stops all jobs
  */
 export async function copyDisk(
   image: DiskImage,
@@ -52,7 +52,7 @@ async function copyInBatches(
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
     if (download !== undefined) return await download.run(planner.jobs(), pause);
-    // Threads overlap their reads and writes by themselves.
+    // Only jobs on the calling thread need read-ahead. With worker threads, reads and writes overlap anyway.
     const jobs = outlet.pool.isInline ? readAhead(planner.jobs(), openBackgroundAccess(file.spec)) : planner.jobs();
     for await (const job of jobs) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
   };

@@ -13,12 +13,15 @@ import type { RandomAccess } from "../io/random-access.ts";
 import { ExtentReader } from "./disk-reader.ts";
 import type { StreamCopier } from "./stream/copy-stream.ts";
 
-/** How far a stream is read. A VHDX has its first block at 8 MiB. */
+/** A stream is read no further than this offset. It leaves room for a VHDX, whose first block is at 8 MiB. */
 const MAX_STREAM_OFFSET = 10 * MIB;
 
 type Reader = Pick<RandomAccess, "readAt">;
 
-/** An ISO's boot catalog is read only from a raw image. @throws as `readDiskHead` */
+/**
+ * Detects the firmware that the disk boots with. An ISO's boot catalog is read only from a raw image.
+ * @throws the same errors as `readDiskHead`
+ */
 export async function readImageFirmware(
   image: DiskImage,
   from: RandomAccess | StreamCopier,
@@ -32,7 +35,7 @@ export async function readImageFirmware(
   return firmwareOf(head, catalog);
 }
 
-/** @throws FormatError, also if a stream has these bytes too late; SourceError */
+/** @throws FormatError, also if a stream stores the disk's first bytes beyond MAX_STREAM_OFFSET; SourceError */
 async function readDiskHead(
   image: DiskImage,
   from: RandomAccess | StreamCopier,
@@ -63,7 +66,10 @@ function* mapHead(image: DiskImage, length: number): Parsing<Extent[]> {
   return found;
 }
 
-/** A scan announces no holes, so the head counts as known once data at or after its end is. */
+/**
+ * Finds the extents of the disk's first `length` bytes in a stream. A scan does not report holes, so this stops once
+ * the scan has reported data both within that range and at or after its end.
+ */
 function* scanHead(image: DiskImage, length: number): Parsing<Extent[]> {
   const found: Extent[] = [];
   const scan = image.scan();

@@ -13,34 +13,35 @@ import type { DataExtent } from "./jobs/planner.ts";
 
 export interface DiskOutlet {
   readonly pool: JobPool;
-  /** See `grainOf`. */
+  /** Holes shorter than this many bytes are written with the data around them. See `grainOf`. */
   readonly grain?: number | undefined;
   /** Set for a resumable import. */
   readonly ledger?: JobLedger | undefined;
   /**
-   * Checks the end of each range. Otherwise zeros beyond a device would go unnoticed, and an oversized stream would be read in full.
+   * Checks that a range ending at `end` fits on the target. Without this check, zeros beyond the end of a device would
+   * go unnoticed, and an oversized stream would be read in full.
    * @throws TargetError TARGET_TOO_SMALL
    */
   checkFits(end: number): void;
-  /** A range whose data is about to be written. */
+  /** Reports a range whose data is about to be written. */
   data(offset: number, length: number): void;
-  /** A range that reads as zeros. */
+  /** Reports a range that reads as zeros. */
   zero(offset: number, length: number): void;
-  /** An unallocated range. It reads as zeros, except in an overlay. */
+  /** Reports an unallocated range. It reads as zeros, except in an overlay. */
   hole(offset: number, length: number): void;
-  /** Data that the parser supplies itself. */
+  /** Writes data that the parser supplies itself, which needs no job. */
   inline(bytes: Uint8Array, offset: number): void;
   /** Records the zero ranges that a finished job found. */
   jobDone(result: JobResult): void;
-  /** Called between batches, to bound the memory of the collected ranges. */
+  /** Called between batches, to bound the memory that the collected zero ranges use. */
   settle(): Promise<void>;
-  /** Only for a raw stream, whose size is unknown: the target's ranges of zeros. */
+  /** Lets the copier zero the target ahead of the data. Set only for a raw stream, whose size is unknown. */
   readonly zeros?: Pick<Target["zeros"], "wantsAhead" | "ahead">;
-  /** Estimates the bytes of data on the whole disk, for the progress while tables are unread. */
+  /** Receives an estimate of the disk's total bytes of data, used to show progress until all tables are read. */
   expect?(dataBytes: number): void;
 }
 
-/** Passes on an extent that needs no job. @returns any other */
+/** Reports an extent to the outlet. @returns the extent if a job has to copy its data, otherwise undefined */
 export function routeExtent(extent: Extent, outlet: DiskOutlet): DataExtent | undefined {
   outlet[extent.kind](extent.offset, extent.length);
   if (extent.kind !== "data") return undefined;
@@ -75,7 +76,7 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
       target.writeAt(bytes, offset);
     },
     jobDone: ({ zeroRanges }) => {
-      // A resumed import reads the jobs of its checkpoint back, with their zeros.
+      // A resumed import reads the checkpointed jobs back, so their zeros must be on the target before a checkpoint.
       const isDue = target.checkpoints?.isInUse === true;
       for (let i = 0; i < zeroRanges.length; i += 2) zeros.add(zeroRanges[i] ?? 0, zeroRanges[i + 1] ?? 0, isDue);
     },

@@ -1,6 +1,6 @@
 /**
- * Reads the decoded contents of a disk in virtual order, in the caller's own thread: for comparing, verifying and digests,
- * where order matters more than speed.
+ * Reads the decoded contents of a disk in virtual order, in the caller's own thread: for comparing, verifying and
+ * digests, where order matters more than speed.
  */
 import { aliasCheck } from "../../formats/alias-check.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
@@ -12,7 +12,7 @@ import { extentsToRead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { beyondEnd, decodingFailed } from "./extent-errors.ts";
 
-/** A piece of the disk; without bytes it is zeros. The bytes are valid until the next piece is asked for. */
+/** A piece of the disk, all zeros if `bytes` is undefined. The bytes are valid until the next piece is requested. */
 export interface DiskPiece {
   readonly offset: number;
   readonly length: number;
@@ -22,7 +22,7 @@ export interface DiskPiece {
 /** Pieces with bytes are at most this long. */
 export const PIECE_LENGTH = 1024 * 1024;
 
-/** The whole disk: ascending, contiguous pieces. The image's virtual size is known. */
+/** Yields the whole disk as ascending, contiguous pieces. The image's virtual size must be known. */
 export async function* readPieces(
   image: DiskImage,
   file: RandomAccess,

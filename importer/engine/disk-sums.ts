@@ -2,7 +2,8 @@
  * Checksums of a disk whose pieces arrive in any order, of any length and on any thread, in constant memory.
  *
  * A CRC is linear: the CRC of a range is the XOR of its pieces' CRCs, each multiplied by a power of x that depends on
- * its position. Zeros contribute nothing, so holes need no bookkeeping. Adding the same disk twice leaves all sums zero.
+ * its position. Zeros contribute nothing, so holes need no bookkeeping. Adding the same disk twice leaves all sums
+ * zero.
  */
 import { crc32 } from "node:zlib";
 import { alignDown, isZero, MIB } from "../../formats/bytes.ts";
@@ -32,7 +33,7 @@ export class DiskSums {
       const end = Math.min(offset + bytes.length, alignDown(at, BLOCK) + BLOCK);
       const piece = bytes.subarray(at - offset, end - offset);
       if (!isZero(piece)) {
-        // Without the inversions at both ends, which are not linear.
+        // Cancels the bit inversions that CRC-32 applies at its start and end, because they are not linear.
         const crc = ~crc32(piece, 0xffff_ffff);
         Atomics.xor(this.#sums, Math.floor(at / BLOCK) % SUMS, timesPowerOfX(crc, 8 * (ORDER - (end % ORDER))));
       }

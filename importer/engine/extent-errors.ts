@@ -4,7 +4,7 @@
 import { hex } from "../../formats/bytes.ts";
 import { FormatError, REMEDY } from "../../formats/errors.ts";
 
-/** @param offset on the disk */
+/** @param offset the virtual offset of the missing data */
 export function beyondEnd(offset: number): FormatError {
   return new FormatError("FORMAT_CORRUPT", `the data for disk offset ${hex(offset)} is beyond the end of the image`, {
     remedy: REMEDY.truncatedOrCorrupt,

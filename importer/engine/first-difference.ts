@@ -34,7 +34,7 @@ function differenceIn(a: Uint8Array | undefined, b: Uint8Array | undefined, leng
   return undefined;
 }
 
-/** Reads pieces in arbitrary lengths, and zeros after the end. */
+/** Hands out a disk's bytes in any length that the caller asks for, and zeros after the disk's end. */
 class PieceCursor {
   readonly #pieces: AsyncIterator<DiskPiece>;
   #piece: DiskPiece | undefined;
@@ -45,7 +45,10 @@ class PieceCursor {
     this.#pieces = pieces[Symbol.asyncIterator]();
   }
 
-  /** Bytes of the piece that are left; Infinity after the end. May load the next piece, which overwrites this one. */
+  /**
+   * Returns the bytes left in the current piece, or Infinity after the end. It may load the next piece, which
+   * overwrites the bytes that `take` has returned.
+   */
   async available(): Promise<number> {
     while (!this.#hasEnded && (this.#piece === undefined || this.#used === this.#piece.length)) {
       const step = await this.#pieces.next();

@@ -1,7 +1,9 @@
 /**
- * Shares blocks between the image and the disk on XFS and Btrfs, which takes a third to half of the time of writing them.
+ * Shares blocks between the image and the disk on XFS and Btrfs, which takes a third to half of the time of writing
+ * them.
  *
- * copy_file_range is not used: it falls back to copying silently, and the bytes are already in memory for the zero search.
+ * copy_file_range is not used: it falls back to copying silently, and the bytes are already in memory for the zero
+ * search.
  * @see ioctl_ficlonerange(2)
  */
 import fs from "node:fs";
@@ -12,16 +14,17 @@ import type { ReadSpec } from "../io/random-access.ts";
 import type { WriterSpec } from "../targets/positioned-writer.ts";
 
 /**
- * Makes `length` bytes of the disk at `offset` those of the image file at `hostOffset`.
- * @returns false if they have to be written: they are no whole blocks in both files, or the filesystem declines
+ * Makes `length` bytes of the disk at `offset` share their blocks with the image file at `hostOffset`.
+ * @returns false if the caller must write the bytes: the range is not block-aligned in both files, or the filesystem
+ *   declines
  * @throws TargetError by errno, as a write would
  */
 export type Reflink = (hostOffset: number, offset: number, length: number) => boolean;
 
-/** Different filesystems, or a swap file. */
+/** These errors mean that the files are on different filesystems, or that one of them is a swap file. */
 const UNSUPPORTED_ERRNOS: readonly Errno[] = ["EXDEV", "ETXTBSY"];
 
-/** Undefined unless both the image and the disk are whole local files. */
+/** Returns undefined unless both the image and the disk are whole local files. */
 export function openReflink(
   image: ReadSpec | undefined,
   disk: Pick<WriterSpec, "fd" | "name"> | undefined,

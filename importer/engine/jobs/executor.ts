@@ -1,5 +1,6 @@
 /**
- * Runs jobs: reads or receives the bytes, decodes them, skips zeros and writes. Each thread has one executor, which reuses its buffers.
+ * Runs jobs: reads or receives the bytes, decodes them, skips zeros and writes. Each thread has one executor, which
+ * reuses its buffers.
  */
 import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
@@ -24,16 +25,16 @@ import { splitZeros } from "../../io/zero-search.ts";
 
 /** Plain data, so that it can be sent to a thread. */
 export interface ExecutorSpec {
-  /** A local image file, for jobs that read. */
+  /** The local image file, for jobs that read their input themselves. */
   readonly read: ReadSpec | undefined;
   readonly slab: SharedArrayBuffer | undefined;
-  /** Undefined: decode and throw away. */
+  /** If undefined, the data is decoded and discarded. */
   readonly writer: DiskWriterSpec | undefined;
-  /** Unwritten ranges read as zeros. */
+  /** Whether unwritten ranges of the target read as zeros. */
   readonly startsZeroed: boolean;
-  /** Plain data is shared with the image file where that is possible. */
+  /** Reflink unencoded data from the image file instead of writing it, where possible. */
   readonly reflink?: boolean;
-  /** Of a DiskSums that is given all data, for verification. */
+  /** The shared memory of a DiskSums, to which all data is added for verification. */
   readonly sums?: SharedArrayBuffer | undefined;
   readonly decoders: DecoderChoice;
   readonly counters: SharedArrayBuffer;
@@ -50,7 +51,10 @@ interface LoadedInput {
 /** Decoded clusters that follow each other on the disk are gathered up to this length before they are written. */
 const GATHER_LENGTH = 512 * 1024;
 
-/** Shorter zero runs on a target that does not start zeroed are written; longer ones are zeroed by the target's own means. */
+/**
+ * On a target that does not start zeroed, runs of zeros shorter than this are written like data. Longer runs are
+ * reported to the target, which zeroes them itself.
+ */
 export const MIN_ZERO_RANGE = 64 * 1024;
 
 export class JobExecutor {
@@ -124,7 +128,7 @@ export class JobExecutor {
       return ahead.bytes;
     }
     if (this.#file === undefined) throw new Error("job without a file");
-    // Rounded up: jobs differ by a few bytes, and each larger buffer left an old one to the garbage collector.
+    // The size is rounded up because jobs differ by a few bytes, and each reallocation leaves a buffer as garbage.
     if (this.#readBuffer.length < length) this.#readBuffer = pageAligned(alignUp(length, MIB));
     const started = performance.now();
     const count = this.#file.readAt(this.#readBuffer.subarray(0, length), offset);

@@ -2,7 +2,8 @@
  * Tracks which jobs of a resumable import are done, saves checkpoints, and skips what an earlier run has finished.
  *
  * An image always yields the same jobs in the same order, so a count describes the progress. A hash of the counted jobs
- * proves that they are the same. A hash of their data, which is read back, proves that nothing else has written to the disk.
+ * proves that a resumed run has planned the same jobs. A hash of their data, which is read back, proves that nothing
+ * else has written to the disk.
  */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
@@ -19,10 +20,10 @@ import { MIN_ZERO_RANGE } from "./executor.ts";
 import { ITEM, ITEM_FIELDS, itemField } from "./job.ts";
 import type { FileJob } from "./job.ts";
 
-/** Bytes of the image between two checkpoints, at least. */
+/** The minimum number of image bytes between two checkpoints. */
 const SAVE_INTERVAL = 24 * MIB;
 
-/** The download stays within this of the last checkpoint, which bounds what a restart fetches again. */
+/** The download runs at most this many bytes ahead of the last checkpoint, which bounds what a restart refetches. */
 const MAX_UNSAVED = 96 * MIB;
 
 interface Position extends Omit<Checkpoint, "data" | "version"> {
@@ -32,7 +33,7 @@ interface Position extends Omit<Checkpoint, "data" | "version"> {
 
 export interface LedgerEntry extends Position {
   readonly needsCrc: boolean;
-  /** For a finished job that is downloaded again as a check: the CRC of its data on the target. */
+  /** The CRC of the job's data on the target. Set if an earlier run finished the job and it is refetched as a check. */
   readonly keptCrc: number | undefined;
   result?: { readonly crc: number | undefined };
 }
@@ -49,7 +50,7 @@ export interface LedgerOptions {
 }
 
 export class JobLedger {
-  /** Bytes of the disk that an earlier run has covered. */
+  /** Bytes of the disk that were skipped because an earlier run has written them. */
   skippedBytes = 0;
   readonly #options: LedgerOptions;
   readonly #pending: LedgerEntry[] = [];
@@ -57,7 +58,7 @@ export class JobLedger {
   readonly #buffer = Buffer.allocUnsafeSlow(MIB);
   #planned: Position = { jobs: 0, plan: "", bytes: 0 };
   #done = this.#planned;
-  /** Hashes of the data: of the jobs that were read back, and of all that are done. */
+  /** `#readBack` hashes the data of the jobs that were read back, and `#data` that of all finished jobs. */
   #readBack = "";
   #data: string;
   #keptZeros = { start: 0, end: 0 };
@@ -70,30 +71,31 @@ export class JobLedger {
     this.#data = options.restored?.data ?? "";
   }
 
-  /** The checkpoint counts jobs that were planned in batches, so the import goes on in that way. */
+  /** Whether the restored checkpoint counts jobs planned in batches. The import must then plan the same way. */
   get countsBatches(): boolean {
     return this.#options.restored?.version === BATCHED_VERSION;
   }
 
-  /** The next job is one that the checkpoint counts. */
+  /** Whether the restored checkpoint covers the next job, whose data is then read back from the target. */
   get isReadingBack(): boolean {
     return this.#planned.jobs < (this.#options.restored?.jobs ?? 0);
   }
 
   /**
-   * Called for every job, in order.
-   * @returns undefined if it can be skipped
-   * @throws SourceError SOURCE_CHANGED if the checkpoint is of other jobs or other data
+   * Registers a job. Must be called for every job, in order.
+   * @returns undefined if the job can be skipped
+   * @throws SourceError SOURCE_CHANGED if the checkpoint does not match the jobs or the data on the target
    */
   add(job: FileJob): LedgerEntry | undefined {
     const { restored, virtualSize } = this.#options;
     const jobs = this.#planned.jobs + 1;
     const plan = chained(this.#planned.plan, job.items);
     const { length, touchesEnds } = coverage(job, virtualSize);
-    // A few kept jobs are downloaded again: a redirect or symlink may lead to another file with the same validator by now.
+    // A sample of the finished jobs is downloaded again and compared: by now, a redirect or symlink may lead to another
+    // file with the same validator.
     const isSample = Number.isInteger(Math.log2(jobs)) || jobs === restored?.jobs;
     const sums = isSample ? undefined : this.#options.sums;
-    // A device's ends are kept zero until the commit.
+    // Jobs at either end of the disk are not read back, because a device keeps its ends zeroed until the commit.
     const keptCrc = this.isReadingBack && !touchesEnds ? this.#crcOnTarget(job, sums) : undefined;
     if (keptCrc !== undefined) this.#readBack = chained(this.#readBack, String(keptCrc));
     if (jobs === restored?.jobs && plan !== restored.plan) throw mismatch("the image's tables");
@@ -109,7 +111,7 @@ export class JobLedger {
     return entry;
   }
 
-  /** @throws what a save has failed with */
+  /** Whether the job may be downloaded now, within MAX_UNSAVED. @throws the error of a failed save or comparison */
   admits(entry: LedgerEntry): boolean {
     if (this.#failure !== undefined) throw this.#failure;
     const isNext = entry === this.#pending[0] && this.#saving === undefined;
@@ -120,7 +122,7 @@ export class JobLedger {
     return this.#changed.next();
   }
 
-  /** Called once the job's zero ranges are reported. */
+  /** Marks a job as finished. Call it after the job's zero ranges have been reported to the target. */
   done(entry: LedgerEntry, crc: number | undefined): void {
     entry.result = { crc };
     if (entry.keptCrc !== undefined && entry.keptCrc !== crc)
@@ -132,7 +134,7 @@ export class JobLedger {
     this.#saveIfDue();
   }
 
-  /** Called after the last job. @throws as `add`; TargetError */
+  /** Called after the last job. @throws the same errors as `add`; TargetError */
   async finish(): Promise<void> {
     while (this.#saving !== undefined) await this.#saving;
     if (this.#failure !== undefined) throw this.#failure;
@@ -154,7 +156,10 @@ export class JobLedger {
     return crc;
   }
 
-  /** The earlier run may only have read these zeros: it may have been of 0.4.0, or have had other options. */
+  /**
+   * Has the device zero the long runs of zeros in `kept` again. The earlier run may have read these zeros without
+   * writing them, if it was decant 0.4.0 or had other options.
+   */
   #zeroAgain(kept: Uint8Array, offset: number): void {
     splitZeros(kept, offset, (from, to, isZero) => {
       if (!isZero) return;

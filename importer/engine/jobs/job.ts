@@ -5,7 +5,7 @@
  */
 import type { EncodedStored, Stored } from "../../../formats/disk-format.ts";
 
-/** What a thread is sent after its last job. */
+/** The message that tells a thread to exit after its last job. */
 export const STOP = "stop";
 
 /** Columns of a row. */
@@ -14,7 +14,10 @@ export const ITEM = {
   /** Virtual offset. */
   offset: 1,
   length: 2,
-  /** Where the stored bytes start: a host offset if the job reads, else a position in the bytes that came with it. */
+  /**
+   * Where the stored bytes start: a host offset for `file` and `downloaded` input, otherwise a position in the slab or
+   * the transferred bytes.
+   */
   storedAt: 3,
   storedLength: 4,
   decodedLength: 5,
@@ -23,7 +26,7 @@ export const ITEM = {
 export const ITEM_FIELDS = 7;
 
 export const PLAIN = 0;
-/** A number for each encoding, in numeric rows. */
+/** A row stores its encoding as an index into this list. */
 export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
   "plain",
   "deflate",
@@ -34,7 +37,7 @@ export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
 ];
 
 export type JobInput =
-  /** Read [offset, offset + length) of the image file, unless that was done ahead. */
+  /** The job reads [offset, offset + length) of the image file, unless `ahead` already holds those bytes. */
   | {
       readonly kind: "file";
       readonly offset: number;
@@ -59,20 +62,22 @@ export interface FileJob extends Job {
   readonly input: Extract<JobInput, { kind: "file" }>;
 }
 
-/** As it is sent to a thread. */
+/** The message that carries a job to a thread. The reply has the same number. */
 export interface NumberedJob {
   readonly number: number;
   readonly job: Job;
 }
 
 export interface JobResult {
-  /** [virtual offset, length] pairs that turned out to be zeros and were not written; empty where the target starts zeroed. */
+  /**
+   * [virtual offset, length] pairs of the ranges that held only zeros and were not written. Empty if the target starts
+   * zeroed.
+   */
   readonly zeroRanges: Float64Array;
-  /** The CRC-32 of the disk's bytes, row after row. */
+  /** The CRC-32 of the job's decoded bytes, in row order. Present if the job has `needsCrc`. */
   readonly crc?: number | undefined;
 }
 
-/** Writes row `row` of `items`. */
 export function setItem(
   items: Float64Array,
   row: number,
@@ -91,7 +96,6 @@ export function setItem(
   items[at + ITEM.skip] = stored.encoding === "plain" ? 0 : stored.skip;
 }
 
-/** Field `column` of row `row`. */
 export function itemField(items: Float64Array, row: number, column: number): number {
   return items[row * ITEM_FIELDS + column] ?? 0;
 }

@@ -1,5 +1,6 @@
 /**
- * Collects data extents in batches, sorts them by host offset, and splits them into jobs that each read one contiguous run.
+ * Collects data extents in batches, sorts them by host offset, and splits them into jobs that each read one contiguous
+ * run.
  *
  * Host order turns many clusters into one read or HTTP range, in whatever order the guest wrote them.
  */
@@ -10,13 +11,13 @@ import type { FileJob } from "./job.ts";
 /** At most this many extents are held before they become jobs: 3.5 MiB of numbers. */
 export const MAX_BATCH = 65_536;
 
-/** The most bytes one job reads, unless a single extent's encoded bytes are more. */
+/** The most bytes that one job reads. Only a single encoded extent can exceed it. */
 export const RUN_LENGTH = 2 * 1024 * 1024;
 
-/** Shorter, because every connection buffers a run. */
+/** Shorter than RUN_LENGTH, because every connection buffers a run. */
 export const REMOTE_RUN_LENGTH = 1024 * 1024;
 
-/** Shorter, because every thread buffers a run and decoding dwarfs the cost of more reads. */
+/** Shorter than RUN_LENGTH, because every thread buffers a run, and extra reads cost little next to decoding. */
 const ENCODED_RUN_LENGTH = 1024 * 1024;
 
 /** Reading through a gap up to this length is cheaper than a second read. */
@@ -53,7 +54,7 @@ export class JobPlanner {
     this.#count += 1;
   }
 
-  /** The jobs of the batch, in host order; afterwards the planner is empty. */
+  /** Yields the batch's jobs in host order, and leaves the planner empty. */
   *jobs(): Generator<FileJob> {
     let run = new Run(this.#hostSize, this.#runLength);
     // Reused, since an object for each of a batch's rows would grow the heap by megabytes.
@@ -72,7 +73,11 @@ export class JobPlanner {
     this.#count = 0;
   }
 
-  /** A plain extent is cut into pieces of at most the run length; any other is one piece. @returns whether it is the last */
+  /**
+   * Copies the part of an extent that starts `at` bytes into it to `piece`. A plain extent is cut into pieces of at
+   * most the run length; an encoded extent is always one piece.
+   * @returns whether this is the extent's last piece
+   */
   #copyPiece(row: number, at: number, piece: Float64Array): boolean {
     for (let field = 0; field < ITEM_FIELDS; field++) piece[field] = this.#items[row * ITEM_FIELDS + field] ?? 0;
     const length = piece[ITEM.length] ?? 0;
@@ -98,7 +103,7 @@ export class JobPlanner {
   }
 }
 
-/** Extents that one read serves. */
+/** A group of extents that are fetched with a single read. */
 class Run {
   readonly #hostSize: number;
   readonly #runLength: number;
@@ -119,7 +124,8 @@ class Run {
     if (this.isEmpty) return true;
     const start = item[ITEM.storedAt] ?? 0;
     const end = start + (item[ITEM.storedLength] ?? 0);
-    // Two extents may share bytes of the file, and the pieces of a long one come before the next extent's.
+    // An item can start before this run: two extents may share bytes of the file, and all pieces of a long extent are
+    // planned before the next extent.
     if (start < this.#start) return false;
     const longest = item[ITEM.encoding] === PLAIN ? this.#runLength : ENCODED_RUN_LENGTH;
     return start - this.#end <= MAX_GAP && Math.max(end, this.#end) - this.#start <= longest;

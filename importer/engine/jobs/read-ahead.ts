@@ -7,10 +7,10 @@ import type { RandomAccess } from "../../io/random-access.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
 import type { FileJob } from "./job.ts";
 
-/** One fewer than libuv has threads, which leaves one for flushing the target. */
+/** One fewer than the size of libuv's thread pool, which leaves a thread free to flush the target. */
 export const READS_AHEAD = 3;
 
-/** Yields the jobs in order, each with its bytes. They are valid until the next job is taken. */
+/** Yields the jobs in order, each with its bytes. The bytes are valid until the next job is taken. */
 export async function* readAhead(jobs: Iterable<FileJob>, file: Pick<RandomAccess, "readAt">): AsyncGenerator<FileJob> {
   const buffers: Buffer[] = [];
   const reads: Promise<readonly [FileJob, Uint8Array]>[] = [];
@@ -30,13 +30,13 @@ export async function* readAhead(jobs: Iterable<FileJob>, file: Pick<RandomAcces
   try {
     for (const job of jobs) {
       const reading = read(job);
-      // Its error is thrown when its turn comes.
+      // Prevents an unhandled rejection. `oldest` throws the error when it reaches this read.
       reading.catch(() => undefined);
       if (reads.push(reading) === READS_AHEAD) yield await oldest();
     }
     while (reads.length > 0) yield await oldest();
   } finally {
-    // The caller closes the file next.
+    // Wait for the pending reads, because the caller closes the file next.
     await Promise.allSettled(reads);
   }
 }

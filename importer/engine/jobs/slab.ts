@@ -1,10 +1,11 @@
 /**
- * A shared buffer divided into slots. The main thread reads a stream into them, and workers write from them without a copy.
+ * A shared buffer divided into slots. The main thread reads a stream into them, and workers write from them without a
+ * copy.
  */
 
 import { PAGE, pageStart } from "../../system/page-aligned.ts";
 
-/** Length of a slot; raw announces a stream in steps of the same length. */
+/** The length of a slot. The raw format's scan reports a stream's extents in steps of the same length. */
 export const SLOT_LENGTH = 1024 * 1024;
 
 export class Slab {
@@ -13,16 +14,17 @@ export class Slab {
   readonly #first: number;
   readonly #free: number[];
 
-  /** @param memory that of an earlier slab of this size, which nothing uses any more */
+  /** @param memory the memory of an earlier slab of the same size, which must no longer be in use */
   constructor(slots: number, memory = new SharedArrayBuffer(slots * SLOT_LENGTH + PAGE)) {
     this.memory = memory;
     this.bytes = Buffer.from(this.memory);
     this.#first = pageStart(this.bytes);
-    // Taken from the end: ascending, so that neighbours in the stream are often neighbours in memory.
+    // `take` pops from the end, so slots are used in ascending order, and bytes that are adjacent in the stream are
+    // often adjacent in memory.
     this.#free = Array.from({ length: slots }, (_, i) => slots - 1 - i);
   }
 
-  /** A free slot's number, or undefined while all are in use. */
+  /** Takes a free slot and returns its number, or undefined if all slots are in use. */
   take(): number | undefined {
     return this.#free.pop();
   }
@@ -35,7 +37,7 @@ export class Slab {
     this.#free.push(slot);
   }
 
-  /** Position of its first byte in the slab. */
+  /** The position of the slot's first byte in the slab. */
   positionOf(slot: number): number {
     return this.#first + slot * SLOT_LENGTH;
   }

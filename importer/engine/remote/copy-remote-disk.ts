@@ -18,11 +18,11 @@ export class RemoteCopier {
   readonly #outlet: DiskOutlet;
   readonly #pause: () => Promise<void>;
   readonly #sweep: FileSweep;
-  /** Of the data extents so far: bytes of the disk, and bytes of the file. */
+  /** Total length of the data extents seen so far: on the virtual disk, and as stored in the image file. */
   #diskBytes = 0;
   #storedBytes = 0;
 
-  /** @param pause lets signals through */
+  /** @param pause yields to the event loop, so that signals are handled */
   constructor(file: RandomAccess, network: Network, outlet: DiskOutlet, pause: () => Promise<void>) {
     const download = new JobDownload(network.downloader, outlet);
     this.#network = network;

@@ -1,5 +1,6 @@
 /**
- * Runs the jobs of a remote image: this thread downloads each job's bytes into shared memory, and the pool decodes and writes them.
+ * Runs the jobs of a remote image: this thread downloads each job's bytes into shared memory, and the pool decodes and
+ * writes them.
  */
 import { alignUp, MIB } from "../../../formats/bytes.ts";
 import type { FillPiece, PieceDownloader, PieceSink, Span } from "../../io/pieces.ts";
@@ -10,10 +11,16 @@ import type { FileJob } from "../jobs/job.ts";
 import { clearUnwritten } from "../../../formats/sector-bitmap.ts";
 import { splitBlock } from "./split-block.ts";
 
-/** Jobs are written in any order, so long requests cost no memory. */
+/**
+ * How many bytes all connections together may have requested. A large window costs no memory, because jobs are written
+ * in any order.
+ */
 const WINDOW = 64 * MIB;
 
-/** The jobs of a VHD block are one piece, so that one response brings them and the bitmap before them. */
+/**
+ * A range to download, with its jobs. All jobs of a VHD block form one piece, so that a single response delivers the
+ * block's bitmap and then its data.
+ */
 interface JobPiece extends Span {
   readonly bitmapLength: number;
   readonly parts: readonly Part[];
@@ -28,7 +35,7 @@ export class JobDownload implements PieceSink<JobPiece> {
   readonly window = WINDOW;
   readonly #downloader: PieceDownloader;
   readonly #outlet: DiskOutlet;
-  /** At most one for each connection and each job that the pool holds. */
+  /** Buffers to reuse. There is at most one for each connection and for each job in the pool. */
   readonly #spare: Uint8Array[] = [];
 
   constructor(downloader: PieceDownloader, outlet: DiskOutlet) {
@@ -37,8 +44,8 @@ export class JobDownload implements PieceSink<JobPiece> {
   }
 
   /**
-   * Resolves once all are submitted.
-   * @param pause lets signals through while kept data is read back
+   * Resolves once all jobs are submitted.
+   * @param pause lets signals be handled while an earlier run's data is read back from the target
    */
   async run(jobs: IterableIterator<FileJob>, pause: () => Promise<void>): Promise<void> {
     const repeated: JobPiece[] = [];

@@ -1,8 +1,9 @@
 /**
- * Turns the extents of a remote image into jobs in file order, so that one response brings them all.
+ * Turns the extents of a remote image into jobs in file order, so that a single HTTP response can deliver all their
+ * data.
  *
- * Extents wait until the download reaches them. Those that it has already passed get a second sweep at the end.
- * A checkpoint counts jobs, so their order must not depend on timing.
+ * Extents wait until the download reaches them. Extents that the download has already passed are fetched in a second
+ * pass at the end. A checkpoint counts jobs, so the order of the jobs must not depend on timing.
  */
 import { MIB } from "../../../formats/bytes.ts";
 import { endOf, MAX_GAP } from "../../io/pieces.ts";
@@ -18,10 +19,13 @@ import { MAX_SHARED_TAIL } from "../stream/stream-buffer.ts";
 const MAX_READY_JOBS = 1024;
 const MAX_READY_ROWS = 16_384;
 
-/** Rows that the planner sorts at a time. They arrive sorted, so more would only take memory. */
+/** How many rows the planner sorts at a time. They arrive sorted, so a larger batch would only use more memory. */
 const BATCH_ROWS = 8192;
 
-/** With about a million waiting extents, the download begins although further tables are unread. */
+/**
+ * Once waiting extents use this much memory (about a million extents), the download starts even if some tables are
+ * still unread.
+ */
 const EARLY_START_LENGTH = 8 * MIB;
 
 export class FileSweep {
@@ -31,10 +35,10 @@ export class FileSweep {
   #behind = new FutureExtents();
   /** The lowest host offset among the extents that were added since the last `settle`. */
   #latestStart = Infinity;
-  /** Host offsets: the end of the planned extents, and the end including the tables between them. */
+  /** Host offsets. `#dataEnd` is the end of the planned extents; `#position` also counts the tables reached so far. */
   #dataEnd = 0;
   #position = 0;
-  /** The first gap holds the header. */
+  /** Starts at 1 to allow for the image's header, which is the first gap between extents. */
   #allowedGaps = 1;
   #ready: FileJob[] = [];
   #readyRows = 0;
@@ -45,7 +49,7 @@ export class FileSweep {
     this.#run = run;
   }
 
-  /** The bytes of the first job that is planned and has not run. */
+  /** The file range of the next planned job that has not run yet. */
   get nextInput(): Span | undefined {
     return this.#ready[0]?.input;
   }
@@ -56,19 +60,20 @@ export class FileSweep {
     (offset < this.#dataEnd - MAX_SHARED_TAIL ? this.#behind : this.#ahead).add(extent);
   }
 
-  /** Called after the extents of a table, to bound the memory. */
+  /** Called after each table's extents are added. Plans or runs waiting extents if they use too much memory. */
   async settle(): Promise<void> {
     const [length, latestStart] = [this.#ahead.byteLength + this.#behind.byteLength, this.#latestStart];
     this.#latestStart = Infinity;
     if (length > MAX_FUTURE_LENGTH / 2) await this.finish();
-    // Later tables mostly refer to later bytes.
+    // Plan only what lies before the latest table's data, because later tables mostly refer to later bytes.
     else if (length > EARLY_START_LENGTH && latestStart !== Infinity) await this.planBefore(latestStart);
   }
 
   /**
-   * Plans the extents that lead to a table, up to the first gap that later tables have to explain.
-   * @param gaps how many more may be crossed once it is reached
-   * @returns whether they reach it
+   * Plans the extents that lie before `table` in the file. Stops at a gap that may not be skipped, because a later
+   * table may refer to data in that gap.
+   * @param gaps how many more gaps may be skipped once the table is reached
+   * @returns whether the planned extents reach the table
    */
   async planTowards(table: Span, gaps: number): Promise<boolean> {
     await this.planBefore(table.offset, (offset) => this.#crossesGapTo(offset));
@@ -78,7 +83,7 @@ export class FileSweep {
     return true;
   }
 
-  /** Plans the extents that begin before a host offset, for as long as `admits` does. */
+  /** Plans the extents that start before the host offset `end`, and stops at the first that `admits` rejects. */
   async planBefore(end: number, admits: (hostOffset: number) => boolean = () => true): Promise<void> {
     while (this.#ahead.nextOffset < end && admits(this.#ahead.nextOffset)) {
       const extent = this.#ahead.take();

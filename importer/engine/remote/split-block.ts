@@ -1,12 +1,13 @@
 /**
- * Cuts the job of a VHD block into plain ones, to which the download applies the bitmap. Whole blocks took 27 MB more on 16 connections.
+ * Splits the job of a VHD block into smaller plain jobs, to whose data the download applies the block's bitmap.
+ * Buffering whole blocks takes 27 MB more memory with 16 connections.
  */
 import { vhdBitmapLength } from "../../../formats/sector-bitmap.ts";
 import { ENCODINGS, ITEM, ITEM_FIELDS, itemField } from "../jobs/job.ts";
 import type { FileJob } from "../jobs/job.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH } from "../jobs/planner.ts";
 
-/** @returns any other job as it is, and without a bitmap */
+/** @returns for anything but a single VHD block, the job unchanged and a `bitmapLength` of 0 */
 export function splitBlock(job: FileJob): { readonly bitmapLength: number; readonly jobs: readonly FileJob[] } {
   const field = (column: number): number => itemField(job.items, 0, column);
   if (job.items.length > ITEM_FIELDS || ENCODINGS[field(ITEM.encoding)] !== "vhd-block")

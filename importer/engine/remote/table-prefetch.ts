@@ -1,6 +1,7 @@
 /**
- * Decides which tables of a remote image are requested separately, and when: before the download, or as it approaches them.
- * The others arrive on the response that brings the data, which saves requests and outlives a link that expires.
+ * Decides which tables of a remote image get their own requests, and when: before the download, or as the download
+ * approaches them. The other tables arrive in the same response as the data, which saves requests and still works after
+ * a link has expired.
  */
 import { MIB } from "../../../formats/bytes.ts";
 import type { DiskFormat, DiskImage, DiskTables, Extent } from "../../../formats/disk-format.ts";
@@ -14,29 +15,30 @@ import type { RandomAccess } from "../../io/random-access.ts";
 import type { JobLedger } from "../jobs/job-ledger.ts";
 import type { FileSweep } from "./file-sweep.ts";
 
-/** As many default qcow2 tables as fit in the cache. They map 24 GiB. */
+/** The number of default-sized qcow2 tables that fit in the cache. Together they map 24 GiB. */
 const FEW_TABLES = 48;
 
 const MAX_BATCH_REQUESTS = 8;
 
-/** Half of the cache. */
+/** Half the size of the read cache. */
 const MAX_BATCH_LENGTH = 2 * MIB;
 
-/** Tables that lie this close share a request. */
+/** Tables at most this many bytes apart are fetched with one request. */
 const MAX_DISTANCE = 16 * 1024;
 
 /**
- * How many gaps between known extents may be skipped to reach the next table on the open response. That saves a request,
- * but a gap that turns out to hold data costs one. No gap is skipped if all tables are prefetched anyway.
+ * How many gaps between known extents may be skipped to reach the next table on the open response. Skipping saves a
+ * request, but costs an extra request if the gap turns out to hold data. No gap is skipped if all tables are prefetched
+ * anyway.
  */
 const GAPS_PER_TABLE = 3;
 
-/** Bounds the time for reading tables in advance, which needs no request if they repeat. */
+/** Bounds the time spent reading tables in advance. Repeated tables come from the cache, so its size is no bound. */
 const MAX_EXTENTS_AHEAD = 2 ** 20;
 
 const MAX_TABLES_LENGTH = 3 * MIB;
 
-/** Tables that the first GET brings too are fetched in advance only if they are this small a part of the file. */
+/** Tables that the first GET delivers anyway are prefetched only if they make up at most this share of the file. */
 const MAX_SHARE = 1 / 8;
 
 export interface Network {
@@ -57,7 +59,7 @@ type CachedFile = RandomAccess & ReadCache;
  */
 export async function cacheTables(cache: CachedFile, format: DiskFormat): Promise<void> {
   const { size, spec } = cache;
-  // Every parser stops where the file seems to end.
+  // When the cache is full, `readInAdvance` acts as if the file ended, which stops any parser.
   const file = { size, spec, readAt: cache.readInAdvance.bind(cache) };
   let count = 0;
   try {
@@ -89,12 +91,13 @@ export async function approachTable(tables: DiskTables, index: number, copy: Run
     return false;
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
-    // Reading on to the table would change the job order. A resumed import fails instead, which keeps its checkpoint.
+    // Reading on to the table would change the job order. A resumed import therefore lets the caller request the table
+    // again, and fail if need be, which keeps its checkpoint.
     const isResumed = ledger !== undefined && (ledger.isReadingBack || ledger.skippedBytes > 0);
     const keepsPlan = isResumed && (ledger.isReadingBack || error.context.transient === true);
     if (keepsPlan || (await cache.has(table))) return false;
   }
-  // The link may have expired, so the open response must not be given up.
+  // The link may have expired, so keep the open response and read on until it reaches the table.
   await sweep.planBefore(table.offset);
   await sweep.run();
   return true;
@@ -108,15 +111,16 @@ async function cacheListed(cache: CachedFile, image: DiskImage, tables: DiskTabl
     const some = { ...tables, count: fitting };
     for (let index = 0; index < fitting;) index = await prefetchTables(cache, some, index);
   };
-  // Tables that lie together at the start arrive on the first GET before any data.
+  // Tables that lie together at the start need no prefetch: the first GET delivers them before any data.
   if (first.offset <= MAX_GAP && endOf(tables.at(tables.count - 1)) <= first.offset + tables.count * first.length)
     return;
   if (!(await beginsInOrder(cache, image, tables))) return await fetch();
-  // The import need not wait for these. They help if a later one refers back to a reused cluster.
+  // Prefetch in the background, since the import need not wait. Having the tables helps if a later table refers back to
+  // a reused cluster.
   if (fitting === tables.count && fitting * first.length <= cache.size * MAX_SHARE) fetch().catch(() => undefined);
 }
 
-/** Whether the file starts with table, data, table, as an image does that was converted and never written to. */
+/** Whether the file starts with a table, its data, then the next table, like a converted image that was never used. */
 async function beginsInOrder(cache: CachedFile, image: DiskImage, tables: DiskTables): Promise<boolean> {
   const { offset, maps } = tables.at(0);
   if (offset > MAX_GAP) return false;
@@ -130,8 +134,8 @@ async function beginsInOrder(cache: CachedFile, image: DiskImage, tables: DiskTa
 }
 
 /**
- * Fetches the table `first` and some that follow, in one round trip.
- * @returns the index of the first table that is left
+ * Fetches the table with index `first` and some of the following tables, in one round trip.
+ * @returns the index of the first table that was not fetched
  * @throws SourceError, Interrupted, once all requests have ended
  */
 async function prefetchTables(cache: ReadCache, tables: DiskTables, first: number): Promise<number> {

@@ -1,8 +1,10 @@
 /**
- * Copies a stream to a target: runs the format's scan, writes each byte once its disk offset is known, and holds the others.
+ * Copies a stream to a target. It runs the format's scan, writes each byte once its disk offset is known, and keeps the
+ * other bytes in the `Hold` until then.
  *
- * Extents announced before their data wait in a heap, by host offset. Those announced later are served from the slots in memory
- * and from the hold. After the scan the stream is still read to its end, so that a decoder upstream verifies its trailer.
+ * Extents that the scan reports before their data arrives wait in a heap, ordered by host offset. Extents reported
+ * after their data are served from the slots in memory and from the hold. After the scan the stream is still read to
+ * its end, so that a decoder upstream verifies its trailer.
  */
 import { aliasCheck } from "../../../formats/alias-check.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
@@ -25,14 +27,17 @@ import { StreamZeroAhead } from "./zero-ahead.ts";
 import type { DataExtent } from "../jobs/planner.ts";
 import type { Slab } from "../jobs/slab.ts";
 
-/** A job is sent once it has so many bytes or rows. */
+/** A job is sent once it has this many bytes or rows. */
 const JOB_BYTES = 1024 * 1024;
 const JOB_ROWS = 4096;
 
 /** The longest stored cluster or grain that may wait for its last bytes: a 2 MiB qcow2 cluster that did not shrink. */
 const MAX_ENCODED_LENGTH = 2 * 1024 * 1024 + 64 * 1024;
 
-/** Per-extent steps return a promise only when they must wait: with small clusters, promises are most of the garbage. */
+/**
+ * Per-extent steps return a promise only when they must wait. With small clusters, a promise for every extent would be
+ * most of the garbage.
+ */
 type Pending = Promise<void> | undefined;
 
 export class StreamCopier {
@@ -77,13 +82,13 @@ export class StreamCopier {
     return this.#buffer.position;
   }
 
-  /** Running work stops at its next step. */
+  /** Drops the spill file, and makes a running copy throw `Interrupted` at its next step. */
   close(): void {
     this.#closed = true;
     this.#hold.close();
   }
 
-  /** Runs a parsing (a format's `open`) on the stream; all that it sees stays available to the scan. */
+  /** Runs a parser, such as a format's `open`, on the stream. The bytes that it reads stay available to the scan. */
   async drive<T>(parsing: Parsing<T>): Promise<T> {
     let step = parsing.next();
     while (step.done !== true) step = parsing.next(await this.#fulfil(step.value));
@@ -91,8 +96,8 @@ export class StreamCopier {
   }
 
   /**
-   * Places what can be placed while the stream passes, and reads it to its end.
-   * @returns `spilled` if the scan has yet to look at bytes in the spill file (`finish` does), else `placed`
+   * Reads the stream to its end, and writes all data whose disk offset becomes known along the way.
+   * @returns `spilled` if the scan still needs bytes from the spill file, so that `finish` must follow; else `placed`
    */
   async copy(image: DiskImage, outlet: DiskOutlet): Promise<"placed" | "spilled"> {
     this.#outlet = outlet;
@@ -106,7 +111,10 @@ export class StreamCopier {
     return "placed";
   }
 
-  /** Runs the scan to its end. Returns the virtual size once every byte of the stream was seen and every job has succeeded. */
+  /**
+   * Runs the scan to its end. Returns the virtual size once every byte of the stream was seen and every job has
+   * succeeded.
+   */
   async finish(): Promise<number> {
     while (!(await this.#scanned()));
     this.#buffer.holding = false;
@@ -119,7 +127,7 @@ export class StreamCopier {
     return this.#step.value.virtualSize;
   }
 
-  /** One step of the scan; true once it has ended. */
+  /** Runs one step of the scan. Returns true once the scan has ended. */
   async #scanned(): Promise<boolean> {
     if (this.#step === undefined || this.#scan === undefined) throw new Error("no scan");
     if (this.#step.done === true) return true;
@@ -152,7 +160,7 @@ export class StreamCopier {
     return bytes;
   }
 
-  /** Takes in the next slot and places what was announced of it. */
+  /** Reads the next slot, and places the waiting extents whose data is in it. Returns false at the stream's end. */
   async #advance(enough?: number): Promise<boolean> {
     const came = await this.#buffer.advance(() => this.#waitForSlot(), enough);
     if (!came) return false;
@@ -221,7 +229,10 @@ export class StreamCopier {
     });
   }
 
-  /** Checked here and not in a job: most of a sparse disk is zeros, and waking a thread for each slot takes longer. */
+  /**
+   * Zeros are detected here rather than in a job: most of a sparse disk is zeros, and waking a thread for each slot
+   * takes longer than the check.
+   */
   #isZero(slot: LiveSlot, hostOffset: number, length: number): boolean {
     if (slot.end - slot.start > SLOT_LENGTH) return true;
     const start = slot.slabAt + hostOffset - slot.start;
@@ -309,14 +320,17 @@ export class StreamCopier {
     });
   }
 
-  /** @param bytes their whole buffer is transferred to the job's thread */
+  /** @param bytes must not be used afterwards: its whole ArrayBuffer is transferred to the job's thread */
   async #sendBytes(extent: DataExtent, bytes: Uint8Array): Promise<void> {
     const items = new Float64Array(ITEM_FIELDS);
     setItem(items, 0, extent, 0, bytes.length);
     await this.#out.pool.submit({ input: { kind: "bytes", bytes }, items }, (result) => this.#out.jobDone(result));
   }
 
-  /** An encoded extent's length is an upper bound and may pass the end of the stream; a plain one's may not. */
+  /**
+   * Throws if an extent still waits for data after the stream has ended. An encoded extent may reach past the end,
+   * since its length is only an upper bound; a plain extent may not.
+   */
   #checkNothingWaits(): void {
     if (this.#future.isEmpty) return;
     const extent = this.#future.take();
@@ -337,7 +351,7 @@ function isNeed(value: Need | readonly Extent[]): value is Need {
   return !Array.isArray(value);
 }
 
-/** @throws FormatError FORMAT_OUT_OF_BOUNDS, so that what waits for its last bytes is bounded */
+/** Bounds the memory of an extent that waits for its last bytes. @throws FormatError FORMAT_OUT_OF_BOUNDS */
 function checkEncodedLength(stored: DataExtent["stored"]): void {
   if (stored.length <= MAX_ENCODED_LENGTH) return;
   throw new FormatError(

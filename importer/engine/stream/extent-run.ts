@@ -1,7 +1,8 @@
 /**
  * Extents in host order, packed into about ten bytes each and read back one at a time.
  *
- * An extent is six numbers. It is stored as a byte that tells which of them differ from the extent before, and those differences.
+ * An extent is six numbers. It is stored as a mask byte that says which numbers differ from the previous extent's,
+ * followed by the differences.
  */
 import { SECTOR } from "../../../formats/bytes.ts";
 import { ENCODINGS } from "../jobs/job.ts";
@@ -9,15 +10,18 @@ import type { DataExtent } from "../jobs/planner.ts";
 
 const FIELDS = 6;
 
-/** Flags in the first byte of a difference, whose low five bits follow them. Further bytes hold seven bits each. */
+/** A difference is a varint. Its first byte has these flags and the low five bits; each later byte has seven bits. */
 const MORE = 0x80;
 const NEGATIVE = 0x40;
 const IN_SECTORS = 0x20;
 
-/** The most extents in a run. */
+/** The most extents that one ExtentRun holds. */
 export const RUN_EXTENTS = 512;
 
-/** Shared, since a growing array for each run would leave a megabyte of garbage. A difference takes at most eight bytes. */
+/**
+ * A scratch buffer for all runs, since a growing array for each would leave a megabyte of garbage. A difference takes
+ * at most eight bytes.
+ */
 const packed = new Uint8Array(RUN_EXTENTS * (1 + 8 * FIELDS));
 
 export class ExtentRun {
@@ -25,7 +29,7 @@ export class ExtentRun {
   readonly #current = Array.from({ length: FIELDS }, () => 0);
   #at = 0;
 
-  /** @param extents from one to RUN_EXTENTS */
+  /** @param extents at least one, and at most RUN_EXTENTS */
   constructor(extents: readonly DataExtent[]) {
     let [before, length] = [this.#current, 0];
     for (const extent of extents.toSorted((a, b) => a.stored.offset - b.stored.offset)) {
@@ -47,7 +51,7 @@ export class ExtentRun {
     return this.#bytes.length;
   }
 
-  /** Of the current extent. */
+  /** The host offset of the current extent. */
   get hostOffset(): number {
     return this.#current[0] ?? 0;
   }
@@ -87,7 +91,7 @@ function fieldsOf({ offset, length, stored }: DataExtent): number[] {
   return [stored.offset, offset, length, length - stored.length, format, isPlain ? 0 : stored.skip];
 }
 
-/** @returns where it ends */
+/** Writes a difference into `packed` at `start`. @returns the position after its last byte */
 function pack(difference: number, start: number): number {
   let at = start;
   const isInSectors = difference % SECTOR === 0;

@@ -6,14 +6,14 @@ import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import { ExtentRun, RUN_EXTENTS } from "./extent-run.ts";
 import type { DataExtent } from "../jobs/planner.ts";
 
-/** The most memory that waiting extents take. That is over 15 million of them, or a terabyte of scattered 64 KiB clusters. */
+/** The memory limit for waiting extents: enough for over 15 million, or a terabyte of scattered 64 KiB clusters. */
 export const MAX_FUTURE_LENGTH = 160 * MIB;
 
-/** What a run costs beside its bytes. */
+/** The memory that an ExtentRun uses in addition to its packed bytes. */
 const RUN_OVERHEAD = 384;
 
 export class FutureExtents {
-  /** The memory in use. */
+  /** The memory that the packed extents use, in bytes. */
   byteLength = 0;
   readonly #heap: ExtentRun[] = [];
   #added: DataExtent[] = [];
@@ -22,7 +22,7 @@ export class FutureExtents {
     return this.nextOffset === Infinity;
   }
 
-  /** Host offset of the first; Infinity if there is none. @throws as `add` */
+  /** The lowest host offset of any waiting extent, or Infinity if none waits. @throws the same error as `add` */
   get nextOffset(): number {
     this.#pack();
     return this.#key(0);
@@ -33,7 +33,7 @@ export class FutureExtents {
     if (this.#added.push(extent) === RUN_EXTENTS) this.#pack();
   }
 
-  /** Takes the first. */
+  /** Removes and returns the extent with the lowest host offset. */
   take(): DataExtent {
     this.#pack();
     const [run] = this.#heap;

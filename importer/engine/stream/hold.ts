@@ -1,22 +1,23 @@
 /**
- * Holds bytes of a stream that arrive before their table: in memory up to a limit, then in a spill file at their host offsets.
+ * Holds bytes of a stream that arrive before their table: in memory up to a limit, then in a spill file at their host
+ * offsets.
  */
 import { partitionPoint } from "../../../formats/partition-point.ts";
 import { SourceError } from "../../errors.ts";
 import type { Spill } from "../../io/spill.ts";
 
-/** The most bytes held in memory. Images that qemu-img or a guest wrote hold well under a tenth of it. */
+/** The most bytes held in memory. Images written by qemu-img or a guest need well under a tenth of this. */
 export const MAX_HELD_BYTES = 24 * 1024 * 1024;
 
-/** Forgetting a part of a range copies the rest, so ranges are kept short. */
+/** Held ranges are cut into pieces of this length, because dropping part of a piece copies the rest of it. */
 const HELD_PIECE = 64 * 1024;
 
-/** What one held range costs beside its bytes. */
+/** The memory that a held range uses in addition to its bytes. */
 const RANGE_OVERHEAD = 128;
 
 /**
- * The distance after which the tail of a compressed cluster is dropped. These last 511 bytes are unused, or belong to the next
- * cluster, whose L2 table follows within a cluster or two.
+ * The tail of a compressed cluster (its last 511 bytes) is dropped once the stream is this far past it. A tail is
+ * either unused or belongs to the next cluster, whose L2 table follows within a cluster or two.
  */
 const TAIL_WINDOW = 16 * 1024 * 1024;
 
@@ -29,7 +30,7 @@ interface Held {
 export class Hold {
   #held: Held[] = [];
   #tails: Held[] = [];
-  /** Start and end of each spilled range. They are never forgotten, since that would split them cluster by cluster. */
+  /** Start and end of each spilled range. `forget` leaves these alone, since it would split them at every cluster. */
   readonly #spilled: number[] = [];
   #heldBytes = 0;
   #spilledBytes = 0;
@@ -37,7 +38,7 @@ export class Hold {
   #spill: Spill | undefined;
   #readBuffer: Uint8Array | undefined;
 
-  /** @param openSpill called once, when memory is full; rejects if there is no space for one */
+  /** @param openSpill called once, when the memory limit is reached; rejects if there is no space for a spill file */
   constructor(openSpill: () => Spill | Promise<Spill>) {
     this.#openSpill = openSpill;
   }
@@ -60,7 +61,7 @@ export class Hold {
       }
     } else {
       this.#spill ??= await this.#openSpill();
-      // Once there is a spill file, memory is better spent on the tables to come.
+      // Move the held bytes to the spill file too, because the memory is better spent on the tables still to come.
       for (const range of this.#held.splice(0)) {
         this.#writeTo(this.#spill, range.start, range.bytes);
         release(range);
@@ -77,7 +78,10 @@ export class Hold {
     else this.#spilled.splice(at, 0, start, start + bytes.length);
   }
 
-  /** The held bytes from `offset` on, at most `length`, valid until the next call; undefined if the byte at `offset` is not held. */
+  /**
+   * Returns up to `length` held bytes from `offset` on, valid until the next call, or undefined if the byte at `offset`
+   * is not held.
+   */
   read(offset: number, length: number): Uint8Array | undefined {
     for (const list of [this.#held, this.#tails]) {
       const range = list[firstEndingAfter(list, offset)];
@@ -111,7 +115,7 @@ export class Hold {
     this.#spill = undefined;
   }
 
-  /** Drops tails that lie far before `position`. */
+  /** Drops the tails of compressed clusters that lie more than TAIL_WINDOW before `position`. */
   forgetTails(position: number): void {
     const keep = firstEndingAfter(this.#tails, position - TAIL_WINDOW);
     if (keep > 0) this.#tails = this.#tails.slice(keep);
@@ -142,10 +146,10 @@ export class Hold {
   }
 }
 
-/** A spilled range is read back in pieces of at most this. */
+/** A spilled range is read back in pieces of at most this many bytes. */
 const MAX_SPILL_READ = 1024 * 1024;
 
-/** A whole piece gets a resizable buffer, whose pages can go back to the system; malloc would keep them. */
+/** A full-length piece gets a resizable buffer, whose pages `release` returns to the OS; malloc would keep them. */
 function copyOf(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   if (bytes.length < HELD_PIECE) return new Uint8Array(bytes);
   const copy = new Uint8Array(new ArrayBuffer(HELD_PIECE, { maxByteLength: HELD_PIECE }));

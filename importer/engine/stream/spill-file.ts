@@ -1,6 +1,6 @@
 /**
- * The spill file holds stream bytes that can be neither written yet nor kept in memory. It is unlinked once open, so it never
- * outlives the process.
+ * The spill file holds stream bytes that can be neither written yet nor kept in memory. It is unlinked once open, so it
+ * never outlives the process.
  */
 import fs from "node:fs";
 import type { Spill } from "../../io/spill.ts";
@@ -9,10 +9,10 @@ import { advise, OPTION } from "../../../formats/remedy.ts";
 import { toTargetError } from "../../errors.ts";
 import { openUnnamed } from "../../io/temporary-file.ts";
 
-/** A directory, or a function that chooses one when it is needed; undefined if there is none. */
+/** The spill file's directory, or a function that opens the file on demand. Undefined forbids spilling. */
 export type SpillLocation = string | (() => Spill) | undefined;
 
-/** The caller can restart the run with scratch space. This is an outcome, not a failure. */
+/** Tells the caller to restart the run with scratch space. This is an expected outcome, not a failure. */
 export class ScratchNeeded extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);

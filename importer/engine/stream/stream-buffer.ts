@@ -1,6 +1,6 @@
 /**
- * The part of a stream that is in memory. It fills slots, tracks which bytes an extent or table has claimed, and moves unclaimed
- * bytes to the hold before a slot is reused.
+ * The part of a stream that is in memory. It fills slots, tracks which bytes an extent or table has claimed, and moves
+ * unclaimed bytes to the hold before a slot is reused.
  */
 import { readSparse } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
@@ -9,13 +9,16 @@ import type { Hold } from "./hold.ts";
 import { SLOT_LENGTH } from "../jobs/slab.ts";
 import type { Slab } from "../jobs/slab.ts";
 
-/** Unclaimed bytes stay in place for this many slots; most formats claim them by then. */
+/** Unclaimed bytes stay in their slot until this many more slots are read; most formats claim them by then. */
 const RECENT_SLOTS = 4;
 
-/** The stored length of a compressed cluster is an upper bound, in sectors: so many of its last bytes may be the next one's. */
+/**
+ * A compressed cluster's stored length is rounded up to sectors, so up to this many of its last bytes may belong to the
+ * next cluster.
+ */
 export const MAX_SHARED_TAIL = 511;
 
-/** Reports of zeros that are taken in at once, and the longest of them. */
+/** Limits for merging runs of zeros that the stream reports by length: runs per `advance`, and bytes per run. */
 const MAX_MERGED_REPORTS = 256;
 const MAX_REPORTED_ZEROS = 1024 * SLOT_LENGTH;
 
@@ -25,26 +28,26 @@ export interface LiveSlot {
   readonly number: number;
   /** Host offset of its first byte. */
   readonly start: number;
-  /** A slot of merged zeros is longer than its memory. */
+  /** Host offset of the slot's end. A slot of merged zeros can span more than SLOT_LENGTH. */
   end: number;
   /** Position of its first byte in the slab. */
   readonly slabAt: number;
-  /** Claimed ranges as [start, end, is encoded], by start, since shared clusters may be claimed repeatedly. */
+  /** Claimed ranges as [start, end, is encoded]. Keyed by start, since a shared cluster may be claimed repeatedly. */
   readonly claimed: Map<number, readonly [number, number, boolean]>;
   /** The stream reported only zeros, which have not been written to the slab. */
   isUnwritten: boolean;
-  /** Jobs that still need its bytes. */
+  /** The number of jobs that still need the slot's bytes. */
   users: number;
   retired: boolean;
 }
 
 export class StreamBuffer {
-  /** Bytes of the stream so far. */
+  /** Bytes of the stream read so far. */
   position = 0;
   ended = false;
   /** False once the scan has ended: unclaimed bytes are then dropped. */
   holding = true;
-  /** For a raw disk, whose zeros are all claimed and never read: a long run shares one slot. */
+  /** Lets a long run of zeros share one slot. Set for a raw disk, whose zeros are all claimed and never read. */
   mergesZeros = false;
   readonly #stream: ByteStream;
   readonly #slab: Slab;
@@ -60,7 +63,7 @@ export class StreamBuffer {
 
   /**
    * Reads the next slot.
-   * @param waitForSlot called while all slots are in use; resolves when it is worth another try
+   * @param waitForSlot called while all slots are in use; resolves when a slot may have become free
    * @param enough return after this many bytes, so that a bad header fails early; default: a full slot
    * @param recentSlots how many slots keep their unclaimed bytes in place
    * @returns false at the end of the stream
@@ -109,7 +112,7 @@ export class StreamBuffer {
     return this.#live.find((slot) => slot.start <= offset && offset < slot.end);
   }
 
-  /** Claims [start, end), so that it is not held. */
+  /** Marks [start, end) as used by an extent or a table, so that the hold does not keep those bytes. */
   claim(start: number, end: number, encoded: boolean): void {
     for (const slot of this.#recent) {
       const from = Math.max(start, slot.start);
@@ -120,7 +123,8 @@ export class StreamBuffer {
   }
 
   /**
-   * A copy of [offset, offset + length), from slots and hold, cut short at the first byte that is gone or has not come.
+   * Copies [offset, offset + length) from the slots and the hold. The copy ends early at the first byte that has been
+   * dropped or has not arrived.
    */
   gather(offset: number, length: number): Uint8Array {
     const bytes = new Uint8Array(length);
@@ -134,7 +138,10 @@ export class StreamBuffer {
     return bytes.subarray(0, done);
   }
 
-  /** Reads until the slot has `wanted` bytes or the stream ends. A slot of reported zeros is left unwritten. */
+  /**
+   * Reads until the slot has `wanted` bytes or the stream ends. If the stream reports only runs of zeros, the slot's
+   * memory is left unwritten.
+   */
   async #fill(
     slot: number,
     wanted: number,
@@ -156,7 +163,7 @@ export class StreamBuffer {
     return { count, isUnwritten };
   }
 
-  /** Must be called before a slot's memory is read. */
+  /** Fills an unwritten slot with its zeros. Must be called before a slot's memory is read. */
   materialize(slot: LiveSlot): void {
     if (!slot.isUnwritten) return;
     if (slot.end - slot.start > SLOT_LENGTH) throw new Error("merged zeros have no memory");
@@ -176,7 +183,7 @@ export class StreamBuffer {
   #piece(offset: number, length: number): Uint8Array | undefined {
     const slot = this.slotAt(offset);
     if (slot === undefined) return this.#hold.read(offset, length);
-    // A peek does not justify writing a whole slot of zeros.
+    // Serve zeros from a constant, because a small read does not justify filling a whole slot.
     if (slot.isUnwritten) return ZEROS.subarray(0, Math.min(length, slot.end - offset, ZEROS.length));
     const from = slot.slabAt + offset - slot.start;
     return this.#slab.bytes.subarray(from, from + Math.min(length, slot.end - offset));

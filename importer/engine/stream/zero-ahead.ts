@@ -1,6 +1,6 @@
 /**
- * Zeroes a device ahead of a raw stream, so that many short holes share one request. The disk's end is unknown, and nothing after
- * it may be touched, so the stream is read ahead first.
+ * Zeroes a device ahead of a raw stream, so that many short holes share one request. The disk's end is unknown, and
+ * nothing after it may be touched, so the stream is read ahead first.
  */
 import { alignDown } from "../../../formats/bytes.ts";
 import { TAIL_LENGTH } from "../../../formats/disk-format.ts";
@@ -11,7 +11,10 @@ import { SLOT_LENGTH } from "../jobs/slab.ts";
 import type { Slab } from "../jobs/slab.ts";
 import type { StreamBuffer } from "./stream-buffer.ts";
 
-/** Fewer than the slab has. The last one only shows that the others belong to the disk. */
+/**
+ * How many slots are read ahead; fewer than the slab has. The last slot is not zeroed: it only proves that the earlier
+ * slots are part of the disk.
+ */
 const SLOTS_AHEAD = 10;
 
 export class StreamZeroAhead {
@@ -26,20 +29,23 @@ export class StreamZeroAhead {
     this.#waitForSlot = waitForSlot;
   }
 
-  /** Called before the disk is written from `start` on. */
+  /** Zeroes the device from `start` on if that saves requests. Called before data is written there. */
   async before(start: number, outlet: DiskOutlet): Promise<void> {
     const { zeros } = outlet;
     if (zeros?.wantsAhead !== true || start < this.#end || !this.#hasShortHole(start)) return;
     const buffer = this.#buffer;
     while (!buffer.ended && buffer.position < start + SLOTS_AHEAD * SLOT_LENGTH)
       await buffer.advance(this.#waitForSlot, SLOT_LENGTH, SLOTS_AHEAD);
-    // The last slot may hold a fixed VHD's padding and footer.
+    // Stop short of the last slot, which may hold a fixed VHD's padding and footer instead of disk data.
     this.#end = Math.max(start, alignDown(Math.max(0, buffer.position - TAIL_LENGTH), SLOT_LENGTH));
     outlet.checkFits(this.#end);
     await zeros.ahead([start, this.#end]);
   }
 
-  /** Solid data needs no zeroing, and empty slots merge into long ranges. */
+  /**
+   * Whether the slot at `offset` mixes data with zeros. Only then does zeroing ahead help: solid data needs no zeroing,
+   * and all-zero slots merge into long ranges anyway.
+   */
   #hasShortHole(offset: number): boolean {
     const slot = this.#buffer.slotAt(offset);
     if (slot === undefined || slot.isUnwritten) return false;

@@ -1,5 +1,6 @@
 /**
- * A thread's statistics, in shared memory. Each thread writes only its own, so progress is read without messages or atomics.
+ * A thread's statistics, in shared memory. Each thread writes only its own, so progress is read without messages or
+ * atomics.
  */
 const COUNTERS = [
   "bytesRead",
@@ -10,7 +11,7 @@ const COUNTERS = [
   "bytesShared",
   "writes",
   "bytesZeroed",
-  /** Reading local files. */
+  /** Time spent reading local files. */
   "readMs",
   "decodeMs",
   "zeroSearchMs",
@@ -41,7 +42,6 @@ export class Counters {
   }
 }
 
-/** The sum over all threads. */
 export function sumTotals(all: readonly Counters[]): Totals {
   const sum: Record<string, number> = {};
   for (const name of COUNTERS) sum[name] = 0;

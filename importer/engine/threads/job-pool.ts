@@ -8,13 +8,18 @@ import type { Job, JobResult } from "../jobs/job.ts";
 export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped">;
 
 export interface JobPool {
-  /** No thread is running, so `submit` runs a job itself. */
+  /** True while no worker thread is running, so that `submit` runs each job on the calling thread. */
   readonly isInline: boolean;
   /** Starts the threads if they are not running yet. */
   expectDecoding(): void;
-  /** Queues the job once a thread has room. `done` is called once it has succeeded. Rejects with the first error of any job. */
+  /**
+   * Queues the job when a thread has room, and calls `done` once the job has succeeded. Rejects with the first error of
+   * any job.
+   */
   submit(job: Job, done?: (result: JobResult) => void): Promise<void>;
-  /** Waits until one of the jobs under way has ended; false if there is none. Rejects with the first error of any job. */
+  /**
+   * Waits until one of the jobs under way has ended; false if there is none. Rejects with the first error of any job.
+   */
   waitForJob(): Promise<boolean>;
   /** Waits until no job is under way. Rejects with the first error of any job. */
   drain(): Promise<void>;
@@ -26,13 +31,16 @@ export interface JobPool {
 /** One running and one queued job, so that a thread does not idle while a message is in transit. */
 const JOBS_PER_THREAD = 2;
 
-/** A decoder produces jobs in bursts, and the slab bounds their memory. Eight were a fifth faster than two. */
+/**
+ * Deeper for a stream, whose decoder produces jobs in bursts while the slab bounds their memory. Eight jobs measured a
+ * fifth faster than two.
+ */
 const STREAM_JOBS_PER_THREAD = 8;
 
-/** Downloads arrive in bursts too, but each of their jobs holds a buffer of its own. */
+/** Downloads also arrive in bursts, but get a shorter queue than streams, because each job holds its own buffer. */
 const DOWNLOAD_JOBS_PER_THREAD = 4;
 
-/** Running and queued jobs. */
+/** How many jobs a thread may have at once, running or queued. */
 export function jobsPerThread({ read, slab }: PoolSpec): number {
   if (read !== undefined) return JOBS_PER_THREAD;
   return slab === undefined ? DOWNLOAD_JOBS_PER_THREAD : STREAM_JOBS_PER_THREAD;

@@ -1,5 +1,5 @@
 /**
- * Chooses the job pool. With one thread, jobs run on the caller's, which needs the least memory.
+ * Chooses the job pool. If only one thread is allowed, jobs run on the calling thread, which needs the least memory.
  */
 import type { JobPool, PoolSpec } from "./job-pool.ts";
 import { OwnThread } from "./own-thread.ts";

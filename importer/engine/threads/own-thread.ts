@@ -21,7 +21,7 @@ export class OwnThread implements JobPool {
   }
 
   expectDecoding(): void {
-    // there is no other thread
+    // This pool has no threads to start.
   }
 
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {

@@ -32,8 +32,8 @@ export class WorkerPool implements JobPool {
   readonly #slots: Slot[] = [];
   readonly #counters: Counters[] = [];
   /**
-   * Runs plain jobs on the main thread while the workers start, which takes 50 to 100 ms. Encoded jobs wait, because the portable
-   * zstd decoder adds 15 MB to each thread that uses it.
+   * Runs plain jobs on the main thread while the workers start, which takes 50 to 100 ms. Encoded jobs wait, because
+   * the portable zstd decoder adds 15 MB to each thread that uses it.
    */
   #startupThread: OwnThread | undefined;
   #submitted = 0;
@@ -44,7 +44,7 @@ export class WorkerPool implements JobPool {
   readonly #threads: number;
   readonly #jobsPerThread: number;
 
-  /** @param startsLate no worker is started before `expectDecoding`, or before there is a job that the own thread cannot do */
+  /** @param startsLate start no worker until `expectDecoding` is called or a job needs decoding */
   constructor(spec: PoolSpec, threads: number, startsLate: boolean) {
     this.#spec = spec;
     this.#threads = threads;
@@ -143,7 +143,7 @@ export class WorkerPool implements JobPool {
       this.#fail(reviveError(reply.error));
       return;
     }
-    // A stopped thread gives up in the middle of a job.
+    // Ignore results after a failure or `close`, because a stopped thread may have abandoned its job halfway.
     if (this.#error !== undefined) return;
     try {
       done?.(reply.result);
@@ -173,8 +173,8 @@ function isPlain({ items }: Job): boolean {
 }
 
 /**
- * Waits for a thread to exit before terminating it. Terminating a thread while it loads a native addon aborts the process
- * (SIGABRT in napi_throw, koffi 3.3.4, Node.js 24).
+ * Asks a thread to exit, and terminates it only after END_GRACE_MS. Terminating a thread while it loads a native addon
+ * aborts the process (SIGABRT in napi_throw, koffi 3.3.4, Node.js 24).
  */
 async function ended(worker: Worker): Promise<void> {
   if (worker.threadId === -1) return;
@@ -185,7 +185,7 @@ async function ended(worker: Worker): Promise<void> {
   clearTimeout(late);
 }
 
-/** The build has .js files, and a checkout .ts. */
+/** The thread's script is a .js file in the build, and a .ts file in a source checkout. */
 function workerFile(): string {
   return import.meta.url.endsWith(".ts") ? "./worker-thread.ts" : "./worker-thread.js";
 }

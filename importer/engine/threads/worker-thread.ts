@@ -10,7 +10,6 @@ import { describeError } from "./thread-error.ts";
 import type { ThreadError } from "./thread-error.ts";
 
 export type WorkerReply = {
-  /** The job's number. */
   readonly number: number;
 } & ({ readonly result: JobResult } | { readonly error: ThreadError });
 
