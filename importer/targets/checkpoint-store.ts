@@ -1,8 +1,8 @@
 /**
  * The checkpoint of an unfinished disk: a small JSON file that records which jobs are on stable storage.
  *
- * A checkpoint that fails any check is ignored. Besides the fields of `Checkpoint`, the file has two that tie it to one import,
- * without storing a URL or credentials:
+ * A checkpoint that fails any check is ignored. Besides the fields of `Checkpoint`, the file has two that tie it to one
+ * import, without storing a URL or credentials:
  * - `source`: a SHA-256 of the URL, where it leads, its validator and size, the format and the image's first bytes
  * - `target`: the partial file's inode and birth time, or the device's mark, and the preallocation
  */
@@ -15,9 +15,9 @@ import { isOwnFile } from "./own-file.ts";
 import { syncFolder } from "./sync-folder.ts";
 import type { Findings } from "./findings.ts";
 
-/** Raise it when a field or the meaning of a job changes. Version 1 has no `data`, so it starts from zero. */
+/** Raise this when a field or the meaning of a job changes. Version 1 lacks `data`, so such an import starts over. */
 const VERSION = 3;
-/** Has the same fields, but its jobs were planned in batches of extents in virtual order. */
+/** A checkpoint of this version has the same fields, but counts jobs planned in batches of extents in virtual order. */
 export const BATCHED_VERSION = 2;
 const MAX_LENGTH = 4096;
 
@@ -57,29 +57,32 @@ export class CheckpointStore {
     this.#stored = readCheckpoint(file, target.id());
   }
 
-  /** There is a checkpoint of this target, which therefore outlives an abort. */
+  /** Whether this target has a checkpoint. If so, an abort keeps the unfinished disk. */
   get exists(): boolean {
     return this.#stored !== undefined;
   }
 
-  /** `restore` was called: the import can be resumed. */
+  /** Whether `restore` has been called, which makes the import resumable. */
   get isInUse(): boolean {
     return this.#source !== undefined;
   }
 
-  /** What the target holds belongs to this import. */
+  /** Whether the stored checkpoint matches the source, so that the data on the target belongs to this import. */
   get isRestored(): boolean {
     return this.isInUse && this.#stored?.source === this.#source;
   }
 
-  /** Called before the target's `begin`. @param source a hash of everything that decides the disk's content */
+  /**
+   * Returns the stored checkpoint if it matches `source`. Call it before the target's `begin`.
+   * @param source a hash of everything that decides the disk's content
+   */
   restore(source: string, virtualSize: number): Checkpoint | undefined {
     this.#source = source;
     if (this.#target.length < virtualSize) this.#stored = undefined;
     return this.isRestored ? this.#stored : undefined;
   }
 
-  /** Syncs the target, then records the checkpoint. One at a time. @throws TargetError if the sync fails */
+  /** Syncs the target, then records the checkpoint. Calls must not overlap. @throws TargetError if the sync fails */
   async save({ jobs, plan, data }: Checkpoint): Promise<void> {
     const { name, fd, id, findings } = this.#target;
     const source = this.#source;
@@ -93,7 +96,7 @@ export class CheckpointStore {
       if (await this.#replace({ version, target: id(), source, jobs, plan, data }))
         this.#stored = { version, source, jobs, plan, data };
     } catch (error) {
-      // The import does not depend on it, and an older checkpoint stays true.
+      // Only report the failure: the import works without checkpoints, and an older checkpoint stays valid.
       this.close();
       findings.notice(`cannot write the checkpoint ${this.#file} (${errnoName(error)})`);
     }
@@ -105,7 +108,7 @@ export class CheckpointStore {
     removeCheckpoint(this.#file);
   }
 
-  /** A save in progress then records nothing. */
+  /** Stops saving checkpoints. A save that is in progress records nothing. */
   close(): void {
     this.#isClosed = true;
   }

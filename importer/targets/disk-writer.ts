@@ -17,7 +17,10 @@ export interface DiskWriterSpec extends WriterSpec {
   readonly compression?: Compression & { readonly staging: DiskWriterSpec };
 }
 
-/** Zeros and holes that are shorter than this should be written with the data around them. Undefined: any may be skipped. */
+/**
+ * Runs of zeros and holes shorter than the returned length should be written with the data around them. Undefined means
+ * that zeros of any length may be skipped.
+ */
 export function grainOf(spec: DiskWriterSpec | undefined): number | undefined {
   return spec?.compression === undefined ? undefined : CLUSTER_SIZE;
 }

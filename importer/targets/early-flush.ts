@@ -12,7 +12,7 @@ import type { TargetError } from "../errors.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { bytesWritten } from "./write-behind.ts";
 
-/** The least data between two flushes. */
+/** The minimum number of bytes written between two flushes. */
 const FLUSH_LENGTH = 64 * MIB;
 const POLL_MS = 50;
 

@@ -1,5 +1,5 @@
 /**
- * What a target has to tell its user.
+ * Collects the warnings and notes that a target reports to the user.
  */
 import type { Warning } from "../../formats/disk-format.ts";
 

@@ -18,9 +18,9 @@ import { Qcow2Target } from "./qcow2/qcow2.ts";
 import type { Preallocation, Target } from "./target.ts";
 
 export interface TargetOptions {
-  /** Default: raw. qcow2 excludes `preallocate` and `resume`. */
+  /** Default: raw. qcow2 cannot be combined with `preallocate` or `resume`. */
   readonly format?: "raw" | "qcow2" | undefined;
-  /** For qcow2. The default folder is the target's. */
+  /** Compresses a qcow2. `folder` holds the staging file, and defaults to the target's directory. */
   readonly compression?: (Omit<CompressionOptions, "folder"> & { readonly folder: string | undefined }) | undefined;
   /** Replace an existing file once the new one is complete. Default: refuse. */
   readonly force?: boolean;
@@ -30,17 +30,17 @@ export interface TargetOptions {
   readonly direct?: boolean;
   /** Trust that a device already reads as zeros. Default: false. */
   readonly assumeZero?: boolean;
-  /** A device's storage keeps unwritten ranges zero. Default: false. */
+  /** Trust that a device's storage keeps unwritten ranges zero. Default: false. */
   readonly unwrittenIsZero?: boolean;
-  /** If an import restarts: the target of the failed attempt. */
+  /** The aborted target of the previous attempt, if the import is restarting. */
   readonly aborted?: Target;
-  /** Keep a checkpoint, and continue from one. */
+  /** Keep a checkpoint, and resume from an existing checkpoint. */
   readonly resume?: boolean;
-  /** The directory for a device's checkpoint. Without it, a device has none. */
+  /** The directory for a block device's checkpoint. If unset, an import to a device keeps no checkpoint. */
   readonly stateFolder?: string | undefined;
   /** The umask for a new file. Default: the process's. */
   readonly umask?: number;
-  /** Default true. False: writes and truncation only, as without koffi. */
+  /** If false, use only writes and truncation, as when koffi is not installed. Default: true. */
   readonly kernelCalls?: boolean;
 }
 
@@ -48,8 +48,8 @@ const NEW_FILE_MODE = 0o666;
 const PERMISSION_BITS = 0o777;
 
 /**
- * @throws UsageError if the target exists, is a directory, is in a missing directory or is a missing device; TargetError TARGET_DENIED,
- *   TARGET_BUSY, TARGET_IO
+ * @throws UsageError if the target exists, is a directory, is in a missing directory or is a missing device;
+ *   TargetError TARGET_DENIED, TARGET_BUSY, TARGET_IO
  */
 export function openTarget(name: string, options: TargetOptions = {}): Target {
   if (name === NULL_TARGET) return openNullTarget();
@@ -87,7 +87,7 @@ function openRaw(name: string, options: TargetOptions): Target {
   }
   if (stat === undefined) {
     checkFolder(name);
-    // `missing/../disk` is written as `disk`, which may exist.
+    // `missing/../disk` fails to stat but resolves to `disk`, which may exist, so check the resolved path too.
     const resolved = absolutePath(name);
     const existing = statTarget(resolved);
     if (force && existing?.isFile() === true) return openRaw(resolved, options);
@@ -134,7 +134,7 @@ function statTarget(name: string): fs.Stats | undefined {
 
 function checkFolder(name: string): void {
   if (/(?:^|\/)\.{0,2}$/.test(name)) throw new UsageError(`"${name}" is not a file name`);
-  // Behind such a link, `..` would lead to the wrong directory.
+  // Refuse a dangling symlink anywhere in the path: a `..` after it would resolve to the wrong directory.
   const prefixes = Array.from(name.matchAll(/[^/]+/g), (segment) => name.slice(0, segment.index) + segment[0]);
   const link = prefixes.find(isDangling);
   if (link !== undefined) {

@@ -1,5 +1,5 @@
 /**
- * Makes reads of a flushed target come from its storage.
+ * Drops a flushed target's pages from the page cache, so that later reads come from its storage.
  */
 import type { Kernel } from "../system/kernel.ts";
 import type { Findings } from "./findings.ts";

@@ -22,25 +22,25 @@ import type { WriteQueueSpec } from "./write-queue.ts";
 /** Plain data that can be sent to a thread. */
 export interface WriterSpec {
   readonly fd: number;
-  /** Safe to show. */
+  /** The target's name, which is safe to show in messages. */
   readonly name: string;
   /** The alignment of every write's offset and length; 1 for none. */
   readonly sectorSize: number;
-  /** Bytes; a write past it is TARGET_TOO_SMALL. */
+  /** The target's size limit in bytes. A write past it fails with TARGET_TOO_SMALL. */
   readonly capacity: number | undefined;
   /** The descriptor is O_DIRECT. */
   readonly direct: boolean;
-  /** For O_DIRECT. Undefined: each write is complete when it returns. */
+  /** The queue for asynchronous O_DIRECT writes. If undefined, each write is complete when it returns. */
   readonly queue?: WriteQueueSpec | undefined;
   /** The disk's first bytes, kept here until commit. */
   readonly heldHead: SharedArrayBuffer | undefined;
-  /** From `allocateLocks`. */
+  /** The mutexes for partial sector writes, from `allocateLocks`. */
   readonly locks: SharedArrayBuffer;
-  /** Undefined: dirty pages are not bounded. */
+  /** Limits the target's dirty pages. If undefined, they are not limited. */
   readonly writeBehind: WriteBehindSpec | undefined;
 }
 
-/** Adds what the writers of one descriptor share. */
+/** Completes a spec with the state that all writers of a descriptor share: locks, and a queue or write-behind. */
 export function writerSpec(place: Omit<WriterSpec, "locks" | "writeBehind">, kernel: Kernel | undefined): WriterSpec {
   const { fd, direct } = place;
   const queue = direct ? WriteQueue.open(fd, kernel)?.spec : undefined;
@@ -107,7 +107,11 @@ export class PositionedWriter {
     }
   }
 
-  /** Reads through the O_DIRECT descriptor until `into` is full or the file ends. @returns the count @throws errors of node:fs */
+  /**
+   * Reads through the O_DIRECT descriptor until `into` is full or the file ends.
+   * @returns the count
+   * @throws errors of node:fs
+   */
   readDirect(into: Uint8Array, offset: number): number {
     const { fd, sectorSize } = this.#spec;
     const aligned = (this.#aligned ??= this.#allocate(SLOT_BYTES));
@@ -146,7 +150,7 @@ export class PositionedWriter {
     if (end > wholeEnd) this.#patch(bytes.subarray(wholeEnd - offset), wholeEnd);
   }
 
-  /** `bytes` must lie within one sector. */
+  /** Writes part of a sector by read-modify-write. `bytes` must lie within one sector. */
   #patch(bytes: Uint8Array, offset: number): void {
     const { fd, locks, sectorSize } = this.#spec;
     const start = alignDown(offset, sectorSize);

@@ -5,7 +5,7 @@
 export type Range = readonly [start: number, end: number];
 
 export class RangeSet {
-  /** Starts and ends in turns, strictly ascending. */
+  /** The ranges' starts and ends, alternating and strictly ascending. */
   readonly #bounds: number[] = [];
 
   get size(): number {
@@ -36,7 +36,7 @@ export class RangeSet {
     return Array.from({ length: bounds.length / 2 }, (_, at) => [bounds[2 * at] ?? 0, bounds[2 * at + 1] ?? 0]);
   }
 
-  /** Removes the shorter half of the ranges. @returns those, ascending */
+  /** Removes the shorter half of the ranges. @returns the removed ranges, ascending */
   takeShorterHalf(): Range[] {
     const byOffset = (a: Range, b: Range): number => a[0] - b[0];
     const ranges = this.take().sort((a, b) => a[1] - a[0] - (b[1] - b[0]));

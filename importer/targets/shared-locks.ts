@@ -1,8 +1,8 @@
 /**
- * Mutexes in shared memory, for threads that patch the same sector.
+ * Mutexes in shared memory, for threads that patch the same sector or share other state of a target.
  *
- * A word is 0 (free), 1 (held) or 2 (held, possibly with waiters). A thread that is terminated while holding a lock
- * never releases it, so code that runs after termination must not take one.
+ * Each lock is a word that is 0 (free), 1 (held) or 2 (held, possibly with waiters). A thread that is terminated while
+ * holding a lock never releases it, so code that runs after termination must not take a lock.
  */
 const FREE = 0;
 const HELD = 1;

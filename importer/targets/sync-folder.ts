@@ -1,5 +1,5 @@
 /**
- * Makes the names in a directory durable.
+ * Syncs a directory, so that changes to its entries survive a crash.
  */
 import fs from "node:fs";
 import { errnoName } from "../errors.ts";

@@ -1,5 +1,6 @@
 /**
- * Keeps QEMU and a target apart: a device, or the file that the disk will replace.
+ * Takes QEMU's image lock on a target device, or on the file that the disk will replace, so that QEMU and decant never
+ * use it at the same time.
  */
 import fs from "node:fs";
 import { TargetError } from "../errors.ts";
@@ -26,7 +27,8 @@ export function lockTarget(fd: number, name: string, kernel: Kernel | undefined,
 }
 
 /**
- * A virtual machine would keep writing to a replaced file, and those writes would be lost.
+ * Locks the file that the disk will replace. A VM that had it open would keep writing to the replaced file, and those
+ * writes would be lost.
  * @returns undefined if there is no readable file at `finalPath`
  * @throws TargetError TARGET_BUSY
  */

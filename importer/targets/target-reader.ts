@@ -7,7 +7,7 @@ import { MIB } from "../../formats/bytes.ts";
 import { TargetError } from "../errors.ts";
 import type { Target } from "./target.ts";
 
-/** A piece of the disk; without bytes it is zeros. The bytes are valid until the next piece is requested. */
+/** A piece of the disk, all zeros if `bytes` is undefined. The bytes are valid until the next piece is requested. */
 export interface TargetPiece {
   readonly offset: number;
   readonly length: number;

@@ -1,10 +1,10 @@
 /**
  * The interface of a target: a raw or qcow2 file, a block device, or `null:`.
  *
- * Only zeroing is asynchronous. A target lives in the main thread; worker threads write through a DiskWriter
- * created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize, flush,
- * commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths are in
- * bytes of the disk. The zeroed and written ranges of one image never overlap.
+ * Only zeroing and `finish` are asynchronous. A target lives in the main thread; worker threads write through a
+ * DiskWriter created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize,
+ * flush, commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths
+ * are in bytes of the disk. The zeroed and written ranges of one image never overlap.
  */
 import { MIB } from "../../formats/bytes.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
@@ -20,21 +20,20 @@ export type Preallocation = "off" | "falloc" | "full";
 
 export interface Target {
   readonly kind: "file" | "block-device" | "null";
-  /** Safe to show. */
+  /** The target's name, which is safe to show in messages. */
   readonly name: string;
   /** Takes the ranges that must read as zeros. The target decides how and when to zero them. */
   readonly zeros: ZeroRanges;
-  /** Bytes. The disk is padded to a multiple of it: 1 for a file, a device's logical sector (512 or 4096). */
+  /** The disk is padded to a multiple of this many bytes: 1 for a file, or a device's logical sector (512 or 4096). */
   readonly sectorSize: number;
-  /** The capacity in bytes, if known. */
   readonly capacity: number | undefined;
   /** The writer for worker threads; undefined if they need not write. Final once `begin` has returned. */
   readonly writer: DiskWriterSpec | undefined;
-  /** Final after commit. */
+  /** The target's warnings and notes. The list is complete after commit. */
   readonly findings: Findings;
   /**
-   * Present if resuming was requested. `begin` keeps earlier data only if a checkpoint was restored, `abort` only if
-   * one exists.
+   * Present if resuming was requested. `begin` keeps earlier data only if a checkpoint was restored, and `abort` keeps
+   * the data only if a checkpoint exists.
    */
   readonly checkpoints?: CheckpointStore | undefined;
 
@@ -45,7 +44,11 @@ export interface Target {
    * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE with both sizes; TARGET_IO
    */
   begin(virtualSize: number | undefined): void;
-  /** If `begin` had no size: the disk has at least this one. Called before those bytes are written. @throws TargetError */
+  /**
+   * Reports that the disk is at least `size` bytes long, if `begin` was given no size. Called before those bytes are
+   * written.
+   * @throws TargetError
+   */
   reach?(size: number): void;
   /** Writes all of `bytes`, and keeps no reference to them. @throws TargetError */
   writeAt(bytes: Uint8Array, offset: number): void;
@@ -59,11 +62,15 @@ export interface Target {
   nextData(offset: number): number;
   /** Sets the final length. A device only checks and records it. @throws TargetError as `begin` does */
   resize(size: number): void;
-  /** Called after the last `resize`: does long work that had to wait for all the data. @throws TargetError, Interrupted */
+  /**
+   * Called after the last `resize`: does long work that had to wait for all the data.
+   * @throws TargetError, Interrupted
+   */
   finish?(signal: AbortSignal): Promise<void>;
   /**
-   * Syncs everything written, except a device's held first MiB.
-   * @param verifies reads then come from the storage, and the target reads back what only it knows, such as metadata
+   * Syncs everything written, except a device's first MiB, which stays in memory until commit.
+   * @param verifies prepare for verification: later reads come from the storage, and the target itself checks what the
+   *   caller cannot read back, such as qcow2 metadata
    * @throws TargetError
    */
   flush(verifies?: boolean): void;

@@ -17,7 +17,7 @@ import { allocateLocks, withLock } from "./shared-locks.ts";
 /** Plain data that can be sent to a thread. */
 export interface WriteBehindSpec {
   readonly fd: number;
-  /** False: fdatasync for each window instead of sync_file_range. */
+  /** If false, each window is synced with fdatasync instead of sync_file_range. */
   readonly kernelCalls: boolean;
   /** Bytes written by all threads, and how many of them were sent to the disk. */
   readonly progress: SharedArrayBuffer;
@@ -39,7 +39,7 @@ export function writeBehindSpec(fd: number, kernelCalls: boolean): WriteBehindSp
   };
 }
 
-/** The total of all threads. Each reports in steps of at least 1 MiB. */
+/** The bytes written by all threads. It can lag, because each thread reports in steps of at least 1 MiB. */
 export function bytesWritten({ progress }: WriteBehindSpec): number {
   return Number(Atomics.load(new BigInt64Array(progress), WRITTEN));
 }
@@ -68,7 +68,7 @@ export class WriteBehind {
     if (this.#ahead() < WRITE_BEHIND_WINDOW) return;
     withLock(this.#spec.locks, LOCK_KEY, () => {
       const ahead = this.#ahead();
-      if (ahead < WRITE_BEHIND_WINDOW) return; // another thread has sent it while this one waited
+      if (ahead < WRITE_BEHIND_WINDOW) return; // another thread sent this window while we waited for the lock
       Atomics.add(this.#progress, SENT, BigInt(ahead)); // before sending, so that other threads continue meanwhile
       this.#send();
     });

@@ -1,9 +1,10 @@
 /**
- * Keeps several O_DIRECT writes in flight, through Linux's asynchronous I/O. That needs neither threads nor an event loop.
- * There is no page cache to merge adjacent writes, so a few requests stay open for more data until they are full.
+ * Keeps several O_DIRECT writes in flight, through Linux's asynchronous I/O. That needs neither threads nor an event
+ * loop. There is no page cache to merge adjacent writes, so a few requests stay open for more data until they are full.
  *
- * All threads share one queue, so the main thread can wait for every write. Writes complete in any order, and their errors
- * surface in a later call: drain it before the target is read, flushed, truncated, or written again at the same offset.
+ * All threads share one queue, so the main thread can wait for every write. Writes complete in any order, and their
+ * errors surface in a later call: drain the queue before the target is read, flushed, truncated, or written again at
+ * the same offset.
  */
 import fs from "node:fs";
 import { KIB } from "../../formats/bytes.ts";
@@ -15,13 +16,16 @@ import { allocateLocks, withLock } from "./shared-locks.ts";
 /** Plain data that can be sent to a thread. */
 export interface WriteQueueSpec {
   readonly fd: number;
-  /** From its first page boundary: a page of control words, then the slots. */
+  /** Starting at its first page boundary, this memory holds a page of control words and then the data slots. */
   readonly memory: SharedArrayBuffer;
   readonly locks: SharedArrayBuffer;
 }
 
 const SLOTS = 16;
-/** Each thread writes at its own place, and a qcow2 stores its incompressible clusters slightly out of order. */
+/**
+ * How many requests may stay open for more data. Several are needed, because each thread writes at its own offset, and
+ * a qcow2 stores its incompressible clusters slightly out of order.
+ */
 const MAX_OPEN = 6;
 export const SLOT_BYTES = 512 * KIB;
 
@@ -38,14 +42,14 @@ const IOCB = { data: 0, command: 2, buffer: 3, length: 4, offset: 5, words: 8 } 
 const IO_EVENT = { data: 0, result: 2 } as const;
 const IOCB_CMD_PWRITE = 1n;
 
-/** The control words. A slot is free while the length in its request is 0. */
+/** Indexes of the control words. A slot is free while the length in its request is 0. */
 const CONTEXT = 0;
 const FIRST_ERRNO = 1;
 const REQUEST_LIST = 2;
 const WRITE_COUNT = 3;
 const EVENT = 4;
 const REQUESTS = Array.from({ length: SLOTS }, (_, slot) => (slot + 1) * (IOCB.words + 1));
-/** The word after a request. While it is open: the WRITE_COUNT of its latest data. Otherwise 0. */
+/** Index of the word after a request. It holds the WRITE_COUNT of an open request's latest data, and otherwise 0. */
 const LAST_WRITE = IOCB.words;
 
 export class WriteQueue {
@@ -55,7 +59,7 @@ export class WriteQueue {
   readonly #halves: Int32Array;
   readonly #address: bigint;
 
-  /** Undefined without native calls, or if the kernel refuses. Writes then go one at a time. */
+  /** Returns undefined if native calls are unavailable or io_setup fails. The caller then writes synchronously. */
   static open(fd: number, kernel: Kernel | undefined): WriteQueue | undefined {
     if (kernel === undefined) return undefined;
     const queue = new WriteQueue({
@@ -66,7 +70,7 @@ export class WriteQueue {
     return call("setup", SLOTS, queue.#addressOf(CONTEXT)) === 0 ? queue : undefined;
   }
 
-  /** Joins an open queue. */
+  /** Attaches to a queue that `open` has created, possibly in another thread. */
   constructor(spec: WriteQueueSpec) {
     const start = pageStart(new Uint8Array(spec.memory));
     this.spec = spec;
@@ -81,7 +85,7 @@ export class WriteQueue {
   }
 
   /**
-   * Copies whole sectors. Their write may start as late as the next `drain`.
+   * Copies whole sectors into the queue. They may not be submitted until the next `drain`.
    * @throws the first error of any write
    */
   write(bytes: Uint8Array, offset: number): void {
@@ -98,7 +102,10 @@ export class WriteQueue {
     });
   }
 
-  /** Drops open requests, waits for the others, and ignores errors. It takes no lock, which a terminated thread may hold. */
+  /**
+   * Discards unsubmitted requests, waits for submitted ones, and ignores errors. It does not take the lock, because a
+   * terminated thread may hold it.
+   */
   close(): void {
     if (!this.isClosed) call("destroy", this.#word(CONTEXT));
     this.#words.fill(0n);
@@ -118,7 +125,7 @@ export class WriteQueue {
     return part.length;
   }
 
-  /** An open request, or else an empty one. */
+  /** Returns the open request whose data ends at `offset`, or else an empty request that starts there. */
   #requestEndingAt(offset: number): number {
     let [open, stalest] = [0, 0];
     for (const one of REQUESTS) {
@@ -133,7 +140,7 @@ export class WriteQueue {
     return request;
   }
 
-  /** If the kernel does not take the request, it is written at once. */
+  /** Submits a request. If the kernel rejects it, its data is written synchronously. */
   #submit(request: number): void {
     const words = this.#words;
     words[request + LAST_WRITE] = 0n;
@@ -183,7 +190,7 @@ export class WriteQueue {
     return this.#word(request + IOCB.length) === 0;
   }
 
-  /** In two halves, since a BigInt would be allocated. */
+  /** Reads a 64-bit word as two 32-bit halves, to avoid allocating a BigInt. */
   #word(index: number): number {
     return (this.#halves[2 * index + 1] ?? 0) * 2 ** 32 + ((this.#halves[2 * index] ?? 0) >>> 0);
   }

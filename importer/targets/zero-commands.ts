@@ -13,7 +13,7 @@ type Method = "zero-range" | "punch-hole" | "zero-out";
 
 const PAGE = 4096;
 
-/** The most that one call should zero, so that a slow device does not delay signals and progress. */
+/** The most bytes that one call should zero, so that a slow device does not delay signals and progress. */
 export const MAX_COMMAND_LENGTH = 64 * MIB;
 
 /** The kernel's error if a SCSI disk rejects a command that it advertised. */
@@ -47,7 +47,7 @@ export class ZeroCommands {
   }
 
   /**
-   * @param mayAllocate false: only by punching a hole
+   * @param mayAllocate if false, only hole punching is tried
    * @returns false if no method works; part of the range may be zeroed already
    * @throws errors of node:fs, or of the same shape
    */
@@ -60,7 +60,7 @@ export class ZeroCommands {
       this.#options.writeZeros(offset, length);
       return true;
     }
-    // The edges first: they go through the cache, which the methods drop for whole pages only.
+    // Write the unaligned edges first: they go through the page cache, from which the methods drop only whole pages.
     this.#options.writeZeros(offset, start - offset);
     this.#options.writeZeros(end, offset + length - end);
     for (let method = next(); method !== undefined; method = next()) {

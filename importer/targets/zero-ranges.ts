@@ -1,37 +1,41 @@
 /**
- * The ranges of a target that must read as zeros. They are collected and merged while data is written, and the target clears
- * them afterwards in few requests. A base image's ranges wait for its last overlay, which may still fill them.
+ * The ranges of a target that must read as zeros. They are collected and merged while data is written, and the target
+ * clears them afterwards in few requests. A base image's ranges are cleared only after the last overlay, since an
+ * overlay may still write data to them.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Interrupted } from "../errors.ts";
 import { RangeSet } from "./range-set.ts";
 import type { Range } from "./range-set.ts";
 
-/** Bounds the memory. Beyond it, the shorter half of the ranges is cleared early. */
+/** The most ranges that are collected, to bound memory. At this limit, the shorter half of them is cleared early. */
 export const MAX_RANGES = 65_536;
 
-/** Long work in short steps, between which it can be cancelled. Each yields the bytes that it has written. */
+/** Long work split into short steps, so that it can be cancelled between them. Each step yields its bytes written. */
 export type Steps = Iterable<number> | AsyncIterable<number>;
 
 /** How a target makes ranges read as zeros. */
 export interface Zeroing {
-  /** Nothing needs clearing. */
+  /** Whether unwritten ranges already read as zeros, so that nothing needs clearing. */
   startsZeroed(): boolean;
-  /** @param ranges ascending */
+  /** Zeroes the ranges, which are in ascending order. */
   clear(ranges: readonly Range[]): Steps;
   /** Waits for writes in flight, which complete in any order. */
   drain(): void;
-  /** Present while zeroing ahead of the data is cheap. Yields each range that it has zeroed. */
+  /**
+   * Returns a generator function that zeroes a range ahead of its data and yields each zeroed piece, or undefined if
+   * zeroing ahead is not cheap.
+   */
   ahead?(): ((range: Range) => Generator<Range>) | undefined;
 }
 
 export class ZeroRanges {
   readonly #zeroing: Zeroing;
-  /** Cleared by `finish`. */
+  /** Ranges that `finish` will clear. */
   readonly #deferred = new RangeSet();
-  /** Cleared by the next `sync`. */
+  /** Ranges that the next `sync` will clear. */
   readonly #due = new RangeSet();
-  /** Zeroed before the image's data. */
+  /** Ranges that `ahead` zeroed before the image's data was written. */
   readonly #zeroed = new RangeSet();
   #isOverlay = false;
   #isClosed = false;
@@ -48,33 +52,37 @@ export class ZeroRanges {
     return !this.#isOverlay && this.#zeroing.startsZeroed();
   }
 
-  /** Whether `ahead` may gain anything. */
+  /** Whether calling `ahead` can save any work. */
   get wantsAhead(): boolean {
     return !this.startsZeroed && !this.#isOverlay && this.#zeroing.ahead?.() !== undefined;
   }
 
-  /** The range must read as zeros, unless `remove` follows. @param isDue it must do so after the next `sync` */
+  /**
+   * Records that a range must read as zeros, unless a later `remove` covers it.
+   * @param isDue clear the range at the next `sync`, instead of at `finish`
+   */
   add(offset: number, length: number, isDue = false): void {
     if (this.startsZeroed) return;
-    // An overlay's zeros cover data. Kept apart, they leave the base's holes unwritten on thin storage.
+    // Skip ranges that are already handled. An overlay's zeros may replace data, so they are kept apart from the base's
+    // holes, which can then stay unwritten on thin storage.
     const known = this.#isOverlay ? this.#deferred : this.#zeroed;
     const ranges = this.#isOverlay || isDue ? this.#due : this.#deferred;
     for (const gap of known.gaps(offset, offset + length)) ranges.add(...gap);
   }
 
-  /** Called before data is written to the range. */
+  /** Cancels the deferred zeroing of a range. Called before data is written to it. */
   remove(offset: number, length: number): void {
     if (this.#deferred.size > 0) this.#deferred.remove(offset, offset + length);
   }
 
-  /** Called between batches, to bound the memory. No `remove` may run meanwhile. */
+  /** Called between batches: clears ranges early if there are too many. `remove` must not be called while this runs. */
   async settle(signal?: AbortSignal): Promise<void> {
     if (this.#due.size >= MAX_RANGES) await this.sync(signal);
     if (this.#deferred.size >= MAX_RANGES)
       await this.#run(this.#zeroing.clear(this.#deferred.takeShorterHalf()), signal);
   }
 
-  /** Called before a checkpoint or an overlay: clears what is due, and waits for all writes. */
+  /** Clears the ranges that are due, and waits for all writes. Called before a checkpoint or an overlay. */
   sync(signal?: AbortSignal): Promise<void> {
     return this.#run(this.#zeroing.clear(this.#due.take()), signal);
   }
@@ -85,7 +93,7 @@ export class ZeroRanges {
     await this.#run(this.#zeroing.clear(this.#deferred.take()), signal);
   }
 
-  /** Optional: offers a range to which nothing was written yet, so that its holes need no requests of their own. */
+  /** Zeroes a still unwritten range in advance if that is cheap, so that its holes need no requests of their own. */
   async ahead(range: Range, signal?: AbortSignal): Promise<void> {
     const zero = this.wantsAhead ? this.#zeroing.ahead?.() : undefined;
     const steps = zero?.(range).map((zeroed) => {
@@ -95,18 +103,18 @@ export class ZeroRanges {
     if (steps !== undefined) await this.#run(steps, signal);
   }
 
-  /** Called instead of the target's `begin` for an overlay: from now on zeros replace data. */
+  /** Called instead of the target's `begin` for an overlay. From now on, zeros may have to overwrite existing data. */
   beginOverlay(): void {
     this.#isOverlay = true;
     this.writtenBytes = 0;
   }
 
-  /** For the target, before it closes its descriptor. */
+  /** Stops any zeroing at its next step. The target calls this before it closes its descriptor. */
   close(): void {
     this.#isClosed = true;
   }
 
-  /** One at a time, so that a checkpoint waits for ranges that an earlier call has taken. */
+  /** Runs the steps after those of earlier calls, so that a checkpoint also waits for ranges still being cleared. */
   #run(steps: Steps, signal: AbortSignal | undefined): Promise<void> {
     const pause = async (): Promise<void> => {
       await nextTurn();
@@ -118,7 +126,7 @@ export class ZeroRanges {
         this.writtenBytes += written;
         await pause();
       }
-      // A stream or an overlay may yet bring data for these ranges, which must not overtake the zeros.
+      // Wait for the zeros to land, because a stream or an overlay may still write data to these ranges.
       this.#zeroing.drain();
     };
     return (this.#running = this.#running.then(work));

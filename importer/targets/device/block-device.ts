@@ -2,8 +2,9 @@
  * A block device as a target.
  *
  * The device is not assumed to be zeroed. The disk's first and last MiB are zeroed before any write, and its first MiB
- * is held in memory until commit, so that a killed run or a power loss leaves nothing bootable. Behind the disk only the
- * header of an old backup GPT is ever written, however the run ends. All writes are whole logical sectors.
+ * is held in memory until commit, so that a killed run or a power loss leaves nothing bootable. However the run ends,
+ * nothing past the end of the disk is written, except the header of an old backup GPT. All writes are whole logical
+ * sectors.
  */
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
@@ -36,19 +37,19 @@ export interface BlockDeviceOptions {
   readonly assumeZero: boolean;
   /** The storage keeps unwritten ranges zero. */
   readonly unwrittenIsZero: boolean;
-  /** Replaces the advice to declare that. */
+  /** Shown instead of the default advice, which tells the user to declare `unwrittenIsZero`. */
   readonly thinAdvice?: string;
-  /** The target of the attempt before, which may have removed a backup GPT. */
+  /** The aborted target of the previous attempt. If it removed a backup GPT, this target can restore it. */
   readonly aborted?: Target | undefined;
-  /** Keep a checkpoint in this directory, and continue from one. */
+  /** Keep a checkpoint in this directory, and resume from a checkpoint found there. */
   readonly stateFolder?: string | undefined;
-  /** Not for the worker: a node's kernel must not parse a tenant's partition table. */
+  /** Have the kernel reread the partitions at commit. Off in a pod: a node must not parse a tenant's table. */
   readonly rereadsPartitions?: boolean;
   /** Undefined if native calls are unavailable. */
   readonly kernel: Kernel | undefined;
 }
 
-/** Fewer zeros are not worth a note. */
+/** The ZEROS_WRITTEN note appears only if at least this many bytes of zeros were written. */
 const MANY_ZEROS = 16 * MIB;
 
 /** Until the commit a resumable disk starts with a random mark. It ties the checkpoint to this device. */
@@ -71,10 +72,10 @@ export class BlockDeviceTarget implements Target {
   readonly #options: BlockDeviceOptions;
   readonly #head: Uint8Array;
   readonly #writer: PositionedWriter;
-  /** Writes past the held head, directly to the device. */
+  /** Writes directly to the device, bypassing the in-memory copy of the first MiB. */
   readonly #unheld: PositionedWriter;
   readonly #zeroing: DeviceZeroing;
-  /** The disk's end as far as it is known, in whole sectors; 0 before `begin`. */
+  /** The disk's end as far as it is known, in bytes rounded up to a whole sector; 0 before `begin`. */
   #end = 0;
   /** The last sector, if it held a backup GPT that was zeroed. */
   #oldBackup: Uint8Array | undefined;
@@ -96,7 +97,7 @@ export class BlockDeviceTarget implements Target {
     const { sectorSize, capacity } = this;
     this.writer = writerSpec({ fd, name, sectorSize, capacity, direct: options.direct, heldHead }, options.kernel);
     this.#writer = new PositionedWriter(this.writer);
-    // Separate locks, because a terminated thread may still hold one of the shared ones.
+    // This writer has its own locks, because a terminated thread may still hold one of the shared locks.
     this.#unheld = new PositionedWriter({
       ...this.writer,
       heldHead: undefined,
@@ -218,12 +219,12 @@ export class BlockDeviceTarget implements Target {
         fs.fsyncSync(this.#fd);
       }
     } catch {
-      // The device is failing. `begin` zeroed its head, and only commit writes it again.
+      // Ignore a failing device. It cannot boot: `begin` zeroed its first MiB, and only commit writes that again.
     }
     try {
       fs.closeSync(this.#fd);
     } catch {
-      // nothing more can be done
+      // The import is already being aborted, so a failed close is ignored.
     }
   }
 
@@ -248,7 +249,7 @@ export class BlockDeviceTarget implements Target {
     });
   }
 
-  /** The zeros may be what has filled a thin pool. */
+  /** Zeroes the ranges. Errors get advice on staying thin, since the zeros may have filled a thin pool. */
   async *#clear(ranges: readonly Range[]): AsyncGenerator<number> {
     try {
       yield* this.#zeroing.clear(ranges);
@@ -276,7 +277,7 @@ export class BlockDeviceTarget implements Target {
     return unwrittenIsZero || preallocate !== "off" ? "" : (thinAdvice ?? KEEP_THIN);
   }
 
-  /** Firmware and partitioning tools would restore the old table from it. */
+  /** Zeroes an old backup GPT header, from which firmware and partitioning tools would restore the old table. */
   #removeBackupGpt(): void {
     const start = Math.max(0, this.capacity - MAX_SECTOR_SIZE);
     const sector = findBackupGpt(this.#readBefore(start, this.capacity - start), this.capacity);
@@ -285,7 +286,10 @@ export class BlockDeviceTarget implements Target {
     this.#unheld.zeroes(this.capacity - sector.length, sector.length);
   }
 
-  /** An image of this device that was cut after its last partition gets its backup back, and so does its boot sector alone. */
+  /**
+   * Restores the removed backup GPT header if it matches the primary GPT that the device will have, and otherwise adds
+   * a note. It matches if the image is a copy of this device cut after its last partition, or only its boot sector.
+   */
   #settleBackupGpt(head: Uint8Array): void {
     const sector = this.#oldBackup;
     if (sector === undefined || this.capacity - sector.length < this.#end) return;
@@ -298,7 +302,7 @@ export class BlockDeviceTarget implements Target {
     this.findings.add("note", { code: "OLD_GPT_REMOVED", message });
   }
 
-  /** Until now the head was read back from memory. */
+  /** Verifies the first MiB on the device itself. Earlier verification read it from the copy in memory. */
   #verifyHead(head: Uint8Array): void {
     dropCache(this.#fd, this.name, this.#options.kernel, this.findings);
     const stored = this.#readBefore(0, head.length);
@@ -316,7 +320,7 @@ export class BlockDeviceTarget implements Target {
     targetCall("remove the checkpoint of", this.name, () => this.checkpoints?.discard());
   }
 
-  /** The disk's first and last MiB. */
+  /** Zeroes the disk's first and last MiB. */
   #zeroEnds(): void {
     const headEnd = Math.min(this.#head.length, this.#end);
     const tail = Math.max(headEnd, this.#end - BOOT_AREA);

@@ -1,5 +1,5 @@
 /**
- * What a new disk means for the partition tables of its device: the old backup GPT, and the kernel's copy.
+ * Updates what a device keeps of its old partition table: the backup GPT, and the kernel's list of partitions.
  */
 import fs from "node:fs";
 import type { Warning } from "../../../formats/disk-format.ts";
@@ -20,7 +20,7 @@ export function findBackupGpt(tail: Uint8Array, capacity: number): Uint8Array | 
     .find((sector) => readGptHeader(sector)?.ownSector === capacity / sector.length - 1);
 }
 
-/** @param head a disk's first bytes */
+/** Whether `sector` is the backup header of a disk's primary GPT. @param head the disk's first bytes */
 export function isBackupOf(sector: Uint8Array, head: Uint8Array): boolean {
   const [backup, primary] = [readGptHeader(sector), readPartitionTable(head)?.gpt];
   return backup !== undefined && primary?.otherSector === backup.ownSector && primary.entriesCrc === backup.entriesCrc;
@@ -34,7 +34,7 @@ export interface WrittenDevice {
   readonly head: Uint8Array;
 }
 
-/** Returns a warning if the kernel's partitions are now out of date. */
+/** Asks the kernel to reread the partition table. Returns a warning if the kernel's partitions stay out of date. */
 export function rereadPartitions({ fd, name, rdev, head }: WrittenDevice, kernel: Kernel | undefined): Warning[] {
   const folder = deviceFolder(rdev);
   const errno = kernel === undefined ? "no native calls" : kernel.rereadPartitions(fd);
@@ -45,7 +45,7 @@ export function rereadPartitions({ fd, name, rdev, head }: WrittenDevice, kernel
   return [{ code: "PARTITIONS_NOT_REREAD", message }];
 }
 
-/** A partition has no such attribute, and a logical volume has room for itself only. */
+/** In sysfs, a partition has no `ext_range`, and a logical volume has an `ext_range` of 1. */
 function canHavePartitions(folder: string): boolean {
   try {
     return Number(fs.readFileSync(`${folder}/ext_range`, "latin1")) > 1;

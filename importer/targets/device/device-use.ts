@@ -1,7 +1,7 @@
 /**
  * Finds what uses a block device, for error messages: mounts of it or its partitions, and devices stacked on it.
  *
- * The exclusive open is the authoritative check; this only names the user.
+ * The exclusive open is the authoritative check; this module only names what uses the device.
  */
 import fs from "node:fs";
 import { deviceFolder, deviceNumber } from "../../system/kernel.ts";
@@ -19,7 +19,7 @@ export function deviceUse(rdev: number): string | undefined {
   return holder === undefined ? undefined : `part of ${holder}`;
 }
 
-/** The `major:minor` of each partition that the kernel knows. @param folder in sysfs */
+/** The `major:minor` of each partition that the kernel knows. @param folder the device's directory in sysfs */
 export function partitionsOf(folder: string): string[] {
   return listOrNothing(folder)
     .filter((name) => fs.existsSync(`${folder}/${name}/partition`))

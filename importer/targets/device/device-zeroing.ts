@@ -1,9 +1,9 @@
 /**
- * Zeroes a device's holes: each by command or by writing it. Reading zeros proves nothing, since a mirror's other leg may differ,
- * and a thin pool may later map a chunk of a deleted volume there.
+ * Zeroes a device's holes, each with a zeroing command or by writing zeros. A hole that reads as zeros cannot be
+ * skipped: a mirror's other leg may differ, and a thin pool may later map a chunk of a deleted volume there.
  *
- * The exception is storage that is known to keep unwritten ranges zero. Its holes are still read, because an earlier attempt or
- * encryption may show data in them.
+ * The exception is storage that is known to keep unwritten ranges zero. Its holes are still read, because they may hold
+ * data from an earlier attempt, or read as data because of encryption.
  */
 import { performance } from "node:perf_hooks";
 import { MIB } from "../../../formats/bytes.ts";
@@ -12,18 +12,27 @@ import type { Range } from "../range-set.ts";
 import { BOOT_AREA } from "../target.ts";
 import { MAX_COMMAND_LENGTH } from "../zero-commands.ts";
 
-/** The kernel runs a device's zeroing commands one at a time, while writes overlap. So shorter ranges are written. */
+/**
+ * Shorter ranges are written instead: the kernel runs a device's zeroing commands one at a time, but overlaps writes.
+ */
 const MIN_COMMAND_LENGTH = MIB;
 
-/** A slower device emulates the command by writing, so zeroing the data's ranges too would double the work. */
+/**
+ * Zeroing ahead stops below this speed. Such a slow device emulates the command by writing, so zeroing ranges that
+ * later get data would double the work.
+ */
 const MIN_BYTES_PER_MS = MIB / 2;
 const SPEED_GRACE_MS = 2000;
 
 export interface ZeroableDevice {
-  /** @param mayAllocate false: only by a command that may unmap the range @returns false if there is no such command */
+  /**
+   * Zeroes a range with a kernel command.
+   * @param mayAllocate if false, use only a command that may unmap the range
+   * @returns false if the device has no suitable command
+   */
   command(range: Range, mayAllocate: boolean): boolean;
   write(range: Range): Iterable<number>;
-  /** Only if unwritten ranges stay zero. Yields, for each piece that it reads, whether it holds data. */
+  /** Set only if the storage keeps unwritten ranges zero. Yields, for each piece read, whether it holds data. */
   readonly findData: ((ranges: readonly Range[]) => AsyncIterable<boolean>) | undefined;
 }
 
@@ -41,7 +50,7 @@ export class DeviceZeroing {
     return this.#aheadBudgetMs > 0;
   }
 
-  /** Unmaps a range for as long as that works and is fast. Yields the pieces that are done. */
+  /** Unmaps a range piece by piece, and stops if the command fails or is too slow. Yields each finished piece. */
   *ahead([from, to]: Range): Generator<Range> {
     for (const [start, end] of piecesOf([[Math.max(from, BOOT_AREA), to]], MAX_COMMAND_LENGTH)) {
       const started = performance.now();
@@ -57,7 +66,7 @@ export class DeviceZeroing {
   async *clear(ranges: readonly Range[]): AsyncGenerator<number> {
     const rest: Range[] = [];
     for (const [from, end] of piecesOf(ranges, MAX_COMMAND_LENGTH)) {
-      // The first MiB is held in memory, and written whole at the commit.
+      // Write the part in the first MiB instead of using a command, since that MiB stays in memory until commit.
       const start = Math.min(end, Math.max(from, BOOT_AREA));
       for (const _ of this.#device.write([from, start])) yield 0;
       if (this.#command([start, end], false)) yield 0;
@@ -70,14 +79,14 @@ export class DeviceZeroing {
     }
   }
 
-  /** Data in any range casts doubt on all of them. */
+  /** Returns whether all the ranges can be left unwritten. If any of them holds data, none is trusted to stay zero. */
   async *#staysZero(ranges: readonly Range[]): AsyncGenerator<number, boolean> {
     let hasData = true;
     for await (hasData of this.#device.findData?.(ranges) ?? []) {
       if (hasData) break;
       yield 0;
     }
-    // The import may have been cancelled during the last read.
+    // Lets the caller stop here, in case the import was cancelled during the last read.
     yield 0;
     return !hasData;
   }

@@ -1,5 +1,6 @@
 /**
- * Looks for data in a device's holes. It reads past the page cache, which may hold zeros of a chunk that was mapped since.
+ * Looks for data in a device's holes. It bypasses the page cache, which may still hold zeros for a thin chunk that has
+ * been mapped since.
  */
 import fs from "node:fs";
 import { alignDown, alignUp, isZero, MIB } from "../../../formats/bytes.ts";
@@ -8,23 +9,25 @@ import { PAGE } from "../../system/page-aligned.ts";
 import { piecesOf } from "../range-set.ts";
 import type { Range } from "../range-set.ts";
 
-/** The size of Node.js's thread pool. */
+/** Matches the size of Node.js's thread pool, which runs the reads. */
 const READS_IN_FLIGHT = 4;
 const READ_LENGTH = MIB;
 const { O_DIRECT, O_RDONLY } = fs.constants;
 
-/** The result yields, for each piece that it reads, whether it is non-zero or unreadable. */
+/** Returns a generator function that reads ranges in pieces, and yields true for a non-zero or unreadable piece. */
 export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Range[]) => AsyncGenerator<boolean> {
   const buffers: Buffer[] = [];
   return async function* (ranges) {
     await using device = await fs.promises.open(`/proc/self/fd/${fd}`, O_RDONLY | O_DIRECT).catch(() => undefined);
-    // A pool that was declared wrongly shows old bytes beside the data that has reached it. The target's flush reports errors.
+    // Sync first: a thin pool that was wrongly declared to keep zeros exposes old bytes only next to data that has
+    // reached it. Errors are ignored here, because the target's own flush reports them.
     await device?.datasync().catch(() => undefined);
     const hasData = async ([start, end]: Range): Promise<boolean> => {
       const buffer = buffers.pop() ?? alignedBuffer(READ_LENGTH + alignUp(sectorSize, PAGE), PAGE);
       const from = alignDown(start, sectorSize);
       const length = alignUp(end, sectorSize) - from;
-      // Some devices refuse to read what was never written. A write either cures that, or reports the fault.
+      // Some devices refuse to read what was never written, so a failed read counts as data. The write that follows
+      // either cures the error or reports it.
       const result = await device?.read(buffer, 0, length, from).catch(() => undefined);
       buffers.push(buffer);
       return result?.bytesRead !== length || !isZero(buffer, start - from, end - from);

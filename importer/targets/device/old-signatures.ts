@@ -1,6 +1,6 @@
 /**
- * Finds the metadata that RAID and similar layers keep at a device's end. With it, blkid and udev take the device for what it
- * was before, and may hide the partitions of a new disk.
+ * Finds the metadata that RAID and similar layers keep at a device's end. While that metadata remains, blkid and udev
+ * identify the device by its old use, and may hide the partitions of a new disk.
  *
  * The offsets are those that util-linux's libblkid probes. JMicron, VIA and Silicon Image are left out: their magics
  * are too weak without the checksums.
@@ -9,7 +9,7 @@ import { alignDown, hasMagic, KIB, MIB, SECTOR } from "../../../formats/bytes.ts
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Target } from "../target.ts";
 
-/** Reaches the farthest offset, which is Promise's. */
+/** Long enough for the signature that lies farthest from the device's end, that of Promise RAID. */
 const TAIL_LENGTH = 2 * MIB;
 
 type Signature = readonly [name: string, magics: readonly string[], offsets: (capacity: number) => readonly number[]];
@@ -41,7 +41,7 @@ const SIGNATURES: readonly Signature[] = [
   [
     "ZFS",
     ["\x0c\xb1\xba\0\0\0\0\0", "\0\0\0\0\0\xba\xb1\x0c"],
-    // Any uberblock in the second half of the last two labels.
+    // Look for an uberblock in the second half of each of the last two ZFS labels.
     (capacity) =>
       [256 * KIB, 512 * KIB].flatMap((back) =>
         Array.from({ length: 128 }, (_, slot) => alignDown(capacity, 256 * KIB) - back + (128 + slot) * KIB),

@@ -24,9 +24,9 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
   if (use !== undefined) throw busy(name, use, undefined);
   const { fd, direct } = openDescriptor(name, options.direct, findings);
   try {
-    // QEMU does not open a device exclusively.
+    // The exclusive open does not detect QEMU, which opens devices without O_EXCL, so check its locks too.
     lockTarget(fd, name, options.kernel, findings);
-    // The path may have been reassigned between the stat and the open.
+    // Stat the descriptor again, because the path may have been reassigned between the stat and the open.
     const opened = fs.fstatSync(fd).rdev;
     return new BlockDeviceTarget(
       name,
@@ -41,7 +41,7 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
   }
 }
 
-/** What a thin pool says of itself overrides what the user has declared. */
+/** The thin pool's own zeroing setting, if it can be read, overrides what the user has declared. */
 function withPoolSetting(
   name: string,
   rdev: number,

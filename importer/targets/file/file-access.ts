@@ -9,7 +9,7 @@ import { aclForOwner, aclOfMode, POSIX_ACL } from "./posix-acl.ts";
 import type { Owner } from "./posix-acl.ts";
 import { refusalOf } from "./refused-attributes.ts";
 
-/** The other attributes that decide who may open a file. */
+/** The extended attributes, besides the POSIX ACL, that decide who may open a file. */
 const COPIED_ATTRIBUTES = ["system.nfs4_acl", "security.selinux"];
 
 const GROUP_BITS = 0o070;
@@ -25,7 +25,7 @@ export function setMode({ name, fd }: NewFile, mode: number): Warning[] {
   return [{ code: "MODE_NOT_SET", message: `cannot set the mode of ${name} to ${mode.toString(8)} (${errno})` }];
 }
 
-/** What cannot be kept is withheld, with a warning. */
+/** Gives `file` the owner and access rights of `old`. A right that cannot be copied is dropped, with a warning. */
 export function keepAccess(
   file: NewFile,
   old: Owner & { readonly path: string; readonly mode: number },
@@ -40,12 +40,12 @@ export function keepAccess(
   const acl = stored ?? aclOfMode(old.mode);
   const warnings: Warning[] = [];
   const lost: string[] = [];
-  // This sets the mode too, and replaces the entries that the file has inherited from its directory.
+  // Writing the ACL also sets the mode, and replaces the entries that the file has inherited from its directory.
   if (
     kernel === undefined ||
     kernel.writeAttribute(fd, POSIX_ACL, keepsOwner ? acl : aclForOwner(acl, old, owner)) !== undefined
   ) {
-    // With an ACL the group's bits are only its mask.
+    // If the old file has an ACL, the group bits of its mode are only the ACL's mask, not the group's rights.
     const keepsGroup = owner.gid === old.gid && stored === undefined;
     warnings.push(...setMode(file, keepsGroup ? old.mode : old.mode & (~GROUP_BITS | (old.mode << 3))));
     if (!keepsOwner) lost.push(`owner ${old.uid}:${old.gid}`);
@@ -56,24 +56,27 @@ export function keepAccess(
   }
   for (const attribute of COPIED_ATTRIBUTES) {
     const value = attributeOf(attribute);
-    // An NFSv4 ACL has entries for the file's group, whichever that is.
+    // Skip an NFSv4 ACL if the group has changed: its entries for the owning group would apply to the new group.
     if (value === undefined || (attribute === "system.nfs4_acl" && owner.gid !== old.gid)) continue;
     const errno = kernel?.writeAttribute(fd, attribute, value);
-    // Where it cannot be set at all, the mount decides it.
+    // An unsupported attribute does not count as lost, because the mount then decides its value.
     if (errno !== undefined && errno !== "ENOTSUP" && errno !== "EOPNOTSUPP") lost.push(attribute);
   }
   if (lost.length === 0) return warnings;
   return [...warnings, { code: "MODE_NOT_SET", message: `cannot give ${name} the old file's ${lost.join(" and ")}` }];
 }
 
-/** Only root can change the owner, but anyone can choose one of their groups. */
+/**
+ * Tries to set owner and group, then only the group: changing the owner needs root, but any user can choose one of
+ * their own groups.
+ */
 function changeOwner(fd: number, { uid, gid }: Owner): Owner {
   for (const user of [uid, -1]) {
     try {
       fs.fchownSync(fd, user, gid);
       break;
     } catch {
-      // The caller sees what the file has got.
+      // The caller learns of the failure from the returned owner.
     }
   }
   return fs.fstatSync(fd);

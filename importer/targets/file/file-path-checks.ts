@@ -9,8 +9,9 @@ import { absolutePath, osPath, realPath } from "../../system/os-path.ts";
 const O_PATH = 0o10000000; // asm-generic/fcntl.h
 
 /**
- * A mistyped device name would become a file in memory. Other filesystems below /dev are ordinary directories.
- * @param name does not exist, but its directory does
+ * Refuses to create a file in /dev, where a mistyped device name would become a file in memory. Other filesystems
+ * mounted below /dev are treated as ordinary directories.
+ * @param name a path that does not exist, in a directory that does
  * @throws UsageError
  */
 export function refuseMissingDevice(name: string): void {
@@ -41,7 +42,7 @@ export function refuseIrreplaceable(name: string, finalPath: string): void {
   }
 }
 
-/** The device number would not show a bind mount within one filesystem. */
+/** Compares mount IDs, because device numbers would not reveal a bind mount within one filesystem. */
 function isMountPoint(file: string): boolean {
   try {
     return mountId(file) !== mountId(path.dirname(file));

@@ -37,7 +37,7 @@ export interface FileOptions {
   /** Replace an existing file at commit. */
   readonly force: boolean;
   readonly direct: boolean;
-  /** Keep a checkpoint beside the partial file, and continue from one. */
+  /** Keep a checkpoint beside the partial file, and resume from an existing checkpoint. */
   readonly resume?: boolean;
   /** The mode of the finished file. */
   readonly mode: number;
@@ -107,7 +107,7 @@ class FileTarget implements Target {
   readonly findings: Findings;
   readonly checkpoints: CheckpointStore | undefined;
   readonly zeros = new ZeroRanges({
-    // Something else may have written to a kept file.
+    // A resumed partial file is not assumed to be zeroed, because another program may have written to it.
     startsZeroed: () => this.#startsZeroed && this.checkpoints?.isRestored !== true,
     clear: (ranges) => piecesOf(ranges, MAX_COMMAND_LENGTH).flatMap((piece) => this.#clear(piece)),
     drain: () => this.#writer.drain(),
@@ -148,7 +148,7 @@ class FileTarget implements Target {
     this.checkpoints = new CheckpointStore(checkpointPath(finalPath), { name, fd, id, length: Number(size), findings });
   }
 
-  /** Locks the file that has the disk's name now. @throws TargetError TARGET_BUSY */
+  /** Locks the existing file that the commit will replace, if any. @throws TargetError TARGET_BUSY */
   lockReplaced(): void {
     this.#unlockReplaced();
     if (this.#options.force)
@@ -163,7 +163,8 @@ class FileTarget implements Target {
       });
     }
     if (virtualSize !== undefined) this.#setLength(virtualSize);
-    // A stream's size is known only at its end. One byte shows now whether its zeros must be written.
+    // A stream's size is known only at its end. Reserving one byte shows now whether fallocate works, or whether
+    // preallocation has to write the zeros.
     this.#reserve(virtualSize ?? 1);
   }
 
@@ -180,7 +181,8 @@ class FileTarget implements Target {
       try {
         return readFully(fd, into, offset);
       } catch (error) {
-        // On SMB the file's lock is mandatory, so only its own descriptor may read. That has no readahead.
+        // On SMB the file's lock is mandatory, so only the descriptor that holds it may read. That descriptor is only
+        // the fallback, because it has no readahead.
         if (errnoName(error) !== "EACCES") throw error;
         return this.#writer.readDirect(into, offset);
       } finally {
@@ -217,7 +219,7 @@ class FileTarget implements Target {
       if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
       this.#adopt();
       fs.fsyncSync(this.#fd);
-      // Again, because another file may have got the name since the start.
+      // Lock again, because another file may have taken the target's name since the import started.
       this.lockReplaced();
       this.checkpoints?.discard();
       if (this.#options.force) this.#replace();
@@ -254,7 +256,7 @@ class FileTarget implements Target {
     const length = end - start;
     if (targetCall(`zero ${length} bytes at ${start} of`, this.name, () => this.#zeroing?.zero(start, length)) === true)
       return [0];
-    // A kept or overlaid file: its holes and its preallocation stay.
+    // For a resumed or overlaid file, overwrite only the non-zero pieces, which keeps its holes and preallocation.
     for (const piece of readTarget(this, end, start)) {
       if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
     }
@@ -309,7 +311,10 @@ class FileTarget implements Target {
     this.findings.add("warning", ...(old === undefined ? setMode(file, mode) : keepAccess(file, old, kernel)));
   }
 
-  /** SMB cannot rename over an open file. Linux then deletes that file, and the rename still fails. */
+  /**
+   * Renames the partial file over the old file, which is unlocked and closed first. SMB cannot rename over an open
+   * file: Linux then deletes that file, and the rename still fails.
+   */
   #replace(): void {
     this.#unlockReplaced();
     const replaces = fs.existsSync(osPath(this.#finalPath));
@@ -330,7 +335,7 @@ class FileTarget implements Target {
       fs.linkSync(osPath(this.#partial), osPath(this.#finalPath));
     } catch (error) {
       if (errnoName(error) === "EEXIST") throw targetExists(this.name, error);
-      // A filesystem without hard links.
+      // The filesystem has no hard links, so check for an existing file and rename.
       if (fs.existsSync(osPath(this.#finalPath))) throw targetExists(this.name, error);
       fs.renameSync(osPath(this.#partial), osPath(this.#finalPath));
       return;

@@ -3,7 +3,7 @@
  *
  * A locked partial file is in use; an unlocked one is a leftover and is removed. The lock ends with its process,
  * however that exits. A lock counts only while the name still refers to the locked file. Otherwise, if two processes
- * found the same leftover, the slower would remove the other's new file.
+ * found the same leftover, the slower process would remove the faster one's new file.
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
@@ -16,15 +16,15 @@ import { isOwnFile } from "../own-file.ts";
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
 
-/** An unfinished disk is private. */
+/** Only its owner may access an unfinished disk. */
 const PARTIAL_MODE = 0o600;
 
 const SUFFIX = ".decant-partial";
-/** Shorter than SUFFIX, which leaves room for the name of its next version. */
+/** Shorter than SUFFIX, which leaves room for the `~` in the name of the checkpoint's temporary file. */
 const CHECKPOINT_SUFFIX = ".decant-resume";
 const NAME_MAX = 255; // linux/limits.h, bytes
 
-/** Retries, because other processes may be removing the same leftover. */
+/** Creating the partial file is retried, because other processes may be removing the same leftover. */
 const MAX_TRIES = 16;
 
 /** @param finalPath the disk's path after commit */
@@ -118,7 +118,7 @@ export function removeLeftover(partial: string, kernel: Kernel | undefined): voi
     throw toTargetError(error, "open the leftover file", partial);
   }
   try {
-    // The other process may not use locks, or the filesystem may not support them.
+    // The lock alone is not enough: another process may not use locks, or the filesystem may not support them.
     if (!isLockedHere(fd, kernel) || isOpenElsewhere(fd)) throw busy(partial);
     if (leadsTo(partial, fd)) fs.unlinkSync(osPath(partial));
   } finally {

@@ -21,12 +21,12 @@ export interface Owner {
   readonly gid: number;
 }
 
-/** Setting it removes any other ACL. */
+/** The minimal ACL that is equivalent to `mode`. Setting it removes any other ACL from a file. */
 export function aclOfMode(mode: number): Buffer {
   return encode([TAG.other, TAG.ownGroup, TAG.owner].map((tag, at) => ({ tag, bits: (mode >> (3 * at)) & 7 })));
 }
 
-/** The ACL that gives the same access once the file has another owner or group: it names the old ones. */
+/** Adapts an ACL to a new owner or group. The old owner and group get named entries, so they keep their access. */
 export function aclForOwner(acl: Buffer, from: Owner, to: Owner): Buffer {
   const stored = decode(acl);
   const bitsOf = (wanted: number): number => stored.find(({ tag }) => tag === wanted)?.bits ?? 7;
@@ -37,7 +37,7 @@ export function aclForOwner(acl: Buffer, from: Owner, to: Owner): Buffer {
   if (from.uid !== to.uid) users.set(from.uid, bitsOf(TAG.owner));
   if (from.gid !== to.gid) {
     groups.set(from.gid, ownGroup | (groups.get(from.gid) ?? 0));
-    // The new group's members counted as others, unless a group of theirs had less.
+    // The new group gets the rights of "other", limited to those of each named group that its members may be in.
     ownGroup = groups.values().reduce((all, bits) => all & bits, bitsOf(TAG.other));
   }
   const masked = [

@@ -1,5 +1,5 @@
 /**
- * Where a file on SMB differs from a local one.
+ * Workarounds for the ways in which a file on SMB differs from a local file.
  */
 import fs from "node:fs";
 import type { Kernel } from "../../system/kernel.ts";
@@ -7,13 +7,13 @@ import { osPath } from "../../system/os-path.ts";
 
 const DOS_ATTRIBUTES = "user.cifs.dosattrib";
 const HIDDEN = 0x02;
-/** Stands for no attributes, because 0 means "unchanged". */
+/** FILE_ATTRIBUTE_NORMAL, which is set to clear all attributes, because a value of 0 means "unchanged". */
 const NORMAL = 0x80;
 
 /** CIFS_SUPER_MAGIC and SMB2_SUPER_MAGIC. */
 const SMB_TYPES: readonly number[] = [0xff534d42, 0xfe534d42];
 
-/** On SMB fallocate succeeds by setting the length, for which Samba by default allocates nothing. */
+/** On SMB, fallocate reports success but only sets the file's length, and Samba by default allocates nothing. */
 export function ignoresFallocate(folder: string): boolean {
   return SMB_TYPES.includes(fs.statfsSync(osPath(folder)).type);
 }

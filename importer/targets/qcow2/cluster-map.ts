@@ -1,6 +1,6 @@
 /**
- * Maps a disk's clusters to those of a new qcow2, for all threads. Clusters are appended in the order of their first write, each
- * L2 table before its data. So the file can be read as a stream, unless it is compacted afterwards.
+ * Maps a disk's clusters to those of a new qcow2, for all threads. Clusters are appended in the order of their first
+ * write, each L2 table before its data. So the file can be read as a stream, unless it is compacted afterwards.
  *
  * The L2 tables live in the file, behind a shared cache, so memory does not grow with the data.
  */
@@ -20,12 +20,12 @@ import { PositionedWriter } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
 import { allocateLocks, withLock } from "../shared-locks.ts";
 
-/** The cache holds slices of tables, each in the slot of its number. They cover 32 GiB of the disk. */
+/** The cache holds slices of L2 tables, each in the slot given by its number modulo SLOTS. A full cache maps 32 GiB. */
 const SLICE_LENGTH = 4 * KIB;
 const SLOTS = 1024;
 const SLICE_COVERAGE = (SLICE_LENGTH / ENTRY_SIZE) * CLUSTER_SIZE;
 
-/** Plain data that can be sent to a thread. Untouched pages of it take no memory. */
+/** Plain data that can be sent to a thread. The arrays use memory only for the pages that are touched. */
 export interface ClusterMapSpec {
   /** The host offset of each L2 table, or 0. */
   readonly tables: Float64Array;
@@ -48,7 +48,7 @@ export interface MappedRun {
 export interface StoredCluster {
   readonly offset: number;
   readonly hostOffset: number;
-  /** In the file. */
+  /** The cluster's stored length in the file. */
   readonly length: number;
   readonly isCompressed: boolean;
 }
@@ -75,7 +75,7 @@ export class ClusterMap {
   constructor(shared: ClusterMapSpec, file: WriterSpec) {
     this.#shared = shared;
     this.#entries = new DataView(shared.slices.buffer);
-    // Not queued, since a slice may be read back at once.
+    // The map's writes bypass the queue, since a slice may be read back right after it is written.
     this.#file = new PositionedWriter({ ...file, queue: undefined, writeBehind: undefined });
     this.#name = file.name;
   }
@@ -89,8 +89,8 @@ export class ClusterMap {
   }
 
   /**
-   * The allocated parts of a range, ascending.
-   * @param allocates first allocates the others, which read as zeros
+   * Yields the allocated parts of a range, in ascending order.
+   * @param allocates first allocate the range's unallocated clusters, which then read as zeros
    * @throws TargetError
    */
   *runs(start: number, end: number, allocates = false): Generator<MappedRun> {
@@ -117,7 +117,7 @@ export class ClusterMap {
 
   /**
    * Allocates a cluster of a compressed image, which is never written again.
-   * @param length of its compressed data, or CLUSTER_SIZE to store it plain
+   * @param length the length of the compressed data, or CLUSTER_SIZE to store the cluster uncompressed
    * @returns the host offset
    * @throws TargetError
    */
@@ -146,7 +146,7 @@ export class ClusterMap {
     }
   }
 
-  /** Writes the cache to the file and empties it, once no other thread uses the map. @throws TargetError */
+  /** Writes the cache to the file and empties it. No other thread may be using the map. @throws TargetError */
   evictAll(): void {
     for (let slot = 0; slot < SLOTS; slot++) this.#evict(slot);
   }
@@ -171,7 +171,10 @@ export class ClusterMap {
     });
   }
 
-  /** Visits the entries of a range within one slice, and allocates its table if necessary. `visit` says if it has changed one. */
+  /**
+   * Calls `visit` for each L2 entry of a range within one slice, and allocates the L2 table if necessary. `visit`
+   * returns whether it changed the entry.
+   */
   #visit(from: number, to: number, visit: (at: number, cluster: number) => boolean): void {
     const { tables, cached, isDirty, locks } = this.#shared;
     withLock(locks, 0, () => {
@@ -190,13 +193,16 @@ export class ClusterMap {
     return (this.end += CLUSTER_SIZE) - CLUSTER_SIZE;
   }
 
-  /** The table's data must not come before it, so the room after the last compressed data is given up. */
+  /** Appends an L2 table. Its data must follow it, so free space after the last compressed data is abandoned. */
   #appendTable(): number {
     this.#shared.end[1] = 0;
     return this.#append();
   }
 
-  /** Compressed data goes on where the last has ended, if it fits there or the file can grow there. */
+  /**
+   * Allocates space for compressed data. It follows the previous compressed data directly if it fits in that cluster or
+   * if that cluster is the file's last; otherwise it starts a new cluster.
+   */
   #appendBytes(length: number): number {
     let host = this.#shared.end[1] ?? 0;
     const roomEnd = alignUp(host, CLUSTER_SIZE);

@@ -1,13 +1,14 @@
 /**
- * Closes the gaps in a new qcow2, such as clusters that an overlay has zeroed, by moving the file's last clusters into them.
+ * Closes the gaps in a new qcow2, such as clusters that an overlay has zeroed, by moving the file's last clusters into
+ * them.
  */
 import { CLUSTER_SIZE, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import type { Target } from "../target.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 
 /**
- * @param tables the host offsets of the disk's L2 tables, which are updated
- * @param start where tables and data may begin; any before it are moved too
+ * @param tables the host offsets of the disk's L2 tables, which are updated in place
+ * @param start the lowest host offset allowed for tables and data; clusters before it are moved too
  * @throws TargetError
  */
 export function compact(map: ClusterMap, tables: Float64Array, start: number, file: Target): void {
@@ -26,7 +27,7 @@ export function compact(map: ClusterMap, tables: Float64Array, start: number, fi
     map.remap(index * TABLE_COVERAGE, (index + 1) * TABLE_COVERAGE, mark);
     tables[index] = end === before ? 0 : mark(table);
   }
-  // The cached slices of a dropped table must not land on a cluster that takes its place.
+  // Evict now: written later, a dropped table's cached slice would overwrite the cluster moved into its place.
   map.evictAll();
 
   const cluster = new Uint8Array(CLUSTER_SIZE);

@@ -1,8 +1,9 @@
 /**
  * A new qcow2 file with compressed clusters.
  *
- * Each cluster is written to the file once, so the file has no gaps. What may still change is staged uncompressed in a
- * temporary file: clusters that arrive in pieces, and the whole disk if overlays follow. `finish` compresses those.
+ * Each cluster is written to the file once, so the file has no gaps. Data that may still change is staged uncompressed
+ * in a temporary file: clusters that arrive in pieces, and the whole disk if overlays follow. `finish` compresses the
+ * staged data.
  */
 import fs from "node:fs";
 import { alignDown, isZero } from "../../../formats/bytes.ts";
@@ -30,7 +31,7 @@ import { Qcow2Target } from "./qcow2.ts";
 export interface CompressionOptions extends Compression {
   /** Where the staging file goes. */
   readonly folder: string;
-  /** Any cluster may be written again. */
+  /** Whether overlays follow. They may rewrite any cluster, so the whole disk is staged. */
   readonly hasOverlays: boolean;
   /** How many staged clusters are compressed at once. */
   readonly threads: number;
@@ -43,7 +44,7 @@ export class CompressedQcow2Target implements Target {
   readonly capacity: number;
   readonly writer: DiskWriterSpec;
   readonly findings: Findings;
-  /** Only an overlay has zeros to write, and then all data is staged. */
+  /** The staging file's zero ranges. Only an overlay has zeros to write, and with overlays all data is staged. */
   readonly zeros: ZeroRanges;
   readonly #file: Target;
   readonly #staging: Qcow2Target;
@@ -53,7 +54,7 @@ export class CompressedQcow2Target implements Target {
   readonly #decoder = createBlockDecoder("portable");
   #isStaging = true;
   #size = 0;
-  /** The end of the room that `begin` has left for the L1 table. */
+  /** The end of the space that `begin` has reserved for the L1 table. */
   #dataStart = 0;
 
   /** @param file a new, sparse file @throws TargetError */
@@ -112,7 +113,7 @@ export class CompressedQcow2Target implements Target {
   async finish(signal: AbortSignal): Promise<void> {
     const file = { write: (bytes: Uint8Array, offset: number) => this.#file.writeAt(bytes, offset) };
     const staged = this.#stagedClusters();
-    // After an error in one, the loop has closed the generator for all.
+    // All `work` loops share one generator. If a loop throws, it closes the generator, which ends the other loops.
     const work = async (): Promise<void> => {
       const cluster = new Uint8Array(CLUSTER_SIZE);
       for (const offset of staged) {
@@ -162,13 +163,14 @@ export class CompressedQcow2Target implements Target {
   }
 
   #layout(): ImageLayout {
-    // Each compressed cluster refers to the one or two clusters of the file that hold it.
+    // Count references for the refcounts: each compressed cluster refers to the one or two host clusters that hold it.
     const references = new Uint16Array(this.#map.end / CLUSTER_SIZE);
     for (const { hostOffset, length } of this.#map.clusters(0, this.#size)) {
       for (let at = alignDown(hostOffset, CLUSTER_SIZE); at < hostOffset + length; at += CLUSTER_SIZE)
         references[at / CLUSTER_SIZE] = (references[at / CLUSTER_SIZE] ?? 0) + 1;
     }
-    // A stream may have outgrown the room for its L1 table, which then stays free.
+    // A stream may have outgrown the space reserved for the L1 table. The table then goes at the end of the file, and
+    // the reserved clusters stay free.
     const l1Length = dataStart(this.#size) - CLUSTER_SIZE;
     const isMoved = dataStart(this.#size) !== this.#dataStart;
     const isFree = (index: number): boolean => isMoved && index > 0 && index < this.#dataStart / CLUSTER_SIZE;
@@ -183,7 +185,7 @@ export class CompressedQcow2Target implements Target {
   }
 }
 
-/** A file without a name, so that nothing is left of it however the run ends. */
+/** Opens an unnamed file, so that nothing is left behind however the run ends. */
 function temporaryFile(folder: string, kernel: Kernel | undefined): Target {
   const [fd, name] = [openUnnamed(folder), `a temporary file in ${folder}`];
   const writer = writerSpec(

@@ -12,7 +12,7 @@ import type { ClusterMap } from "./cluster-map.ts";
 
 type Writer = Pick<PositionedWriter, "write">;
 
-/** @param encoded the cluster's compressed form, which is dropped unless it is shorter */
+/** @param encoded the compressed cluster; if it is not shorter than `cluster`, the cluster is stored uncompressed */
 export function storeCluster(
   map: ClusterMap,
   file: Writer,

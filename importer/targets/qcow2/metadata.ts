@@ -1,5 +1,5 @@
 /**
- * Ends a new qcow2 with its header, L1 table and refcounts.
+ * Finishes a new qcow2 by writing its header, L1 table and refcounts.
  */
 import { hex } from "../../../formats/bytes.ts";
 import { CLUSTER_SIZE, metadataOf } from "../../../formats/qcow2/new-image.ts";
@@ -8,8 +8,8 @@ import { TargetError } from "../../errors.ts";
 import type { Target } from "../target.ts";
 
 /**
- * Also flushes the file.
- * @param verifies reads the metadata back; reading the disk covers only the L2 tables
+ * Writes the metadata and flushes the file.
+ * @param verifies also read the metadata back, since verifying the disk's content checks only the L2 tables
  * @throws TargetError
  */
 export function writeMetadata(file: Target, layout: ImageLayout, verifies: boolean): void {

@@ -1,5 +1,6 @@
 /**
- * A new qcow2 file as a target. Its order is the header, the L1 table, L2 tables and data, and the refcounts. Zeros stay unallocated.
+ * A new qcow2 file as a target. The file holds, in order: the header, the L1 table, L2 tables and data, and the
+ * refcounts. Zeros stay unallocated.
  */
 import { alignDown, alignUp } from "../../../formats/bytes.ts";
 import { CLUSTER_SIZE, dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
@@ -28,7 +29,7 @@ export class Qcow2Target implements Target {
   readonly #map: ClusterMap;
   readonly #writer: DiskWriter;
   #size = 0;
-  /** Clusters were unmapped, or a stream has outgrown the room for its L1 table. */
+  /** Set if clusters were unmapped, or if a stream has outgrown the space reserved for the L1 table. */
   #needsCompacting = false;
 
   /** @param file a new, sparse file */
@@ -104,7 +105,7 @@ export class Qcow2Target implements Target {
     this.#size = size;
   }
 
-  /** Unmaps whole clusters, and writes the edges. */
+  /** Unmaps the whole clusters in a range, and writes zeros to the partial clusters at its ends. */
   #clear([start, end]: Range): number {
     const from = Math.min(end, alignUp(start, CLUSTER_SIZE));
     const to = Math.max(from, alignDown(end, CLUSTER_SIZE));
