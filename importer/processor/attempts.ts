@@ -1,6 +1,6 @@
 /**
- * Runs an import, and restarts it as `nextAttempt` decides. Each attempt gets a new source and target, so nothing of a failed
- * one remains.
+ * Runs an import, and restarts it as `nextAttempt` decides. Each attempt gets a new source and target, so nothing
+ * carries over from a failed attempt.
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { DataProcessor } from "./data-processor.ts";
@@ -66,7 +66,7 @@ export class ImportAttempts {
     }
   }
 
-  /** Prepares another `run` after one has failed. It keeps what the attempts so far have learned. */
+  /** Prepares another `run` after a failed run, with a new source and target. The history of restarts is kept. */
   replace(source: Source, target: Target): void {
     this.#processor = this.#processorOf(source, target);
   }
@@ -81,7 +81,7 @@ export class ImportAttempts {
     return new DataProcessor(source, target, options, this.#signal, { ...this.#role, ranges });
   }
 
-  /** @throws `error` unless another attempt can help */
+  /** Prepares the next attempt. @throws `error` if another attempt cannot help */
   async #startAgain(error: unknown): Promise<void> {
     const reopen = this.#endpoints.source.reopen?.bind(this.#endpoints.source);
     const restart = nextAttempt(this.#history, failureOf(error, this.#processor, this.#options));
@@ -91,7 +91,8 @@ export class ImportAttempts {
     const wasComplete =
       restart.cause === "mixed-versions" && this.progress.phase === "Complete" && error instanceof SourceError;
     if (this.#options.strict && wasComplete) {
-      // The file was replaced, or is being written. Only time tells, so strict mode waits where it would have to fail.
+      // The remote file was replaced or is still being written, and only waiting can tell which. So in strict mode the
+      // next attempt waits longer for changes, instead of failing on the restart warning.
       this.#role = { ...this.#role, hasChanged: true };
     } else if (!restart.isHarmless) {
       const warning: Warning = {

@@ -89,9 +89,9 @@ export class DataProcessor {
       await source.finish?.(true);
       return reportOf(this.#context, completion, this.#phases);
     } catch (error) {
-      // Threads first: no write may follow the target's abort.
+      // Stop the threads first, because nothing may be written after the target is aborted.
       await activities.close();
-      // A stream may wait for bytes that never come. A file stays open while a step may read it.
+      // Close a stream now, since a read from it may never return. A file stays open while a step may still read it.
       if (source.file === undefined) source.close();
       await settled(work, STOP_GRACE_MS);
       settleCheckpoint(target, error);

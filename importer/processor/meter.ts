@@ -18,18 +18,18 @@ export class Meter {
     this.#source = source;
   }
 
-  /** Counts the source's bytes as they are stored. */
+  /** Counts the source's bytes as stored, before any decompression. */
   countSource(stream: ByteStream): ByteStream {
     return (this.#counted = new CountedStream(stream));
   }
 
-  /** Times the unwrapped stream. Its wait time minus the source's is the cost of the wrappers. */
+  /** Times reads of the unwrapped stream. Their wait time minus the source's is the time spent on unwrapping. */
   timeImage(stream: ByteStream): ByteStream {
     this.#image = { timed: new CountedStream(stream), waitedBeforeMs: this.sourceWaitMs };
     return this.#image.timed;
   }
 
-  /** From now on progress counts bytes of the disk, less the holes that go through the returned outlet. */
+  /** Switches progress to bytes of the disk. Holes and zeros reported to the returned outlet reduce the total. */
   countDisk(outlet: DiskOutlet, virtualSize: number): DiskOutlet {
     const disk = (this.#disk = { outlet, dataBytes: virtualSize, expected: Infinity, share: 0 });
     return {
@@ -53,7 +53,7 @@ export class Meter {
 
   progress(phase: Phase): Progress {
     const { size, capacity } = this.#source;
-    // An export has no length, but comes in disk order.
+    // A source with a capacity but no length, such as a vSphere export, arrives in disk order: use the offset reached.
     if (this.#disk === undefined && size === undefined && capacity !== undefined) {
       return { phase, done: this.#reached, total: capacity };
     }
@@ -63,7 +63,7 @@ export class Meter {
     const disk = this.#disk;
     const { bytesWritten, bytesZeroed } = disk.outlet.pool.totals();
     const done = bytesWritten + bytesZeroed + (disk.outlet.ledger?.skippedBytes ?? 0);
-    // An estimate may grow, but the share that is done must not fall.
+    // The estimated total may grow, but it is capped so that the percentage done never falls.
     const estimate = Math.min(disk.expected, disk.share > 0 ? Math.floor(done / disk.share) : Infinity);
     const total = Math.max(0, Math.min(disk.dataBytes, estimate));
     disk.share = Math.min(1, done / total);

@@ -20,18 +20,18 @@ export type Cause =
 
 export interface Restart {
   readonly cause: Cause;
-  /** It repeats little and cannot affect the disk, so it needs no warning. */
+  /** Whether the restart repeats little work and cannot affect the disk, so that it needs no warning. */
   readonly isHarmless: boolean;
 }
 
 export interface AttemptFailure {
-  /** All that apply, in the order in which their remedies are tried. */
+  /** Every cause that may explain the failure, in the order in which their remedies are tried. */
   readonly causes: readonly Cause[];
-  /** The file changed before anything was written. */
+  /** Whether the remote file changed before anything was written. */
   readonly isEarlyChange: boolean;
 }
 
-/** @returns undefined if the import fails */
+/** @returns the restart to make, or undefined if no untried cause is left and the import fails */
 export function nextAttempt(
   history: readonly Restart[],
   { causes, isEarlyChange }: AttemptFailure,

@@ -6,12 +6,13 @@ import { SourceError } from "../errors.ts";
 import type { Spill } from "../io/spill.ts";
 import type { Context } from "./state.ts";
 
-/** The image is a stream only because of a transient range failure, so another attempt should wait for ranges. */
+/** Asks for another attempt that waits for range requests, after a transient failure of them forced streaming. */
 export class RangesPreferred extends SourceError {}
 
 /**
- * A link may have expired, so the first GET is given up only if a range has worked, or if it cannot finish anyway.
- * @throws RangesPreferred, and as `spillInto`
+ * Opens the spill file, or asks for a restart with range requests. The link may have expired, so the first GET is
+ * abandoned only if a range request succeeds, or if the spill file cannot be created.
+ * @throws RangesPreferred, and the same errors as `spillInto`
  */
 export async function openSpill({ source, options }: Context): Promise<Spill> {
   const { download } = source;

@@ -15,7 +15,7 @@ export interface Report {
   readonly format: string;
   /** For an archive, the total size of its files. */
   readonly virtualSize: number;
-  /** After growing. */
+  /** The disk's final size, after any growing. */
   readonly size: number;
   readonly firmware: Firmware;
   /** Bytes taken from the source. */

@@ -1,17 +1,20 @@
 /**
- * Decides whether an import can be resumed, and what a checkpoint of it is tied to.
+ * Decides whether an import can be resumed, and computes the key that ties a checkpoint to its source.
  */
 import { createHash } from "node:crypto";
 import { Interrupted, SourceError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
 import type { Context, StateOf } from "./state.ts";
 
-/** Only a remote image with random access has a key. It is a hash, because the URL may be signed. */
+/**
+ * Returns the key that identifies the source in a checkpoint, or undefined unless the source is a remote image with
+ * random access. The key is a hash, because the URL may contain a signature.
+ */
 export function resumeKey({ source }: Context, state: StateOf<"stream" | "random-access">): string | undefined {
   if (state.outcome === "stream" || source.download === undefined) return undefined;
   const { location, representation } = source.download.file;
   const { image, unwrapped } = state.input;
-  // A validator holds for one resource (RFC 9110, 8.8.1).
+  // The location is included because a validator is meaningful only for one resource (RFC 9110, 8.8.1).
   const facts = [
     location.first.href,
     location.resource,
@@ -20,19 +23,23 @@ export function resumeKey({ source }: Context, state: StateOf<"stream" | "random
     image.format,
     image.virtualSize,
     ...(source.revision === undefined ? [] : [source.revision]),
-    // Up to 0.3.0 a dynamic VHD was read without its bitmaps, so what such a run kept of one of Xen's may be wrong.
+    // Invalidates checkpoints of Xen's dynamic VHDs from decant 0.3.0 or older, which ignored the sector bitmaps and
+    // may have written wrong data.
     ...(image.features.includes("creator tap") ? ["bitmaps"] : []),
   ];
   return createHash("sha256").update(JSON.stringify(facts)).update(unwrapped.head).digest("hex");
 }
 
-/** Called before the target is aborted: only an interrupt or a failing source leaves something worth continuing. */
+/**
+ * Keeps the checkpoint after an interrupt or a source error that allows resuming, and otherwise discards it. Called
+ * before the target is aborted.
+ */
 export function settleCheckpoint({ checkpoints }: Target, error: unknown): void {
   checkpoints?.close();
   if (error instanceof Interrupted || (error instanceof SourceError && error.context.restart === undefined)) return;
   try {
     checkpoints?.discard();
   } catch {
-    // The abort removes what the checkpoint refers to.
+    // A leftover checkpoint is harmless, because the abort removes the partial disk or mark that it refers to.
   }
 }

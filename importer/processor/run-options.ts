@@ -20,27 +20,27 @@ export interface RunOptions {
   readonly configuration?: string | undefined;
   /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
-  /** A tar with no disk in it is read again as a raw disk. */
+  /** If true, a tar that contains no disk is read again, this time as a raw disk. */
   readonly keepsTar?: boolean;
   /** If false, no compression or archive is removed. */
   readonly unwrap?: boolean | undefined;
   readonly checksum: Checksum | undefined;
   /** Read the target back and compare it with the source. */
   readonly verify: boolean;
-  /** SHA-256 of the disk. */
+  /** Compute the SHA-256 of the disk. */
   readonly digest: boolean;
   /** Share blocks with a local image if the filesystem supports it. */
   readonly reflink?: boolean;
-  /** Open the files that a local image names. Never set by the worker. */
+  /** Open the files that a local image refers to, such as parents and extents. Never set by the worker. */
   readonly follow?: boolean;
   readonly followDirs?: readonly string[];
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;
   readonly threads: number;
   readonly decoders: DecoderChoice;
-  /** Those from before the run: about the settings, and about earlier attempts. */
+  /** Warnings that arose before this run, about the settings or about earlier attempts. */
   readonly warnings?: readonly Warning[];
-  /** Warnings are errors. */
+  /** Treat warnings as errors. */
   readonly strict: boolean;
   /** The largest zstd window or xz dictionary, in bytes. */
   readonly memoryLimit: number;

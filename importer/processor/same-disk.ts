@@ -1,5 +1,5 @@
 /**
- * Tells a source that only got a new date or ETag from one that was changed, by decoding it again.
+ * Decodes a source again, to tell whether its content has changed or only its date or ETag.
  */
 import { FormatError } from "../../formats/errors.ts";
 import { DiskSums } from "../engine/disk-sums.ts";
@@ -9,12 +9,15 @@ import { trace } from "../system/trace.ts";
 import type { Before, Context } from "./state.ts";
 import { addTarget } from "./verify.ts";
 
-/** False if the target holds something else than this image alone. */
+/** Whether reading the target back gives exactly this image. False for `null:` and in an overlay chain. */
 export function canReadBack({ target, role }: Context): boolean {
   return target.kind !== "null" && role.followedBy !== "overlay" && role.overlay === undefined;
 }
 
-/** False also if that cannot be shown. The caller closes `source`. */
+/**
+ * Whether `source` decodes to the same disk as the first reading did. Also false if the two cannot be compared. The
+ * caller closes `source`.
+ */
 export async function givesSameDisk(context: Context, state: Before<"Complete">, source: Source): Promise<boolean> {
   if (state.outcome === "unpacked" || source.size !== context.source.size) return false;
   const first = state.output.sums;

@@ -1,8 +1,8 @@
 /**
  * Opens the image a second time, for --digest with `null:`, and for --verify of a local file.
  *
- * That needs an uncompressed file. With a checksum the first reading is a stream, so the file is opened again beside
- * it.
+ * A second reading needs an uncompressed file. With a checksum the first reading is a stream, so the file is unwrapped
+ * again for random access.
  */
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { driveParser } from "../io/drive-parser.ts";
@@ -12,7 +12,8 @@ import type { UnwrapOptions, Unwrapped } from "../unwrap/unwrap.ts";
 import type { Context, ImageFile } from "./state.ts";
 
 /**
- * Called before anything is written. Undefined if the options do not need it, or verification has to do without.
+ * Called before anything is written. Returns undefined if the options need no second reading, or if the source allows
+ * none and --verify has to compare checksums instead.
  * @throws UsageError for `null:` with --verify, or with --digest of a source that can be read only once
  */
 export async function openSecondReading(

@@ -1,6 +1,6 @@
 /**
- * Checks that the disk's partition table suits the target device. A table counts in sectors, so with another sector size
- * its partitions are not found.
+ * Checks that the disk's partition table suits the target device. A table counts in sectors, so with another sector
+ * size its partitions are not found.
  */
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";

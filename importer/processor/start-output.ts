@@ -19,7 +19,10 @@ import { canReadBack } from "./same-disk.ts";
 /** Smaller image files are converted on the main thread: starting workers takes 50 ms. */
 const SMALL_IMAGE = 8 * MIB;
 
-/** Smaller local files stay on the main thread until something needs decoding: 5 % slower, for a third less CPU. */
+/**
+ * Smaller local files stay on the main thread until something needs decoding. That is 5 % slower, but uses a third less
+ * CPU.
+ */
 const SMALL_PLAIN_IMAGE = GIB;
 
 export async function startOutput(context: Context, state: StateOf<"stream" | "random-access">): Promise<Output> {
@@ -33,13 +36,13 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   const store = key === undefined ? undefined : target.checkpoints;
   const restored = key === undefined ? undefined : store?.restore(key, virtualSize ?? 0);
   const finalSize = virtualSize === undefined ? undefined : options.finalSize(virtualSize);
-  // The Complete phase checks the warnings too, but by then the device's old content is gone.
+  // Check now, because when the Complete phase checks the warnings, the device's old content is already gone.
   if (options.strict && finalSize !== undefined) checkWarnings(context, oldSignatureWarnings(target, finalSize));
   if (isOverlay) target.zeros.beginOverlay();
   else target.begin(finalSize);
-  // Checkpoints flush as well, and the kernel reports a write error to only one of two flushes.
+  // No early flush with checkpoints: they flush too, and the kernel reports a write error to only one of two flushes.
   const earlyFlush = store !== undefined ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
-  // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.
+  // Closing does not wait: flush errors reach the run through `fail`, and a slow flush must not delay an interrupt.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
   const needsSums = options.verify ? state.input.secondReading === undefined : options.strict && !canReadBack(context);
   const sums = role.sums ?? (needsSums ? new DiskSums() : undefined);
@@ -55,7 +58,8 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
       fail: context.fail,
     });
   if (finalSize !== undefined) await target.zeros.ahead([0, finalSize], signal);
-  // A scan does not report holes, so all is a hole until its data is announced. Raw streams have neither holes nor a known size.
+  // A scan does not report holes, so treat the whole disk as a hole until its data is reported. Raw streams have
+  // neither holes nor a known size.
   if (!isOverlay && state.outcome === "stream") target.zeros.add(0, virtualSize ?? 0);
   throwIfInterrupted(signal);
   const pool = startPool(context, state, sums);
@@ -72,7 +76,7 @@ function startPool(
 ): JobPool {
   const file = state.outcome === "random-access" ? state.file : undefined;
   const local = file?.spec.remote === undefined ? file : undefined;
-  // Starting threads for each of several increments would take longer than writing them.
+  // Small overlays start on the main thread: starting threads for each of them would take longer than writing it.
   const isSmallOverlay = role.overlay !== undefined && (source.size ?? Infinity) < SMALL_PLAIN_IMAGE;
   const spec = {
     read: local?.spec,
@@ -83,20 +87,23 @@ function startPool(
     sums: sums?.shared,
     decoders: options.decoders,
   };
-  // Compressing outweighs all that the rules below save.
+  // Compressed output starts all threads at once, because compressing costs far more than the rules below save.
   if (target.writer?.compression !== undefined) return openJobPool(spec, options.threads);
   return openJobPool(
     spec,
     file !== undefined && file.size < SMALL_IMAGE ? 1 : options.threads,
     isSmallOverlay || (local === undefined ? state.input.unwrapped.isSlow === true : local.size < SMALL_PLAIN_IMAGE),
-    // The main thread receives and decodes a raw stream, and the others only write.
+    // For a raw stream the main thread counts as busy: it receives and decodes the data, and the workers only write.
     state.input.image.virtualSize === undefined,
   );
 }
 
-/** An uncompressed raw stream has the size that the server states, less a possible VHD footer. */
+/**
+ * Fails early if a raw stream cannot fit. If it is uncompressed, its disk has at least the size that the server states,
+ * less a possible VHD footer.
+ */
 function checkMinimumSize({ source, target, options }: Context, { unwrapped }: Input): void {
-  // Growing the disk to a size that does not fit would zero the whole device first.
+  // Check the requested size now, or growing the disk would zero the whole device before it fails.
   if (target.capacity !== undefined) checkFits(target, options.finalSize(0));
   if (unwrapped.wrappers.length > 0 || source.size === undefined) return;
   options.checkRoom?.(Math.max(0, source.size - TAIL_LENGTH));

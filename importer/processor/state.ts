@@ -19,7 +19,7 @@ import type { Meter } from "./meter.ts";
 import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
 
-/** What is fixed for a whole run. */
+/** The values that stay fixed for a whole run. */
 export interface Context {
   readonly options: RunOptions;
   readonly role: Role;
@@ -27,11 +27,11 @@ export interface Context {
   readonly target: Target;
   readonly signal: AbortSignal;
   readonly meter: Meter;
-  /** Threads, timers and requests. Stopped first, before the target is aborted. */
+  /** The run's threads, timers and requests. They are stopped first, before the target is aborted. */
   readonly activities: Resources;
-  /** What a step may still be reading from. Closed last. */
+  /** The files and streams that a step may still be reading. They are closed last. */
   readonly inputs: Resources;
-  /** Decodes a source with the same options, and writes nothing. Returns its virtual size. */
+  /** Decodes a source with the run's options into `sums`, and writes nothing. Returns the source's virtual size. */
   readonly decodeInto: (sums: DiskSums, source: Source) => Promise<number>;
   /** Fails the run from outside a step. */
   readonly fail: (error: Error) => void;
@@ -39,9 +39,9 @@ export interface Context {
 
 export interface Input {
   readonly unwrapped: Unwrapped;
-  /** The last OVF descriptor so far. */
+  /** Returns the most recent OVF descriptor that was read from the archive, if any. */
   readonly descriptor: () => Uint8Array | undefined;
-  /** Undefined without a checksum. */
+  /** The stream that hashes the source's bytes. Undefined if no checksum was given. */
   readonly checksummed: ChecksummedStream | undefined;
 }
 
@@ -52,21 +52,21 @@ export interface ImageFile {
 
 export interface ImageInput extends Input {
   readonly image: DiskImage;
-  /** Undefined unless verification, or a digest without a target, reads the image again. */
+  /** A second handle on the image. Set only if verification, or a digest with `null:`, has to read it again. */
   readonly secondReading: ImageFile | undefined;
 }
 
-/** The running engine in front of the target. */
+/** The running engine that writes to the target. */
 export interface Output {
   readonly outlet: DiskOutlet;
   /** Aborted by an interrupt or a failure. */
   readonly signal: AbortSignal;
   readonly earlyFlush: EarlyFlush | undefined;
-  /** Of the decoded data, if it is to be compared later. */
+  /** Checksums of the decoded data. Set if the data will be compared later. */
   readonly sums: DiskSums | undefined;
 }
 
-/** All guest data is on the target. */
+/** The state of a run once all guest data is on the target. */
 export interface Written {
   readonly input: ImageInput;
   readonly output: Output;

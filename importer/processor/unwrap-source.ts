@@ -19,20 +19,20 @@ import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
 import type { Unwrapped, UnwrapOptions, OpenIndex } from "../unwrap/unwrap.ts";
 import { cacheTables } from "../engine/remote/table-prefetch.ts";
 
-/** Usually holds the first tables, each of which would cost a round trip. */
+/** Bytes of a remote image read up front. They usually hold the first tables, saving a round trip for each. */
 const REMOTE_HEAD_LENGTH = MIB / 2;
 
 /** The checksums of these wrappers detect a mix of two versions, but not a file that is still growing. */
 const CHECKSUMMED: readonly Wrapper["name"][] = ["gzip", "xz", "bzip2", "zip", "7z"];
 
 export interface UnwrapSourceOptions extends UnwrapOptions {
-  /** Every byte must be read in order, for a checksum. */
+  /** Whether every byte must be read in order, as a checksum requires. */
   readonly inOrder: boolean;
-  /** Undefined: files that the image names are never opened. */
+  /** How to open the files that the image refers to. If undefined, they are never opened. */
   readonly follow?: FollowOptions | undefined;
   /** Read the image with one GET, because range requests have failed. */
   readonly asOneStream: boolean;
-  /** Retry a transient range failure, because a stream would lose a checkpoint or need a spill file. */
+  /** Retry a transient range failure, because falling back to a stream would lose a checkpoint or need a spill file. */
   readonly waitsForRanges?: boolean | undefined;
   /** Wraps the stored bytes if they are read as a stream. */
   readonly wrapStream: (stream: ByteStream) => ByteStream;
@@ -79,7 +79,7 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const unwrapped = await download.tryRanges(
     first,
     async (file, isOnTrial) => {
-      // The first range request is sent alone: a caching proxy that lacks the file fetches it for each concurrent one.
+      // Send the first range request alone: a caching proxy that lacks the file fetches it for each concurrent request.
       const opened = await unwrapFile(file, options);
       if (isOnTrial && !download.isPartial) await cacheTables(file, opened.format);
       return opened;

@@ -1,6 +1,6 @@
 /**
- * Reads the target back from its storage. It is compared with a second decoding of an uncompressed local image, and for
- * every other source with checksums that were taken while it was decoded.
+ * Verifies the target by reading it back from its storage. If the source is an uncompressed local image, the target is
+ * compared with a second decoding of it. Otherwise it is compared with checksums taken during the import.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { hex, isZero } from "../../formats/bytes.ts";

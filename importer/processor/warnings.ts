@@ -10,7 +10,7 @@ import type { Finding } from "../targets/findings.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
 
-/** These say nothing against the disk, so they do not fail strict mode. */
+/** These warnings concern the options and cast no doubt on the disk, so they do not fail strict mode. */
 const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
   "SIZE_IS_DECIMAL",
   "TARGET_IS_RAW",
@@ -23,7 +23,7 @@ const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
 
 /**
  * Every warning so far. The report and strict mode both use this list, so that neither can miss one.
- * @param found those of the image and the disk, which the steps find
+ * @param found the warnings that the steps found about the image and the disk
  */
 export function allWarnings({ options, source, target }: Context, found: readonly Warning[]): Warning[] {
   const ofTarget = target.findings.of("warning", "notice");
@@ -35,7 +35,7 @@ export function checkWarnings(context: Context, found: readonly Warning[]): void
   checkStrict(allWarnings(context, found), context.options);
 }
 
-/** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
+/** @throws FormatError FORMAT_INVALID in strict mode, if any warning concerns more than the options */
 export function checkStrict(warnings: readonly Warning[], { strict }: Pick<RunOptions, "strict">): void {
   const [first] = wordWarnings(warnings.filter((warning) => !isAboutOptions(warning)));
   if (first === undefined || !strict) return;
@@ -59,7 +59,7 @@ export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesSh
   return [{ code: "TARGET_NOTE", severity: "notice", message: "no blocks were shared", advice }];
 }
 
-/** Only a bare raw disk cannot tell by itself that its end is missing. */
+/** Warns if a download may be truncated. Only an unwrapped raw disk needs this; other formats detect a missing end. */
 export function uncertainEndWarnings({ source, options }: Context, { unwrapped, image }: ImageInput): Warning[] {
   const isProven = (options.checksum ?? source.integrity ?? source.capacity) !== undefined;
   const isBare = image.format === "raw" && unwrapped.wrappers.length === 0;

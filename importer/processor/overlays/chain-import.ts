@@ -1,8 +1,8 @@
 /**
  * Imports a base image, then applies its overlays to the same target, oldest first, and commits once.
  *
- * An overlay whose download restarts after its first write cannot just be applied again: its new version may have holes where
- * the old one wrote. So the whole chain starts over on a new target.
+ * An overlay whose download restarts after its first write cannot just be applied again: its new version may have holes
+ * where the old version wrote data. So the whole chain starts over on a new target.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
 import { SourceError } from "../../errors.ts";
@@ -19,7 +19,7 @@ import { checkCovers, checkOrder } from "./order.ts";
 import { inOverlay, isRereadable } from "./overlay.ts";
 import type { Overlay } from "./overlay.ts";
 
-/** Each costs another download of the base. */
+/** Limited because each restart of the chain downloads the base image again. */
 const MAX_CHAIN_RESTARTS = 4;
 
 /** An import with or without overlays. */
@@ -34,7 +34,7 @@ export interface Chain {
 /** An overlay needs another attempt, but has already changed the disk. */
 class ChainRestart extends SourceError {}
 
-/** @param role of an import without overlays */
+/** @param role used only if there are no overlays */
 export function importOf(
   endpoints: ImportEndpoints,
   options: RunOptions,
@@ -51,13 +51,16 @@ class ChainImport implements Import {
   readonly #chain: Chain;
   readonly #options: RunOptions;
   readonly #signal: AbortSignal;
-  /** Only the attempts that restarted the chain are kept, for what they have learned. Each holds its buffers. */
+  /**
+   * The attempts of each overlay that restarted the chain, kept for their restart history. Other attempts are dropped,
+   * because each holds on to its buffers.
+   */
   readonly #restarted = new Map<Overlay, ImportAttempts>();
   #target: Target;
   #attempts: ImportAttempts | undefined;
-  /** 0 is the base. */
+  /** The index of the image being imported: 0 for the base, then 1 for the first overlay. */
   #layer = 0;
-  /** The layers' shares of the progress: their stored sizes. */
+  /** Each layer's weight in the overall progress, which is its stored size. */
   readonly #weights: (number | undefined)[];
 
   constructor(endpoints: ImportEndpoints, chain: Chain, options: RunOptions, signal: AbortSignal) {
@@ -69,7 +72,7 @@ class ChainImport implements Import {
     this.#weights = [endpoints.source.size, ...chain.overlays.map(({ size }) => size)];
   }
 
-  /** In bytes of all sources. */
+  /** Progress over the whole chain, in stored bytes of all its sources. */
   get progress(): Progress {
     const { phase = "Info", done = 0, total } = this.#attempts?.progress ?? {};
     const sum = (end: number): number => this.#weights.slice(0, end).reduce<number>((all, one = 0) => all + one, 0);
@@ -91,7 +94,7 @@ class ChainImport implements Import {
     let { source } = this.#endpoints;
     try {
       const { overlays } = this.#chain;
-      // The base reports them, so that strict mode fails before the first write.
+      // The base's run reports the overlays' warnings, so that strict mode fails before the first write.
       const warnings = [...checkOrder(source, overlays), ...overlays.flatMap((overlay) => overlay.warnings)];
       for (let restarts = 0; ; restarts++) {
         try {
@@ -142,7 +145,7 @@ class ChainImport implements Import {
   async #apply(overlay: Overlay, source: Source, diskSize: number): Promise<Report> {
     const isLast = overlay === this.#chain.overlays.at(-1);
     const reopenTarget = (target: Target): Target => {
-      // Info writes nothing.
+      // The target can be reused if the overlay failed in the Info phase, which writes nothing.
       if (this.#attempts === undefined || this.#attempts.phases.length === 0) return target;
       this.#restarted.set(overlay, this.#attempts);
       const message = `the overlay ${overlay.name} changed or failed after a part of it was written`;
@@ -153,7 +156,7 @@ class ChainImport implements Import {
       finalSize: () => diskSize,
       checksum: overlay.checksum,
       digest: isLast && this.#options.digest,
-      // These describe the base.
+      // The user's values for these options apply only to the base image.
       format: undefined,
       member: undefined,
       configuration: undefined,

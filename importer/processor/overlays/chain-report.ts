@@ -1,19 +1,19 @@
 /**
- * Combines the reports of a base and its overlays. Format and wrappers are the base's, sizes the last overlay's, and the
- * counts are sums.
+ * Combines the reports of a base and its overlays. The format and wrappers come from the base, the sizes from the last
+ * overlay, and the counts are summed.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Counter } from "../../engine/threads/counters.ts";
 import type { PhaseRecord } from "../../phases.ts";
 import type { Report } from "../report.ts";
 
-/** @param name the overlay's */
+/** @param name the overlay's name */
 export function addOverlayReport(below: Report, overlay: Report, name: string): Report {
   const totals = { ...below.totals };
   for (const counter of Object.keys(totals) as Counter[]) totals[counter] += overlay.totals[counter];
   const bytesWritten = below.bytesWritten + overlay.bytesWritten;
   const applied: Warning = { code: "OVERLAY_APPLIED", message: `applied the overlay ${name}` };
-  // Each layer reports how much larger the target is than itself.
+  // Drop the lower layers' DISK_GROWN notes: each compares the final size with that layer's own size.
   const notes = below.notes.filter(({ code }) => code !== "DISK_GROWN");
   return {
     ...overlay,
@@ -42,7 +42,7 @@ function union(first: readonly Warning[], second: readonly Warning[]): Warning[]
 
 const PHASE_ORDER = ["Info", "Transfer", "Convert", "Resize", "Complete"] as const;
 
-/** One record for each phase, with its first outcome. */
+/** Merges the records into one per phase, with the earlier outcome and the total time. */
 function addPhases(first: readonly PhaseRecord[], second: readonly PhaseRecord[]): PhaseRecord[] {
   return PHASE_ORDER.flatMap((phase) => {
     const [one, other] = [...first, ...second].filter((record) => record.phase === phase);

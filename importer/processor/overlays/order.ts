@@ -1,6 +1,6 @@
 /**
- * Checks the order of overlays as far as their headers allow: a disk never shrinks, and a backing file name must be that of
- * the image below. The name is only compared, never opened.
+ * Checks the order of overlays as far as their headers allow: a disk never shrinks, and a backing file name must be
+ * that of the image below. The name is only compared, never opened.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -18,7 +18,7 @@ type Named = Pick<Source, "name" | "path">;
 
 const WRAPPER_SUFFIXES = /(?:\.(?:gz|xz|zst|zstd|bz2|lz4|lzma|zip|7z|tar|tgz)){1,8}$/i;
 
-/** A URL or a `json:` description, which may hold a password. */
+/** Matches a backing file name that is a URL or a `json:` description. It may hold a password, so it is never shown. */
 const PROTOCOL = /^[a-z][a-z0-9+.-]*:[/{]|^(?:nbd|rbd|ssh):/i;
 
 const OLDEST_FIRST = "List every overlay, oldest first.";
@@ -32,7 +32,8 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
     const { name, parent } = overlay;
     if (parent === undefined) continue;
     const below = previous ?? base;
-    // Backups may have one file name in a directory each. Then the image below must match better than the overlay itself.
+    // Backups may all have the same file name, in different directories. So the backing file name must match another
+    // image in more path segments than it matches the overlay itself, or match that image in full.
     const best = Math.max(...[base, ...overlays].map((image) => (image === overlay ? 0 : sharedEnd(parent, image))));
     const named = parent.split("/").filter((segment) => !/^\.{0,2}$/.test(segment)).length;
     const isFound = best >= Math.max(1, Math.min(sharedEnd(parent, overlay) + 1, named));
@@ -50,7 +51,10 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
   return warnings;
 }
 
-/** False if the name leads to the directory of the image below, or is an old absolute path with no better meaning. */
+/**
+ * Whether the backing file name may refer to a file other than the image below. False if the name leads to that image's
+ * directory, or is a stale absolute path that fits no other location better.
+ */
 function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
   const folderOf = (image: Named): string =>
     path.normalize(path.dirname(image.path === undefined ? unescape(image.name) : absolutePath(image.path)));
@@ -58,13 +62,14 @@ function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
   const isRelative = !path.isAbsolute(parent) && !PROTOCOL.test(parent);
   // Not normalised: `..` after a symlink leads to the parent of its target.
   const named = isRelative ? `${folder}/${parent}` : parent;
-  // For a remote overlay, a warning would tell its author which files exist here.
+  // Only a local overlay's name is looked up: for a remote one, a warning would reveal which files exist here.
   const resolve = (name: string): string =>
     overlay.path !== undefined && fs.existsSync(osPath(name)) ? realPath(name) : path.normalize(name);
   if (resolve(path.dirname(named)) === resolve(folderBelow)) return false;
   if (overlay.path !== undefined && fs.existsSync(osPath(named))) return !isSameStorage(named, below.path ?? "");
   if (isRelative) return true;
-  // More than a common file name must match, unless the files were moved into one directory.
+  // A stale absolute path is trusted if both images are in one directory, or if it matches the image below better than
+  // it would match a file of the same name next to the overlay.
   const beside = { name: path.join(folder, path.basename(parent)), path: undefined };
   return folder !== folderBelow && sharedEnd(parent, beside) >= sharedEnd(parent, below);
 }
@@ -76,7 +81,7 @@ export function checkCovers({ name, virtualSize }: Overlay, sizeBelow: number): 
   throw new FormatError("FORMAT_INVALID", message, { remedy: OLDEST_FIRST });
 }
 
-/** Counts the path segments at the end of a backing file name that an image's path has too. */
+/** Counts how many trailing path segments a backing file name has in common with an image's path. */
 function sharedEnd(parent: string, image: Named): number {
   const reversed = (text: string): string[] => text.replace(WRAPPER_SUFFIXES, "").split("/").reverse();
   const wanted = reversed(parent);

@@ -1,6 +1,6 @@
 /**
- * Reads the headers of all overlays before anything is written, so that a missing or unfit one costs neither a download
- * nor a device's content, and the disk's final size is known from the start.
+ * Reads the headers of all overlays before anything is written. A missing or unsuitable overlay then fails the import
+ * before the base is downloaded or a device is overwritten, and the disk's final size is known from the start.
  */
 import type { DiskFormat, OverlayImage, Parsing, Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
@@ -19,17 +19,20 @@ export type Decoding = Pick<RunOptions, "decoders" | "memoryLimit" | "threads">;
 export interface Overlay extends OverlayHeader, Pick<Source, "name" | "path" | "size"> {
   /** Opens the source from its start, any number of times. */
   readonly open: () => Promise<Source>;
-  /** About its header. */
+  /** Warnings about the overlay's header. */
   readonly warnings: readonly Warning[];
   readonly checksum?: Checksum | undefined;
 }
 
-/** False for a pipe or a caller's stream. */
+/** Whether the source can be read again. A pipe or a caller's stream cannot. */
 export function isRereadable(source: Source): boolean {
   return source.file !== undefined || source.reopen !== undefined;
 }
 
-/** Leaves the source closed. @throws FormatError, SourceError, UsageError, Interrupted */
+/**
+ * Opens an overlay, reads its header, and closes it again.
+ * @throws FormatError, SourceError, UsageError, Interrupted
+ */
 export async function probeOverlay(open: Overlay["open"], decoding: Decoding, signal: AbortSignal): Promise<Overlay> {
   await using resources = new Resources();
   const source = resources.use(await open());

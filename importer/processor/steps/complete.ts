@@ -24,7 +24,7 @@ import { givesSameDisk } from "../same-disk.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   const { source, options, role, target, signal } = context;
-  // A second reading does not look for changes itself.
+  // A run that only decodes the source again, for comparison, skips the check for changes.
   const check = role.sums === undefined ? changeCheck(context, state) : undefined;
   if (state.outcome === "unpacked") {
     if (check !== undefined && options.checksum === undefined) await confirmUnchanged(source, check);
@@ -34,7 +34,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
   const totals = output.outlet.pool.totals();
   const warnings = [
-    // A streamed archive reveals its warnings only at its end.
+    // Collect the image's warnings again, because a streamed archive reveals some only at its end.
     ...imageWarnings(input),
     ...ofSource,
     ...uncertainEndWarnings(context, input),
@@ -51,7 +51,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   if (options.verify) await verifyTarget(context, state);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
-  // Flushing and verifying may have added some.
+  // Check again, because flushing and verifying may have added warnings.
   checkWarnings(context, warnings);
   started = performance.now();
   commit(role.followedBy === undefined ? [target] : [], signal);
@@ -88,7 +88,7 @@ export async function checkSource(
   return (await source.confirm?.()) ?? [];
 }
 
-/** The last point at which an interrupt leaves no disk. @throws Interrupted, TargetError */
+/** Commits the targets. An interrupt up to this point still leaves no disk. @throws Interrupted, TargetError */
 export function commit(targets: readonly Target[], signal: AbortSignal, onCommit?: (target: Target) => void): void {
   throwIfInterrupted(signal);
   for (const target of targets) {
@@ -99,7 +99,8 @@ export function commit(targets: readonly Target[], signal: AbortSignal, onCommit
 
 function changeCheck(context: Context, state: Before<"Complete">): ChangeCheck {
   const { wrappers, warnings } = state.input.unwrapped;
-  // A tar or an image's tables do not show that data is missing, if the copy has set the length first.
+  // Other wrappers detect missing data by their checksums. A tar or an image's tables do not, if the file is still
+  // being copied by a program that sets its length first.
   let doubt: ChangeCheck["doubt"] = wrappers.some((wrapper) => wrapper !== "tar") ? "none" : "usual";
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
   if (context.role.hasChanged === true) doubt = "changed";

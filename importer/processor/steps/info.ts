@@ -36,7 +36,7 @@ export async function info(context: Context): Promise<After<"Info">> {
     configuration: options.configuration,
     archives: options.archives && !isTree,
     unwrap: options.unwrap,
-    // A checksum proves the download whole, or fails it.
+    // A download of unknown length may be truncated unnoticed, unless a checksum will detect that.
     mayBeCut: context.source.download !== undefined && (context.source.size ?? options.checksum) === undefined,
     isTree,
     resources: activities,
@@ -70,7 +70,10 @@ export async function info(context: Context): Promise<After<"Info">> {
   return { outcome: "stream", input: inputOf(await copier.drive(opening)), copier };
 }
 
-/** A raw stream has no size yet; its source checks the length. */
+/**
+ * Checks the disk's size against the capacity that the source announced. A raw stream has no size yet, so its source
+ * checks the length instead.
+ */
 function checkCapacity({ name, capacity }: Source, { virtualSize }: DiskImage): void {
   if (capacity === undefined || virtualSize === undefined || virtualSize === capacity) return;
   throw new SourceError(
