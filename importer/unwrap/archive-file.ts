@@ -25,7 +25,7 @@ export interface OpenedMember {
   readonly file: RandomAccess;
   readonly warnings: readonly Warning[];
   readonly capacity: number | undefined;
-  /** If a manifest has the member's digest, a stream of the member that fails at its end on a mismatch. */
+  /** A stream of the member that fails at its end if the manifest's digest differs. Undefined without such a digest. */
   readonly checkedStream: ByteStream | undefined;
   readonly split: Selection["split"];
 }

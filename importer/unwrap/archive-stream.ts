@@ -3,7 +3,7 @@
  *
  * A member must be chosen when it arrives, but only the archive's end confirms the choice. So the last `read` walks the
  * remaining members, checks the choice and the manifest, and throws if either fails. A small first file that does not
- * look like a disk is buffered in case no better one follows.
+ * look like a disk is buffered, and is used as the disk if no better candidate follows.
  */
 import type { Archive } from "../../formats/archives/archive.ts";
 import { checkDigest } from "../../formats/archives/choose-member.ts";
@@ -24,13 +24,13 @@ import { tarEntries } from "./tar-entries.ts";
 
 export interface MemberStreamOptions
   extends Partial<Omit<ArchiveContext, "pause">>, Pick<WalkOptions, "configuration" | "onDescriptor"> {
-  /** The disk is declared to be raw, so it may begin like any document. */
+  /** The user declared the disk to be raw, so a member is accepted even if it starts like a known document type. */
   readonly isRaw?: boolean;
-  /** As in `MemberChoiceOptions`. */
+  /** The `--member` value that selected this archive. It also selects a member of the same name. */
   readonly usedMember?: string | undefined;
-  /** Called with the name of the member that is delivered. */
+  /** Called with the name of the member whose content is returned. */
   readonly onTaken?: (name: string) => void;
-  /** Called at the end of the archive, with its warnings. */
+  /** Called at the end of the archive with the confirmed member, which carries the archive's warnings. */
   readonly onChosen?: (chosen: ChosenMember) => void;
 }
 
@@ -49,7 +49,8 @@ export async function openMemberStream(
   try {
     const taken = await untilTaken(walker, options.isRaw === true);
     options.onTaken?.(taken.name);
-    // Hashing for a manifest that may come later would double the time of an archive that has its own CRCs.
+    // Zip and 7z have their own CRCs, so their members are hashed only once an OVF package's files were seen. Hashing
+    // just in case a manifest follows would double the time.
     const hashes = archive.name === "tar" || walker.choice.sawPackageFiles;
     const digests = new MemberDigests(hashes ? walker.choice.digestsWanted : []);
     let isChecked = false;
@@ -82,7 +83,7 @@ const MANIFEST_UNCHECKED: Warning = {
   message: "the OVF manifest comes after the disk, so only the archive's CRC-32 was verified",
 };
 
-/** A large document that turns out to be the only file. */
+/** Stands in for a large member that is not a disk. If it turns out to be the only file, reading this stream throws. */
 function refusedDocument(start: Uint8Array): ByteStream {
   const type = identifyHead(start.subarray(0, HEAD_LENGTH));
   return {
@@ -137,7 +138,7 @@ async function untilTaken(walker: MemberWalker, isRaw: boolean): Promise<Taken> 
   return kept;
 }
 
-/** Walks to the end of the archive, which must confirm the member that was delivered. */
+/** Reads the remaining members, and throws unless the final choice is the member that was already returned. */
 async function confirm(walker: MemberWalker, delivered: number): Promise<ChosenMember> {
   for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) await walker.consider(entry);
   const chosen = walker.finish();

@@ -1,5 +1,6 @@
 /**
- * Notices that an archive also holds a snapshot of the member that was named. Without a name, two disks are refused anyway.
+ * Warns if an archive also holds a snapshot of the member that the user named. If no member was named, an archive with
+ * two disks is refused anyway.
  */
 import path from "node:path";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
@@ -13,7 +14,7 @@ interface Member {
   readonly size: number | undefined;
 }
 
-/** Gives a member's first bytes; none if they are out of reach. */
+/** Returns a member's first bytes, or an empty array if they cannot be read. */
 type ReadHead = () => Promise<Uint8Array>;
 
 /** What VMware and Hyper-V append to a disk's name. */
@@ -21,7 +22,7 @@ const SNAPSHOT_SUFFIX = /(?:-\d{6}\.(vmdk)|_[\da-f-]{36}\.a(vhdx?))$/i;
 
 export class ArchivedSnapshots {
   readonly #wanted: string;
-  /** Each is undefined where the snapshot records a name. */
+  /** Maps each snapshot's name to its parent's identity, or to undefined if it refers to the wanted disk by name. */
   readonly #parents = new Map<string, Identity | undefined>();
   readonly #identities = new Map<string, Identity | undefined>();
   #read = 0;
@@ -30,7 +31,7 @@ export class ArchivedSnapshots {
     this.#wanted = descriptorOf(wanted);
   }
 
-  /** Called for a member that may be chosen. */
+  /** Records the identity of a member that may be chosen as the disk. */
   async addDisk({ name, size }: Member, readHead: ReadHead): Promise<void> {
     const snapshots = formatByName(name)?.snapshots;
     if (snapshots === undefined || ++this.#read > MAX_SNAPSHOTS_READ) return;
@@ -45,7 +46,7 @@ export class ArchivedSnapshots {
       if (error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED") return new Uint8Array(0);
       throw error;
     });
-    // A VHDX has its parent megabytes into the file, so its own name has to do.
+    // If the head does not hold the parent link (a VHDX stores it megabytes in), derive it from the snapshot's name.
     const byName = { parent: { name: name.replace(SNAPSHOT_SUFFIX, ".$1$2"), format: undefined } };
     const parent = parseHead<{ parent: ParentLink | undefined } | undefined>(
       format.links(size ?? sizeOf(head)),
@@ -68,12 +69,15 @@ export class ArchivedSnapshots {
   }
 }
 
-/** A streamed zip may state a size only after the data. */
+/** Guesses a member's size from its head, because a streamed zip may state the size only after the data. */
 function sizeOf(head: Uint8Array): number {
   return head.length < HEAD_LENGTH ? head.length : Number.MAX_SAFE_INTEGER;
 }
 
-/** @returns `unknown` if the head is too short to tell, and undefined if it is not of the format */
+/**
+ * Runs a parser on a member's first bytes.
+ * @returns the argument `unknown` if the head is too short to tell, or undefined if the member has another format
+ */
 function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | undefined {
   if (head.length === 0) return unknown;
   let isPadded = false;
@@ -82,7 +86,7 @@ function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | u
     while (step.done !== true) {
       const { offset, length, shortAtEnd } = step.value;
       if (offset >= head.length) return unknown;
-      // VirtualBox may reserve 100 KiB for a descriptor, and leaves the rest of that zero.
+      // Pad a read past the head with zeros: VirtualBox may reserve 100 KiB for a descriptor and leave most of it zero.
       const bytes = head.subarray(offset, offset + length);
       isPadded ||= offset + length > HEAD_LENGTH && head.length === HEAD_LENGTH;
       step = parsing.next(shortAtEnd === true ? bytes : Buffer.concat([bytes], length));

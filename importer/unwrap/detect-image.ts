@@ -17,15 +17,15 @@ import { withTailCheck } from "../io/tail-stream.ts";
 export interface DetectOptions {
   /** The requested disk format; undefined detects it. Wrappers are removed either way. */
   readonly format: DiskFormat["name"] | undefined;
-  /** What messages call the content. */
+  /** The name of the content in messages. */
   readonly name?: string;
-  /** If false, wrappers stay, and a raw disk may begin like any other type of file. */
+  /** If false, wrappers are not removed, and a raw disk is accepted even if it starts like another type of file. */
   readonly unwrap?: boolean | undefined;
   /** The bytes are a download without a length, which may have broken off unnoticed. */
   readonly mayBeCut?: boolean | undefined;
 }
 
-/** Where detection reports to. */
+/** The lists to which detection adds its warnings and notes. */
 interface DetectionReport {
   readonly warnings: Warning[];
   readonly notes: Warning[];
@@ -52,7 +52,11 @@ export async function detectInFile(
   return format;
 }
 
-/** The returned stream fails at its end if the tail shows that it is not a disk. @throws FormatError */
+/**
+ * Detects a stream's format. For a raw disk, the returned stream fails at its end if its last bytes show that it is not
+ * a disk.
+ * @throws FormatError
+ */
 export function detectInStream(
   stream: ByteStream,
   head: Uint8Array,

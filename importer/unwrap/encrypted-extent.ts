@@ -1,5 +1,6 @@
 /**
- * The flat extent of an encrypted VMDK looks like a raw disk. Only the descriptor beside it tells.
+ * Refuses the flat extent of an encrypted VMDK. It looks like a raw disk, and only the descriptor next to it shows that
+ * it is encrypted.
  */
 import fs from "node:fs";
 import { FormatError } from "../../formats/errors.ts";
@@ -21,7 +22,7 @@ export async function refuseEncryptedExtent(image: string): Promise<void> {
       async (file) => await identify(file, await detectInFile(file, await readHead(file), { format: undefined })),
     );
   } catch (error) {
-    // Whatever else is wrong with the descriptor does not concern the extent.
+    // Ignore any other problem with the descriptor, since it does not affect the extent.
     if (error instanceof FormatError ? error.context["encrypted"] === true : !(error instanceof SourceError))
       throw error;
   }

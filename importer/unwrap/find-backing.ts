@@ -1,6 +1,7 @@
 /**
- * Finds a parent that is known by its path alone. In a copied tree an absolute path leads nowhere, or to the original, which may
- * have changed since. Only the user knows whether a tree is a copy, and says so by naming its directory.
+ * Finds a backing file, which its child identifies only by path. In a copied directory tree, an absolute path leads
+ * nowhere, or to the original file, which may have changed since. Only the user knows whether a tree is a copy, and
+ * says so by passing its directory to --follow-dir.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -19,7 +20,7 @@ import type { ImageDirectory, ImageFilePart } from "./image-directory.ts";
 export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
   const recorded = pathOf(name, child.path);
   const exists = fs.existsSync(recorded);
-  // A copied tree has no absolute path into itself.
+  // Trust a relative path, or an absolute path into the image's own directory, which a copied tree would not have.
   if (exists && (!path.isAbsolute(name) || directory.isOwn(recorded)))
     return { parent: directory.open(name, child.path), warnings: [] };
   const known = [recorded, ...directory.parts.map((part) => part.path)];
@@ -32,7 +33,7 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
     const warnings = [...modifiedAfter(directory.parts, parent), ...(doubt ? [unverified(name, child, doubt)] : [])];
     return { parent, warnings };
   }
-  // An existing parent is replaced only by a file whose own directory was named.
+  // If the recorded parent exists, another file replaces it only if the user named that file's exact directory.
   const given = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && isNew(file));
   const found = choose(exists ? given.filter((file) => directory.isGiven(path.dirname(file))) : given, beside, child);
   if (found !== undefined) {
@@ -42,19 +43,25 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   if (exists) throw outside(name, child, nearby ?? given[0]);
   if (nearby === undefined) return { parent: directory.open(name, child.path), warnings: [] };
   const message = `the parent of ${nameOf(child)} is not at ${quoted(name)}, but may be ${quoted(path.normalize(nearby))}`;
-  // The codes with which `open` refuses a name inside and outside the directory.
+  // Use the same error codes as `directory.open` does for a path inside and outside the allowed directories.
   throw directory.covers(recorded)
     ? new SourceError("SOURCE_NOT_FOUND", message, allowing(folderOf(nearby)))
     : new FormatError("FORMAT_UNSUPPORTED", message, allowing(folderOf(nearby)));
 }
 
-/** A file beside the child is never passed over, since a template often has the same name as the layer above it. */
+/**
+ * Picks the parent among `files`. A file of that name next to the child (`beside`) is never passed over silently, since
+ * a template often has the same name as the layer above it: if it is not in `files`, the choice is ambiguous.
+ */
 function choose(files: readonly string[], beside: string | undefined, child: ImageFilePart): string | undefined {
   if (beside === undefined || files.length === 0) return onlyOne(files, child);
   return files.find((file) => isSameStorage(file, beside)) ?? onlyOne([beside, ...files], child);
 }
 
-/** A running VM writes only its top image. A date is no proof, since OpenStack touches the base images that are in use. */
+/**
+ * Warns if the parent is newer than an image above it, since a running VM writes only its top image. This is not an
+ * error, because OpenStack touches the base images that are in use.
+ */
 function modifiedAfter(chain: readonly ImageFilePart[], parent: ImageFilePart): Warning[] {
   const { mtimeMs } = fs.fstatSync(parent.fd);
   const older = chain.find(({ fd }) => fs.fstatSync(fd).mtimeMs < mtimeMs);
@@ -70,7 +77,7 @@ function unverified(file: string, child: ImageFilePart, how: string): Warning {
   };
 }
 
-/** Suggests no command if a possible copy is in sight. */
+/** The error for a parent outside the allowed directories. If a possible copy was found, it suggests no command. */
 function outside(name: string, child: ImageFilePart, copy: string | undefined): FormatError {
   const original = allowing(folderOf(name));
   const other = copy === undefined ? "" : `, perhaps ${quoted(folderOf(copy))}`;

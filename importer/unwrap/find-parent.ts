@@ -1,6 +1,6 @@
 /**
- * Finds the parent of a snapshot. The recorded path is one of the hypervisor's host, so it only says where to look in
- * the allowed directories; the recorded identity decides.
+ * Finds the parent of a snapshot. The recorded path belongs to the hypervisor's host, so it is only a hint for where to
+ * look in the allowed directories. The recorded identity decides which file is the parent.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -15,7 +15,7 @@ import { isSameStorage } from "../system/same-storage.ts";
 import { accessTo, allowing, entriesOf, folderOf, nameOf } from "./image-directory.ts";
 import type { ImageDirectory, ImageFilePart } from "./image-directory.ts";
 
-/** Bounds the files that are opened to find one parent. */
+/** The most files that are opened to find one parent. */
 const MAX_CANDIDATES = 1024;
 
 export interface FoundParent {
@@ -36,7 +36,7 @@ export async function findParent(
     const matches: string[] = [];
     for (const file of bounded(files, child)) {
       const reading = directory.peek(file, (access) => identify(access, format));
-      // A search by identity alone also meets files that have nothing to do with the image.
+      // A search by identity alone also opens unrelated files, so it skips those that cannot be read.
       const actual = await (isNamed ? reading : unlessUnreadable(reading));
       if (actual !== undefined && isSameImage(identity, actual)) matches.push(file);
       else if (isNamed) other ??= actual;
@@ -45,13 +45,13 @@ export async function findParent(
   };
   const isOther = (file: string): boolean => !isSameStorage(file, child.path);
   const recorded = recordedPaths(names, child).filter((file) => directory.has(file) && isOther(file));
-  // A hypervisor tries its paths in order.
+  // Take the first recorded path that matches, as a hypervisor does.
   let [found] = await matching(recorded, true);
   if (recorded.length === 0) {
     const namesakes = directory.list().filter((file) => isNamedBy(names, file) && isOther(file));
     found = onlyOne(await matching(namesakes, true), child);
   }
-  // VirtualBox goes by the UUID whatever the name, and Xen records the name of a device.
+  // Search by identity alone: VirtualBox finds a parent by UUID whatever its name, and Xen records a device name.
   if (found === undefined && (names.length === 0 || identity.ids.some((id) => id.startsWith("UUID")))) {
     const images = directory
       .list()
@@ -88,7 +88,10 @@ function bounded(files: readonly string[], child: ImageFilePart): readonly strin
   throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: "Give the VM's files a directory of their own." });
 }
 
-/** None is preferred: a backup has the same name and identity, but may be older. */
+/**
+ * Returns the only candidate, or throws if there are several different files. No candidate is preferred, because a
+ * backup has the same name and identity as the parent but may be older.
+ */
 export function onlyOne(files: readonly string[], child: ImageFilePart): string | undefined {
   const [first] = files;
   if (first === undefined || files.every((file) => file === first || isSameStorage(file, first))) return first;
@@ -97,12 +100,15 @@ export function onlyOne(files: readonly string[], child: ImageFilePart): string 
   });
 }
 
-/** VirtualBox keeps snapshots in a subdirectory. */
+/** The directory of the VM that a file belongs to. VirtualBox keeps snapshots in a subdirectory of it. */
 function machineFolder(file: string): string {
   return folderOf(file).replace(/\/Snapshots$/, "");
 }
 
-/** Existing files that are probably meant: at the recorded path, in a neighbouring directory of that name, or nearby. */
+/**
+ * Returns the existing files that the recorded names probably mean: at the recorded path, in a sibling directory named
+ * like the recorded directory, or in the VM's own directory.
+ */
 export function likelyPaths(names: readonly string[], child: ImageFilePart): string[] {
   const machine = machineFolder(child.path);
   const moved = names.flatMap((name) =>
@@ -111,7 +117,7 @@ export function likelyPaths(names: readonly string[], child: ImageFilePart): str
   return [...recordedPaths(names, child), ...moved].filter((file) => fs.existsSync(file));
 }
 
-/** What to suggest for --follow-dir. It goes by names, since no file there may be opened yet. */
+/** The directory to suggest for --follow-dir. It is chosen by file names, since its files may not be opened yet. */
 function likelyFolder(
   { names }: SnapshotLink,
   child: ImageFilePart,
@@ -122,19 +128,22 @@ function likelyFolder(
   const machine = machineFolder(child.path);
   if (machine !== folderOf(child.path)) {
     if (entriesOf(machine).some(({ name }) => snapshots?.imageName.test(name))) folders.push(machine);
-    // The base of a linked clone belongs to another VM.
+    // Also suggest the directory of all VMs, because the base of a linked clone belongs to another VM.
     folders.push(path.dirname(machine));
   }
   return folders.find((folder) => !directory.has(folder));
 }
 
-/** Windows and macOS ignore case, and macOS decomposes accents. */
+/**
+ * Whether `file` has the base name of any of `names`. Case and Unicode normalisation are ignored, because Windows and
+ * macOS ignore case, and macOS decomposes accents.
+ */
 export function isNamedBy(names: readonly string[], file: string): boolean {
   const folded = (name: string): string => name.normalize().toLowerCase();
   return names.some((name) => folded(baseName(name)) === folded(path.basename(file)));
 }
 
-/** Of a POSIX or Windows path, or a datastore path such as `[datastore1] vm.vmdk`. */
+/** The last component of a POSIX or Windows path, or of a datastore path such as `[datastore1] vm.vmdk`. */
 export function baseName(name: string): string {
   return path.win32.basename(name.replace(/^\[[^\]]*\] /, ""));
 }

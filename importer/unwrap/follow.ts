@@ -22,7 +22,7 @@ import type { FollowOptions, ImageFilePart } from "./image-directory.ts";
 import type { ChainLayer, Unwrapped } from "./unwrap.ts";
 import { trace } from "../system/trace.ts";
 
-/** A base, and as many images as a list of overlays may have. */
+/** A base image plus 100 layers, which is also the limit for a list of overlays. */
 const MAX_CHAIN_LENGTH = 101;
 
 /**
@@ -73,10 +73,10 @@ export async function followReferences(
 class Chain {
   readonly images: DiskImage[] = [];
   readonly warnings: Warning[] = [];
-  /** From the newest to the base. */
+  /** The chain's layers, from the newest to the base. */
   readonly layers: ChainLayer[] = [];
   readonly #directory: ImageDirectory;
-  /** The descriptors of the layers so far. */
+  /** The file descriptors of the layers opened so far, to detect loops. */
   readonly #layers = new Set<number>();
 
   constructor(directory: ImageDirectory) {
@@ -92,7 +92,7 @@ class Chain {
     }
     this.#layers.add(part.fd);
     const links = await linksOf(accessTo(part), format);
-    // A hypervisor's names are relative to the file itself; QEMU's are relative to a link to it.
+    // Hypervisors resolve names relative to the real file; QEMU resolves them relative to a symlink that led to it.
     const referrer = links?.parent?.identity === undefined ? part : this.#directory.withoutLinks(part);
     const view =
       links?.kind === "extents"
@@ -145,7 +145,9 @@ class Chain {
   }
 }
 
-/** A declared format is never second-guessed: a raw backing file may start like any image. */
+/**
+ * Detects a backing file's format. A declared format always wins, since a raw backing file may start like any image.
+ */
 async function backingFormat(part: ImageFilePart, declared: string | undefined): Promise<DiskFormat> {
   const name = `the backing file ${nameOf(part)}`;
   const format = diskFormats.find((known) => known.name === declared)?.name;

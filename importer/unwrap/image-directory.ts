@@ -14,17 +14,17 @@ import { isSameStorage } from "../system/same-storage.ts";
 import type { ErrorDetails } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 
-/** A split VMDK of 8 TiB. */
+/** Enough for the extent files of a split VMDK of 8 TiB. */
 const MAX_FILES = 4096;
 
-/** The directory may be a home directory, so a search is bounded. */
+/** Searches are bounded, because the image's directory may be as large as a home directory. */
 const MAX_SEARCH_DEPTH = 2;
 const MAX_SEARCHED_ENTRIES = 65_536;
 
 const MAX_SUGGESTED_LENGTH = 1024;
 
 export interface FollowOptions {
-  /** Takes the descriptors. */
+  /** Owns the file descriptors that are opened, and closes them. */
   readonly resources: Resources;
   /** Further directories that may be read. */
   readonly folders?: readonly string[] | undefined;
@@ -33,17 +33,19 @@ export interface FollowOptions {
 }
 
 export interface ImageFilePart extends FilePart {
-  /** As it was named; other names are relative to its directory. */
+  /**
+   * The path by which the file was named, with symlinks unresolved. Names in the file are relative to its directory.
+   */
   readonly path: string;
 }
 
 export class ImageDirectory {
-  /** In the common address space. */
+  /** The opened files, laid end to end in one address space; each has its offset in `start`. */
   readonly parts: ImageFilePart[] = [];
   readonly #image: string;
   readonly #root: string;
   readonly #folders: readonly string[];
-  /** All that may be read, with links resolved. */
+  /** All directories that may be read, with symlinks resolved. The image's own directory is first. */
   readonly #roots: readonly string[];
   readonly #resources: Resources;
   readonly #target: string | undefined;
@@ -62,9 +64,9 @@ export class ImageDirectory {
   }
 
   /**
-   * A file that is named twice gets the same `start`.
-   * @param referrer the path of the file that has the name
-   * @throws FormatError for a file that is not allowed; SourceError; UsageError if it is the target
+   * Opens a file and adds it to `parts`. A file that is named twice gets the same `start`.
+   * @param referrer the path of the file that contains `name`
+   * @throws FormatError for a file that is not allowed; SourceError; UsageError if the file is the target
    */
   open(name: string, referrer: string): ImageFilePart {
     const named = pathOf(name, referrer);
@@ -81,14 +83,14 @@ export class ImageDirectory {
     return part;
   }
 
-  /** The same file under its own path, if it was named through a symbolic link. */
+  /** Returns the part with its real path, in case it was named through a symbolic link. */
   withoutLinks(part: ImageFilePart): ImageFilePart {
     const real = fs.readlinkSync(`/proc/self/fd/${part.fd}`);
     const isOwn = this.#contains(real, [this.#root]);
     return { ...part, path: isOwn ? `${path.dirname(this.#image)}/${path.relative(this.#root, real)}` : real };
   }
 
-  /** True if the path leads to something that may be read. */
+  /** True if the path exists and resolves to a place in the allowed directories. */
   has(file: string): boolean {
     return fs.existsSync(file) && this.#contains(fs.realpathSync.native(file));
   }
@@ -98,18 +100,18 @@ export class ImageDirectory {
     return this.#contains(fs.realpathSync.native(file), [this.#root]);
   }
 
-  /** True for one of the further directories itself. */
+  /** True if `folder` is exactly one of the extra directories that the user allowed, and not merely below one. */
   isGiven(folder: string): boolean {
     return this.#roots.includes(fs.realpathSync.native(folder), 1);
   }
 
-  /** Like `has`, by the name alone. */
+  /** Like `has`, but judges by the path alone: the file need not exist, and its symlinks are not resolved. */
   covers(file: string): boolean {
     const given = [path.dirname(this.#image), ...this.#folders].map((folder) => path.resolve(folder));
     return this.#contains(path.resolve(file), [...this.#roots, ...given]);
   }
 
-  /** Reads a file without making it one of the image's. @throws as `open` */
+  /** Reads a file without adding it to `parts`. @throws the same errors as `open` */
   async peek<T>(file: string, read: (access: RandomAccess) => Promise<T>): Promise<T> {
     await using resources = new Resources();
     return await read(
@@ -119,12 +121,12 @@ export class ImageDirectory {
     );
   }
 
-  /** The files in and below all directories. */
+  /** The files in and below all allowed directories. */
   list(): readonly string[] {
     return (this.#listing ??= [...filesBelow(path.dirname(this.#image)), ...this.listGiven()]);
   }
 
-  /** The files in and below the further directories. */
+  /** The files in and below the extra directories that the user allowed. */
   listGiven(): readonly string[] {
     return (this.#givenListing ??= this.#folders.flatMap(filesBelow));
   }
@@ -137,11 +139,11 @@ export class ImageDirectory {
     try {
       const real = fs.realpathSync.native(named);
       if (!this.#contains(real)) throw outside();
-      // Checked first, because merely opening a device can have effects.
+      // Check the type before opening, because merely opening a device can have side effects.
       if (!fs.lstatSync(real).isFile()) throw notAllowed(`${shown} is not a regular file`);
       const fd = fs.openSync(real, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK);
       this.#resources.use({ close: () => fs.closeSync(fd) });
-      // And again, in case a link was swapped in meanwhile.
+      // Check the opened file again, in case a symlink was swapped in since the first check.
       const stat = fs.fstatSync(fd, { bigint: true });
       if (!stat.isFile() || !this.#contains(fs.readlinkSync(`/proc/self/fd/${fd}`))) throw outside();
       return { fd, stat };
@@ -162,9 +164,9 @@ export class ImageDirectory {
   }
 }
 
-/** @param referrer the path of the file that has the name @throws FormatError */
+/** @param referrer the path of the file that contains `name` @throws FormatError */
 export function pathOf(name: string, referrer: string): string {
-  // Not shown: a URL may hold a password.
+  // The error omits the name, because a URL may hold a password.
   if (/^(?:[a-z][a-z0-9+.-]+:[/{]|nbd:|rbd:)|\0|^$/i.test(name))
     throw notAllowed("the image refers to something that is not a file name");
   // Not path.resolve, which would remove ".." before the links are resolved.
@@ -176,7 +178,7 @@ export function folderOf(file: string): string {
   return path.dirname(fs.existsSync(file) ? fs.realpathSync.native(file) : path.resolve(file));
 }
 
-/** The remedy for a file elsewhere. The command line makes a whole command of `followDir`. */
+/** The remedy for a file outside the allowed directories. The CLI builds a suggested command from `followDir`. */
 export function allowing(folder: string | undefined): ErrorDetails {
   if (folder === undefined || folder.length > MAX_SUGGESTED_LENGTH || /\p{C}/u.test(folder))
     return { remedy: advise`Name the directory that holds it with ${OPTION.followDir}.` };

@@ -30,7 +30,7 @@ export async function* withJoinedChunks(entries: Entries, choice: Pick<MemberCho
 }
 
 class JoinedChunks implements ByteStream {
-  /** The current chunk; at the end, what follows the last one. */
+  /** The entry of the current chunk or, after the last chunk, the archive's next entry. */
   step: IteratorResult<ArchiveEntry>;
   readonly #chunks: OvaChunks;
   readonly #entries: Entries;

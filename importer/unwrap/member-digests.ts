@@ -16,13 +16,12 @@ export class MemberDigests {
     for (const hash of this.#hashes.values()) hash.update(bytes);
   }
 
-  /** Lower-case hex. Call once, after the last byte. */
+  /** Returns the digests in lower-case hex. Call it once, after the last byte. */
   finish(): ReadonlyMap<DigestAlgorithm, string> {
     return new Map([...this.#hashes].map(([algorithm, hash]) => [algorithm, hash.digest("hex")]));
   }
 }
 
-/** The digest of bytes in memory. */
 export function hashBytes(algorithm: DigestAlgorithm, bytes: Uint8Array): string {
   return createHash(algorithm).update(bytes).digest("hex");
 }

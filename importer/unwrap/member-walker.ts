@@ -25,21 +25,24 @@ import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { ArchivedSnapshots } from "./archived-snapshots.ts";
 
-/** V8 ends a garbage collection in a task. Until that runs it keeps most garbage, 30 MB for a walk of 50 ms. */
+/**
+ * Yield to the event loop this often, because V8 finishes a garbage collection in a task. Until that task runs, most
+ * garbage stays allocated: 30 MB for a walk of 50 ms.
+ */
 const PAUSES_PER_YIELD = 32;
 
 /** Starts a walk through an archive. */
 export type ListEntries = (context: IndexContext, onLink?: OnLink) => AsyncGenerator<ArchiveEntry>;
 
 export interface WalkedEntry extends ArchiveEntry {
-  /** As in `ChosenMember`. */
+  /** The member's position in the archive, as in `ChosenMember`. */
   readonly index: number;
 }
 
 export interface WalkOptions extends WantedMember {
   /** The deployment option of an OVF descriptor. */
   readonly configuration?: string | undefined;
-  /** Is given each OVF descriptor that is read, even one that is then refused. */
+  /** Called with each OVF descriptor that is read, even if the descriptor is then refused. */
   readonly onDescriptor?: ((xml: Uint8Array) => void) | undefined;
 }
 
@@ -72,7 +75,7 @@ export class MemberWalker {
     this.#snapshots = member === undefined ? undefined : new ArchivedSnapshots(member);
   }
 
-  /** Closes the previous member. The `open` of the result may be called repeatedly, and returns the same stream. */
+  /** Closes the previous member and returns the next. Repeated calls of the result's `open` return the same stream. */
   async next(): Promise<WalkedEntry | undefined> {
     await this.#current?.close();
     this.#current = this.#peeked = undefined;
@@ -86,15 +89,18 @@ export class MemberWalker {
     }
   }
 
-  /** Passes the current entry to the choice. `head` is valid until the next entry, and empty if a member was named. */
+  /**
+   * Passes the current entry to MemberChoice. The returned `head` is valid until the next entry, and is empty if the
+   * user named a member.
+   */
   async consider(entry: WalkedEntry): Promise<{ verdict: Verdict; content: MemberClass; head: Uint8Array }> {
     const { member } = entry;
-    // With a name the other members are not classified: they may be encrypted, or use an unsupported method.
+    // If the user named a member, nothing is classified: other members may be encrypted or use an unsupported method.
     const head = this.#isNamed ? new Uint8Array(0) : await this.peek(entry);
     const content: MemberClass = this.#isNamed ? { kind: "document" } : await classifyMember(head, this.#decoding);
     const verdict = this.choice.consider(member, content);
     if (verdict === "read") {
-      // `consider` has bounded a known size; the parsers refuse what exceeds their limit.
+      // `choice.consider` has already limited a known size. The extra byte lets the parsers detect an oversized file.
       const bytes = new Uint8Array((member.size ?? MAX_OVF_LENGTH) + 1);
       const text = bytes.subarray(0, await readFully(entry.open(), bytes));
       if (isDescriptor(member.name)) this.#onDescriptor?.(text);
@@ -116,7 +122,7 @@ export class MemberWalker {
     return (this.#peeked = head);
   }
 
-  /** @throws as `MemberChoice.finish` */
+  /** @throws the same errors as `MemberChoice.finish` */
   finish(): ChosenMember {
     const chosen = this.choice.finish();
     trace(`chose the member ${quoted(chosen.name)}: ${this.choice.reason}`);
@@ -125,7 +131,7 @@ export class MemberWalker {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    // Not awaited: it queues behind a step that may be waiting for the source.
+    // Not awaited, because `return` queues behind a pending `next`, which may be waiting for the source.
     this.#entries.return(undefined).catch(() => undefined);
     await this.#current?.close();
   }

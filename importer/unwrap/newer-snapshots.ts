@@ -1,5 +1,6 @@
 /**
- * A disk does not show that it has snapshots, and so is older than its VM's current state, but its directory does.
+ * Warns if a disk has snapshots, and is therefore older than its VM's current state. The disk itself does not record
+ * that, so this searches its directory.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -14,8 +15,8 @@ import { descriptorOf, MAX_SNAPSHOTS_READ, snapshotFormat, snapshotWarning } fro
 const FOLDERS = [".", "Snapshots"];
 
 /**
- * Warns only of a file that has a hypervisor's name for a snapshot, and whose header has this disk as its parent.
- * @param hasOverlays the user has said which qcow2 overlays apply
+ * Warns only about a file that is named the way hypervisors name snapshots, and whose header has this disk as parent.
+ * @param hasOverlays the user has listed the qcow2 overlays to apply, so qcow2 snapshots cause no warning
  */
 export async function newerSnapshotWarnings(image: string, hasOverlays = false): Promise<Warning[]> {
   const disk = realPath(image);
@@ -39,12 +40,12 @@ export async function newerSnapshotWarnings(image: string, hasOverlays = false):
     if (parent === undefined) continue;
     if (parent.identity === undefined) {
       const recorded = path.resolve(path.dirname(snapshot), parent.name);
-      // In a copied folder the path is still that of the original.
+      // The file name alone is enough, because in a copied directory the recorded path still leads to the original.
       if (!hasOverlays && (isNamedBy([parent.name], disk) || realPath(recorded) === disk))
         return [snapshotWarning(name)];
       continue;
     }
-    // Content IDs are not unique: ESXi gives every new disk the same one.
+    // The name must match as well, because content IDs are not unique: ESXi gives every new disk the same ID.
     if (parent.names.length > 0 && !isNamedBy(parent.names, disk)) continue;
     const identity = await unlessUnreadable(directory.peek(disk, (file) => identify(file, format)));
     if (identity !== undefined && isSameImage(parent.identity, identity)) return [snapshotWarning(name)];
@@ -52,7 +53,10 @@ export async function newerSnapshotWarnings(image: string, hasOverlays = false):
   return [];
 }
 
-/** Undefined also for a descriptor of a deleted file, which has no directory. */
+/**
+ * Resolves symlinks, and maps a flat extent to its VMDK descriptor. Returns undefined if the path cannot be resolved,
+ * as for /dev/fd/N of a deleted file.
+ */
 function realPath(disk: string): string | undefined {
   try {
     return descriptorOf(fs.realpathSync.native(disk));

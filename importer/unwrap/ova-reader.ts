@@ -29,16 +29,18 @@ import { tarEntries } from "./tar-entries.ts";
 import { MAX_WRAPPERS } from "./unwrap.ts";
 import type { OpenIndex } from "./unwrap.ts";
 
-/** Bounds the names that are kept for a message. */
+/** The most member names that are remembered for warnings and error messages. */
 const MAX_KEPT_NAMES = 64;
 
 const OVA_NAME = /\.ova(?:\.\w+)?$/i;
 
 export interface OvaInput extends Omit<ArchiveContext, "randomAccess"> {
   readonly name: string;
-  /** The same bytes as the stream, if they are local. */
+  /** Random access to the same bytes as the stream, if the OVA is a local file. */
   readonly file: RandomAccess | undefined;
-  /** For a remote 7z, whose index is at its end. Without ranges it is copied to a spill file. */
+  /**
+   * Gives random access to a remote 7z, whose index is at its end. Without range requests, the 7z is spilled instead.
+   */
   readonly openIndex: OpenIndex | undefined;
   readonly openSpill: () => Spill;
   readonly configuration: string | undefined;
@@ -46,7 +48,7 @@ export interface OvaInput extends Omit<ArchiveContext, "randomAccess"> {
 }
 
 export interface DiskMember {
-  /** All that have this file. */
+  /** All drives of the OVF descriptor that use this file. */
   readonly drives: readonly OvfDrive[];
   readonly size: number | undefined;
   /** Valid until the next member is requested. */
@@ -54,13 +56,15 @@ export interface DiskMember {
 }
 
 export class OvaReader {
-  /** From the outside in. */
+  /** The compression and archive layers, outermost first. */
   readonly wrappers: string[] = [];
-  /** Complete once `members` has ended. */
+  /** The warnings about the OVA. The list is complete once `members` has ended. */
   readonly warnings: Warning[] = [];
   readonly #input: OvaInput;
   #ova: OvaDisks;
-  /** The descriptor and the manifest were read ahead, so their place does not matter. */
+  /**
+   * Whether the descriptor and the manifest were read in advance, so that their position in the archive is irrelevant.
+   */
   #isIndexed = false;
   /** Members that look like disks, and that the descriptor does not declare. */
   readonly #others: string[] = [];
@@ -70,12 +74,15 @@ export class OvaReader {
     this.#ova = new OvaDisks(input.configuration);
   }
 
-  /** Known from the first member on. */
+  /** The VM's disks and CD drives, which are known once `members` has yielded its first member. */
   get drives(): Pick<OvaDisks, "disks" | "cdroms"> {
     return this.#ova;
   }
 
-  /** In the archive's order. They are verified only once this has ended. @throws FormatError, SourceError */
+  /**
+   * Yields the disks and CDs in archive order. They are verified only when the iteration ends.
+   * @throws FormatError, SourceError
+   */
   async *members(stream: ByteStream): AsyncGenerator<DiskMember, undefined> {
     yield* this.#membersOf(stream);
     if (!this.#ova.hasDescriptor) throw this.#notAnOva();
@@ -94,7 +101,7 @@ export class OvaReader {
         if (OVA_NAME.test(name) || isDescriptor(name)) throw severalMachines([inner, name]);
         await this.#noteOther(entry);
       } else if (!this.#ova.hasDescriptor && OVA_NAME.test(name)) {
-        // A manifest beside the OVA is not its own.
+        // Start afresh for a nested OVA, because a manifest in the outer archive does not describe its contents.
         [inner, this.#ova] = [name, new OvaDisks(this.#input.configuration)];
         const content = entry.open();
         yield* this.#membersOf(content);
@@ -110,7 +117,7 @@ export class OvaReader {
         if (this.#ova.hasDescriptor) passed.length = 0;
       } else {
         const drives = this.#ova.drivesWith(name);
-        // A placeholder for a CD that may not be distributed.
+        // An empty CD image is skipped: it is a placeholder for media that the vendor may not redistribute.
         const isPlaceholder = size === 0 && drives.every((drive) => this.#ova.cdroms.includes(drive));
         if (drives.length === 0) await this.#noteOther(entry);
         else if (!isPlaceholder) yield* this.#deliver(drives, entry);
@@ -167,7 +174,7 @@ export class OvaReader {
 
   async #learn(entry: ArchiveEntry): Promise<void> {
     const { name, size = Infinity } = entry.member;
-    // The parsers refuse what exceeds their limit.
+    // Read one byte more than the limit, so that the parsers can refuse an oversized file.
     const bytes = new Uint8Array(Math.min(size, MAX_OVF_LENGTH) + 1);
     const content = entry.open();
     try {
@@ -206,7 +213,7 @@ export class OvaReader {
   }
 }
 
-/** False also for a member that cannot be read, such as an encrypted one. */
+/** Whether a member's first bytes look like a disk. False if it cannot be read, for example because it is encrypted. */
 async function startsAsDisk(entry: ArchiveEntry): Promise<boolean> {
   if (entry.isProgram === true) return false;
   try {

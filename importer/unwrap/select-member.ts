@@ -11,12 +11,12 @@ import type { Resources } from "../system/resources.ts";
 import { MemberWalker } from "./member-walker.ts";
 import type { ListEntries, WalkOptions } from "./member-walker.ts";
 
-/** Bytes of VMDK descriptors that are kept. A disk of 8 TiB in 4,096 extents needs 256 KiB. */
+/** The total length of VMDK descriptors that is kept in memory. A disk of 8 TiB in 4,096 extents needs 256 KiB. */
 const MAX_DESCRIPTORS_LENGTH = 1024 * 1024;
 
 export interface SelectOptions extends WalkOptions {
   readonly decoding: DecodeOptions;
-  /** A VMDK descriptor stands for its extents. */
+  /** If true, choosing a VMDK descriptor selects the extent files that it lists. */
   readonly joinsExtents: boolean;
   /** Closing it cancels the search. */
   readonly resources?: Resources | undefined;
@@ -25,20 +25,20 @@ export interface SelectOptions extends WalkOptions {
 export interface SelectedMember {
   readonly index: number;
   readonly name: string;
-  /** Set for an extent, whose place in the image depends on it. */
+  /** Set for a VMDK extent, because the extents' sizes decide their offsets in the joined image. */
   readonly size?: number;
 }
 
 export interface Selection {
   readonly chosen: ChosenMember;
-  /** In archive order. Joined end to end, they are the image. */
+  /** The members that form the image when joined end to end, in archive order. */
   readonly members: readonly SelectedMember[];
   /** Set if the members are the extents of a VMDK. `head` is its descriptor. */
   readonly split?: { readonly format: DiskFormat; readonly head: Uint8Array };
 }
 
 /**
- * @returns undefined if the choice is left to a single pass over the archive
+ * @returns undefined if the member has to be chosen while the archive is read as a stream
  * @throws FormatError from MemberChoice or the archive
  */
 export async function selectMember(list: ListEntries, options: SelectOptions): Promise<Selection | undefined> {
@@ -86,14 +86,15 @@ async function choose(
   { member: wanted, joinsExtents }: SelectOptions,
   splitDisks: Map<number, SplitDisk>,
 ): Promise<ChosenMember | undefined> {
-  // Whether the member that a single pass would deliver is a whole disk.
+  // Whether the member that streaming would choose is a whole disk, rather than part of a split VMDK.
   let isPassEnough: boolean | undefined;
   let room = joinsExtents ? MAX_DESCRIPTORS_LENGTH : 0;
   for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) {
     const { name, size } = entry.member;
-    // The chunks of an OVA's disk are joined only in a single pass.
+    // A disk stored in chunks has no size here. Fall back to streaming, which alone can join the chunks.
     if (size === undefined) return undefined;
-    // Decoding the disk twice, to see the small files after it, would double the time.
+    // This entry lies behind the disk in a solid block. Opening it would decode the disk twice and double the time, so
+    // fall back to streaming.
     if (entry.isDeep === true && isPassEnough === true) return undefined;
     const { verdict, head } = await walker.consider(entry);
     const mayBeDescriptor = SplitDisk.mayBeDescriptor(size);
@@ -109,7 +110,7 @@ async function choose(
   return walker.finish();
 }
 
-/** Of two members with one name the later counts, as in tar. */
+/** Finds the members with these names. If a name occurs twice, the later member wins, as in tar. */
 async function findMembers(walker: MemberWalker, names: ReadonlySet<string>): Promise<Required<SelectedMember>[]> {
   const found = new Map<string, Required<SelectedMember>>();
   for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) {

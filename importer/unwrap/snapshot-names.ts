@@ -1,5 +1,6 @@
 /**
- * Tells a snapshot from other files by its name. A clone's header refers to its template in the same way, but does not outdate it.
+ * Recognises snapshots by their file names. Headers are not enough: a linked clone refers to its template in the same
+ * way, but does not make the template out of date.
  */
 import path from "node:path";
 import { advise, OPTION } from "../../formats/remedy.ts";
@@ -7,10 +8,10 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { diskFormats } from "../../formats/registry.ts";
 
-/** Bounds the headers that are read. */
+/** The most files whose headers are read in a search for snapshots. */
 export const MAX_SNAPSHOTS_READ = 1024;
 
-/** A flat extent is a raw disk; snapshots refer to its descriptor. */
+/** Maps a VMDK's flat extent, which is a raw disk, to its descriptor, because snapshots refer to the descriptor. */
 export function descriptorOf(disk: string): string {
   return disk.replace(/-flat\.vmdk$/, ".vmdk");
 }
@@ -19,18 +20,23 @@ export function formatByName(disk: string): DiskFormat | undefined {
   return diskFormats.find(({ snapshots }) => snapshots?.imageName.test(disk));
 }
 
-/** @returns the format of a snapshot of `disk` with that name; undefined if no hypervisor would name one so */
+/**
+ * @returns the format that `file` would have as a snapshot of `disk`; undefined if its name is not like a snapshot's
+ */
 export function snapshotFormat(file: string, disk: string): DiskFormat | undefined {
   const [name, own, format] = [path.basename(file), path.basename(disk), formatByName(disk)];
   if (name === own) return undefined;
   if (format?.snapshots?.snapshotName.test(name) === true) return format;
-  // People write snap1.qcow2.
+  // Also match names that users choose by hand, such as snap1.qcow2.
   return hasOtherExtension(name, own) || /snap(?:shot)?(?![a-z])/i.test(name)
     ? diskFormats.find((one) => one.openOverlay !== undefined)
     : undefined;
 }
 
-/** libvirt replaces the last extension by the snapshot's name, which may have dots, or by its time. */
+/**
+ * Matches libvirt's naming, which replaces a disk's last extension with a timestamp or with the snapshot's name, which
+ * may contain dots.
+ */
 function hasOtherExtension(name: string, disk: string): boolean {
   const { name: stem, ext } = path.parse(disk);
   if (!name.startsWith(`${stem}.`)) return false;

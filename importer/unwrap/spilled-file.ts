@@ -25,7 +25,7 @@ export async function spilledFile(stream: ByteStream, spill: Spill, name: string
   }
   return {
     size,
-    // Only this thread can read it.
+    // Marked as remote so that worker threads do not try to open it: only this thread can read the spill file.
     spec: { name, size, remote: true },
     readAt(into, offset) {
       if (isClosed) throw new Interrupted();

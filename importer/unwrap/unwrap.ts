@@ -38,19 +38,21 @@ export const MAX_WRAPPERS = 8;
 export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions {
   /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
-  /** The bytes are a guest's own: nothing is unwrapped or detected. */
+  /** The bytes are the guest's raw disk, so nothing is unwrapped or detected. */
   readonly verbatim?: boolean;
-  /** The same, after the first decompression. */
+  /** Like `verbatim`, but applies after one layer of compression has been removed. */
   readonly verbatimOnceDecoded?: boolean;
   /** Set when unpacking a tree of files: only compression is removed, and the tar reader validates the rest. */
   readonly isTree?: boolean;
   /** Closing it cancels the search for a member. */
   readonly resources?: Resources;
-  /** For an archive that cannot be read without its index. `resources` closes it. */
+  /** Opens a spill file for an archive that cannot be read without its index. `resources` closes the file. */
   readonly openSpill?: (() => Spill) | undefined;
 }
 
-/** Gives random access to the bytes of a stream, if their source has it. Only `required` may interrupt the stream to get it. */
+/**
+ * Gives random access to a stream's bytes, if the source supports it. Only a `required` need may interrupt the stream.
+ */
 export type OpenIndex = (need: "required" | "preferred" | "optional") => Promise<RandomAccess | undefined>;
 
 /** One image of a backing or snapshot chain. */
@@ -68,11 +70,11 @@ export type Unwrapped = Detected & { readonly chain?: readonly ChainLayer[] } & 
 
 /** Information from the wrappers. It can grow until a stream ends, since an archive's manifest may come last. */
 interface Findings {
-  /** From the outside in: `gzip`, `tar`. */
+  /** The names of the wrappers, outermost first, such as `gzip`, `tar`. */
   readonly wrappers: string[];
-  /** One of them has a slow decoder. */
+  /** Set if any of the wrappers has a slow decoder. */
   isSlow?: true;
-  /** Of an archive that was copied to a spill file. */
+  /** The size of the archives that were copied to a spill file. */
   spilledBytes?: number;
   readonly warnings: Warning[];
   readonly notes: Warning[];
@@ -180,13 +182,16 @@ export async function unwrapStream(
       if (selection.split !== undefined) return { ...found, ...selection.split, file: undefined, stream: bytes };
     }
   } catch (error) {
-    // Decoders hold native memory and threads.
+    // Close the stream on failure, because decoders hold native memory and threads.
     await bytes.close();
     throw error;
   }
 }
 
-/** The index is optional here, so a server that refuses it leaves the choice to the stream. */
+/**
+ * Chooses the member from the archive's index. If the server refuses the index, this returns undefined, and the member
+ * is chosen while streaming.
+ */
 async function selectFromIndex(
   archive: CompressedArchive,
   openIndex: OpenIndex | undefined,
@@ -232,7 +237,10 @@ function noFindings(): Findings {
   return { wrappers: [], warnings: [], notes: [], capacities: [] };
 }
 
-/** @throws FormatError FORMAT_UNRECOGNISED if the named member was to be in what has turned out to be no archive */
+/**
+ * The detection options for the fully unwrapped content.
+ * @throws FormatError FORMAT_UNRECOGNISED if the user's member was expected in a nested file that is not an archive
+ */
 function innermost(
   { member, outerMember, format, verbatim, isTree, unwrap, mayBeCut, name = "the source" }: UnwrapOptions,
   { wrappers }: Findings,
@@ -246,7 +254,7 @@ function innermost(
     format: verbatim === true || isTree === true ? "raw" : format,
     name: wrappers.length === 0 ? name : `the content of ${name}`,
     unwrap,
-    // A wrapper notices by itself that its end is missing.
+    // Only unwrapped data can be truncated unnoticed, because a wrapper detects a missing end.
     mayBeCut: mayBeCut === true && wrappers.length === 0 && isTree !== true,
   };
 }
