@@ -24,7 +24,7 @@ import { checkCertificates, httpOptionsOf, netrcCredentials } from "./connection
 import { decoderChoice, memoryLimit } from "./defaults.ts";
 import type { CommonOptions, ImageOptions, ImageSource } from "./types.ts";
 
-/** A name still to be opened, or a caller's stream. */
+/** A path or URL that has yet to be opened, or a stream from the caller. */
 export type PendingSource = string | Source;
 
 /**
@@ -37,7 +37,7 @@ export function adoptSource(source: ImageSource, resources: Resources): PendingS
   throw new UsageError("the source must be a path, a URL or a stream");
 }
 
-/** A path for a file URL; other names stay as they are. @throws UsageError */
+/** Converts a file URL to a path, and trims a remote URL. Other names are returned unchanged. @throws UsageError */
 export function nameOf(name: string | URL): string {
   const text = String(name);
   // A pasted URL often has surrounding white space; in a path, white space is part of the name.
@@ -61,7 +61,7 @@ export class Call {
   readonly decoding: DecodeOptions;
   /** Warnings about the settings, such as a world-readable netrc file. */
   readonly warnings: Warning[] = [];
-  /** Whether the files that a local image names are read, and from which further directories. */
+  /** Whether to read the files that a local image refers to, and which extra directories may hold them. */
   readonly follows: boolean;
   readonly followDirs: readonly string[];
   readonly env: Environment;
@@ -100,7 +100,7 @@ export class Call {
     return this.#http.outage?.waitingFor;
   }
 
-  /** For any image but the first, to which alone `join: true` applies. */
+  /** Options for opening any file but the first image, because `join: true` applies only to the first image. */
   get withoutJoin(): Pick<ImageOptions, "join"> {
     return { join: this.options.join === undefined ? undefined : false };
   }
@@ -109,7 +109,7 @@ export class Call {
     this.#cancel.abort();
   }
 
-  /** The source is closed with the call's resources. */
+  /** Opens a source, which is closed together with the call's resources. */
   async open(
     pending: PendingSource,
     overrides: Partial<HttpOptions> & Pick<ImageOptions, "service" | "join"> & { readonly allDisks?: boolean } = {},
@@ -157,7 +157,9 @@ export class Call {
     };
   }
 
-  /** An OVF descriptor or a first piece stands for several files. */
+  /**
+   * If the source is an OVF descriptor or the first of several numbered pieces, opens the files that belong with it.
+   */
   async #withSiblings(source: Source, join: boolean | undefined, allDisks = false): Promise<Source> {
     const { path, file } = source;
     if (path?.isWellFormed() !== true || file === undefined) {

@@ -41,7 +41,7 @@ export async function readChecksumFile(
   await using resources = new Resources();
   const isElsewhere = isOtherServer(name, [source, ...overlays]);
   const options = { ...call.options, ...(isElsewhere && { headers: undefined, service: undefined }), forceShare: true };
-  // The key may be a pipe too.
+  // Reuse the call's client certificate instead of reading it again, because the key may have come from a pipe.
   const own = new Call({ ...options, cert: undefined, key: undefined }, CONVERT_RULES, resources);
   const clientCertificate = certificateFor(name, [source, ...overlays], call);
   const opened = await own.open(name, { clientCertificate, ...call.withoutJoin });
@@ -61,13 +61,16 @@ export async function readChecksumFile(
   };
 }
 
-/** Headers and request signatures are credentials, and are meant only for the server of the first remote image. */
+/**
+ * Whether `name` is on another server than the first remote image. Headers and request signatures are credentials, and
+ * are meant only for that image's server.
+ */
 export function isOtherServer(name: string, images: readonly PendingSource[]): boolean {
   const server = images.map(serverOf).find((one) => one !== undefined);
   return server !== undefined && server !== serverOf(name);
 }
 
-/** As after a redirect, another port of that server's host gets the client certificate too. */
+/** Returns the client certificate if `name` is on the first remote image's host, on any port, as after a redirect. */
 export function certificateFor(name: string, images: readonly PendingSource[], call: Call): Call["clientCertificate"] {
   const server = images.map(serverOf).find((one) => one !== undefined) ?? name;
   return URL.parse(server)?.hostname === URL.parse(name)?.hostname ? call.clientCertificate : undefined;
@@ -78,7 +81,9 @@ function serverOf(name: PendingSource): string | undefined {
   return url === null || url.host === "" ? undefined : `${url.protocol}//${url.host}`;
 }
 
-/** Undefined for a stream or a container image. */
+/**
+ * The path to look up in a checksum list. Undefined for a source without a path, such as a stream or container image.
+ */
 function pathOf(source: PendingSource, { options }: Call): string | undefined {
   if (typeof source !== "string") return undefined;
   const type = sourceTypeOf(source, options.service);

@@ -19,7 +19,7 @@ export function readClientCertificate(paths: CommonOptions): ClientCertificate |
   const cert = readPem(OPTION.cert, paths.cert);
   const key = paths.key === undefined ? cert : readPem(OPTION.key, paths.key);
   const certificate = parsed(() => new X509Certificate(cert), advise`${OPTION.cert} has no certificate in PEM format`);
-  // Without a passphrase OpenSSL may prompt for one.
+  // Pass an empty passphrase, or OpenSSL may prompt for one.
   const privateKey = parsed(
     () => createPrivateKey({ key, passphrase: "" }),
     "found no unencrypted private key in PEM format",
@@ -29,7 +29,7 @@ export function readClientCertificate(paths: CommonOptions): ClientCertificate |
   return { cert, key };
 }
 
-/** The path is not shown: it may be curl's FILE:PASSWORD, or the key itself. */
+/** Errors omit the path, because the user may have passed curl's FILE:PASSWORD syntax, or the key itself. */
 function readPem(option: Remedy, file: string): string {
   return parsed(() => readSmallFile(file, MAX_PEM_LENGTH).bytes.toString(), advise`cannot read the file of ${option}`);
 }

@@ -1,5 +1,6 @@
 /**
- * One conversion, for convert() and convertAllDisks(). Its types need Node.js's, so the package's declarations must not import it.
+ * Runs one conversion, for convert() and convertAllDisks(). This module's types depend on Node.js's typings, so the
+ * package's public declarations must not import it.
  */
 import os from "node:os";
 import path from "node:path";
@@ -40,10 +41,10 @@ const PROGRESS_INTERVAL_MS = 100;
 const JOIN_PIECES = advise`If the numbered files beside it are its other pieces, use ${OPTION.join}, else ${OPTION.noJoin}.`;
 const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
 
-/** For a disk that is one of several. */
+/** Hooks that convertAllDisks() uses when the disk is one of several. */
 export interface ConvertHooks {
   readonly role?: Role;
-  /** Is given each target that is opened, for a role that leaves the commit to the caller. */
+  /** Called with each target that is opened, so that the caller can commit it if `role` defers the commit. */
   readonly onTarget?: (target: Target) => void;
   readonly warningsOf?: (source: Source) => Call["warnings"];
 }
@@ -62,7 +63,8 @@ export async function convertOne(
   const call = new Call(options, CONVERT_RULES, resources, targetName);
   const given = toRunOptions(targetName, options, call);
   const openOwn = targetOpener(targetName, options, call, onTarget);
-  // A server or a link may be good for one request only. A local source comes first, since it may be the target itself.
+  // Open the target before a remote source, whose link may work for only one request. A local source is opened first
+  // instead, since it may be the target itself.
   const early = isRemote(pending) ? openOwn() : undefined;
   if (early !== undefined && role?.followedBy === undefined) resources.use({ close: () => early.abort() });
   const { checksumFile, overlays: names = [] } = options;
@@ -174,7 +176,7 @@ function targetOpener(
     stateFolder: env["DECANT_STATE_DIR"] || undefined,
   };
   return (aborted) => {
-    // After a failed attempt only what it has not written is still zero.
+    // A failed attempt may have written data, so `assumeZero` weakens to `unwrittenIsZero` for the next attempt.
     const zeros =
       aborted === undefined
         ? { assumeZero, unwrittenIsZero }
@@ -208,7 +210,7 @@ async function runWithProgress(
           ...(waitingFor && { waitingFor }),
         });
     } catch (error) {
-      // Thrown from a timer, it would end the process.
+      // An exception thrown from a timer would end the process, so keep it and cancel the call.
       failure = asError(error);
       call.cancel();
     }

@@ -15,12 +15,12 @@ export function defaultThreads(): number {
   return Math.min(MAX_THREADS, os.availableParallelism());
 }
 
-/** `DECANT_DECODERS=portable` leaves the system's libraries alone. */
+/** With `DECANT_DECODERS=portable`, the system's decoder libraries are not used. */
 export function decoderChoice(env: Environment): DecoderChoice {
   return env["DECANT_DECODERS"] === "portable" ? "portable" : "auto";
 }
 
-/** The most memory for a declared window or dictionary: never above 40 % of the machine's, or the container's. */
+/** The default limit for a decoder's window or dictionary: at most 40 % of the machine's or the container's memory. */
 export function memoryLimit(): number {
   const constrained = process.constrainedMemory();
   const available = constrained > 0 && constrained < os.totalmem() ? constrained : os.totalmem();

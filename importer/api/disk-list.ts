@@ -14,7 +14,7 @@ export function listEntryOf({ vm, id, href = "", capacity = 0 }: OvfDrive): List
   return { ...(vm !== "" && { vm: plainText(vm) }), label: plainText(id), file: plainText(href), virtualSize };
 }
 
-/** Leaves out the lists that are empty. */
+/** Lists a descriptor's disks, CD drives and deployment options, and omits any list that is empty. */
 export function listsOf(
   descriptor: Uint8Array | undefined,
   configuration: string | undefined,

@@ -26,10 +26,10 @@ import type { ImageOptions, ImageSource, Inspection } from "./types.ts";
 /** Length of the first request: the headers and first tables of most formats. */
 const START_LENGTH = 256 * 1024;
 
-/** The firmware is only a hint, and not worth waiting out a server's request limit. */
+/** How long to try reading the firmware type. It is only a hint, and not worth waiting out a server's rate limit. */
 const FIRMWARE_WAIT_MS = 5000;
 
-// The headers of a stream fit in a few slots, even a region table after a megabyte of log.
+// Enough slots for a stream's headers, even for a VHDX whose region table follows a megabyte of log.
 const SLOTS = 12;
 
 /**
@@ -40,7 +40,7 @@ export async function inspect(source: ImageSource, options: ImageOptions = {}): 
   return await inspectOr(source, options, () => undefined);
 }
 
-/** @param onRefusal is given the error that `refused` describes, and may throw */
+/** @param onRefusal called with the error that the result's `refused` will describe; it may throw instead */
 export async function inspectOr(
   source: ImageSource,
   options: ImageOptions,
@@ -51,7 +51,7 @@ export async function inspectOr(
   const call = new Call(options, IMAGE_RULES, resources);
   const machine = await call.listDisks(pending);
   if (machine !== undefined) return describeMachine(machine, call.warnings);
-  // Headers can be read while a virtual machine runs.
+  // Take no lock ("share"), because headers can be read even while a VM is running on the image.
   const opened = await call.open(
     pending,
     { firstLength: START_LENGTH, allDisks: call.follows && options.member === undefined },
@@ -60,7 +60,7 @@ export async function inspectOr(
   if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path)));
   let descriptor = await bareDescriptor(opened);
   let count = 0;
-  // Of several descriptors, none describes the whole archive.
+  // If an archive has several descriptors, none is used, because no single one describes the whole archive.
   const onDescriptor = (xml: Uint8Array): void => void (descriptor = ++count === 1 ? xml : undefined);
   const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal), call.signal);
   return { ...inspection, ...listsOf(descriptor, options.configuration) };
@@ -85,7 +85,7 @@ async function inspectSource(
   }
 }
 
-/** An image that needs other files, such as an overlay, still states its size. */
+/** Reads the virtual size of an image that was refused because it needs other files, such as an overlay. */
 async function linkedSize({ format, file, head }: Unwrapped): Promise<number | null> {
   const ofHead = { readAt: (into: Uint8Array, offset: number) => Buffer.from(head.subarray(offset)).copy(into) };
   try {
@@ -112,7 +112,7 @@ async function readHeaders({ file, stream, format }: Unwrapped, { decoding }: Ca
     if (source.download !== undefined) hint = orInterrupted(hint, AbortSignal.timeout(FIRMWARE_WAIT_MS));
     return { image, firmware: await hint };
   } catch (error) {
-    // The headers alone decide whether an image is refused.
+    // Failing to read the firmware is not an error: only the headers decide whether an image is refused.
     if (error instanceof FormatError || error instanceof SourceError || error instanceof Interrupted)
       return { image, firmware: "unknown" };
     throw error;

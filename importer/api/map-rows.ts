@@ -51,8 +51,9 @@ async function showsHostHoles(image: DiskImage, file: RandomAccess): Promise<boo
 }
 
 /**
- * Detects a qcow2 with preallocated metadata: the file allocates at least a tenth and at least two clusters less than
- * its clusters need. qemu-img counts clusters by refcount; this uses the file's length, which includes freed clusters.
+ * Detects a qcow2 with preallocated metadata: the file's allocated space is less than its clusters need, by at least a
+ * tenth and by at least two clusters. qemu-img counts the clusters by refcount; this uses the file's length, which
+ * includes freed clusters.
  */
 async function isMostlyUnwritten(file: RandomAccess): Promise<boolean> {
   if (file.spec.segments !== undefined) return true;

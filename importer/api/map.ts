@@ -33,7 +33,7 @@ export async function openMap(source: ImageSource, options: ImageOptions = {}): 
     const pending = adoptSource(source, resources);
     const call = new Call(options, IMAGE_RULES, resources);
     const opened = await orInterrupted(openImage(call, pending), call.signal);
-    // Rows must not be read from a closed descriptor.
+    // Closing cancels the call, so that no more rows are read from a closed file descriptor.
     resources.use({ close: () => call.cancel() });
     return {
       source: opened.name,

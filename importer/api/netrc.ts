@@ -14,7 +14,7 @@ const MAX_NETRC_BYTES = 256 * 1024;
 
 export interface Netrc {
   readonly file: string;
-  /** Holds secrets. */
+  /** The file's content, which holds secrets. */
   readonly text: string;
   readonly isOpenToOthers: boolean;
 }
@@ -42,13 +42,16 @@ export function findNetrc(
 }
 
 interface Entry {
-  /** Lower case; undefined for `default`. */
+  /** The host name in lower case; undefined for the `default` entry. */
   readonly machine: string | undefined;
   login?: string;
   password?: string;
 }
 
-/** A matching machine takes precedence over `default`. Among equals, the first with a password is used. */
+/**
+ * Finds a host's credentials. A matching `machine` entry wins over `default`; among several, the first with a password
+ * is used.
+ */
 export function netrcAuth(text: string, host: string): BasicAuth | undefined {
   const entries = parseNetrc(text).filter(({ password }) => password !== undefined);
   const wanted = host.replace(/^\[(.*)\]$/, "$1").toLowerCase();

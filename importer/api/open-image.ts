@@ -49,14 +49,14 @@ export async function unwrapImage(
 }
 
 /**
- * Opens it with random access: a stream is first unwrapped into a temporary file.
+ * Opens an image with random access. A stream is first unwrapped into a temporary file.
  * @throws FormatError, SourceError
  */
 export async function openImage(call: Call, pending: PendingSource, isFirst = true): Promise<OpenedImage> {
   const source = await call.open(pending, isFirst ? {} : call.withoutJoin);
   const unwrapped = await unwrapImage(call, source);
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
-  // The end of a stream may show that it is a fixed VHD.
+  // Detect the format again on the complete file, because a fixed VHD is recognised only by its footer.
   const format =
     unwrapped.file === undefined && source.guestDisk === undefined && ["raw", "vpc"].includes(unwrapped.format.name)
       ? await detectInFile(file, unwrapped.head, { format: call.options.format })

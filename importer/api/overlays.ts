@@ -66,10 +66,10 @@ function checkExclusions(target: string, { checksum, verify, resume, digest }: C
 function checkNames(names: readonly string[], base: PendingSource, target: string): void {
   if (names.length > MAX_OVERLAYS) throw new UsageError(`there are more than ${MAX_OVERLAYS} overlays`);
   const earlier = typeof base === "string" ? [base] : [];
-  // By number, since a URL may be signed.
+  // Errors name an overlay by its number, since its URL may contain a signature.
   for (const [index, name] of names.entries()) {
     if (isSameStorage(name, target)) throw new UsageError(`the target ${target} is the same as overlay ${index + 1}`);
-    // Opening a named pipe would wait for a writer.
+    // Refuse a named pipe before opening it, because the open would wait for a writer.
     if (isFifo(name))
       throw new UsageError(`overlay ${index + 1} can be read only once`, { remedy: "Specify a file or a URL." });
     if (earlier.some((other) => other === name || isSameStorage(other, name)))

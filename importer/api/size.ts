@@ -8,7 +8,7 @@ import { quantityInBytes } from "../contract/quantity.ts";
 import { UsageError } from "../errors.ts";
 
 const SIZE = /^(\d+(?:\.\d+)?) ?(?:([kmgtpe])(i)?)?(b)?$/i;
-/** Decimal in Kubernetes and here, binary in qemu-img. */
+/** These suffixes are decimal in Kubernetes and in decant, but binary in qemu-img. */
 const DECIMAL_UNITS = "kMGTP";
 
 /**
@@ -34,8 +34,8 @@ export function parseQuantity(text: string, warnings: Warning[] = []): number {
 }
 
 /**
- * @param size the disk's final size, or with a leading `+` what is added to it
- * @returns the final size for a virtual size; it throws UsageError if the disk would shrink
+ * @param size the disk's final size or, with a leading `+`, the amount to add
+ * @returns a function from the virtual size to the final size, which throws UsageError if the disk would shrink
  */
 export function growthTo(size: string | number | undefined, warnings: Warning[]): (virtualSize: number) => number {
   if (size === undefined) return (virtualSize) => virtualSize;

@@ -8,7 +8,7 @@ import { UsageError } from "../errors.ts";
 import { osPath } from "../system/os-path.ts";
 
 export interface SmallFile {
-  /** Without a byte order mark, and never UTF-16. */
+  /** The content, converted from UTF-16 to UTF-8 if necessary, and without a byte order mark. */
   readonly bytes: Buffer;
   /** Whether it is a regular file that is group- or world-readable. */
   readonly isOpenToOthers: boolean;

@@ -19,7 +19,6 @@ export function stagesOf({ totals, waitedForSourceMs, unwrapMs, flushMs }: Timed
   };
 }
 
-/** Rounds to tenths of a millisecond. */
 function roundToTenths(ms: number): number {
   return Math.round(ms * 10) / 10;
 }

@@ -1,5 +1,6 @@
 /**
- * Options and results of the public API. Sizes and offsets are in bytes. Consumers do not need Node.js's typings for them.
+ * Options and results of the public API. Sizes and offsets are in bytes. Consumers do not need Node.js's typings for
+ * them.
  */
 import type { DiskFormat } from "../../formats/disk-format.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
@@ -9,7 +10,7 @@ import type { Phase, PhaseRecord, Progress } from "../phases.ts";
 export type { Firmware, Phase, PhaseRecord, Progress };
 
 export interface Warning {
-  /** Stable, such as `QCOW2_DIRTY`. Later releases add codes. */
+  /** A stable identifier, such as `QCOW2_DIRTY`. Later releases may add codes. */
   readonly code: string;
   readonly message: string;
 }
@@ -23,7 +24,10 @@ type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 export type CommonOptions = Optional<{
   /** Cancels the call, which cleans up and rejects with `Interrupted`. */
   signal: AbortSignal;
-  /** Proxies, credentials, `DECANT_DECODERS` and `DECANT_STATE_DIR`. Default: `process.env`. */
+  /**
+   * The environment to read proxies, credentials, `DECANT_DECODERS` and `DECANT_STATE_DIR` from. Default:
+   * `process.env`.
+   */
   env: Readonly<Record<string, string | undefined>>;
   /** The service behind an http(s) URL. Default: `http`. */
   service: "http" | "s3" | "gcs" | "registry";
@@ -33,15 +37,15 @@ export type CommonOptions = Optional<{
   architecture: string;
   /** Files or directories of CA certificates to trust in addition to the system's. */
   cacert: string | readonly string[];
-  /** A PEM file with a client certificate and its chain, shown only to the named host. */
+  /** A PEM file with a client certificate and its chain. It is sent only to the host in the source's URL. */
   cert: string;
-  /** A PEM file with its private key. Default: `cert`. */
+  /** A PEM file with the client certificate's private key. Default: the `cert` file. */
   key: string;
   /** The SHA-1 or SHA-256 thumbprint of a `vi://` server's certificate, which then needs no CA. */
   thumbprint: string;
   /** Skips TLS certificate verification. */
   insecure: boolean;
-  /** Extra HTTP headers, sent only to the named server. */
+  /** Extra HTTP headers, sent only to the server in the source's URL. */
   headers: Readonly<Record<string, string>> | readonly (readonly [name: string, value: string])[];
   /** Default: `$NETRC`, else `~/.netrc`. */
   netrcFile: string;
@@ -49,9 +53,12 @@ export type CommonOptions = Optional<{
   limitRate: number;
   /** Reads the parents or extents of a local image, from its own directory. */
   follow: boolean;
-  /** Further directories in and below which those may lie. Implies `follow`. */
+  /** More directories in and below which parents or extents may be read. Implies `follow`. */
   followDir: string | readonly string[];
-  /** Whether the source is the first of several numbered pieces. Default: with `follow` their content decides, else no. */
+  /**
+   * Whether the source is the first of several numbered pieces, which are then joined. Default: decided from their
+   * content if `follow` is set, otherwise false.
+   */
   join: boolean;
   /** Reads a local image even if QEMU has it open for writing, and takes no lock on it. */
   forceShare: boolean;
@@ -69,7 +76,9 @@ export type ImageOptions = CommonOptions &
     format: DiskFormat["name"];
     /** The archive member that holds the disk, or the label or file of a VM's disk. */
     member: string;
-    /** The ID of an OVF's deployment option, which decides what drives its machines have. Default: the OVF's own. */
+    /**
+     * The ID of an OVF's deployment option, which decides what drives its machines have. Default: the OVF's default.
+     */
     configuration: string;
     /** The snapshot of a `vi://` VM to read: its name, path or ID. */
     snapshot: string;
@@ -81,7 +90,9 @@ export type ConvertOptions = ImageOptions &
     overlays: readonly (string | URL)[];
     /** Grows the disk to this size: bytes, or a quantity such as `"10Gi"`. */
     size: number | string;
-    /** If false, compression and archives are kept, for a raw disk that begins like one. Default: true. */
+    /**
+     * If false, compression and archives are not removed: use it for a raw disk that starts like one. Default: true.
+     */
     unwrap: boolean;
     /** Default: `off`. */
     preallocate: "off" | "falloc" | "full";
@@ -89,7 +100,7 @@ export type ConvertOptions = ImageOptions &
     outputFormat: "raw" | "qcow2";
     /** Compresses the clusters of a qcow2. Reading zstd needs QEMU 5.1. */
     compression: "zlib" | "zstd";
-    /** From 1, the fastest, to 9 for zlib or 19 for zstd. Default: 4 and 3. */
+    /** From 1, the fastest, to 9 for zlib or 19 for zstd. Default: 4 for zlib, 3 for zstd. */
     compressionLevel: number;
     /** Expected checksum of the source as stored, such as `"sha256:9f86…"` or the digits alone. */
     checksum: string;
@@ -107,15 +118,23 @@ export type ConvertOptions = ImageOptions &
     reflink: boolean;
     /** Trusts that a target device already reads as zeros. */
     assumeZero: boolean;
-    /** Declares that a device's unwritten blocks always stay zero, so that holes are read instead of written. */
+    /**
+     * Declares that a device's unwritten blocks always stay zero, so holes are checked by reading instead of written.
+     */
     unwrittenIsZero: boolean;
     /** Treats warnings as errors. */
     strict: boolean;
     /** Replaces an existing file once the new one is complete. */
     force: boolean;
-    /** Keeps a checkpoint, and continues an interrupted import of the same remote image. A device needs `DECANT_STATE_DIR`. */
+    /**
+     * Keeps a checkpoint, and continues an interrupted import of the same remote image. A device needs
+     * `DECANT_STATE_DIR`.
+     */
     resume: boolean;
-    /** Directory for the spill file of a badly ordered stream, and for data that waits to be compressed. Default: the target's. */
+    /**
+     * The directory for temporary files: the spill file of a stream whose data precedes its tables, and data that waits
+     * to be compressed. Default: the target's directory, or the system's temporary directory for `null:` and /dev.
+     */
     scratch: string;
     /** Called at the start, every 100 ms, and after success. An exception from it rejects the call. */
     onProgress: (progress: Progress) => void;
@@ -125,14 +144,14 @@ export type AllDisksOptions = Omit<ConvertOptions, "member" | "size" | "overlays
 
 export type CompareOptions = CommonOptions &
   Optional<{
-    /** Different sizes are a difference even if the excess is zeros. */
+    /** Treats disks of different sizes as different, even if the longer disk's extra bytes are all zeros. */
     strict: boolean;
     /** Ignores what the second disk, such as a larger device, holds after the end of the first. */
     ignoreExcess: boolean;
   }>;
 
 export interface ConvertResult {
-  /** Without credentials or query string. */
+  /** The source's path or URL, without credentials or query string. */
   readonly source: string;
   readonly target: string;
   /** Absent for a raw disk. */
@@ -146,7 +165,7 @@ export interface ConvertResult {
   readonly virtualSize: number;
   /** Size of the disk that was written. */
   readonly size: number;
-  /** What the partition table suggests; `unknown` for the target `null:`. */
+  /** The firmware that the partition table suggests; `unknown` for the target `null:`. */
   readonly firmware: Firmware;
   readonly bytesRead: number;
   readonly bytesWritten: number;
@@ -168,19 +187,19 @@ export interface ConvertResult {
 }
 
 export interface ListedDisk {
-  /** The machine that has it. Absent for vSphere, and if an OVF descriptor does not say. */
+  /** The VM that the disk belongs to. Absent for vSphere, or if the OVF descriptor does not say. */
   readonly vm?: string;
-  /** vSphere's label, which is a value for `member`, or the ID in an OVF descriptor. */
+  /** The disk's label in vSphere, which can be passed as `member`, or its ID in an OVF descriptor. */
   readonly label: string;
-  /** A value for `member`. Empty for a blank disk. */
+  /** The disk's file name, which can be passed as `member`. Empty for a blank disk. */
   readonly file: string;
-  /** 0 if an OVF descriptor does not state it. */
+  /** The disk's size, or 0 if an OVF descriptor does not state it. */
   readonly virtualSize: number;
 }
 
 export interface ConvertedDisk extends ConvertResult, Pick<ListedDisk, "vm" | "label" | "file"> {}
 
-/** Its warnings and notes are about the source as a whole; each disk has its own too. */
+/** The warnings and notes here concern the source as a whole; each disk also has its own. */
 export interface AllDisksResult extends Pick<ConvertResult, "source" | "warnings" | "notes"> {
   /** In the VM's order. */
   readonly disks: readonly ConvertedDisk[];
@@ -212,12 +231,12 @@ export interface Inspection {
   readonly virtualSize: number | null;
   /** Length of the source as it is stored. */
   readonly storedSize: number | null;
-  /** What the partition table suggests. */
+  /** The firmware that the partition table suggests. */
   readonly firmware: Firmware;
   readonly features: readonly string[];
-  /** Only with `follow`, of an image that has a parent: the image itself first, and its base last. */
+  /** The backing chain, from the image itself to its base. Present only with `follow`, if the image has a parent. */
   readonly chain?: readonly { readonly file: string; readonly format: string; readonly virtualSize: number }[];
-  /** Only of a vSphere VM, an OVA or an OVF, in the VM's order. */
+  /** The disks in the VM's order. Present only for a vSphere VM, an OVA or an OVF. */
   readonly disks?: readonly ListedDisk[];
   /** The files in an OVF's CD drives. */
   readonly cdroms?: readonly ListedDisk[];
@@ -257,7 +276,7 @@ export interface DiskMap extends MappedImage {
 }
 
 export interface OpenMap extends MappedImage {
-  /** Read on demand, once. */
+  /** The rows, which are read on demand and can be iterated only once. */
   readonly rows: AsyncIterable<MapRow>;
   /** Releases the source. */
   readonly close: () => Promise<void>;

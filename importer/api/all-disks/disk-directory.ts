@@ -1,5 +1,5 @@
 /**
- * The directory that gets a VM's disks. Their names never come from the source.
+ * The output directory for a VM's disks. The file names are generated, and never come from the source.
  */
 import fs from "node:fs";
 import os from "node:os";
@@ -18,7 +18,7 @@ import type { AllDisksOptions, ConvertOptions, ConvertResult, Progress } from ".
 type DriveKind = "disk" | "cdrom";
 
 export class DiskDirectory {
-  /** The files that have their final names. */
+  /** The files that have been committed under their final names. */
   readonly complete: string[] = [];
   readonly #name: string;
   readonly #options: AllDisksOptions;
@@ -31,12 +31,15 @@ export class DiskDirectory {
     this.#options = options;
   }
 
-  /** An existing directory on the filesystem of the disks. */
+  /** The directory for spill files: `scratch` if given, otherwise an existing directory on the disks' filesystem. */
   get spillFolder(): string {
     return this.#options.scratch ?? (this.#name === NULL_TARGET ? os.tmpdir() : this.#nearestFolder());
   }
 
-  /** Checks what it can before the source is contacted, which may be good for one request only. @throws as `prepare` */
+  /**
+   * Runs the checks that are possible before the source is contacted, since a link may work for only one request.
+   * @throws the same errors as `prepare`
+   */
   check(): void {
     if (this.#name === NULL_TARGET) return;
     this.#checkFile(this.#fileOf(0), []);
@@ -65,7 +68,7 @@ export class DiskDirectory {
     targetCall("create", this.#name, () => fs.mkdirSync(osPath(this.#name), { recursive: true }));
   }
 
-  /** @param own replaces options of the whole call */
+  /** @param own options for this drive, which override the call's options */
   async convert(
     index: number,
     kind: DriveKind,
@@ -93,7 +96,10 @@ export class DiskDirectory {
     if (this.#options.force !== true) throw targetExists(file);
   }
 
-  /** The directory, or its nearest parent that exists. A mistyped device must not become a directory in memory. */
+  /**
+   * Returns the directory, or its nearest existing parent. Refuses a missing path in /dev, where a mistyped device name
+   * would become a directory in memory.
+   */
   #nearestFolder(): string {
     let folder = absolutePath(this.#name);
     for (; !fs.existsSync(osPath(folder)); folder = path.dirname(folder))

@@ -1,5 +1,5 @@
 /**
- * Converts the disks of an OVA or OVF. None is committed before the end of the archive, where its checksums are known.
+ * Converts the disks of an OVA or OVF. No disk is committed before the archive's end, where its checksums are known.
  */
 import type { OvfDrive } from "../../../formats/archives/ovf-machine.ts";
 import { wordWarnings } from "../../../formats/remedy.ts";
@@ -24,7 +24,7 @@ import { listEntryOf } from "../disk-list.ts";
 import type { AllDisksOptions, AllDisksResult, ConvertedDisk, ConvertOptions } from "../types.ts";
 import type { DiskDirectory } from "./disk-directory.ts";
 
-/** These have served for the archive, and do not apply to a disk in it. */
+/** Clears the options that were applied to the archive, and must not be applied again to each disk in it. */
 const OF_ARCHIVE: ConvertOptions = {
   checksum: undefined,
   checksumFile: undefined,
