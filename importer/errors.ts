@@ -42,9 +42,9 @@ export type SourceErrorCode =
  */
 export type TargetErrorCode = "TARGET_TOO_SMALL" | "TARGET_NO_SPACE" | "TARGET_DENIED" | "TARGET_BUSY" | "TARGET_IO";
 
-/** The details that decide what is tried next. */
+/** Details of a source error that decide how it is retried. */
 export type SourceErrorContext = ErrorContext & {
-  /** Of an HTTP response. */
+  /** The status code of the HTTP response. */
   readonly status?: number | undefined;
   /** The same request may succeed later. */
   readonly transient?: true;
@@ -82,7 +82,7 @@ export class TargetError extends CodedError<TargetErrorCode> {
 export class UsageError extends CodedError<"USAGE"> {
   override name = "UsageError";
 
-  /** @param message names options as the command does */
+  /** @param message any option in it is spelled as on the command line */
   constructor(message: Remedy, details: ErrorDetails = {}) {
     super("USAGE", wordRemedy(message, "command") ?? "", details);
   }

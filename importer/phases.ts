@@ -23,7 +23,6 @@ export function nextPhase<P extends Phase>(phase: P, outcome: Outcome<P>): Phase
   return next;
 }
 
-/** The record of one completed phase. */
 export interface PhaseRecord {
   readonly phase: Phase;
   /** Undefined for Complete. */
@@ -31,18 +30,19 @@ export interface PhaseRecord {
   readonly seconds: number;
 }
 
-/** The progress of a run. */
 export interface Progress {
   readonly phase: Phase;
-  /** Bytes of the disk if the image has random access, else bytes of the source. */
+  /** Bytes processed so far: of the disk if the image has random access, otherwise of the source. */
   readonly done: number;
-  /** Undefined if unknown. Shrinks as holes are found, since they take no time. */
+  /**
+   * The value that `done` will reach, or undefined if unknown. It shrinks as holes are found, since they take no time.
+   */
   readonly total: number | undefined;
   /** Present while the server is unavailable and requests are being retried. */
   readonly reconnecting?: true;
-  /** Present while the server is available but sends nothing: what the source waits for. */
+  /** What the source is waiting for. Present while the server is reachable but sends nothing. */
   readonly waitingFor?: string;
-  /** Present if several disks are converted: the number of the one that this describes, from 1. */
+  /** The number of the disk that this progress describes, from 1. Present only if several disks are converted. */
   readonly disk?: number;
 }
 
