@@ -29,7 +29,7 @@ export async function* jsonLines(pieces: AsyncIterable<Uint8Array>, maxLineBytes
     }
     if (start === piece.length) continue;
     // Copied: a piece is a view of a larger buffer.
-    waiting.push(piece.slice(start));
+    waiting.push(Buffer.from(piece.subarray(start)));
     waitingBytes += piece.length - start;
     if (waitingBytes > maxLineBytes) throw tooLong(maxLineBytes);
   }
