@@ -44,7 +44,7 @@ export function formatOption(): Option {
 
 export function memberOption(): Option {
   return (
-    new Option("--member <name>", "the archive member that holds the disk, or a VM's disk by label or file")
+    new Option("--member <name>", "the archive member that holds the disk, or a vi:// VM's disk by label or file")
       // Members' names are decoded with replacement characters.
       .argParser((name) => osPath(name).toString())
   );

@@ -21,6 +21,7 @@ import { OvaChunks } from "./ova-chunks.ts";
 import { digestDiffers, OvaPackage } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
 import { listed, quoted } from "./shown-names.ts";
+import { leftOutWarnings } from "./ovf-machine.ts";
 import { advise, OPTION } from "../remedy.ts";
 
 export interface MemberChoiceOptions {
@@ -163,7 +164,8 @@ export class MemberChoice {
     const isListed = chunks?.verify() === true || digest !== undefined;
     const disk = this.#rule instanceof MemberByName ? undefined : this.#ova.onlyDisk();
     const declared = disk?.fileSize;
-    if (disk !== undefined) warnings.push(...this.#ova.leftOutWarnings([disk, ...this.#ova.machines.cdroms]));
+    const { machines } = this.#ova;
+    if (disk !== undefined) warnings.push(...leftOutWarnings(machines, [disk, ...machines.cdroms]));
     return {
       name,
       index,

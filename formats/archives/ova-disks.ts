@@ -9,6 +9,7 @@ import { isManifest } from "./member-names.ts";
 import { OvaChunks } from "./ova-chunks.ts";
 import { hasFile, missingDisk, OvaPackage, refuseDelta } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
+import { leftOutWarnings } from "./ovf-machine.ts";
 import type { OvfDrive } from "./ovf-machine.ts";
 import { quoted } from "./shown-names.ts";
 
@@ -62,7 +63,7 @@ export class OvaDisks {
 
   /** Whether the descriptor has a Disk or a drive for the member. */
   declares(name: string): boolean {
-    const all = [...this.#ova.machines.declared, ...this.#drives];
+    const all = [...this.#ova.machines.declared, ...this.#ova.machines.declined, ...this.#drives];
     return all.some((disk) => hasFile(disk) && this.#ova.refersTo(disk.href, name));
   }
 
@@ -93,7 +94,8 @@ export class OvaDisks {
       const member = this.#read.get(disk);
       if (member === undefined) {
         if (!this.cdroms.includes(disk)) throw missingDisk(disk.href);
-        return [{ code: "OVA_ISO_MISSING", message: `found no data for ${quoted(disk.href)}, which is in a CD drive` }];
+        const message = `the CD ${quoted(disk.href)} is missing, is empty, or precedes the descriptor in a stream`;
+        return [{ code: "OVA_ISO_MISSING", message }];
       }
       const { name, size, digests } = member;
       const digest = this.#ova.digestOf(name);
@@ -101,7 +103,7 @@ export class OvaDisks {
       const isListed = this.#chunks.get(name)?.verify() === true || digest !== undefined;
       return this.#ova.warningsFor(name, size, isListed, disk.fileSize);
     });
-    return [...warnings, ...this.#ova.leftOutWarnings(this.#drives, others)];
+    return [...warnings, ...leftOutWarnings(this.#ova.machines, this.#drives, others)];
   }
 
   get #drives(): readonly OvfDrive[] {

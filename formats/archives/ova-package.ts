@@ -11,10 +11,10 @@ import { parseManifest } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
 import { isCalled, isManifestOf, spellingsOf } from "./member-names.ts";
 import type { OvfDisk } from "./ova.ts";
-import { readMachines } from "./ovf-machine.ts";
+import { NO_MACHINES, readMachines } from "./ovf-machine.ts";
 import type { OvfMachines } from "./ovf-machine.ts";
 import { listed, quoted } from "./shown-names.ts";
-import { advise, OPTION, SELECT_MEMBER } from "../remedy.ts";
+import { SELECT_MEMBER } from "../remedy.ts";
 
 /** Returns the digest in lower-case hex. It is injected because formats/ may not import node:crypto. */
 export type HashBytes = (algorithm: DigestAlgorithm, bytes: Uint8Array) => string;
@@ -24,8 +24,6 @@ const OR_ALL = {
   library: " To get them all, use convertAllDisks().",
   pod: "",
 };
-
-const MEMBER_CONVERTS = advise`; ${OPTION.member} converts such a file alone`;
 
 /** How many manifests, of up to 1 MiB each, are kept until the descriptor shows which one applies. */
 const MAX_MANIFESTS = 4;
@@ -46,7 +44,7 @@ export class OvaPackage {
   }
 
   get machines(): OvfMachines {
-    return this.#descriptor?.machines ?? { disks: [], cdroms: [], declared: [] };
+    return this.#descriptor?.machines ?? NO_MACHINES;
   }
 
   get hasDescriptor(): boolean {
@@ -160,15 +158,6 @@ export class OvaPackage {
       warnings.push({ code: "OVA_SIZE_DIFFERS", message });
     }
     return warnings;
-  }
-
-  /** @param converted the disks that were written @param others members that look like disks, but have no Disk element */
-  leftOutWarnings(converted: readonly OvfDisk[], others: readonly string[] = []): Warning[] {
-    const { disks, declared } = this.machines;
-    const left = new Set([...disks, ...declared].flatMap(({ href }) => href ?? []).concat(others));
-    for (const { href = "" } of converted) left.delete(href);
-    const message = `left out ${listed([...left])}, which may be in no drive or belong to another configuration`;
-    return left.size === 0 ? [] : [{ code: "OVA_FILE_LEFT_OUT", message, advice: MEMBER_CONVERTS }];
   }
 
   /** The candidates for a conversion of one disk. */

@@ -4,6 +4,7 @@
  */
 import type { Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
+import { advise, OPTION } from "../remedy.ts";
 import { bytesOf, parseEnvelope, readDisks } from "./ova.ts";
 import type { OvfDisk } from "./ova.ts";
 import { listed, quoted } from "./shown-names.ts";
@@ -36,7 +37,13 @@ export interface OvfMachines {
   readonly cdroms: readonly OvfDrive[];
   /** All Disk elements, whether or not a drive has them. */
   readonly declared: readonly OvfDisk[];
+  /** The media of the other configurations, if the user has chosen one. Leaving them out needs no warning. */
+  readonly declined: readonly OvfDisk[];
 }
+
+export const NO_MACHINES: OvfMachines = { disks: [], cdroms: [], declared: [], declined: [] };
+
+const HOW_TO_GET = advise`; ${OPTION.member} converts such a file alone`;
 
 /** The children of a hardware item, by name. */
 type Item = (name: string) => string | undefined;
@@ -79,12 +86,14 @@ export function readMachines(xml: Uint8Array, configuration?: string): OvfMachin
   }
   if (disks.length + cdroms.size > MAX_DRIVES)
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVF descriptor has more than ${MAX_DRIVES} drives`);
-  return { disks, cdroms: [...cdroms.values()], declared };
+  const ofOthers = configuration === undefined ? [] : descendants(envelope, ITEMS).filter((node) => !applies(node));
+  const declined = ofOthers.flatMap((node) => orUndefined(() => mediumOf((name) => childText(node, name))) ?? []);
+  return { disks, cdroms: [...cdroms.values()], declared, declined };
 }
 
 /** For information only: a descriptor that cannot be read has no drives. */
 export function listedMachines(xml: Uint8Array | undefined, configuration?: string): OvfMachines {
-  return (xml && orUndefined(() => readMachines(xml, configuration))) ?? { disks: [], cdroms: [], declared: [] };
+  return (xml && orUndefined(() => readMachines(xml, configuration))) ?? NO_MACHINES;
 }
 
 export function listedConfigurations(xml: Uint8Array | undefined): OvfConfiguration[] {
@@ -96,6 +105,19 @@ export function blankDiskNotes(xml: Uint8Array | undefined, configuration?: stri
   const ids = listedMachines(xml, configuration).disks.flatMap(({ id, href }) => (href === undefined ? id : []));
   const message = `the OVF descriptor also declares blank disks, which were not created: ${listed(ids)}`;
   return ids.length === 0 ? [] : [{ code: "OVF_BLANK_DISKS", message }];
+}
+
+/** @param converted the drives that are written @param others members that look like disks, but have no Disk element */
+export function leftOutWarnings(
+  { disks, declared, declined }: OvfMachines,
+  converted: readonly OvfDisk[],
+  others: readonly string[] = [],
+): Warning[] {
+  const expected = declared.filter(({ href }) => !declined.some((other) => other.href === href));
+  const left = new Set([...disks, ...expected].flatMap(({ href }) => href ?? []).concat(others));
+  for (const { href = "" } of converted) left.delete(href);
+  const message = `left out ${listed([...left])}, which may be in no drive or belong to another configuration`;
+  return left.size === 0 ? [] : [{ code: "OVA_FILE_LEFT_OUT", message, advice: HOW_TO_GET }];
 }
 
 function configurationsOf(envelope: XmlNode): OvfConfiguration[] {

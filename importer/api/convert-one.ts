@@ -102,7 +102,8 @@ export async function convertOne(
   const { onProgress } = options;
   const chain = { overlays, reopenBase: open };
   const attempts = importOf(endpoints, { ...runOptions, warnings: call.warnings }, call.signal, chain, role);
-  const running = onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress);
+  const running =
+    onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress, runOptions.digest);
   const report = await running.catch((error: unknown) => {
     if (!isPiece || !(error instanceof FormatError) || "warnings" in error.context) throw error;
     throw new FormatError(error.code, error.message, {
@@ -198,11 +199,15 @@ async function runWithProgress(
   attempts: Import,
   call: Call,
   onProgress: (progress: Progress) => void,
+  hasDigest: boolean,
 ): Promise<Report> {
   let failure: Error | undefined;
   const tick = (): void => {
     try {
-      const { signal, isReconnecting, waitingFor } = call;
+      const { signal, isReconnecting } = call;
+      // Hashing the zeros of a large disk takes minutes, in which no count changes.
+      const isHashing = hasDigest && attempts.progress.phase === "Complete";
+      const waitingFor = call.waitingFor ?? (isHashing && "the digest of the whole disk");
       if (!signal.aborted)
         onProgress({
           ...attempts.progress,

@@ -1,6 +1,7 @@
 /**
  * inspect(): describes an image from its headers.
  */
+import { leftOutWarnings, listedMachines } from "../../formats/archives/ovf-machine.ts";
 import { wordWarnings } from "../../formats/remedy.ts";
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
@@ -63,7 +64,13 @@ export async function inspectOr(
   // If an archive has several descriptors, none is used, because no single one describes the whole archive.
   const onDescriptor = (xml: Uint8Array): void => void (descriptor = ++count === 1 ? xml : undefined);
   const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal), call.signal);
-  return { ...inspection, ...listsOf(descriptor, options.configuration) };
+  const machines = listedMachines(descriptor, options.configuration);
+  const leftOut = wordWarnings(leftOutWarnings(machines, [...machines.disks, ...machines.cdroms]));
+  return {
+    ...inspection,
+    warnings: [...inspection.warnings, ...leftOut],
+    ...listsOf(descriptor, options.configuration),
+  };
 }
 
 async function inspectSource(

@@ -49,8 +49,10 @@ export const PROXY_REASON = "cannot open a tunnel: ";
 export function connectionFailure(error: unknown, location: SourceLocation, proxy?: URL): Failure {
   const code = codeOf(error) ?? "";
   if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), location);
-  // Drop Node.js's advice, which names a flag that decant does not have.
-  const reason = reasonOf(error).replace(/; if the root CA is installed locally.*/, "");
+  // Drop Node.js's advice, which names a flag that decant does not have, and OpenSSL's codes and source path.
+  const reason = reasonOf(error)
+    .replace(/; if the root CA is installed locally.*/, "")
+    .replace(/\w+:error:\w+:SSL routines:[^:]*:([^:]+):.*/s, "$1");
   const isDamagedRecord = code.endsWith("BAD_RECORD_MAC");
   if (TLS_CODES.test(code) && !isDamagedRecord) {
     const isOfProxy = proxy !== undefined && (location.current.protocol === "http:" || reason.startsWith(PROXY_REASON));

@@ -181,7 +181,12 @@ describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () =>
     const { warnings } = await convertAllDisks(streamOf(bytes), "null:");
     assert.match(warnings.map(({ message }) => message).join(), /^left out "disk1.raw", "stray", which/);
     const one = await convert(streamOf(bytes), "null:", { configuration: "b" });
-    assert.deepEqual([one.size, one.warnings.map(({ code }) => code)], [B.length, ["OVA_FILE_LEFT_OUT"]]);
+    assert.deepEqual([one.size, one.warnings], [B.length, []]);
+    // Naming a configuration declines the files of the others, but not a file that none of them has.
+    await assertGives(streamOf(packed(ovf)), [BLANK, A], { strict: true, configuration: "a" });
+    const chosen = await convertAllDisks(streamOf(bytes), "null:", { configuration: "a" });
+    assert.match(chosen.warnings[0].message, /^left out "stray", which/);
+    assert.match((await inspect(streamOf(bytes))).warnings[0].message, /^left out "disk1.raw", which/);
     assert.deepEqual((await inspect(streamOf(bytes))).configurations, [
       { id: "a", label: "", isDefault: true },
       { id: "b", label: "", isDefault: false },

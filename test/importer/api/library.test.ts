@@ -95,6 +95,13 @@ describe("convert()", () => {
       assert.deepEqual(seen.at(-1), { phase: "Complete", done: IMAGE.length, total: IMAGE.length });
     }));
 
+  it("says that it waits for the digest of a large disk", async () => {
+    const controller = new AbortController();
+    const onProgress = ({ waitingFor }: Progress) => waitingFor?.includes("digest") && controller.abort();
+    const options = { digest: true, signal: controller.signal, onProgress };
+    await assert.rejects(convert("blank:100Gi", "null:", options), { code: "INTERRUPTED" });
+  });
+
   it("leaves no file after an abort or an exception from onProgress", () =>
     withImage(async (_, target, left) => {
       const controller = new AbortController();

@@ -43,6 +43,15 @@ describe("connectionFailure", () => {
     });
   }
 
+  it("gives OpenSSL's reason without its codes and source path", () => {
+    const message = "00E8:error:0A00010B:SSL routines:tls_validate_record_header:wrong version number:../ssl/x.c:77:\n";
+    const { error } = connectionFailure(
+      Object.assign(new Error(message), { code: "ERR_SSL_WRONG_VERSION_NUMBER" }),
+      PLACE,
+    );
+    assert.match(error.message, /failed: wrong version number$/);
+  });
+
   it("suggests http, and no certificate, for a port without TLS", () => {
     const { error } = connectionFailure(systemError("ERR_SSL_WRONG_VERSION_NUMBER"), PLACE);
     assert.match(error.remedy, /does not use TLS.* http:/);

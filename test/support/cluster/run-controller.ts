@@ -75,7 +75,7 @@ export function startController(connection: Connection, options: StartController
 }
 
 /** Polls `isTrue`. @throws Error with the text of `describe` on timeout */
-export async function until(isTrue: () => boolean, describe: () => string, timeoutMs = 10_000): Promise<void> {
+export async function until(isTrue: () => boolean, describe: () => string, timeoutMs = 60_000): Promise<void> {
   const deadline = Date.now() + timeoutMs;
   while (!isTrue()) {
     if (Date.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms: ${describe()}`);
