@@ -1,7 +1,7 @@
 /**
  * decant poll-cron, alias `cdi-source-update-poller`: CDI's CronJobs run it to record a registry's digest on a DataImportCron.
  */
-import { keyOf } from "../controller/api/action.ts";
+import type { KubeObject } from "../controller/api/kube.ts";
 import { CACHED_KINDS } from "../controller/api/kinds.ts";
 import { ANNOTATIONS } from "../controller/api/names.ts";
 import { formatTime } from "../controller/api/time.ts";
@@ -52,14 +52,18 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     );
     try {
       const client = new ApiClient(connection);
-      // Read first, so that a cron which is recreated during the poll does not get its predecessor's digest.
-      const { uid = "" } = (await client.get(CACHED_KINDS.DataImportCron, name, namespace).catch(inCluster)).metadata;
+      const read = (): Promise<KubeObject> => client.get(CACHED_KINDS.DataImportCron, name, namespace).catch(inCluster);
+      // The UID is read first, so that a cron which is recreated during the poll does not get its predecessor's digest.
+      const { uid = "" } = (await read()).metadata;
+      const digest = await pollDigest(worker);
+      const cron = await read();
       const annotations = {
-        [ANNOTATIONS.desiredDigest]: await pollDigest(worker),
+        ...cron.metadata.annotations,
+        [ANNOTATIONS.desiredDigest]: digest,
         [ANNOTATIONS.lastCronTime]: formatTime(new Date()),
       };
-      const key = keyOf({ ...CACHED_KINDS.DataImportCron, metadata: { namespace, name } });
-      await client.patch(key, { metadata: { annotations } }, { uid }).catch(inCluster);
+      // CDI before 1.66 does not let its CronJobs patch. After a conflict, the Job runs the poll again.
+      await client.update({ ...cron, metadata: { ...cron.metadata, uid, annotations } }).catch(inCluster);
     } finally {
       connection.close();
     }

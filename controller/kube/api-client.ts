@@ -155,6 +155,12 @@ export class ApiClient {
     await this.#json("POST", address, { body: object, contentType: "application/json" });
   }
 
+  /** Replaces an object, for a client that may not patch. @throws ApiError that `isConflict` if it has changed */
+  async update(object: KubeObject): Promise<void> {
+    const address = apiPath(kindOf(object), object.metadata.namespace, object.metadata.name);
+    await this.#json("PUT", address, { body: object, contentType: "application/json" });
+  }
+
   /** @throws ApiError that `isConflict` if a precondition fails */
   async patch(key: ObjectKey, patch: MergePatch, of: Preconditions, subresource?: "status"): Promise<KubeObject> {
     const version = of.resourceVersion === undefined ? {} : { resourceVersion: of.resourceVersion };

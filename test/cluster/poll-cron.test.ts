@@ -31,9 +31,9 @@ describe("cdi-source-update-poller", { skip }, () => {
     ({ api } = server);
     await createCrds(api);
     const kubectl = (line) => runKubectl(server.controlPlane, line.split(" "));
-    // The verbs that CDI grants its CronJobs.
+    // The verbs that CDI 1.60 to 1.65 grant their CronJobs.
     kubectl("create serviceaccount cronjob");
-    kubectl("create clusterrole cronjob --verb=get,list,update,patch --resource=dataimportcrons.cdi.kubevirt.io");
+    kubectl("create clusterrole cronjob --verb=get,list,update --resource=dataimportcrons.cdi.kubevirt.io");
     kubectl("create clusterrolebinding cronjob --clusterrole=cronjob --serviceaccount=default:cronjob");
     kubeconfig = server.controlPlane.writeKubeconfig("cronjob", kubectl("create token cronjob"));
   });
