@@ -1,11 +1,12 @@
 /**
  * Names the objects that rely on a feature which CDI lacks. After a return to CDI, it would ignore the feature, and
- * import a different disk or stop polling.
+ * import a different disk or stop polling. Its webhook also refuses every update of an import that has no size.
  */
 import type { DataImportCron, DataVolume } from "../api/cdi.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
 import { ANNOTATIONS } from "../api/names.ts";
 import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
+import { isMeasured } from "../plan/data-volume/size/measure.ts";
 import { listAll, namesOf } from "./check.ts";
 import type { Check, Client } from "./check.ts";
 
@@ -14,10 +15,13 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
   const crons = await listAll<DataImportCron>(client, CACHED_KINDS.DataImportCron);
   const rows = {
     "unfinished DataVolumes": dataVolumes.filter((one) => one.status?.phase !== "Succeeded" && selectsDisk(one)),
-    DataImportCrons: crons.filter(({ spec: { template } }) => {
+    DataImportCrons: crons.filter(({ spec: { template, schedule = "" } }) => {
       const { registry, pvc } = template.spec.source ?? {};
-      return (registry ?? pvc) === undefined || selectsDisk(template);
+      // CDI copies the schedule into a CronJob, where Kubernetes refuses a time zone.
+      return (registry ?? pvc) === undefined || selectsDisk(template) || schedule.includes("TZ=");
     }),
+    "DataVolumes without a size": dataVolumes.filter(isMeasured),
+    "crons without a size": crons.filter(({ spec }) => isMeasured(spec.template)),
   };
   return Object.entries(rows)
     .filter(([, objects]) => objects.length > 0)

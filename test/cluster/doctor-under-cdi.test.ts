@@ -134,11 +134,16 @@ describe("a cluster with CDI", { skip }, () => {
     };
     for (const [name, source] of Object.entries(sources))
       await create("DataImportCron", { metadata: { name }, spec: { template: { spec: { source } } } });
+    const sizeless = { pvc: null, storage: { resources: null } };
+    await create("DataVolume", { metadata: { name: "sizeless" }, spec: sizeless });
+    const zoned = { schedule: "CRON_TZ=Europe/Berlin 0 0 * * *", template: { spec: sizeless } };
+    await create("DataImportCron", { metadata: { name: "zoned" }, spec: zoned });
     const { stdout } = await report();
+    assert.match(stdout, /DataVolumes without a size +default\/sizeless\n {2}crons without a size +default\/zoned\n/);
     assert.doesNotMatch(stdout, /importer image/);
     assert.match(
       stdout,
-      /take back\n {2}unfinished DataVolumes +default\/member\n {2}DataImportCrons +default\/http, default\/layer\n/,
+      /take back\n {2}unfinished DataVolumes +default\/member\n {2}DataImportCrons +default\/http, default\/layer, default\/zoned\n/,
     );
   });
 });

@@ -31,7 +31,7 @@ const MIB = 1024 * 1024;
 
 export const SIZE_REMEDY = "Give the DataVolume a size in spec.storage.resources.requests.storage";
 
-export function isMeasured(dataVolume: DataVolume): boolean {
+export function isMeasured(dataVolume: Pick<DataVolume, "spec">): boolean {
   const { http, s3, gcs, registry } = dataVolume.spec.source ?? {};
   const { storage } = dataVolume.spec;
   return (
