@@ -16,3 +16,8 @@ export function sinceMs(time: string | undefined, now: Date): number {
   const at = Date.parse(time ?? "");
   return Number.isNaN(at) ? Number.MAX_SAFE_INTEGER : now.getTime() - at;
 }
+
+/** False if either object has no creation time. */
+export function isOlder(a: KubeObject, b: KubeObject): boolean {
+  return Date.parse(a.metadata.creationTimestamp ?? "") < Date.parse(b.metadata.creationTimestamp ?? "");
+}

@@ -6,6 +6,7 @@ import type { DataImportCron } from "../../api/cdi.ts";
 import { fingerprint } from "../../api/fingerprint.ts";
 import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
+import { isOlder } from "../../api/time.ts";
 import { WORKER_ANNOTATIONS } from "../../api/worker-annotations.ts";
 import type { ActionList } from "../common/action-list.ts";
 import { objectsOf } from "./cron-imports.ts";
@@ -35,8 +36,8 @@ export function holdsOtherDisk(observed: ObservedCron, one: CronImport): boolean
 }
 
 /**
- * Annotates an import whose selection is unknown, assuming that the current template made it. That is the case for a
- * PVC or snapshot that CDI or an earlier release left without its DataVolume.
+ * Annotates a PVC or snapshot that CDI or an earlier release left without its DataVolume, if this cron has made it.
+ * The template's selection cannot have been edited since.
  */
 export function recordSelection(list: ActionList, observed: ObservedCron, one: CronImport): void {
   if (knownSelection(observed, one) !== undefined) return;
@@ -46,7 +47,10 @@ export function recordSelection(list: ActionList, observed: ObservedCron, one: C
 
 function knownSelection(observed: ObservedCron, one: CronImport): string | undefined {
   const recorded = objectsOf(one).flatMap((object) => annotationsOf(object)[ANNOTATIONS.selection] ?? []);
-  if (recorded.length > 0 || one.dataVolume === undefined) return recorded[0];
+  if (recorded.length > 0) return recorded[0];
+  // An import that is older than the cron was made by a predecessor, whose template is gone.
+  if (one.dataVolume === undefined)
+    return objectsOf(one).some((object) => isOlder(object, observed.cron)) ? "of a predecessor" : undefined;
   // If this template made the DataVolume, go by the template, since a user may have corrected the DataVolume's
   // annotations.
   const isOurs = annotationsOf(one.dataVolume)[ANNOTATIONS.requestHash] === templateHash(observed);

@@ -101,6 +101,16 @@ describe("a DataImportCron that is created again", () => {
       await cluster.settle();
       assert.notEqual(published(cluster), importOf(1));
     });
+
+    it(`does not trust a ${format} that its predecessor left under an earlier release`, async () => {
+      const cluster = await goldenCluster({}, [1], format);
+      for (const one of cluster.all("DataVolume")) await deleteOrphaning(cluster, one);
+      await recreateCron(cluster, OTHER_DISKS.layer);
+      for (const one of [...cluster.all(PVC), ...cluster.all("VolumeSnapshot")])
+        await cluster.annotate(one, { [ANNOTATIONS.selection]: null });
+      await cluster.settle();
+      assert.deepEqual([isUpToDate(cluster), published(cluster) === importOf(1)], [true, false]);
+    });
   }
 
   it("gives a new DataSource no import of another layer", async () => {

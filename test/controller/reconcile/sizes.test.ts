@@ -471,6 +471,12 @@ describe("a corrected size", () => {
     assert.deepEqual(warnings(cluster), []);
   });
 
+  it("that lacks its unit does not bring the advice to delete the PVC", async () => {
+    const cluster = await importing("large");
+    await edit(cluster, 20);
+    assert.match(ready(cluster).message, /less than 1Mi.*for example\.?$/);
+  });
+
   for (const name of ["os", "endless"]) {
     it(`gets one warning if it lacks its unit, while importing ${name}`, async () => {
       const cluster = await importing(name);

@@ -44,7 +44,8 @@ describe("connectionFailure", () => {
   }
 
   it("gives OpenSSL's reason without its codes and source path", () => {
-    const message = "00E8:error:0A00010B:SSL routines:tls_validate_record_header:wrong version number:../ssl/x.c:77:\n";
+    const message =
+      "request to x failed, reason: 00E8:error:0A00010B:SSL routines:tls_validate_record_header:wrong version number:../ssl/x.c:77:\n";
     const { error } = connectionFailure(
       Object.assign(new Error(message), { code: "ERR_SSL_WRONG_VERSION_NUMBER" }),
       PLACE,

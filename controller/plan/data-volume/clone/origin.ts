@@ -4,6 +4,7 @@
  * existed. Otherwise the user must decide: the copy may be of an unchecked replacement, or be the last copy of the
  * original.
  */
+import { isOlder } from "../../../api/time.ts";
 import { describeSource, isSameSource, storageSource } from "../../../api/clone-source.ts";
 import type { CloneSource } from "../../../api/clone-source.ts";
 import type { Claim, KubeObject, Snapshot } from "../../../api/kube.ts";
@@ -59,8 +60,4 @@ function storageCopies(source: CloneSource, objects: readonly KubeObject[]): rea
  */
 function hasData(copy: Claim | Snapshot): boolean {
   return Boolean(copy.kind === "VolumeSnapshot" ? copy.status?.boundVolumeSnapshotContentName : copy.spec.volumeName);
-}
-
-function isOlder(a: KubeObject, b: KubeObject): boolean {
-  return Date.parse(a.metadata.creationTimestamp ?? "") < Date.parse(b.metadata.creationTimestamp ?? "");
 }

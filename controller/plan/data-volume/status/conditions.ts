@@ -38,7 +38,8 @@ function readyCondition(
   }
   if (phase === "Unknown") return newCondition("Ready", "Unknown");
   const isRunning = running.status === "True";
-  const sizeText = deferredSizeText(view.observed, isRunning);
+  // No PVC can be created from an invalid size, so deleting the PVC would not help.
+  const sizeText = invalidSizeText(view.dataVolume.spec) ? undefined : deferredSizeText(view.observed, isRunning);
   if (isRunning) return newCondition("Ready", "False", "TransferRunning", sizeText);
   return claim === undefined
     ? { ...bound, type: "Ready" }
