@@ -11,7 +11,7 @@ import { objectsOf } from "./cron-imports.ts";
 import type { CronImport } from "./cron-imports.ts";
 import { cronClass } from "./cron-objects.ts";
 import type { ObservedCron } from "./observed-cron.ts";
-import { holdsOtherDisk, selectionOf } from "./selection.ts";
+import { mayHoldOtherDisk, selectionOf } from "./selection.ts";
 
 const DIGEST = /^(?:sha256:[0-9a-f]{12,64}|uid:[0-9a-f-]{36})$/;
 
@@ -24,7 +24,7 @@ export function importName(observed: ObservedCron, imports: readonly CronImport[
   // Only a finished import occupies the name. An unfinished import of another template is deleted, which frees it.
   const isTaken = (one: CronImport): boolean =>
     one.name === plain &&
-    holdsOtherDisk(observed, one) &&
+    mayHoldOtherDisk(observed, one) &&
     objectsOf(one).some((object) => mayHaveFinished(object, observed.lookup));
   return imports.some((one) => one.name === selected || isTaken(one)) ? selected : plain;
 }

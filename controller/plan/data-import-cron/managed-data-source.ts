@@ -15,6 +15,7 @@ import { objectsOf } from "./cron-imports.ts";
 import type { CronImport } from "./cron-imports.ts";
 import { cronMetadata } from "./cron-objects.ts";
 import type { ObservedCron } from "./observed-cron.ts";
+import { holdsOtherDisk } from "./selection.ts";
 
 /**
  * The import to publish while the wanted one is not ready: the newest that has finished. An import that is only
@@ -40,14 +41,14 @@ export function publishedImport(observed: ObservedCron, imports: readonly CronIm
 
 /**
  * Creates or updates the cron's DataSource.
- * @param chosen the import that the DataSource should point to
+ * @param imports `chosen` is the import that the DataSource should point to, and `published` its current one
  * @param source the PVC or snapshot of `chosen`; undefined if it is not ready
  * @returns why the DataSource cannot be updated, if it cannot
  */
 export function updateDataSource(
   list: ActionList,
   observed: ObservedCron,
-  chosen: CronImport | undefined,
+  { chosen, published }: Readonly<Record<"chosen" | "published", CronImport | undefined>>,
   source: CloneSource | undefined,
 ): Blocker<string> | undefined {
   const { cron } = observed;
@@ -67,7 +68,10 @@ export function updateDataSource(
       message: `DataSource ${metadata.name} is not updated, because it lacks the label ${label}`,
     };
   }
-  if (source !== undefined) list.patch(found, { spec: { source: replacingPatch(found.spec.source, wanted) ?? {} } });
+  // A clone must wait for the new import rather than get the disk that an earlier cron selected.
+  const isWrong = published !== undefined && holdsOtherDisk(observed, published);
+  if (source !== undefined || isWrong)
+    list.patch(found, { spec: { source: replacingPatch(found.spec.source, wanted) ?? {} } });
   // Label the import's objects too: a DataSource copies its source's labels, which would undo a change made only on it.
   const labels = kubevirtLabels(cron, { ...cron, metadata: { name: "", ...cron.spec.template.metadata } });
   const labelled = chosen === undefined ? [] : objectsOf(chosen);

@@ -28,7 +28,7 @@ import { importName } from "./import-name.ts";
 import { newestFinished, publishedImport, updateDataSource } from "./managed-data-source.ts";
 import type { ObservedCron } from "./observed-cron.ts";
 import { confirmDigest, planPoll, slowPollMessage } from "./poll.ts";
-import { holdsOtherDisk, recordSelection } from "./selection.ts";
+import { mayHoldOtherDisk, recordSelection } from "./selection.ts";
 
 /** Why the wanted import is not finished. */
 interface Unfinished {
@@ -76,11 +76,11 @@ export function planCron(observed: ObservedCron): readonly Action[] {
     unfinished = planImport(list, observed, { name, digest, format, annotations }, wanted, others);
 
   const published = publishedImport(observed, imports);
-  const earlier = others.filter((one) => !holdsOtherDisk(observed, one));
+  const earlier = others.filter((one) => !mayHoldOtherDisk(observed, one));
   const chosen = finished ?? (published === wanted ? wanted : undefined) ?? newestFinished(observed, earlier, wanted);
   // If the published snapshot is briefly not ready, do not switch the DataSource to the import's PVC.
   const source = chosen && (chosen === published ? chosen.ready[format] : readySource(chosen, format));
-  const unmanaged = updateDataSource(list, observed, chosen, source);
+  const unmanaged = updateDataSource(list, observed, { chosen, published }, source);
   const isNew = finished !== undefined && cron.status?.lastImportedPVC?.name !== name;
   for (const object of isNew ? objectsOf(finished) : [])
     list.annotate(object, { [ANNOTATIONS.lastUseTime]: formatTime(now) });

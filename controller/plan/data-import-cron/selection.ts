@@ -13,6 +13,9 @@ import { objectsOf } from "./cron-imports.ts";
 import type { CronImport } from "./cron-imports.ts";
 import type { ObservedCron } from "./observed-cron.ts";
 
+/** The selection of an import that an earlier cron of this name made without recording it. */
+const UNKNOWN = "unknown";
+
 /**
  * A hash of the template's settings that select the disk, which is stored on imports. The URL is left out: a registry's
  * digest identifies the content at any URL, and every other digest includes the URL.
@@ -30,9 +33,13 @@ export function selectionOf({ metadata, spec }: DataImportCron["spec"]["template
   });
 }
 
-export function holdsOtherDisk(observed: ObservedCron, one: CronImport): boolean {
+export function mayHoldOtherDisk(observed: ObservedCron, one: CronImport): boolean {
   const wanted = selectionOf(observed.cron.spec.template);
   return (knownSelection(observed, one) ?? wanted) !== wanted;
+}
+
+export function holdsOtherDisk(observed: ObservedCron, one: CronImport): boolean {
+  return mayHoldOtherDisk(observed, one) && knownSelection(observed, one) !== UNKNOWN;
 }
 
 /**
@@ -50,7 +57,7 @@ function knownSelection(observed: ObservedCron, one: CronImport): string | undef
   if (recorded.length > 0) return recorded[0];
   // An import that is older than the cron was made by a predecessor, whose template is gone.
   if (one.dataVolume === undefined)
-    return objectsOf(one).some((object) => isOlder(object, observed.cron)) ? "of a predecessor" : undefined;
+    return objectsOf(one).some((object) => isOlder(object, observed.cron)) ? UNKNOWN : undefined;
   // If this template made the DataVolume, go by the template, since a user may have corrected the DataVolume's
   // annotations.
   const isOurs = annotationsOf(one.dataVolume)[ANNOTATIONS.requestHash] === templateHash(observed);

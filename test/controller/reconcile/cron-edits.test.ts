@@ -113,14 +113,15 @@ describe("a DataImportCron that is created again", () => {
     });
   }
 
-  it("gives a new DataSource no import of another layer", async () => {
-    const cluster = await goldenCluster({}, [1]);
-    cluster.model.remove(cluster.all("DataSource")[0]);
-    await recreateCron(
-      cluster,
-      registry({ url: "docker://registry.example.org/endless", layer: { matchAnnotations: { a: "b" } } }),
-    );
-    await cluster.settle();
-    assert.deepEqual(cluster.all("DataSource")[0].spec.source, {});
-  });
+  for (const which of ["a new", "its old"])
+    it(`gives ${which} DataSource no import of another layer`, async () => {
+      const cluster = await goldenCluster({}, [1]);
+      if (which === "a new") cluster.model.remove(cluster.all("DataSource")[0]);
+      await recreateCron(
+        cluster,
+        registry({ url: "docker://registry.example.org/endless", layer: { matchAnnotations: { a: "b" } } }),
+      );
+      await cluster.settle();
+      assert.deepEqual(cluster.all("DataSource")[0].spec.source, {});
+    });
 });
