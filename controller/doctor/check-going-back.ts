@@ -15,10 +15,15 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
   const crons = await listAll<DataImportCron>(client, CACHED_KINDS.DataImportCron);
   const rows = {
     "unfinished DataVolumes": dataVolumes.filter((one) => one.status?.phase !== "Succeeded" && selectsDisk(one)),
-    DataImportCrons: crons.filter(({ spec: { template, schedule = "" } }) => {
+    DataImportCrons: crons.filter(({ spec: { template, schedule } }) => {
       const { registry, pvc } = template.spec.source ?? {};
       // CDI copies the schedule into a CronJob, where Kubernetes refuses a time zone.
       return (registry ?? pvc) === undefined || selectsDisk(template) || schedule.includes("TZ=");
+    }),
+    // CDI polls from its own namespace, and looks for the Secret and the ConfigMap there.
+    "crons with a Secret or CA": crons.filter(({ spec }) => {
+      const { secretRef, certConfigMap, pullMethod } = spec.template.spec.source?.registry ?? {};
+      return pullMethod !== "node" && Boolean(secretRef || certConfigMap);
     }),
     "DataVolumes without a size": dataVolumes.filter(isMeasured),
     "crons without a size": crons.filter(({ spec }) => isMeasured(spec.template)),

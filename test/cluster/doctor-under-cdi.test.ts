@@ -113,7 +113,9 @@ describe("a cluster with CDI", { skip }, () => {
     const page = fs.readFileSync(path.join(ROOT, "docs/switching-from-cdi.md"), "utf8");
     const [command] = /kubectl get crd .*decant\.dev\/owner=decant$/m.exec(page);
     const PATH = `${path.dirname(controlPlane.kubectl)}:${process.env["PATH"]}`;
-    execFileSync("sh", ["-c", command], { env: { PATH, KUBECONFIG: controlPlane.kubeconfig } });
+    execFileSync("sh", ["-c", command], {
+      env: { PATH, HOME: path.dirname(controlPlane.kubeconfig), KUBECONFIG: controlPlane.kubeconfig },
+    });
     assert.deepEqual(
       kubectl("get crd -l decant.dev/owner -o jsonpath={.items[*].metadata.name}").split(" "),
       allCrds()
@@ -131,6 +133,7 @@ describe("a cluster with CDI", { skip }, () => {
       http: { registry: null, http: { url: "https://example.org/os" } },
       layer: { registry: { layer: { matchAnnotations: { a: "b" } } } },
       plain: {},
+      private: { registry: { secretRef: "login" } },
     };
     for (const [name, source] of Object.entries(sources))
       await create("DataImportCron", { metadata: { name }, spec: { template: { spec: { source } } } });
@@ -140,6 +143,7 @@ describe("a cluster with CDI", { skip }, () => {
     await create("DataImportCron", { metadata: { name: "zoned" }, spec: zoned });
     const { stdout } = await report();
     assert.match(stdout, /DataVolumes without a size +default\/sizeless\n {2}crons without a size +default\/zoned\n/);
+    assert.match(stdout, /crons with a Secret or CA +default\/private\n/);
     assert.doesNotMatch(stdout, /importer image/);
     assert.match(
       stdout,

@@ -10,7 +10,7 @@ const VELERO = "backups.velero.io";
 async function checksOf(formats: readonly string[], findVelero: () => object | undefined) {
   const crons = formats.map((sourceFormat) => ({
     metadata: { namespace: "golden", name: sourceFormat },
-    spec: { template: { spec: { source: { registry: {} } } } },
+    spec: { schedule: "", template: { spec: { source: { registry: {} } } } },
     status: { sourceFormat },
   }));
   const client = {
