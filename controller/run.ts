@@ -40,7 +40,7 @@ import { ExtensionServer } from "./server/extension-server.ts";
 export interface RunOptions {
   readonly connection: Connection;
   readonly settings: ControllerSettings;
-  /** The namespace of the Lease and the keys. */
+  /** The namespace of the leader's Lease, and of the Secret with the controller's CA and token key. */
   readonly namespace: string;
   /** The name that this replica uses in the Lease. It must be unique. */
   readonly identity: string;
@@ -65,7 +65,7 @@ export type RunEnd = "stopped" | "lost";
 
 /** How many keys of the work queue are reconciled concurrently. */
 const CONCURRENT_KEYS = 16;
-/** How many of the CONCURRENT_KEYS may be new imports. */
+/** How many of the concurrent reconciles may be for DataVolumes that have no PVC yet. */
 const CONCURRENT_NEW_KEYS = 4;
 /** The queue depth from which status writes are throttled. */
 const DEEP_QUEUE = 100;
@@ -113,7 +113,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     peerNamespaces: options.peerNamespaces,
   };
   const keyring = new Keyring({ client, namespace, now });
-  // The webhook and the token API store nothing, so they get a client that works without the Lease.
+  // The webhook and the token API store nothing, so their client may keep working after the Lease is lost.
   const serverOptions = { ...options, client: new ApiClient(connection, onCall), keyring, now };
   const extensionServer = options.apiPort === undefined ? undefined : new ExtensionServer(serverOptions);
   const parts: Parts = { ...options, client, cache, signal: shutdown, metrics, sleep };
@@ -288,7 +288,7 @@ async function planCluster(reconciler: Reconciler, { cache, log, signal }: Parts
     signal.throwIfAborted();
     try {
       await reconciler.work(key);
-      // Run it twice: the API server ignores the status in a create, so the second pass writes it.
+      // Reconcile twice: the first pass may create the object, and the API server ignores the status in a create.
       await reconciler.work(key);
     } catch (error) {
       log.error("reconcile failed", { unit: key, error });

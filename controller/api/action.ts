@@ -14,7 +14,10 @@ export interface ObjectKey {
 }
 
 export type Action =
-  /** AlreadyExists counts as success if the object has the expected owner. Otherwise the next plan reports a rejection. */
+  /**
+   * AlreadyExists counts as success if the existing object has the expected owner. If it does not, the next plan
+   * reports the create as rejected.
+   */
   | { readonly do: "create"; readonly object: KubeObject }
   | {
       readonly do: "patch";

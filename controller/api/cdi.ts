@@ -89,7 +89,7 @@ export interface DataVolumeStatus {
   /** For example `45.31%` or `100.0%`; `N/A` if the progress is unknown. */
   readonly progress?: string;
   readonly restartCount?: number;
-  /** The size in bytes that the PVC was sized for. Set only while the size in the spec has not been applied. */
+  /** The size in bytes that the PVC was created or last expanded for. Set only while the spec asks for another size. */
   readonly appliedSize?: string;
   readonly conditions?: readonly Condition[];
 }

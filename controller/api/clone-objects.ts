@@ -1,7 +1,7 @@
 /**
  * Names a clone's temporary objects. They live in the source's namespace, so they cannot always have an owner reference
- * to the target PVC. Instead their names contain the target's UID, which nobody can choose, so a label alone can never
- * make another object pass for a temporary one.
+ * to the target PVC. They are recognised by name instead: each name contains the target's UID, which nobody can choose.
+ * A label would not be enough, since anybody can put it on another object.
  */
 import type { KubeObject } from "./kube.ts";
 import { LABELS } from "./names.ts";
@@ -10,7 +10,7 @@ export function cloneObjectNames(targetUid: string) {
   return {
     /** The clone's prime: the temporary PVC that is filled, and whose PV is then rebound to the target. */
     claim: `tmp-pvc-${targetUid}`,
-    /** The PVC to which a source snapshot is restored, so that the copy strategy can read it. */
+    /** The PVC that is created from a source snapshot, because the pods that copy a disk cannot mount a snapshot. */
     restored: `tmp-source-pvc-${targetUid}`,
     snapshot: `tmp-snapshot-${targetUid}`,
     sender: `${targetUid}-source-pod`,

@@ -21,13 +21,13 @@ export interface Blocker<R extends string = Reason> {
 export interface CloneGrant {
   readonly namespace: string;
   /**
-   * Absent if the DataVolume's DataSource named no source when the grant was signed. Such a grant permits nothing until
-   * the webhook has narrowed it to one source.
+   * The one PVC or snapshot that may be cloned. Absent if the DataVolume's DataSource named no source when the grant
+   * was signed. Such a grant permits nothing until the webhook has signed it again for one source.
    */
   readonly source?: CloneSource;
   /** The UID of the target PVC that the grant was used for. Once this is set, the grant covers no other PVC. */
   readonly usedFor?: string | undefined;
-  /** The user whose permission is checked again if the clone is to fill another PVC than `usedFor`. */
+  /** The user whose permission is checked again before the clone may fill a PVC other than `usedFor`. */
   readonly holder?: string;
 }
 
@@ -38,9 +38,9 @@ export interface CloneGrant {
 export const GRANT_REQUESTS = { renew: "renew", narrow: "narrow" } as const;
 
 /**
- * A value of the clone-grant-used annotation that matches no PVC's UID. With it, the grant is valid only while the
- * DataVolume's service account has permission to clone. A tenant can append to the annotation, so the value is
- * recognised at any position.
+ * The clone-grant-used annotation normally holds the UID of the PVC that a grant covers. This value matches no PVC, so
+ * the grant is then valid only while the DataVolume's service account has permission to clone. A tenant can append text
+ * to the annotation, so the value is recognised at any position.
  */
 const NO_TARGET = "none";
 
@@ -54,7 +54,7 @@ export function withNoTarget(used?: string): string {
   return hasNoTarget(used) ? used : `${used}/${NO_TARGET}`;
 }
 
-/** Part of the webhook's denial, in CDI's words. */
+/** Part of the message with which the webhook denies a clone. The wording is CDI's. */
 export const CLONE_DENIED = "has insufficient permissions in clone source namespace";
 
 export const CLONE_REMEDY =
@@ -88,7 +88,7 @@ export function storageSource(object: Claim | Snapshot): CloneSource | undefined
   return asSource({ kind: from.kind, metadata: { namespace: from.namespace ?? namespace, name: from.name } });
 }
 
-/** The reference by which a clone would name this PVC, DataVolume or snapshot. */
+/** Converts a PVC, DataVolume or snapshot to a CloneSource. A DataVolume is treated as the PVC of the same name. */
 export function asSource({ kind, metadata }: Pick<KubeObject, "kind" | "metadata">): CloneSource {
   return {
     kind: kind === "VolumeSnapshot" ? "snapshot" : "pvc",

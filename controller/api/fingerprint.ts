@@ -1,12 +1,12 @@
 /**
- * A short hash that shows whether a value has changed since an object was made from it. The object itself cannot show that,
- * because admission webhooks and defaults change it.
+ * A short hash of the settings that an object was built from, which later shows whether they have changed. Comparing
+ * them with the object would not work, because admission webhooks and API defaults modify the object.
  */
 import { createHash } from "node:crypto";
 
 /**
- * Hashes are stored in the cluster and must stay stable, so this ignores the order of keys, and unset fields, which a
- * later release may add.
+ * Ignores the order of keys, and unset fields. Hashes are stored in the cluster, so they must stay the same when a
+ * later release adds an optional field.
  */
 export function fingerprint(value: object): string {
   return createHash("sha256")

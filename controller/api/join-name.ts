@@ -16,7 +16,7 @@ export function joinName(base: string, suffix: string): string {
   if (name.length <= MAX_NAME_LENGTH) return name;
   const withSuffix = `-${fnv1a(base)}-${suffix}`;
   const ending = withSuffix.length < MAX_NAME_LENGTH ? withSuffix : `-${fnv1a(name)}`;
-  // In an object name a dash may not follow a dot, so drop a dot at the cut.
+  // The ending starts with a dash, which may not follow a dot in an object name. So drop a trailing dot.
   return base.slice(0, MAX_NAME_LENGTH - ending.length).replace(/\.$/, "") + ending;
 }
 

@@ -27,8 +27,8 @@ export interface ObjectMeta {
   readonly labels?: StringMap;
   readonly annotations?: StringMap;
   /**
-   * Not a Kubernetes field. The cache sets it when it has dropped annotations for their size, although new objects
-   * inherit them. They are then fetched again when needed.
+   * Not a Kubernetes field. The controller's cache sets it after dropping large annotations to save memory. The object
+   * is then fetched again when a new object has to inherit those annotations.
    */
   readonly omitsAnnotations?: true;
   readonly ownerReferences?: readonly OwnerReference[];

@@ -111,7 +111,10 @@ export const ANNOTATIONS = {
   permissiveClone: own("permissiveClone"),
   dataSourceNamespace: own("dataSourceNamespace"),
   sourceVolumeMode: storage("import.sourceVolumeMode"),
-  /** These two cache the measured size on a clone's source PVC. The misspelled group is CDI's. */
+  /**
+   * These two store, on a clone's source PVC, the measured size of its disk and the PVC's capacity at that time. The
+   * misspelling "Kubervirt" is CDI's.
+   */
   virtualSize: "cdi.Kubervirt.io/virtualSize",
   sourceCapacity: "cdi.Kubervirt.io/sourceCapacity",
 
@@ -137,9 +140,12 @@ export const ANNOTATIONS = {
   warned: "decant.dev/warned",
   /** Users give this a new value to retry a failing import. */
   retry: "decant.dev/retry",
-  /** On the PVC to fill: the value of `retry` at the last attempt. */
+  /** On the PVC to fill: the value that the `retry` annotation had when the last worker was created. */
   retried: "decant.dev/retried",
-  /** On the PVC to fill: the code of an error that a restart cannot fix. Kept until `retry` or the request changes. */
+  /**
+   * On the PVC to fill: the code of an error that a restart cannot fix. It is kept until the user changes the `retry`
+   * annotation or the import's settings.
+   */
   terminal: "decant.dev/terminal",
   /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
   uploadAddress: "decant.dev/upload-address",
@@ -147,17 +153,23 @@ export const ANNOTATIONS = {
   cloneGrant: "decant.dev/clone-grant",
   /** On a DataVolume: the UID of the PVC that its grant was used for. The webhook allows only appending to it. */
   cloneGrantUsed: "decant.dev/clone-grant-used",
-  /** On a PVC: the UID of the PVC that our annotations were written on. Another UID shows that they are copies. */
+  /**
+   * On a PVC: its own UID, recorded with our state annotations. If it differs from the PVC's UID, those annotations
+   * were copied from another PVC.
+   */
   writtenOn: "decant.dev/written-on",
   /** Marks a PVC that was unfinished when a DataVolume adopted it. */
   takenOver: "decant.dev/taken-over",
   /** On the snapshot of a DataImportCron's import: the class of the PVC that it was taken of. */
   storageClass: "decant.dev/storage-class",
-  /** On a snapshot: the storage class in which to restore it when a clone uses the copy strategy. */
+  /** On a snapshot: the storage class of the temporary PVC that is created from it, when pods copy it for a clone. */
   restoreClass: "decant.dev/restore-class",
   /** On a clone's temporary PVC or snapshot: `true` once the storage is known to have copied the right source. */
   copyAccepted: "decant.dev/copy-accepted",
-  /** On a clone's target: its source, as `<pvc|snapshot>/<namespace>/<name>`. It pins what a DataSource resolved to. */
+  /**
+   * On a clone's target: its source, as `<pvc|snapshot>/<namespace>/<name>`. While this source exists, the clone keeps
+   * it even if its DataSource points to another.
+   */
   cloneSource: "decant.dev/clone-source",
   /** On a clone's temporary objects: the target's `<namespace>/<name>`. */
   cloneTarget: "decant.dev/clone-target",
@@ -168,15 +180,18 @@ export const ANNOTATIONS = {
   /** On a pod: a hash of the cluster's settings for workers. */
   settingsHash: "decant.dev/settings",
   /**
-   * A hash of the request, which shows later edits. It is set on a worker pod, on a PVC whose worker has failed
-   * terminally, and on a DataImportCron's DataVolume.
+   * A hash of the import's settings, by which later edits are detected. It is set on a worker pod, on a PVC whose
+   * worker has failed terminally, and on a DataImportCron's DataVolume.
    */
   requestHash: "decant.dev/request",
   /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
   sizedFor: "decant.dev/sized-for",
   /** On a pending PVC: why its last temporary PVC got no volume on the selected node. */
   provisioningError: "decant.dev/provisioning-error",
-  /** On a DataImportCron's import: a hash of the settings that selected its disk from the source. */
+  /**
+   * On a DataImportCron's import: a hash of the settings, such as the archive member, that chose its disk among those
+   * in the source.
+   */
   selection: "decant.dev/selection",
   /** On a PVC: the firmware that its disk seemed to need when it was filled. It is only a hint; nothing acts on it. */
   firmware: "decant.dev/firmware",

@@ -58,7 +58,7 @@ export function isReadOnly({ name, persistentVolumeClaim }: PodVolume, spec: Par
 /**
  * Whether the container runs decant with this device as its source, which decant opens read-only. The command line is
  * checked rather than a label, because labels get copied to other pods. The command need not be the first word, since
- * an admission webhook may have put a wrapper before it.
+ * an admission webhook may have put a launcher program before it.
  */
 function readsAsSource({ command = [], args = [] }: Container, devicePath: string): boolean {
   const words = [...command, ...args];

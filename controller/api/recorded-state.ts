@@ -1,6 +1,7 @@
 /**
- * The state that the controller records in `decant.dev/` annotations of a PVC. Backup tools, KubeVirt's restore and kubectl copy
- * annotations to new PVCs, where they must mean nothing, so the record includes the UID of the PVC that it was written on.
+ * The state that the controller records in `decant.dev/` annotations of a PVC. Backup tools, KubeVirt's VM restore and
+ * kubectl copy annotations to new PVCs, where this state must be ignored. So one more annotation records the UID of the
+ * PVC that the state was written on.
  */
 import type { Claim } from "./kube.ts";
 import { annotationsOf } from "./metadata.ts";
@@ -15,9 +16,10 @@ export const RECORDED_STATE = [
 ] as const;
 
 /**
- * Whether the recorded state was written for this PVC, rather than copied from another. State that was created together
- * with its PVC, or by an earlier release, has no UID. It is then trusted only if the PVC has the createdForDataVolume
- * annotation, which KubeVirt's restore strips.
+ * Whether the controller's state annotations were written for this PVC, rather than copied from another. Normally the
+ * writtenOn annotation holds the PVC's UID. It is missing if the state was set when the PVC was created, or by an
+ * earlier release. The state is then trusted only if the PVC has the createdForDataVolume annotation, which KubeVirt
+ * removes when it restores a VM's disk to a new PVC.
  */
 export function ownsRecordedState(claim: Claim): boolean {
   const annotations = annotationsOf(claim);

@@ -37,7 +37,7 @@ export function nextRun(schedule: string, after: Date): Date | { readonly invali
   const seconds = intervalSeconds(pattern);
   if (seconds !== undefined) return new Date(after.getTime() + seconds * 1000);
   try {
-    // croner would read `?` as the current time, and accepts `5/15` only with sloppyRanges.
+    // The croner library would read `?` as the current time, not as `*`. It accepts `5/15` only with sloppyRanges.
     const cron = new Cron(expandRanges(pattern).replaceAll("?", "*"), { timezone, sloppyRanges: true });
     return cron.nextRun(after) ?? NEVER;
   } catch (error) {

@@ -4,7 +4,10 @@ import type { SettingName } from "../../importer/contract/settings.ts";
 import type { ANNOTATIONS, Operation } from "./names.ts";
 
 interface WorkerAnnotation {
-  /** Its key in ANNOTATIONS. Stored request hashes include it, so it cannot be renamed. */
+  /**
+   * The annotation's key in ANNOTATIONS. It cannot be renamed, because it goes into hashes that are stored on pods and
+   * PVCs.
+   */
   readonly key: keyof typeof ANNOTATIONS;
   readonly variable: SettingName;
   readonly operations: readonly Operation[];
@@ -34,8 +37,8 @@ const ROWS = [
     affectsDisk: true,
     maxLength: PATH_MAX,
   },
-  // The limit is twice the worker's, so that the worker refuses a truncated list. With the last overlays missing, it
-  // would restore an older state of the disk.
+  // This limit is twice the worker's, so a list that is cut here is still too long, and the worker refuses it. If the
+  // worker accepted a list without its last overlays, it would import an older state of the disk.
   {
     key: "overlays",
     variable: "DECANT_OVERLAYS",

@@ -45,7 +45,8 @@ export function healthOf({ controller, proxy, tokenApi }: InstalledParts): Insta
     isStuck ||= rollout === "stuck";
   }
 
-  // The API server's health check of the token API covers the webhook too: they share a port.
+  // The token API and the webhook share a port, so the APIService's Available condition tells whether both can be
+  // reached.
   if (tokenApi === undefined) faults.push(`APIService ${TOKEN_API} does not exist`);
   else if (!tokenApi.status?.conditions?.some(({ type, status }) => type === "Available" && status === "True")) {
     const unreachable = "The API server cannot reach the webhook and the token API";

@@ -36,7 +36,7 @@ export interface Installation {
   readonly proxyUrl: string | undefined;
 }
 
-/** The spec of a new CDIConfig, as in CDI's releases. */
+/** The spec that a new CDIConfig gets. It is the same as in CDI's release manifests. */
 const INITIAL_SPEC: CdiConfigSpec = { featureGates: [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER] };
 
 const NO_PROXY = { HTTPProxy: "", HTTPSProxy: "", noProxy: "", trustedCAProxy: "" };

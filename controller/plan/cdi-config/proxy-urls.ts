@@ -6,8 +6,8 @@ import type { Ingress, KubeObject, Route } from "../../api/kube.ts";
 import { UPLOAD_PROXY_SERVICE } from "../../api/names.ts";
 
 /**
- * The Helm chart puts the URL in this annotation of the proxy's Service. It cannot write CDIConfig, which does not
- * exist until the controller runs.
+ * The Helm chart puts the upload proxy's URL in this annotation of the proxy's Service. The chart cannot put it in
+ * CDIConfig, which does not exist until the controller runs.
  */
 const URL_ANNOTATION = "decant.dev/upload-proxy-url";
 
@@ -36,7 +36,7 @@ export function proxyUrls({ service, ingresses, routes }: ProxyExposure): readon
   return [
     service?.metadata.annotations?.[URL_ANNOTATION],
     host && `https://${host}`,
-    // A Route's host stays bare, because OpenShift's console prepends the scheme.
+    // A Route's host gets no `https://`, because OpenShift's console prepends that itself.
     routeHost(routes),
     ...loadBalancerUrls(service),
   ].filter((url): url is string => hostOf(url) !== undefined);

@@ -30,7 +30,7 @@ export class ActionList {
     this.deleteUnchecked(object);
   }
 
-  /** Only deleteData may call this. */
+  /** Deletes an object of any kind. Planners must call deleteData instead, which first checks that no disk is lost. */
   deleteUnchecked(object: KubeObject): void {
     const { uid } = object.metadata;
     if (uid === undefined) throw new Error(`${object.kind} ${object.metadata.name} does not exist yet`);
@@ -98,8 +98,8 @@ export class ActionList {
   }
 
   /**
-   * The index of the patch that a new one can be merged into, or -1. That must be the last action on the object, have
-   * no resourceVersion precondition, and be for the same subresource.
+   * The index of an earlier patch that a new one can be merged into, or -1. The earlier patch must be the last action
+   * on the object, have no resourceVersion precondition, and be for the same subresource.
    */
   #mergeableWith(key: ObjectKey, status: boolean): number {
     const same = (action: Action): boolean =>

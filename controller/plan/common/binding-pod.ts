@@ -1,6 +1,7 @@
 /**
- * A restored PVC in a WaitForFirstConsumer class stays unbound until a pod uses it. A DataImportCron or clone that
- * needs the PVC's disk therefore creates such a pod. The PVC's own plan deletes the pod afterwards.
+ * A PVC that is restored from a snapshot or backup in a WaitForFirstConsumer class stays unbound until a pod uses it. A
+ * DataImportCron or clone that needs the PVC's disk therefore creates such a pod. The pod is deleted later, when the
+ * PVC itself is reconciled.
  */
 import { storageSource } from "../../api/clone-source.ts";
 import type { Blocker } from "../../api/clone-source.ts";
@@ -27,7 +28,7 @@ interface Observed {
 /** Velero's data mover puts this label in a PVC's selector, so that the PVC binds the volume that the mover fills. */
 const DATA_MOVER_LABEL = "velero.io/dynamic-pv-restore";
 
-/** A change of the pod requeues only its PVC, so the cron or clone that waits for it has to poll. */
+/** How often a cron or clone checks the pod that gets its PVC bound. A change of that pod requeues only the PVC. */
 const RETRY_MS = 30_000;
 
 /**
@@ -48,7 +49,8 @@ export function bindRestoredClaim(list: ActionList, claim: Claim, observed: Obse
   }
   // Another pod, such as a starting VM's, already uses the PVC and should decide the node.
   if (lookup.podsUsing(claim).length > 0) return undefined;
-  // Only one rejection is remembered. If this pod were rejected too, the other object's backoff would end.
+  // A plan sees only the latest write that the API server rejected. If that was for another object, do not create the
+  // pod: a rejection of the pod would replace it, and the other object would be retried too early.
   const mayCreate = observed.rejected === undefined || observed.rejected.name === podName(claim);
   return mayCreate ? createHelper(list, bindingPod(claim, cluster), observed) : undefined;
 }

@@ -56,21 +56,23 @@ export function annotatedState(claim: Claim): DiskState {
   const has = (name: string): boolean => annotationsOf(claim)[name] !== undefined;
   if (has(ANNOTATIONS.populatedFor) || isCloned(claim) || (isFilled(claim) && !awaitsHandover(claim)))
     return "finished";
-  // A copy of one of our PVCs may no longer request an operation: it was restored from a snapshot, or has lost its
-  // recorded state. It may still hold half a disk, so it counts as unfinished.
+  // A copy of one of our PVCs may no longer request an import, upload or clone, for example because it was created from
+  // a snapshot. It may still hold a partly written disk, so it counts as unfinished.
   const { importSource, uploadTarget, cloneRequest, cloneSource, createdForDataVolume } = ANNOTATIONS;
   const wasOurs = has(createdForDataVolume) && [importSource, uploadTarget, cloneRequest, cloneSource].some(has);
   return operationOf(claim) !== undefined || wasOurs ? "unfinished" : "unknown";
 }
 
 /**
- * True for an unbound target whose annotations only mirror those of its prime, which could still be lost with the disk.
- * A target restored from a backup has the annotation, but no prime.
+ * True for a target that has not received its prime's volume yet. Its annotations are copies of the prime's, so they
+ * may report success although the disk could still be lost with the prime. A target restored from a backup may name a
+ * prime too, but that prime does not exist.
  */
 function awaitsHandover(claim: Claim): boolean {
   const { [ANNOTATIONS.prime]: prime, [ANNOTATIONS.createdForDataVolume]: madeFor } = annotationsOf(claim);
   const isOriginal = madeFor === undefined || madeFor === controllerOf(claim)?.uid;
-  // A restored clone counts too: if its handover had finished, it would have been marked as cloned.
+  // A clone that was restored from a backup counts too: if its handover had finished before the backup, it would be
+  // annotated as cloned.
   return (
     prime !== undefined &&
     (isOriginal || operationOf(claim) === "clone") &&
@@ -93,8 +95,8 @@ function hasOwnerSucceeded(claim: Claim, lookup: Lookup): boolean {
 }
 
 /**
- * Whether a PVC is ready to be cloned. If it has a DataVolume, that must have succeeded, which takes further checks,
- * such as which volume the PVC is bound to.
+ * Whether a PVC is ready to be cloned. If it has a DataVolume, that must have succeeded too, because the DataVolume's
+ * phase also checks that the PVC is bound to the volume that was filled.
  */
 export function isPopulated(claim: Claim, lookup: Lookup): boolean {
   const owner = ownerOf(claim, lookup);

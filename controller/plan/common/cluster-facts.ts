@@ -15,7 +15,9 @@ export interface ClusterFacts {
   /** The oldest CDI object, other than our placeholder. */
   readonly cdi: Cdi | undefined;
   readonly settings: ControllerSettings;
-  /** True while the work queue is so long that short-lived states are not worth writing. */
+  /**
+   * True while the work queue is so long that short-lived phases are left out of DataVolume statuses, to save writes.
+   */
   readonly isQueueDeep: boolean;
   /** CA certificates of the import proxy; undefined if CDIConfig names none. */
   readonly proxyCertificates?: FoundCertificates | undefined;
@@ -29,12 +31,15 @@ export interface ClusterFacts {
   readonly warningOf?: (object: Claim | Pod) => { readonly reason: string; readonly message: string } | undefined;
 }
 
-/** A turn is one slot under --max-imports or --max-clones. */
+/**
+ * Counts the running imports or clones. Each holds a "turn": one of the places that --max-imports or --max-clones
+ * allows.
+ */
 export interface TurnCounts {
   readonly total: number;
   /**
-   * True if `namespace` must leave the next free slot to another waiting namespace, which holds fewer slots, or as many
-   * and has waited longer.
+   * True if the next free turn must go to another waiting namespace: one that holds fewer turns than `namespace`, or as
+   * many and has waited longer.
    */
   readonly mustYield?: (namespace: string) => boolean;
 }

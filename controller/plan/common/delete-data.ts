@@ -18,21 +18,25 @@ import { diskState } from "./claim-state.ts";
 export type DataObject = Claim | Snapshot | DataVolume;
 
 export interface Evidence {
-  /** The owner that the object must have been created for. `target` stands for any target PVC's temporary objects. */
+  /** The owner that the object must have been created for. "target" accepts a temporary object of any target PVC. */
   readonly madeFor: DataImportCron | DataVolume | "target";
   /**
-   * Why the object is deleted. An object that may have held a finished disk is deleted only if `retired`. A `replaced`
-   * object is created again under the same name, so only a scheduled pod delays its deletion.
+   * Why the object is deleted. Only the cause `retired` may delete an object that may have held a finished disk. With
+   * `replaced`, the object is created again under the same name, so references to it stay valid, and only a scheduled
+   * pod delays the deletion.
    */
   readonly cause: "failed" | "replaced" | "retired";
   /** The permitted, unfinished clones that read the object. They delay its deletion. */
   readonly clones?: readonly KubeObject[];
 }
 
-/** A delayed deletion is retried at this interval, because the end of the object's last user may trigger no plan. */
+/** The deletion of an object in use is retried at this interval, because no plan may run when its last user is gone. */
 const HELD_RETRY_MS = 30_000;
 
-/** The digest at the end of the name of a cron's import. If the digest is a source PVC's UID, CDI keeps its dash. */
+/**
+ * Matches the shortened digest that ends the name of a DataImportCron's import. For a source PVC the digest is a UID,
+ * and names that CDI created keep the UID's first dash.
+ */
 const IMPORT_SUFFIX = /^-(?:[0-9a-f]{12}|[0-9a-f]{8}-[0-9a-f]{3})$/;
 
 /**
@@ -78,8 +82,9 @@ export function isMadeFor(object: DataObject, owner: Evidence["madeFor"]): boole
 }
 
 /**
- * Whether the object may hold, or have held, a finished disk, judged by marks that survive a backup. A snapshot has no
- * such marks, so it counts as unfinished only while it is not ready and its source PVC still exists.
+ * Whether the object may hold, or have held, a finished disk, judged by evidence that survives a backup, such as
+ * annotations. A snapshot has no such evidence, so it counts as unfinished only while it is not ready and its source
+ * PVC still exists.
  */
 export function mayHaveFinished(object: DataObject, lookup: Lookup): boolean {
   const { namespace, name } = asSource(object);
@@ -97,8 +102,9 @@ export function mayHaveFinished(object: DataObject, lookup: Lookup): boolean {
 }
 
 /**
- * The pods and other objects that use `object`. Only those in its namespace count, since any tenant can refer to it
- * from elsewhere. decant's own pods do not count, because they only serve imports and clones.
+ * The pods and other objects that use `object`, and so delay its deletion. Only those in its namespace count, or any
+ * tenant could block the deletion by referring to it. decant's own pods do not count, because they only serve imports
+ * and clones.
  */
 function usersOf(object: DataObject, lookup: Lookup): readonly KubeObject[] {
   const source = asSource(object);

@@ -16,7 +16,7 @@ export interface ImportRequest {
   readonly finalCheckpoint?: boolean | undefined;
 }
 
-/** Empty values are dropped. */
+/** Annotations whose values may be empty or undefined. Such entries are dropped before the annotations are written. */
 type OptionalAnnotations = Readonly<Record<string, string | undefined>>;
 
 /** @returns undefined if the request names no source that can be imported */

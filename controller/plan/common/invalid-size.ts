@@ -1,6 +1,6 @@
 /**
- * The API accepts every edit of a DataVolume's size, because deployment tools react to a refused update by deleting the
- * object. The size is validated only on creation, so the controller warns of an invalid edit.
+ * The reason of the warning about a size that was edited to an invalid value. The size is validated only when a
+ * DataVolume is created, because deployment tools react to a refused update by deleting the object.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import type { DataVolume } from "../../api/cdi.ts";

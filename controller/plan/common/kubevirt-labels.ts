@@ -6,7 +6,7 @@ const KUBEVIRT_LABEL = /^(?:[\w.]+\.)?kubevirt\.io\/[\w.-]+$/;
 
 /**
  * Collects the labels that describe a disk, such as its default instance type; later objects override earlier ones.
- * Labels under cdi.kubevirt.io are left out, because they affect controllers.
+ * Labels under cdi.kubevirt.io are left out, because they steer controllers rather than describe the disk.
  */
 export function kubevirtLabels(...objects: readonly (KubeObject | undefined)[]): StringMap {
   const labels = objects.flatMap((object) => Object.entries(object?.metadata.labels ?? {}));

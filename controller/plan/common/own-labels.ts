@@ -1,6 +1,6 @@
 /**
- * Labels for the objects that the controller creates, which name it as their manager. An installer's labels are added,
- * but cannot override the controller's.
+ * Labels for the objects that the controller creates, which name it as their manager. The labels that were configured
+ * at installation (`recommendedLabels`) are added, but cannot override these.
  */
 import type { StringMap } from "../../api/kube.ts";
 import { APP, COMPONENT, LABELS, MANAGED_BY } from "../../api/names.ts";

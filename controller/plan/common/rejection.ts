@@ -30,7 +30,10 @@ export function rejectionReason({ message }: Rejection, otherwise: Reason): Reas
   return message.includes(QUOTA_TEXT) ? "ErrExceededQuota" : otherwise;
 }
 
-/** The API server's message. If a quota was exceeded, `needs` is appended to explain what else the quota must allow. */
+/**
+ * The API server's message. If a quota was exceeded, the sentence `needs` is appended, which tells the user how much
+ * quota the operation needs.
+ */
 export function rejectionText({ message }: Rejection, needs: string): string {
   return message.includes(QUOTA_TEXT) ? `${message}. ${needs}` : message;
 }

@@ -14,7 +14,7 @@ export function replacingPatch(current: object | undefined, wanted: object): Mer
       Object.assign(patch, onlyChanges(from, { [key]: value }));
       continue;
     }
-    // An empty map can be a value, as in `tlsSecurityProfile: {modern: {}}`.
+    // Add a new map even if it is empty, since its presence can be a setting: `tlsSecurityProfile: {modern: {}}`.
     const inner = isMap(before) ? replacingPatch(before, value) : (replacingPatch({}, value) ?? {});
     if (inner !== undefined) patch[key] = inner;
   }

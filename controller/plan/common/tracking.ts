@@ -32,8 +32,9 @@ export function withoutTracking(metadata: StringMap | undefined): StringMap {
 }
 
 /**
- * Removes the tracking marks that CDI and earlier releases copied from a DataVolume to its PVC. A PVC that no
- * DataVolume owns any more may really be managed by a tool, so it loses only the marks that would get it pruned.
+ * Removes the labels and annotations of deployment tools that CDI and earlier releases copied from a DataVolume to its
+ * PVC. A PVC that no DataVolume owns any more may really be managed by such a tool, so it loses only those that would
+ * get it pruned.
  */
 export function dropInheritedTracking(list: ActionList, claim: Claim): void {
   const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.argoTrackingId]: id } = annotationsOf(claim);

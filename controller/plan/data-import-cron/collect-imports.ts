@@ -23,16 +23,16 @@ export function removeFailed(list: ActionList, observed: ObservedCron, supersede
 }
 
 /**
- * Deletes unfinished imports that were made from another template. If the cron still wants such an import, a later plan
- * creates it again.
+ * Deletes unfinished imports that were made from a template other than the cron's current one. If the cron still wants
+ * that version of the source, a later plan imports it again.
  */
 export function removeOutdated(list: ActionList, observed: ObservedCron, imports: readonly CronImport[]): void {
   for (const one of imports) if (differsFromTemplate(observed, one)) remove(list, observed, diskObjects(one), "failed");
 }
 
 /**
- * Deletes finished imports beyond importsToKeep, and the PVC or snapshot of an import that also exists in the wanted
- * format.
+ * Deletes finished imports beyond importsToKeep. If an import has both a PVC and a snapshot, it also deletes the one
+ * that is not of the wanted `format`.
  * @param kept the names of the newest import and of the import that the DataSource points to
  * @returns a sentence about an import that cannot be deleted because it is in use, if there is one
  */
@@ -54,7 +54,8 @@ export function collectGarbage(
     const isOutdated = garbageCollect !== "Never" && rank >= importsToKeep && !isKept(one);
     const replaced = ready[format] === undefined ? [] : format === "pvc" ? snapshots : diskObjects(one);
     const retired = isOutdated ? [...diskObjects(one), ...snapshots] : replaced;
-    // Do not report the cron's own DataSource as a user: it is about to point to the new source.
+    // Find what keeps the import from being deleted. Ignore the cron's own DataSource, which is about to point
+    // elsewhere.
     const holder = remove(list, observed, retired, "retired").find((object) => !isManagedDataSource(object, observed));
     return holder === undefined
       ? []

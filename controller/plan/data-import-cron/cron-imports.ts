@@ -1,7 +1,7 @@
 /**
  * The imports of a DataImportCron. An import consists of a DataVolume, a PVC and a snapshot of the same name, any of
- * which may be missing: a snapshot replaces the other two, a restore brings them back one by one, and an orphaning
- * delete leaves only the PVC.
+ * which may be missing. The first two are deleted once a snapshot is ready, a backup tool restores the three one by
+ * one, and deleting the DataVolume with `--cascade=orphan` leaves only the PVC.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import { asSource } from "../../api/clone-source.ts";

@@ -1,6 +1,7 @@
 /**
- * Names the import that a DataImportCron wants. Each digest has one name. It gets a different name if the default
- * storage class has changed since its import, or if an earlier cron has imported another disk from the same digest.
+ * Names the import that a DataImportCron wants. The name is normally derived from the source's digest alone. A second
+ * name is used if the default storage class has changed since that digest was imported, or if an earlier cron of the
+ * same name imported another disk from the same digest.
  */
 import { createHash } from "node:crypto";
 import { annotationsOf } from "../../api/metadata.ts";
@@ -21,7 +22,7 @@ export function importName(observed: ObservedCron, imports: readonly CronImport[
   const plain = nameOnClass(observed, imports, digest);
   const text = `${digest} ${selectionOf(observed.cron.spec.template)}`;
   const selected = nameOnClass(observed, imports, `sha256:${createHash("sha256").update(text).digest("hex")}`);
-  // Only a finished import occupies the name. An unfinished import of another template is deleted, which frees it.
+  // The plain name is taken only if a finished import of another disk has it. An unfinished one is deleted instead.
   const isTaken = (one: CronImport): boolean =>
     one.name === plain &&
     mayHoldOtherDisk(observed, one) &&
@@ -35,14 +36,15 @@ function nameOnClass(observed: ObservedCron, imports: readonly CronImport[], dig
   const find = (name: string): CronImport | undefined => imports.find((one) => one.name === name);
   const hash = digest.replace(/^.*:/, "");
   const own = named(hash.replaceAll("-", ""));
-  // CDI's name for the same import keeps the dash of a UID. Use CDI's finished import only if none has decant's name,
-  // so that the choice cannot alternate.
+  // If the digest is a UID, CDI kept its dash in the import's name, and decant does not. Use a finished import with
+  // CDI's name only if none has decant's name, so that the cron does not switch between the two.
   const cdiImport = find(own) === undefined ? find(named(hash)) : undefined;
   const plain =
     cdiImport && objectsOf(cdiImport).some((object) => mayHaveFinished(object, observed.lookup)) ? cdiImport.name : own;
   if ((template.spec.pvc ?? template.spec.storage)?.storageClassName !== undefined) return plain;
 
-  // An import on a new default class needs a new name, because the old PVC stays while it serves clones.
+  // If the default class has changed, the disk is imported again in the new class. That needs a new name, because the
+  // old PVC stays while clones read it.
   const nameOn = (className: string): string =>
     named(createHash("sha256").update(`${digest} ${className}`).digest("hex"));
   const className = cronClass(observed);
@@ -57,8 +59,8 @@ function nameOnClass(observed: ObservedCron, imports: readonly CronImport[], dig
 }
 
 /**
- * Whether the import is in this storage class; true if unknown. For a snapshot without decant's annotation, only the
- * drivers can be compared.
+ * Whether the import is in this storage class; true if unknown. If a snapshot has no annotation that names its class,
+ * its CSI driver is compared with the class's provisioner instead.
  */
 function isOnClass({ claim, snapshot }: CronImport, className: string, { lookup, cluster }: ObservedCron): boolean {
   const known = claim?.spec.storageClassName ?? annotationsOf(snapshot)[ANNOTATIONS.storageClass];

@@ -18,8 +18,8 @@ import type { ObservedCron } from "./observed-cron.ts";
 import { holdsOtherDisk } from "./selection.ts";
 
 /**
- * The import to publish while the wanted one is not ready: the newest that has finished. An import that is only
- * momentarily not ready still counts, so that the DataSource never falls back to an older image.
+ * The import that the DataSource should point to until `wanted` is ready: the newest that has finished. An import that
+ * is only momentarily not ready still counts, so that the DataSource never falls back to an older image.
  */
 export function newestFinished(
   { lookup }: ObservedCron,
@@ -72,7 +72,8 @@ export function updateDataSource(
   const isWrong = published !== undefined && holdsOtherDisk(observed, published);
   if (source !== undefined || isWrong)
     list.patch(found, { spec: { source: replacingPatch(found.spec.source, wanted) ?? {} } });
-  // Label the import's objects too: a DataSource copies its source's labels, which would undo a change made only on it.
+  // Label the import's objects as well as the DataSource. A DataSource copies the labels of its PVC or snapshot, so
+  // their old values would otherwise overwrite the new ones.
   const labels = kubevirtLabels(cron, { ...cron, metadata: { name: "", ...cron.spec.template.metadata } });
   const labelled = chosen === undefined ? [] : objectsOf(chosen);
   const hasOtherSource = source === undefined && Object.keys(found.spec.source ?? {}).length > 0;

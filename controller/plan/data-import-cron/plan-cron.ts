@@ -33,7 +33,7 @@ import { mayHoldOtherDisk, recordSelection } from "./selection.ts";
 /** Why the wanted import is not finished. */
 interface Unfinished {
   readonly blocker: Blocker<string>;
-  /** The import that is being worked on, which may be an older one. */
+  /** The DataVolume that is being imported now. It may be for an older digest than the wanted one. */
   readonly running?: DataVolume | undefined;
 }
 
@@ -47,7 +47,7 @@ interface Wanted {
 
 const PROGRESSING: Blocker<string> = { reason: "ImportProgressing", message: "Import is progressing" };
 
-/** A missing permission is checked again at this interval, because the controller is not told when it is given. */
+/** How often a missing permission to clone the source is checked again. The controller does not watch RBAC changes. */
 const PERMISSION_RETRY_MS = 30_000;
 
 export function planCron(observed: ObservedCron): readonly Action[] {
@@ -78,7 +78,8 @@ export function planCron(observed: ObservedCron): readonly Action[] {
   const published = publishedImport(observed, imports);
   const earlier = others.filter((one) => !mayHoldOtherDisk(observed, one));
   const chosen = finished ?? (published === wanted ? wanted : undefined) ?? newestFinished(observed, earlier, wanted);
-  // If the published snapshot is briefly not ready, do not switch the DataSource to the import's PVC.
+  // If the DataSource already points to this import's snapshot, do not switch to its PVC just because the snapshot is
+  // briefly not ready.
   const source = chosen && (chosen === published ? chosen.ready[format] : readySource(chosen, format));
   const unmanaged = updateDataSource(list, observed, { chosen, published }, source);
   const isNew = finished !== undefined && cron.status?.lastImportedPVC?.name !== name;
@@ -140,7 +141,10 @@ function sourceFormat(observed: ObservedCron, imports: readonly CronImport[]): S
   return imports[0]?.snapshot === undefined ? "pvc" : "snapshot";
 }
 
-/** Lets a DataVolume adopt its PVC again, after a restore or an orphaning delete has removed the owner reference. */
+/**
+ * Lets a DataVolume adopt its PVC again if the PVC has lost its owner reference, through a restore from a backup or a
+ * delete with `--cascade=orphan`.
+ */
 function restoreOwnership(list: ActionList, { name, dataVolume, claim, ready, isUnfinished }: CronImport): void {
   if (dataVolume === undefined || claim === undefined || controllerOf(claim)) return;
   if (ready.pvc !== undefined) list.annotate(claim, { [ANNOTATIONS.populatedFor]: name });
@@ -161,10 +165,12 @@ function planImport(
       snapshot === undefined ? create(list, observed, importSnapshot(observed, wanted)) : snapshotBlocker(snapshot);
     return { blocker: blocker ?? { ...PROGRESSING, message: "Snapshot of the import is in progress" } };
   }
-  // A restored PVC without its VolumeImportSource is not under way: it needs a new DataVolume to recreate that.
+  // An unfinished PVC from a backup lacks its VolumeImportSource, so nothing fills it. Its import does not count as
+  // under way, so that a new DataVolume is created, which recreates the VolumeImportSource.
   const isUnderWay =
     wanted?.dataVolume !== undefined || (wanted?.claim !== undefined && !lacksSource(wanted, observed));
-  // An older import that is making progress may finish: a source that changes often would otherwise never be imported.
+  // Let an older import that is making progress finish first. Otherwise no import would ever finish for a source that
+  // changes often.
   const current = isUnderWay ? wanted : others.find(isHealthy);
   if (current !== undefined) {
     const message = importProblem(current);

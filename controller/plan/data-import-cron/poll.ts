@@ -33,10 +33,16 @@ import type { ObservedCron } from "./observed-cron.ts";
 /** A failed poll is repeated after this long, unless the schedule is due earlier. */
 const RETRY_MS = 60_000;
 
-/** An import whose creation is rejected, as by a quota, is retried for this long without another poll. */
+/**
+ * How long a polled digest that has not been imported yet counts as current. If a quota blocks its import, for example,
+ * the import is retried for this long without another poll.
+ */
 const UNUSED_DIGEST_MS = 5 * 60_000;
 
-/** A poll at most this old is accepted even if, by the API server's clock, it predates the cron's creation. */
+/**
+ * A poll at most this old always counts as current. Its time comes from the controller's clock, so clock skew can make
+ * it look older than the cron, whose creation time comes from the API server.
+ */
 const CLOCK_SKEW_MS = 2000;
 
 /** The time limit of a poll pod, which is long enough for a node to pull a large image. */
@@ -87,8 +93,8 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
 }
 
 /**
- * Makes a poll due if the schedule was edited. CDI and earlier releases did not record the schedule, but did not allow
- * edits either, so a missing record counts as unchanged.
+ * Makes a poll due if the schedule differs from the one recorded at the last poll. CDI and earlier releases recorded
+ * none, but did not allow edits either, so a missing record counts as unchanged.
  */
 function followSchedule(list: ActionList, cron: DataImportCron): MapChange {
   const { pollSchedule, nextCronTime, pollError } = ANNOTATIONS;
@@ -105,9 +111,10 @@ function followSchedule(list: ActionList, cron: DataImportCron): MapChange {
 }
 
 /**
- * Makes sure that the digest is current before an import starts. Only a registry can deliver the version that a digest
- * names; any other source delivers its current content. So a digest from a backup, or from before the import was
- * deleted, is polled again first. If that poll fails the digest is kept, since the user may have set it.
+ * Makes sure that the digest is current before an import starts. A registry can deliver the version that a digest
+ * names, but any other source delivers its current content, which an old digest would mislabel. So the source is polled
+ * again if the digest came from a backup, or was imported before. If that poll fails the digest is kept, since the user
+ * may have set it.
  * @returns whether the import may start
  */
 export function confirmDigest(list: ActionList, { cron, now }: ObservedCron, annotations: MapChange): boolean {
@@ -174,8 +181,9 @@ function pollPod(observed: ObservedCron, request: WorkerRequest, placement: Plac
     annotations: serviceAccountName === undefined ? {} : { [ANNOTATIONS.podServiceAccount]: serviceAccountName },
     ownerReferences: [controllerReference(cron)],
   };
-  // In a node pull, the kubelet pulls the image and the pod's status gives its digest. CRI-O reports the digest only
-  // for a container that starts, so the container runs our image server with `-h`. No program of the image is run.
+  // With the pull method `node`, the kubelet pulls the image and the pod's status gives its digest. CRI-O reports the
+  // digest only for a container that starts, so the container runs a program that we copy into it, with `-h` to make it
+  // exit at once. None of the image's own programs is run.
   const { init, server } = serveDisk(request, cluster.settings, "-h");
   const pull = { ...server, name: PULL_CONTAINER, imagePullPolicy: "Always" };
   const env = [...sourceEnvironment(request, cluster), { name: "DECANT_CONTROLLER", value: "1" }];

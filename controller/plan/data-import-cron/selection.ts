@@ -1,6 +1,7 @@
 /**
- * A digest names a version of the source, and the template selects a disk from it: by layer, platform, member or format, for example.
- * A cron that is created again under its name must not adopt an import of another disk.
+ * One version of a source may hold several disks, and the cron's template selects one: by layer, platform, member or
+ * format, for example. So equal digests do not prove equal disks. A cron that is deleted and created again with another
+ * selection must not reuse its predecessor's imports.
  */
 import type { DataImportCron } from "../../api/cdi.ts";
 import { fingerprint } from "../../api/fingerprint.ts";
@@ -43,8 +44,9 @@ export function holdsOtherDisk(observed: ObservedCron, one: CronImport): boolean
 }
 
 /**
- * Annotates a PVC or snapshot that CDI or an earlier release left without its DataVolume, if this cron has made it.
- * The template's selection cannot have been edited since.
+ * Records the template's selection hash on an import that has neither that hash nor a DataVolume, as CDI and earlier
+ * releases left them. This applies only to imports that this cron made: its selection cannot be edited, so it must be
+ * the one that they were made with.
  */
 export function recordSelection(list: ActionList, observed: ObservedCron, one: CronImport): void {
   if (knownSelection(observed, one) !== undefined) return;
@@ -55,11 +57,12 @@ export function recordSelection(list: ActionList, observed: ObservedCron, one: C
 function knownSelection(observed: ObservedCron, one: CronImport): string | undefined {
   const recorded = objectsOf(one).flatMap((object) => annotationsOf(object)[ANNOTATIONS.selection] ?? []);
   if (recorded.length > 0) return recorded[0];
-  // An import that is older than the cron was made by a predecessor, whose template is gone.
+  // An import that is older than the cron was made by a deleted cron of the same name. Its selection is unknown, so
+  // return a text that equals no hash.
   if (one.dataVolume === undefined)
     return objectsOf(one).some((object) => isOlder(object, observed.cron)) ? UNKNOWN : undefined;
-  // If this template made the DataVolume, go by the template, since a user may have corrected the DataVolume's
-  // annotations.
+  // If the DataVolume was created from the current template, use the template's selection. A user may have corrected
+  // the DataVolume's annotations since, and that must not make it count as another disk.
   const isOurs = annotationsOf(one.dataVolume)[ANNOTATIONS.requestHash] === templateHash(observed);
   return selectionOf(isOurs ? observed.cron.spec.template : one.dataVolume);
 }

@@ -26,8 +26,8 @@ export interface ObservedDataSource {
 }
 
 /**
- * An unchecked source is reported as Ready: a user may have the permission that the service account lacks, and a clone
- * waits for its source anyway.
+ * The Ready condition's message for a source that may not be inspected. The DataSource still counts as Ready: a user
+ * may have the permission that the service account lacks, and a clone waits for its source anyway.
  */
 const UNCHECKED = "The source is not checked, because this namespace's default service account may not clone it";
 
@@ -71,7 +71,8 @@ function readySource(
   const dataVolume = lookup.get("DataVolume", namespace, name);
   const claim = lookup.get("PersistentVolumeClaim", namespace, name);
   const phase = dataVolume === undefined ? "Succeeded" : (dataVolume.status?.phase ?? "Pending");
-  // A restored or orphaned PVC can be cloned before a DataVolume of its name adopts it.
+  // A bound, finished PVC without an owner, such as one from a backup, can be cloned at once. There is no need to wait
+  // until a DataVolume of its name has adopted it.
   if (claim?.status?.phase === "Bound" && controllerOf(claim) === undefined && isPopulated(claim, lookup))
     return [dataVolume, claim];
   if (phase !== "Succeeded") return { reason: phase, message: `Import DataVolume phase ${phase}` };

@@ -1,7 +1,7 @@
 /**
- * Reports events on a PVC once each, although plans are stateless.
- * If the PVC has a DataVolume, a warning becomes that DataVolume's condition. A PVC without one has only events, so the warning's
- * text is also stored in an annotation, which outlives the event and prevents repeats.
+ * Reports each warning about a PVC only once, although plans keep no state. If the PVC has a DataVolume, the warning
+ * goes into a condition of that DataVolume. Otherwise it is sent as an event, and its text is stored in an annotation
+ * of the PVC, which outlives the event and prevents repeats.
  */
 import { truncate } from "../../api/truncate.ts";
 import type { Claim } from "../../api/kube.ts";

@@ -1,6 +1,7 @@
 /**
- * Which PVC a worker writes. On the populator path that is the prime, a temporary PVC whose volume is later rebound to
- * the target. In place, it is the target itself. The written PVC's annotations hold the worker's state.
+ * Which PVC a worker writes. If decant acts as the target's volume populator, that is the prime, a temporary PVC whose
+ * volume is later rebound to the target. In place, it is the target itself. The written PVC's annotations hold the
+ * worker's state.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import { cloneObjectNames, cloneTargetUid } from "../../api/clone-objects.ts";
@@ -16,7 +17,7 @@ import type { ObservedDataVolume } from "./observed.ts";
 /** `none` means that decant is not meant to fill the PVC. */
 export type FillPath = "populator" | "in-place" | "none";
 
-/** The operation of the PVC that a worker writes, which may be a prime. */
+/** Whether a worker imports, uploads or clones into this PVC, which may be a prime or a target. */
 export function operationOfFilled(claim: Claim): Operation {
   return operationOfKind(annotationsOf(claim)[ANNOTATIONS.populatorKind]) ?? operationOf(claim) ?? "import";
 }

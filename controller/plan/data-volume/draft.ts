@@ -14,7 +14,7 @@ type Part = "dataVolume" | "target" | "source" | "prime" | "worker" | "scratch" 
 const PARTS: readonly Part[] = ["dataVolume", "target", "source", "prime", "worker", "scratch", "volume"];
 
 /**
- * Why a DataVolume cannot continue. planStatus turns it into a condition, and into a Warning event if it is new.
+ * Why a DataVolume cannot continue. The status step shows it as a condition, and as a Warning event if it is new.
  * Reporting a problem does not requeue the DataVolume; the next change in the cluster does.
  */
 export interface Problem {

@@ -1,6 +1,6 @@
 /**
  * Keeps a finished disk from being filled again. The PVC's annotations can be removed, or restored from an older
- * backup, so a status also records that the disk is finished.
+ * backup, so the status of the PVC or its DataVolume also records that the disk is finished.
  */
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -12,8 +12,8 @@ import { fillPath } from "./claim-to-fill.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 
 /**
- * Repairs the annotations of a finished PVC that say it is unfinished, so that the next backup has the right ones. If a
- * worker is still running, as an earlier release may have started one, the repair waits for it.
+ * Repairs the annotations of a finished PVC that say it is unfinished, so that the next backup has the right ones. An
+ * earlier release may have started a worker because of those annotations; the repair waits until it has ended.
  */
 export function repairAnnotations(draft: DataVolumeDraft): void {
   const { target, prime, worker, dataVolume, lookup } = draft.observed;
@@ -31,7 +31,10 @@ export function repairAnnotations(draft: DataVolumeDraft): void {
   draft.event(dataVolume ?? target, "Warning", "DiskKept", `${cause}. Its disk is kept, and is not filled again`);
 }
 
-/** Adds the finished condition to the PVC. A PVC that was filled through a prime and has a DataVolume needs none. */
+/**
+ * Records in a condition of the PVC that its disk is finished. A PVC that was filled through a prime and has a
+ * DataVolume needs none, since the DataVolume's status records it.
+ */
 export function recordFinishedDisk(draft: DataVolumeDraft): void {
   const { target, prime, lookup, now } = draft.observed;
   if (target?.status?.phase !== "Bound" || prime !== undefined || isTerminating(target)) return;

@@ -1,6 +1,6 @@
 /**
- * Passes a later request for immediate binding from a DataVolume to its PVC, where the other steps read it. A new PVC gets it with
- * all of the DataVolume's annotations.
+ * Copies the annotation that requests immediate binding from a DataVolume to its pending PVC, where the other steps
+ * read it. This matters only if it was added later, since a new PVC inherits the DataVolume's annotations.
  */
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";

@@ -26,9 +26,9 @@ export interface ObservedDataVolume {
   /** The worker pod that writes the prime, or the target if there is no prime. */
   readonly worker: Pod | undefined;
   /**
-   * Worker pods that nothing else would delete. Either their PVC now asks for another operation, or they mount a
-   * terminating prime of an earlier PVC of this name. The garbage collector waits for that prime, which waits for its
-   * pod.
+   * Worker pods that nothing else would delete. Either their PVC now asks for another operation, or they mount the
+   * terminating prime of a deleted target of this name. In the second case the garbage collector is stuck: it deletes
+   * the pod only after the prime, which stays while the pod mounts it.
    */
   readonly orphans: readonly Pod[];
   readonly scratch: Claim | undefined;
@@ -51,11 +51,13 @@ export interface ObservedDataVolume {
    * not fetched in this pass.
    */
   readonly proxyCopy?: ConfigMap | "none" | undefined;
-  /** A recent rejection by the API server. During the backoff the plan reports it instead of retrying. */
+  /**
+   * A write that the API server has recently rejected. Until its backoff ends, the plan reports it instead of retrying.
+   */
   readonly rejected: Rejection | undefined;
   /** Events of the prime that have not been copied to the target yet. */
   readonly primeEvents?: readonly { readonly isWarning: boolean; readonly reason: string; readonly message: string }[];
-  /** The nodes of this import that were deleted, or that do not respond ("silent"). */
+  /** The nodes that this import's pods or PVCs are tied to, and that were deleted or do not respond ("silent"). */
   readonly lostNodes?: ReadonlyMap<string, "deleted" | "silent">;
   /** The last progress scraped from the worker, such as `45.31%`. */
   readonly progress: string | undefined;

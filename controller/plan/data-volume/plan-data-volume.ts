@@ -35,7 +35,7 @@ const STAGES: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void
   // Copy the prime's events first, since the next step deletes the prime if the clone has lost its permission.
   permission: [copyPrimeEvents, removeUnpermittedObjects, recordGrantUse],
   repair: [repairAnnotations, dropCopiedState],
-  // Only the first problem is reported, so planTarget's takes precedence over a stalled object.
+  // Only the first problem is reported, so a problem with the target PVC takes precedence over a stuck pod or deletion.
   target: [planTarget, reportStalledObjects, passImmediateBinding],
   fill: [planFill, reportMissingVolume],
   // recordGrantUse runs again, so that the grant is used up before the status reports the clone as finished.
@@ -103,8 +103,8 @@ function releaseFromCdi(draft: DataVolumeDraft): void {
 }
 
 /**
- * The message for a rejected patch or delete. Such a rejection stops the plan, because every step relies on the earlier
- * actions. Rejected creates are reported by the steps themselves.
+ * The message for a patch or delete that the API server has rejected. Such a rejection stops the plan, because every
+ * step relies on the earlier actions. A rejected create is reported by the step that asked for it.
  */
 function refusedChange(observed: ObservedDataVolume): string | undefined {
   const { rejected } = observed;

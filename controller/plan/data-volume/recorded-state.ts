@@ -17,7 +17,10 @@ export function dropCopiedState(draft: DataVolumeDraft): void {
   draft.annotate(target, Object.fromEntries(names.map((name) => [name, undefined])));
 }
 
-/** Stamps the recorded state with the PVC's UID. Runs after the steps that write the state, and shares their patch. */
+/**
+ * Records the PVC's UID next to the controller's state annotations, so that copies on another PVC can be recognised.
+ * Runs after the steps that write those annotations, and shares their patch.
+ */
 export function markRecordedState(draft: DataVolumeDraft): void {
   const target = unfinishedTarget(draft);
   if (RECORDED_STATE.some((name) => annotationsOf(target)[name] !== undefined) && target !== undefined) {

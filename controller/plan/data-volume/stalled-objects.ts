@@ -59,8 +59,8 @@ export function keptBy({ observed: { lookup } }: DataVolumeDraft, object: KubeOb
 }
 
 /**
- * The nodes to query because their pods are unready. Kubernetes' node controller does not mark a pod that is already
- * unready, so only the Node shows whether the kubelet is gone.
+ * The nodes of this import's pods that have been unready for a while, whose Node objects must be fetched. When a node
+ * stops responding, Kubernetes does not update a pod that is already unready, so only the Node shows it.
  */
 export function nodesOfUnreadyPods({ worker, cloneObjects, now }: ObservedDataVolume): readonly string[] {
   const pods = [worker, ...cloneObjects].filter((object): object is Pod => object?.kind === "Pod");

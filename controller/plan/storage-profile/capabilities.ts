@@ -148,7 +148,9 @@ function rowsOf(provisioner: string): Row[] {
   return TABLE.filter(([provisioners]) => [provisioners].flat().includes(provisioner));
 }
 
-/** False for provisioners of buckets and snapshots, whose profiles nobody needs to complete. */
+/**
+ * False for provisioners of buckets or snapshots. They provide no disks, so their StorageProfiles may stay incomplete.
+ */
 export function providesDisks(provisioner: string): boolean {
   return !/\/(?:bucket|obc)$|^stork-snapshot$/.test(provisioner);
 }

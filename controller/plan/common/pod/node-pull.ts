@@ -8,7 +8,10 @@ import type { ControllerSettings } from "../cluster-facts.ts";
 import { DONE_FILE, NODE_PULL_PORT, READY_FILE, SHARED_DIR } from "./environment.ts";
 import type { WorkerRequest } from "./worker-request.ts";
 
-/** The image server's path in the worker image. It is linked statically, because the user's image may have no libc. */
+/**
+ * The path, in the worker image, of the server that runs in the user's container and serves its disk. The server is
+ * linked statically, because the user's image may have no libc.
+ */
 const SERVER = "/usr/bin/cdi-containerimage-server";
 const SHARED_SERVER = `${SHARED_DIR}/server`;
 

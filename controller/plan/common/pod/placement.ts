@@ -59,7 +59,10 @@ export function readNodeSelection(cdi: Cdi | undefined, annotations: StringMap):
   return { placement: { ...workload, ...defined({ nodeSelector, affinity }) } };
 }
 
-/** The requested settings that readNodeSelection ignores. */
+/**
+ * Lists the requested placement settings that do not apply in another tenant's namespace: tolerations and pod
+ * affinities.
+ */
 export function beyondNodeSelection(annotations: StringMap): readonly string[] {
   const affinity = readAnnotation(annotations, ANNOTATIONS.placementAffinity);
   const hasPodRules = isMap(affinity) && Object.keys(affinity).some((part) => part !== "nodeAffinity");

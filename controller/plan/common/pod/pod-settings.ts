@@ -23,7 +23,8 @@ export function settingsAnnotation(facts: ClusterFacts): StringMap {
     defaultPodResourceRequirements,
     imagePullSecrets,
     global,
-    // Every class has an entry. Hash only those that differ from the global value, so a new class changes nothing.
+    // CDIConfig lists an overhead for every class. Hash only those that differ from the global overhead, so that adding
+    // a class does not change the hash.
     filterKeys(storageClass, (name) => storageClass[name] !== global),
     ...storageClasses.flatMap((one) => (declarationOf(one, facts) === true ? [one.metadata.name] : [])).sort(),
   ]);
@@ -42,8 +43,8 @@ export function isFailing(pod: Pod, state = runningState(pod)): boolean {
 }
 
 /**
- * True for a pod that still waits for its mounts or sandbox. Only events show whether that has failed or is slow, but
- * either way the pod has done no work yet.
+ * True for a pod that still waits for its mounts or sandbox. Its status does not show whether they have failed or are
+ * slow. Replacing the pod is safe in both cases, since it has done no work yet.
  */
 function hasNoSandbox({ status }: Pod): boolean {
   const condition = status?.conditions?.find(({ type }) => type === "PodReadyToStartContainers");

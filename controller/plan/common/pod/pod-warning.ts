@@ -12,16 +12,17 @@ const SCHEDULER_REASON = "FailedScheduling";
 const NOT_YET_BOUND_TEXT = "PVC is not bound";
 
 /**
- * The pod's state, with its newest warning event as the message if it is Pending and has none. Ignores the scheduler's
- * events, which are outdated once a kubelet has the pod, and warnings of an unbound PVC, which is reported separately.
+ * The pod's state. If a Pending pod's state has no message, its newest warning event supplies one. Scheduler events are
+ * ignored, since they are outdated once a kubelet has the pod. So are warnings about an unbound PVC, which is reported
+ * separately.
  */
 export function stateWithWarning(pod: Pod, cluster: ClusterFacts): RunningState | undefined {
   const state = runningState(pod);
   if (state?.message !== "" || pod.status?.phase !== "Pending") return state;
   const warning = cluster.warningOf?.(pod);
   if (warning === undefined || warning.reason === SCHEDULER_REASON) return state;
-  // The pod's TLS Secret is created just after the pod, so its mount may fail at first. A rejected Secret is reported
-  // separately.
+  // The pod's TLS Secret is created just after the pod, so its mount may fail at first. If the API server refuses to
+  // create the Secret, that is reported separately.
   const isTransient = [NOT_YET_BOUND_TEXT, `volume "${TLS_VOLUME}"`].some((text) => warning.message.includes(text));
   return isTransient ? state : stopped(state.reason, warning.message);
 }

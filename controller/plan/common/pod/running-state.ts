@@ -1,5 +1,6 @@
 /**
- * Maps a worker's container states to the three annotations that become the Running condition. KubeVirt matches on the reasons.
+ * Maps a worker's container states to the three PVC annotations that become the DataVolume's Running condition.
+ * KubeVirt compares the condition's reason with fixed strings, so the reasons must keep their spelling.
  */
 import { MAX_MESSAGE_LENGTH } from "../../../../importer/contract/termination.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
@@ -120,8 +121,8 @@ export function workerStatus(pod: Pod): ContainerStatus | undefined {
 }
 
 /**
- * The container status to report: the worker's, or the image server's if that has failed during a node pull and the
- * worker is still waiting for it.
+ * The container status to report. Normally it is the worker's. With the pull method `node`, a second container serves
+ * the disk; if that has failed while the worker still waits for it, its status is reported.
  */
 export function reportedStatus(pod: Pod): ContainerStatus | undefined {
   const worker = workerStatus(pod);
@@ -152,8 +153,9 @@ function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {
 }
 
 /**
- * Adds the phrase that other programs look for to the error of a full volume. If a storage pool or quota may be the
- * real cause, the phrase goes into the message's "(CDI: …)" part instead of at its start.
+ * Adds CDI's phrase "DataVolume too small…" to an error about a full volume, because other programs search for it. The
+ * phrase normally goes first. With TARGET_NO_SPACE, a full storage pool or quota may be the real cause, so the phrase
+ * goes into the "(CDI: …)" remark that such a message has.
  */
 export function markTooSmall(text: string): string {
   if (!VOLUME_FULL.test(text)) return text;

@@ -13,7 +13,7 @@ import { GROUP } from "../../../api/names.ts";
 /** Labels that describe what is on a disk. */
 const DISK_LABEL = /^(?:[\w.-]{1,200}\.)?kubevirt\.io\/[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/;
 const LABEL_VALUE = /^(?:[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?)?$/;
-/** These labels affect controllers, so an image may not set them. */
+/** Matches labels under cdi.kubevirt.io. They steer controllers, so an imported image may not set them. */
 const CDI_LABEL = new RegExp(String.raw`^(?:.*\.)?${GROUP.replaceAll(".", String.raw`\.`)}/`);
 
 /** Returns undefined unless the message is a JSON object within the size limit. */
@@ -40,15 +40,16 @@ export function parseTermination(text: string | undefined): TerminationMessage |
 }
 
 /**
- * True for JSON that was cut off, whose missing part might report a failure. The kubelet keeps only 12 KiB of messages
- * for all containers of a pod, and sidecars may have been added.
+ * True for a termination message whose JSON was cut off; the missing part might report a failure. This can happen when
+ * sidecars are injected, because the kubelet divides 12 KiB of messages among a pod's containers.
  */
 export function isTruncated(text: string | undefined): boolean {
   return text?.startsWith("{") === true && parseTermination(text) === undefined;
 }
 
 /**
- * Extracts the `[CODE]` at the end of a worker's error text. A worker that exits to be restarted leaves only that text.
+ * Extracts the `[CODE]` at the end of a worker's error text. A worker that exits with a failure, so as to be restarted,
+ * writes plain text instead of JSON with a `code` field.
  */
 export function errorCodeIn(text: string): ErrorCode | undefined {
   const code = /\[([A-Z_]+)]$/.exec(text)?.[1];

@@ -1,6 +1,6 @@
 /**
- * Reads a worker's request from the annotations of the PVC that it fills. They are untrusted: an unknown value means the default,
- * as in CDI, and text is never interpreted.
+ * Reads a worker's request (what to import, and how) from the annotations of the PVC that it fills. They are untrusted:
+ * an unknown value means the default, as in CDI, and free text is only passed on.
  */
 import type { ContentType } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";

@@ -24,8 +24,8 @@ import { checkTemporaryObject, copiesOnly } from "./permission.ts";
 import type { Clone } from "./temporary-objects.ts";
 
 /**
- * Removes the temporary objects that the clone has no permission for. This runs before any patch of a tenant's object,
- * since the tenant could make that patch fail, and so keep a sender pod running.
+ * Removes the temporary objects that the clone has no permission for. This runs before any patch of a tenant's object:
+ * the tenant could make that patch fail, which stops the plan and would leave a pod reading the source.
  */
 export function removeUnpermittedObjects(draft: DataVolumeDraft): void {
   const { target, cloneObjects, reserved } = draft.observed;
@@ -57,8 +57,8 @@ export function removeTemporaryObjects(draft: DataVolumeDraft): void {
 }
 
 /**
- * Has a temporary snapshot's content deleted with it, even if its class has the policy Retain. A snapshot that was
- * bound to pre-existing content is skipped, since decant did not create that content.
+ * Makes sure that a temporary snapshot's VolumeSnapshotContent is deleted with it, even if its class has the policy
+ * Retain. A snapshot that was bound to pre-existing content is skipped, since decant did not create that content.
  */
 function dropSnapshotContent(draft: DataVolumeDraft, snapshot: Snapshot): void {
   const { lookup, rejected } = draft.observed;
@@ -96,7 +96,10 @@ export function removeCdiCloneSource(draft: DataVolumeDraft): void {
   if (found !== undefined && !isTerminating(found)) draft.delete(found);
 }
 
-/** The clone's temporary objects. They are found by name, since the clone uses them with or without our label. */
+/**
+ * The clone's temporary objects. They are looked up by name rather than by label, because the clone would use an object
+ * of such a name even if it had no label.
+ */
 export function currentObjects({ namespace }: CloneSource, target: Claim, lookup: Lookup): readonly KubeObject[] {
   const names = cloneObjectNames(target.metadata.uid ?? "");
   return [
@@ -109,8 +112,8 @@ export function currentObjects({ namespace }: CloneSource, target: Claim, lookup
 }
 
 /**
- * Removes temporary objects that were made for another source or strategy. For example, the empty PVC of the copy
- * strategy must not be mistaken for a PVC that the storage has cloned.
+ * Removes temporary objects that were made for another source or strategy. For example, an empty PVC that pods were to
+ * fill must not be mistaken for one that the storage has cloned.
  * @returns whether there are any, in which case the clone has to wait
  */
 export function removeOutdatedObjects(
@@ -147,7 +150,10 @@ export function discardAll(draft: DataVolumeDraft, objects: readonly KubeObject[
   return outdated.length > 0;
 }
 
-/** Deletes a temporary PVC whose temporary snapshot is gone, so that the clone starts again. It would wait for ever. */
+/**
+ * Deletes a temporary PVC that was to be filled from a temporary snapshot which is now gone. The PVC would stay Pending
+ * for ever; without it, the clone starts again.
+ */
 export function restartWithoutSnapshot({ draft, source, names }: Clone<CloneSource>, claim: Claim): void {
   const snapshot = draft.observed.lookup.get("VolumeSnapshot", source.namespace, names.snapshot);
   if (claim.spec.dataSourceRef?.name === names.snapshot && (snapshot === undefined || isTerminating(snapshot)))

@@ -77,7 +77,7 @@ export function cloneState(draft: DataVolumeDraft, target: Claim): CloneState {
   const chosen =
     content.is === "copied" ? content.strategy : pinStrategy(draft, draft.observed.target ?? target, content.source);
   if (typeof chosen !== "string") return waiting(chosen);
-  // Once a snapshot has been taken, keep cloning from it, since the source may have changed in the meantime.
+  // If a temporary snapshot of the source exists, keep cloning from it, since the source may have changed since.
   const snapshot = temporarySnapshot(draft.observed, source);
   const strategy = snapshot !== undefined && chosen === "csi-clone" ? "snapshot" : chosen;
   const names = cloneObjectNames(target.metadata.uid ?? "");
@@ -97,7 +97,8 @@ function checkObjects(
   source: CloneSource,
   objects: readonly KubeObject[],
 ): Waiting | undefined {
-  // removeUnpermittedObjects has already deleted any denied object. The clone starts again once it is gone.
+  // Only wait here: an earlier step of this pass deletes the objects that are not permitted, and the clone starts again
+  // once they are gone.
   const denied = objects.map((object) => checkTemporaryObject(object, draft.observed)).find((one) => one !== undefined);
   if (denied !== undefined) return waiting(denied);
   const unverified = checkOrigin(draft, source, objects);

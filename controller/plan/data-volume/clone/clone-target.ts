@@ -46,7 +46,8 @@ export function renderCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume
     storage !== undefined && "spec" in unrounded
       ? { spec: raiseToSource(source, unrounded.spec, requestedBytes(storage), draft.observed.cluster) }
       : unrounded;
-  // A filesystem source's request includes overhead, so only the worker can tell whether its disk fits a block volume.
+  // The request of a filesystem source includes overhead, so it overstates the disk's size. If the target is a block
+  // volume, skip the size check and let the worker find out whether the disk fits.
   const dropsFilesystem =
     "spec" in rendered && rendered.spec.volumeMode === "Block" && volumeModeOf(source) === "Filesystem";
   const isPermissive = size !== undefined || (storage !== undefined && dropsFilesystem);
@@ -96,9 +97,9 @@ export function checkFit(
 }
 
 /**
- * Raises the target's request to the source's size if the source is only slightly larger. A source may exceed the
- * requested disk size because decant gives an image without a size extra room, into which its disk grows, and because
- * drivers round up.
+ * Raises the target's request to the source's size if the source is only slightly larger. That happens even when the
+ * user asks for the source disk's exact size: drivers round volumes up, and decant adds spare room to the PVC of an
+ * import that requests no size.
  */
 function raiseToSource(source: FoundSource, spec: ClaimSpec, diskSize: number, facts: ClusterFacts): ClaimSpec {
   const request = requestedBytes(spec);
@@ -118,7 +119,8 @@ function raiseToSource(source: FoundSource, spec: ClaimSpec, diskSize: number, f
   const isSizeless = recordedSize(object) === 0;
   if (!(isSizeless || operationOf(object) === "upload") || bytes > roomOn(object.spec)) return spec;
   if (spec.volumeMode !== "Block") return raisedTo(bytes);
-  // The user may have chosen an upload's size, so keep the request. Only the worker can tell whether the disk fits.
+  // If the source was uploaded, a user may have chosen its size, which then says little about the disk. Keep the
+  // target's request, and let the worker find out whether the disk fits.
   return isSizeless ? raisedTo(usableSpace(Number(overheadOf(facts, object.spec)), bytes)) : spec;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Lets a clone that requests no size cope with a source that has grown since the target PVC was created. A pending PVC
- * cannot be enlarged, but it can be bound to a larger volume.
+ * cannot be enlarged, but it can be bound to a larger volume, so the temporary PVC is made larger instead.
  */
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Claim } from "../../../api/kube.ts";
@@ -47,8 +47,8 @@ function neededBytes({ draft, target, source, names }: Clone): number | Blocker 
 }
 
 /**
- * Tells the user what to do if the source has outgrown a target that is filled in place. It waits for the copy to fail,
- * since storage without a CSI driver often has more room than a PVC requests.
+ * Tells the user what to do if the source has outgrown a target that is filled in place. This is reported only after
+ * the copy has failed, since storage without a CSI driver often has more room than a PVC requests.
  */
 function reportOutgrownTarget({ draft, target }: Clone): void {
   const { [ANNOTATIONS.terminal]: code, [ANNOTATIONS.runningMessage]: cause } = annotationsOf(target);

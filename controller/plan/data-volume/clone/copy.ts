@@ -79,7 +79,7 @@ export function planCopy(clone: Clone): CloneProgress {
   const { worker } = draft.observed;
   const isDue = worker === undefined && mayFill(claim, draft.observed);
   const placement = isDue ? checkStart(draft, claim) : undefined;
-  // The receiver cannot start, so normally stop the sender too: it may be using the quota that the receiver needs.
+  // The receiver pod cannot start, so normally stop the sender pod too: it may use the quota that the receiver needs.
   if (isDue && placement === undefined)
     return keepsSender(
       clone,
@@ -97,7 +97,8 @@ export function planCopy(clone: Clone): CloneProgress {
       : { phase, startPod: placement && receiver(clone, source, placement, undefined) };
   }
 
-  // A retained sender exits when the receiver disconnects, just before the receiver reports its result. Wait for that.
+  // A sender pod that is kept after completion exits as soon as the receiver disconnects. That is no failure: wait for
+  // the receiver, which is about to report its result.
   if (sender?.status?.phase === "Succeeded" && worker !== undefined && !workerStatus(worker)?.restartCount)
     return { phase };
 
@@ -122,7 +123,10 @@ export function planCopy(clone: Clone): CloneProgress {
   return { phase, startPod: placement && receiver(clone, source, placement, address) };
 }
 
-/** Removes the pods of a copy that must not continue. A worker with a terminal error is left to planWorker. */
+/**
+ * Removes the pods of a copy that must not continue. A worker that has failed terminally is skipped here, because the
+ * worker step (planWorker) decides whether to keep that pod.
+ */
 export function stopCopy(draft: DataVolumeDraft): void {
   const { worker, cloneObjects } = draft.observed;
   const claim = claimToFill(draft.observed);
@@ -136,7 +140,8 @@ export function stopCopy(draft: DataVolumeDraft): void {
 }
 
 /**
- * Records on the PVC that the copy has stopped. planWorker cannot do so, since it reports only on a pod that exists.
+ * Records on the PVC that the copy has stopped. Otherwise its annotations would still say "running", because they are
+ * normally updated from the worker pod, which is now gone.
  */
 function recordStop(draft: DataVolumeDraft): void {
   const { worker } = draft.observed;
@@ -148,7 +153,10 @@ function recordStop(draft: DataVolumeDraft): void {
   });
 }
 
-/** Creates the sender pod when its turn comes. A rejection is reported in the Running condition, as for a worker. */
+/**
+ * Creates the pod that reads and sends the source, once --max-clones and the quota allow it. If the API server rejects
+ * the pod, the DataVolume's Running condition says so.
+ */
 function createSender(clone: Clone, source: ClaimSource, claim: Claim): Blocker | undefined {
   const { draft } = clone;
   const isRejected = rejectedCreate(draft.observed, "Pod", clone.names.sender) !== undefined;
@@ -183,13 +191,14 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
   const metadata = temporaryMetadata(clone, names.sender);
   const attachment = sourceAttachment(source.object);
   const matchLabels = { [LABELS.cloneSourceUid]: source.object.metadata.uid ?? "" };
-  // A ReadWriteOnce volume attaches to one node, so its senders share that node.
+  // A ReadWriteOnce volume attaches to one node, so all sender pods that read it must run on the same node.
   const sameNode = { labelSelector: { matchLabels }, topologyKey: "kubernetes.io/hostname" };
   const podAffinity = isShareable(source)
     ? {}
     : { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [sameNode] } };
   const placement = readerPlacement(source, cluster);
-  // Never retain a sender in another namespace, where it would keep somebody else's PVC from being deleted.
+  // Ignore a request to keep the finished sender pod if it runs in another namespace, where it would keep somebody
+  // else's PVC from being deleted.
   const isRetained =
     annotationsOf(target)[ANNOTATIONS.podRetain] === "true" && source.namespace === target.metadata.namespace;
   const annotations = {
@@ -222,7 +231,7 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
 /** @param address the sender's IP address; undefined if the receiver mounts the source itself */
 function receiver(clone: Clone, source: ClaimSource, placement: Placement, address: string | undefined): StartWorker {
   return (draft, claim) => {
-    // With a sender, the clone already has its slot under --max-clones.
+    // Check --max-clones only if there is no sender pod. Otherwise the limit was checked when the sender was created.
     if (address === undefined && waitsForCloneTurn(clone)) return;
     const { target } = clone;
     const { cluster, now } = draft.observed;
@@ -257,9 +266,9 @@ function receiver(clone: Clone, source: ClaimSource, placement: Placement, addre
 }
 
 /**
- * The receiver normally trusts the PVC's request, so that a sparse disk fits a filesystem like its source's. If the
- * source is a block device that leaves no room for the filesystem's overhead, the request is withheld, and the receiver
- * then demands free space for the whole disk.
+ * The receiver's environment. Given the PVC's requested size, the receiver assumes that a disk of that size fits, since
+ * it may be sparse. That is unsafe if a block device is copied to a filesystem whose usable space is smaller than the
+ * device. The size is then left out, and the receiver demands free space for the whole disk.
  */
 function receiverEnvironment(claim: Claim, source: ClaimSource, cluster: ClusterFacts): readonly EnvironmentVariable[] {
   const variables = targetEnvironment(claim, readRequest(claim), cluster);

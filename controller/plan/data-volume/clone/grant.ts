@@ -13,7 +13,8 @@ import type { ObservedDataVolume } from "../observed.ts";
 import { requestedSource } from "./source.ts";
 
 /**
- * Appended to the recorded UID when an in-place clone has finished, so that the grant no longer covers even that PVC.
+ * Appended to the PVC's UID in the clone-grant-used annotation when an in-place clone has finished. The annotation then
+ * matches no PVC, so the grant cannot be used again.
  */
 const FINISHED = "/finished";
 
@@ -32,18 +33,19 @@ export function narrowGrant(draft: DataVolumeDraft): boolean {
 }
 
 /**
- * Records which target PVC the grant is used for. This runs before every step that moves data, so no data moves unless
- * the record has been stored.
+ * Records on the DataVolume which target PVC its grant is used for. This runs before every step that moves data, and a
+ * failed patch stops the plan, so no data moves unless the record has been stored.
  */
 export function recordGrantUse(draft: DataVolumeDraft): void {
   const { dataVolume, target, grant } = draft.observed;
   if (dataVolume === undefined || isTerminating(dataVolume)) return;
   const { [ANNOTATIONS.cloneGrant]: text, [ANNOTATIONS.cloneGrantUsed]: used } = annotationsOf(dataVolume);
-  // This renewal request was stored while no webhook ran. Remove it, or the user's next request would change nothing
-  // and never reach the webhook.
+  // The webhook replaces the value `renew` with a grant, so a stored `renew` was written while no webhook ran. Remove
+  // it, or setting it again would be no change, and would not renew the grant.
   if (text === GRANT_REQUESTS.renew) return draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: undefined });
   if (grant !== undefined && hasNoTarget(grant.usedFor)) {
-    // Store this restriction in the annotation, since it may have been derived from a label that a tenant can remove.
+    // The grant is marked as covering no PVC. Store that in the annotation, since it may have been inferred from a
+    // label, which a tenant can remove.
     const annotations = { [ANNOTATIONS.cloneGrantUsed]: grant.usedFor };
     return draft.patch(dataVolume, { metadata: { annotations } }, { checked: true });
   }

@@ -1,8 +1,8 @@
 /**
- * Checks that the storage has copied the right source. A driver looks the source up by name, at an unknown time, and
- * does not report what it found. So its copy is accepted only if the original source was still there once the copy
- * existed. Otherwise the user must decide: the copy may be of an unchecked replacement, or be the last copy of the
- * original.
+ * Checks that the storage has copied the right source. A CSI driver looks the source up by name, at an unknown time, so
+ * it may have copied another object that was created under that name. A copy is therefore accepted only if the original
+ * source is seen to exist after the copy was made. Otherwise the user must decide, since the copy may hold either the
+ * wrong disk or all that is left of the right one.
  */
 import { isOlder } from "../../../api/time.ts";
 import { describeSource, isSameSource, storageSource } from "../../../api/clone-source.ts";
@@ -30,7 +30,8 @@ export function checkOrigin(
       if (found !== undefined && !isOriginal && discardAll(draft, objects)) return { phase: "Pending" };
     } else if (isOriginal) draft.annotate(copy, { [ANNOTATIONS.copyAccepted]: "true" });
     else {
-      // Delete the clone's pods, which would keep the user from deleting the copy.
+      // The user may have to delete the copy, so delete the clone's pods: a PVC cannot be deleted while a pod mounts
+      // it.
       discardAll(
         draft,
         objects.filter((object) => object.kind === "Pod"),
@@ -55,8 +56,8 @@ function storageCopies(source: CloneSource, objects: readonly KubeObject[]): rea
 }
 
 /**
- * Whether the storage has taken the data. A snapshot counts once it is bound to its content, which identifies the
- * source volume, long before it may be ready.
+ * Whether it is settled which volume this PVC or snapshot is a copy of. For a snapshot that is so once it is bound to a
+ * VolumeSnapshotContent, which names the source volume; it may become ready much later.
  */
 function hasData(copy: Claim | Snapshot): boolean {
   return Boolean(copy.kind === "VolumeSnapshot" ? copy.status?.boundVolumeSnapshotContentName : copy.spec.volumeName);

@@ -72,7 +72,9 @@ export function copiesOnly(
   return originsOf(object).every((origin) => leadsToSource(origin, 0));
 }
 
-/** The longest chain: a pod mounts a PVC, which was restored from a snapshot of the source. */
+/**
+ * The most temporary objects that can lie between a pod and the source: a PVC, and the snapshot that it was made from.
+ */
 const MAX_ORIGINS = 2;
 
 function originsOf(object: KubeObject | undefined): readonly CloneSource[] {

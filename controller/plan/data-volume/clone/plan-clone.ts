@@ -27,7 +27,8 @@ import type { CloneProgress } from "./temporary-objects.ts";
 export function planClone(draft: DataVolumeDraft): void {
   const { target } = draft.observed;
   const progress = target !== undefined && needsClone(draft.observed, target) ? advance(draft, target) : undefined;
-  // Stop the copy while the clone has to wait: a worker's result is valid only while the source passes its checks.
+  // Stop the copying pods while the clone has to wait. The source may be in use or no longer permitted, so their result
+  // could not be accepted.
   if (progress?.phase === "Pending") stopCopy(draft);
   planWorker(draft, progress?.startPod ?? (() => undefined));
   if (target === undefined) return;
@@ -40,7 +41,7 @@ export function planClone(draft: DataVolumeDraft): void {
   const { worker } = draft.observed;
   if (claim !== undefined && worker !== undefined && isWorkerOf(worker, claim))
     provideCertificate(draft, worker, "receiver");
-  // The temporary PVC was deleted before its handover, so the worker state on the target is outdated.
+  // There is no prime, so any worker annotations on the target came from a deleted one, and are outdated.
   if (claim === undefined) draft.annotate(target, RESET_WORKER_STATE);
   const { phase, blocker } = progress;
   if (blocker === undefined) clearWarning(draft, target);

@@ -17,7 +17,8 @@ import { contentOf, findSource, fixedSource, requestedSource, volumeModeOf, with
 import { storageCopyOf } from "./storage-clone.ts";
 
 /**
- * Pins the source in an annotation of the target. A target created by hand or by CDI lacks that annotation at first.
+ * Determines the clone's source, and stores it in an annotation of the target so that later passes use the same one. A
+ * target created by hand or by CDI lacks that annotation at first.
  */
 export function recordSource(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {
   const { dataVolume, grant } = draft.observed;
@@ -54,8 +55,8 @@ function replacementSource(
   const requested = requestedSource(dataVolume, observed);
   const next = "reason" in requested ? requested : findSource(requested, observed);
   if ("reason" in next || observed.target === undefined) return undefined;
-  // The target may have been sized for the old source, so check that the new one fits. From a filesystem to a block
-  // volume, only the worker can tell.
+  // The target may have been sized for the old source, so check that the new one fits. A filesystem's size overstates
+  // its disk, so from a filesystem to a block volume that check may be left to the worker.
   const { spec } = observed.target;
   const dropsFilesystem = spec.volumeMode === "Block" && volumeModeOf(next) === "Filesystem";
   const isPermissive = dropsFilesystem && annotationsOf(observed.target)[ANNOTATIONS.permissiveClone] === "true";

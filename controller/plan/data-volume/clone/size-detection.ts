@@ -1,7 +1,7 @@
 /**
- * Measures disk.img on a filesystem source. All clones of a source share one measuring pod: any of them creates it, and
- * the source's own plan stores the result on the PVC and removes the pod. A pod marked for retention stays as long as
- * its result is valid.
+ * Measures disk.img on a filesystem source. All clones of a source share one measuring pod, which any of them may
+ * create. When the source PVC is reconciled, the result is stored on it and the pod is removed. A pod with the
+ * retainAfterCompletion annotation stays as long as its result is valid.
  */
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import type { Blocker } from "../../../api/clone-source.ts";

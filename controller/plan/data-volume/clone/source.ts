@@ -121,7 +121,8 @@ export function claimSource(object: Claim, lookup: Lookup): ClaimSource {
 
 /**
  * Makes the clone wait for a source that is unbound or still being filled, which would be copied half written.
- * @param isNeeded whether to get a restored source bound now, although its own VM can then no longer choose the node
+ * @param isNeeded whether the clone needs the data now. If so, a source that was restored from a snapshot or backup and
+ *   waits for a first consumer gets a pod to bind it, although that pod then decides its node.
  */
 export function checkPopulated(draft: DataVolumeDraft, source: ClaimSource, isNeeded: boolean): Blocker | undefined {
   const { object } = source;

@@ -83,7 +83,8 @@ function takeSnapshot(clone: Clone, source: ClaimSource): Blocker | undefined {
   const { draft, target, names } = clone;
   const className = snapshotClassFor(source, target, draft.observed.cluster);
   const metadata = temporaryMetadata(clone, names.snapshot);
-  // These annotations let the copy strategy restore the snapshot even after the source PVC is gone.
+  // Record the source's class and volume mode, so that a PVC can be created from the snapshot even after the source PVC
+  // is gone.
   const annotations = {
     ...metadata.annotations,
     [ANNOTATIONS.storageClass]: source.object.spec.storageClassName ?? "",
@@ -131,8 +132,8 @@ export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy:
   if (needsPod) return { phase, blocker: createPrepPod(clone, claim) };
   if (!isBound) restartWithoutSnapshot(clone, claim);
   if (!isLargeEnough || isTerminating(claim)) return { phase, blocker: refused ?? resizeError(claim) };
-  // The resizer would remove this annotation only a moment later. With it, the target would be bound with the old
-  // capacity.
+  // Remove the PV's pre-resize-capacity annotation now, rather than wait for the CSI resizer to do so. If the target
+  // were bound while the PV has it, the target would show the capacity from before the expansion.
   if (draft.observed.volume !== undefined) draft.annotate(draft.observed.volume, { [PRE_RESIZE_CAPACITY]: undefined });
   recordState(draft, claim, stopped("Completed", "Clone Complete"), {
     annotations: { [ANNOTATIONS.podPhase]: "Succeeded" },

@@ -57,8 +57,8 @@ export function chooseStrategy(source: FoundSource, target: Claim, facts: Cluste
 }
 
 /**
- * Returns another strategy if the storage has failed with the stored one, and the choice would now be different.
- * Without a failure the strategy is kept, since the storage may be hours into its work.
+ * Returns a new strategy if cloning with the `stored` one has failed and choosing again gives another result. Without a
+ * failure the strategy is kept, since the storage may be hours into its work.
  */
 function reconsiderStrategy(
   stored: CloneStrategy,
@@ -144,7 +144,8 @@ export function pinStrategy(draft: DataVolumeDraft, target: Claim, source: Found
 function recordStrategy(draft: DataVolumeDraft, target: Claim, { strategy, fallback }: StrategyChoice): CloneStrategy {
   const { dataVolume } = draft.observed;
   const choice = { [ANNOTATIONS.cloneType]: strategy, [ANNOTATIONS.cloneFallbackReason]: fallback?.message };
-  // Annotate the DataVolume first: once the target has the annotation, this function is not called again.
+  // Annotate the DataVolume before the target. If only the target's patch succeeded, the strategy would count as
+  // recorded, and the DataVolume would never get the annotations.
   if (dataVolume !== undefined && isControlledBy(target, dataVolume)) draft.annotate(dataVolume, choice);
   draft.annotate(target, choice);
   if (fallback !== undefined) draft.event(target, "Warning", fallback.reason, fallback.message);

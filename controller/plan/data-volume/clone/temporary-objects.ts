@@ -20,7 +20,9 @@ import type { StartWorker } from "../worker/plan-worker.ts";
 import { onlyHost, toleratingAll } from "../worker/worker-placement.ts";
 import type { ClaimSource, FoundSource } from "./source.ts";
 
-/** The limit for the list of ignored settings, in bytes. It keeps the event within its limit of 1024. */
+/**
+ * The limit, in bytes, for the list of ignored settings in a warning event, whose whole message may have 1024 bytes.
+ */
 const MAX_NAMES_LENGTH = 800;
 
 /** One clone, once its source is found and permitted. */
@@ -137,7 +139,8 @@ export function provisioningError(
 }
 
 /**
- * The placement of a pod that mounts the source. It ignores the target's placement, since the source may be elsewhere.
+ * The placement of a pod that mounts a clone's source. The placement that the user requested for the target is ignored,
+ * since the source's volume may be on other nodes.
  */
 export function readerPlacement({ volume }: ClaimSource, { cdi }: ClusterFacts): Placement {
   const placement = cdi?.spec.workload ?? {};

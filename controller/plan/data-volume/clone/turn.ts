@@ -7,12 +7,15 @@ import { WAIT_POLL_MS, reportWait } from "../worker/start-worker.ts";
 import { readyAddress } from "../worker/transfer-pod.ts";
 import type { Clone } from "./temporary-objects.ts";
 
-/** A pod that has not started within this time loses its slot, and no longer delays other clones. */
+/**
+ * A clone's pod that has not started within this time stops counting towards --max-clones, and no longer delays other
+ * clones.
+ */
 export const STUCK_AFTER_MS = 120_000;
 
 /**
- * Whether the copy must wait because of --max-clones. Call this only just before creating a pod, since it puts the
- * namespace in the queue for a slot.
+ * Whether the copy must wait because of --max-clones. Call this only just before creating a pod, since the call also
+ * registers the namespace as waiting to start a clone.
  */
 export function waitsForCloneTurn({ draft, target }: Clone): boolean {
   const { cluster } = draft.observed;
@@ -25,8 +28,8 @@ export function waitsForCloneTurn({ draft, target }: Clone): boolean {
 }
 
 /**
- * Whether the copy must wait for another copy's sender. Copies that have exceeded a quota start one at a time, since
- * their senders could use it all up and leave no room for a receiver.
+ * Whether the copy must wait because another copy has a sender pod but no receiver pod yet. Copies that have exceeded a
+ * quota start one at a time, since their senders could use it all up and leave no room for a receiver.
  */
 export function waitsForQuota(clone: Clone, claim: Claim): boolean {
   const { draft } = clone;
@@ -38,8 +41,8 @@ export function waitsForQuota(clone: Clone, claim: Claim): boolean {
 }
 
 /**
- * Whether to keep a sender although its receiver is over quota. It is kept if a competing sender is still starting,
- * since that sender will be removed instead.
+ * Whether to keep a sender pod although the quota leaves no room for its receiver. It is kept if another clone's sender
+ * is still starting: that sender will be removed instead, which frees quota.
  */
 export function keepsSender(clone: Clone, claim: Claim, sender: Pod | undefined): boolean {
   if (sender === undefined || claim.metadata.namespace !== sender.metadata.namespace) return false;

@@ -32,8 +32,8 @@ export function planHandover(draft: DataVolumeDraft): void {
     const { lookup } = draft.observed;
     if (prime?.metadata.uid === undefined || haveSameVolume(target, prime)) finishHandover(draft, target, prime);
     else if (isFilled(prime) || diskState(target, lookup) !== "finished") warnOfOtherVolume(draft, target, prime);
-    // The target is already finished, so this unfilled prime is a leftover: an earlier leader created it after the
-    // handover.
+    // The target is already finished, so this unfilled prime is a leftover that a previous controller leader created
+    // too late.
     else deleteData(draft, prime, { madeFor: "target", cause: "retired" }, lookup);
     return;
   }
@@ -51,7 +51,8 @@ function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefine
   const reservedPv = reservedVolume(target.metadata, draft.observed.reserved);
   if (reservedPv !== undefined) {
     const { claimRef } = reservedPv.spec;
-    // Rebind even if the prime is gone: its name in the claimRef is unique to this target.
+    // Rebind even if the prime is gone. The claimRef still has the prime's name, which contains the target's UID and so
+    // proves that the PV was filled for this target.
     if (isOfPrime(claimRef, target)) patchVolume(draft, reservedPv, { spec: { claimRef: referenceTo(target) } });
     else if (!refersTo(claimRef, target.metadata)) warnOfTakenVolume(draft, target, reservedPv);
     return;
@@ -94,7 +95,8 @@ function finishHandover(draft: DataVolumeDraft, target: Claim, prime: Claim | un
       );
     }
   }
-  // Wait until Kubernetes confirms the rebind; deleting the prime earlier could delete the PV.
+  // Delete the prime only once it is Lost, which shows that its PV now belongs to the target. Deleting it earlier could
+  // delete the PV.
   if (prime?.metadata.uid === undefined || isTerminating(prime)) return;
   if (prime.status?.phase !== "Lost" || !isFilled(prime) || isRetained) return;
   deleteData(draft, prime, { madeFor: "target", cause: "retired" }, draft.observed.lookup);

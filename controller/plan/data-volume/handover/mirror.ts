@@ -73,13 +73,14 @@ function withinLimit(text: string | undefined): string | undefined {
 }
 
 /**
- * Whether to put off copying because the worker has no state yet, so that the prime's name and the first state share
- * one patch. Without a DataVolume, the reason why the prime is pending counts as state.
+ * Whether to put off copying the prime's annotations to the target until the worker has reported a state, which saves a
+ * patch. A PVC without a DataVolume does not wait if an event says why its prime is pending, since only the copied
+ * annotations can show that.
  */
 function isTooEarly({ worker, pending, dataVolume }: ObservedDataVolume, prime: StringMap, target: StringMap): boolean {
   const { podPhase, running } = ANNOTATIONS;
   const hasState = [podPhase, running].some((name) => prime[name] !== undefined || target[name] !== undefined);
-  // If the prime has a selected node, its worker is created only once the prime is bound.
+  // A prime with a selected node expects a worker even if it has none yet: that pod is created once the prime is bound.
   const expectsWorker = worker !== undefined || prime[ANNOTATIONS.selectedNode] !== undefined;
   if (!expectsWorker || hasState || target[ANNOTATIONS.prime] !== undefined) return false;
   return pending === undefined || dataVolume !== undefined;
@@ -111,7 +112,7 @@ function boundAnnotations({ dataVolume, pending, prime }: ObservedDataVolume, be
       [ANNOTATIONS.boundMessage]: pending.message,
     };
   }
-  // Clear the annotations that were set above, once the prime is no longer pending.
+  // Once the prime is no longer pending, remove the annotations that said why it was.
   const isOurs =
     dataVolume === undefined && before[ANNOTATIONS.bound] !== undefined && prime?.status?.phase !== "Pending";
   if (!isOurs) return {};
@@ -122,7 +123,10 @@ function boundAnnotations({ dataVolume, pending, prime }: ObservedDataVolume, be
   };
 }
 
-/** Copies the prime's events to the target. They are observed only once, so this runs before any action that may fail. */
+/**
+ * Copies the prime's events to the target. Each event is given to only one plan, so this runs before any action that
+ * may fail and stop that plan.
+ */
 export function copyPrimeEvents(draft: DataVolumeDraft): void {
   const { target, primeEvents = [] } = draft.observed;
   const prime = claimToFill(draft.observed);

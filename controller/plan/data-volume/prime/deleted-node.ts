@@ -19,8 +19,8 @@ import { wantsPrime } from "./prime.ts";
 const RETRY_MS = 30_000;
 
 /**
- * The nodes that the next pod or prime would be pinned to. Empty while a worker has its node, since Kubernetes itself
- * removes a pod whose Node is gone.
+ * The selected nodes of the target and its prime, which must be checked for deletion. Empty while the worker is on a
+ * node, since Kubernetes itself removes a pod whose Node is gone.
  */
 export function selectedNodes(observed: ObservedDataVolume): readonly string[] {
   const { target, worker } = observed;
@@ -36,7 +36,10 @@ export function isOnDeletedNode(claim: Claim | undefined, { lostNodes }: Observe
   return lostNodes?.get(annotationsOf(claim)[ANNOTATIONS.selectedNode] ?? "") === "deleted";
 }
 
-/** Discards a prime on a deleted node, as its volume may have been local. @returns whether the pass has to wait */
+/**
+ * Deletes a prime whose selected node was deleted, since its volume may have been local to that node.
+ * @returns whether the pass has to wait
+ */
 export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
   const { observed } = draft;
   const { target, dataVolume } = observed;
@@ -49,7 +52,8 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
   const pinned = [prime, target].filter((claim) => isOnDeletedNode(claim, observed) && !isTerminating(claim));
   if (pinned.length === 0) return false;
   const node = annotationsOf(pinned[0])[ANNOTATIONS.selectedNode];
-  // The scheduler selects only nodes that exist, but a user may name one that has not joined yet.
+  // The user has named this node on the DataVolume, and it may not have joined the cluster yet. So wait for it instead
+  // of choosing another.
   if (annotationsOf(dataVolume)[ANNOTATIONS.selectedNode] === node) {
     const remedy = `Let it join, or remove the annotation ${ANNOTATIONS.selectedNode} from the DataVolume`;
     return waitForUser(draft, target, `Node ${node} does not exist. ${remedy}`);
@@ -86,7 +90,7 @@ function waitForUser(draft: DataVolumeDraft, target: Claim, message: string): tr
 }
 
 function holdsDisk(prime: Claim): boolean {
-  // The phase is checked rather than isFilled, so that a finished stage of CDI's multi-stage import counts too.
+  // Check the pod phase alone, so that a multi-stage import that CDI began counts after any finished stage.
   return (
     annotationsOf(prime)[ANNOTATIONS.podPhase] === "Succeeded" ||
     (storageSource(prime) !== undefined && prime.status?.phase === "Bound")

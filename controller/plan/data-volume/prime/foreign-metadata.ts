@@ -12,7 +12,7 @@ export interface ForeignMetadata {
   readonly annotations: StringMap;
 }
 
-/** Keys in these domains are not inherited, since they hold one PVC's own state: its binding, import or restore. */
+/** Keys in these domains are not inherited, since they hold one PVC's own state, such as its binding or its import. */
 const STATE_DOMAINS =
   /^(?:[^/]+\.)?(?:kubernetes\.io|k8s\.io|velero\.io|decant\.dev|cdi\.kubevirt\.io|cdi\.Kubervirt\.io)\//;
 
@@ -49,7 +49,10 @@ export function portableMetadata(claim: Claim): ForeignMetadata {
   return { labels: {}, annotations: filterKeys(annotationsOf(claim), (name) => PORTABLE_ANNOTATIONS.has(name)) };
 }
 
-/** The label and annotation keys that portableMetadata drops, except those that KubeVirt puts on every disk. */
+/**
+ * The keys of the PVC's labels and annotations that are not copied into another namespace, for a warning to the user.
+ * KubeVirt's keys are left out, since every disk has them.
+ */
 export function unportableNames(claim: Claim): readonly string[] {
   const { labels, annotations } = foreignMetadata(claim);
   const names = Object.keys(annotations).filter(

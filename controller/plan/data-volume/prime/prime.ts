@@ -28,7 +28,7 @@ import { primeReadiness, refusedNode } from "./readiness.ts";
 const REASON = "ErrCreatingPVCPrime";
 
 /**
- * A missing populator source is reported only after this long, since a manifest or a restore may create the PVC first.
+ * A missing populator source is reported only after this long, since kubectl or a backup tool may create the PVC first.
  */
 const SOURCE_GRACE_MS = 10_000;
 
@@ -81,13 +81,13 @@ export function planPrime(draft: DataVolumeDraft): void {
   clearWarning(draft, target);
   draft.create(created, "prime");
   claimEvent(draft, target, "Normal", "CreatedPVCPrimeSuccessfully", "PVC Prime created successfully");
-  // virtctl fails to upload to a populator's PVC that lacks this annotation.
+  // virtctl needs the prime's name in this annotation to upload to a PVC that a populator fills.
   if (source.kind !== VOLUME_IMPORT_SOURCE) draft.annotate(target, { [ANNOTATIONS.prime]: created.metadata.name });
 }
 
 /**
- * Whether the VolumeImportSource was recreated for another disk after the prime was created. It is immutable, so that
- * is how a user corrects it.
+ * Whether the VolumeImportSource was recreated for another disk after the prime was created. A VolumeImportSource is
+ * immutable, so a user corrects it by recreating it.
  */
 function hasReplacedSource(target: Claim, prime: Claim, { source, cluster, now }: ObservedDataVolume): boolean {
   if (source?.kind !== VOLUME_IMPORT_SOURCE || hasGeneratedSource(target) || ageMs(source, now) >= ageMs(prime, now))
@@ -127,7 +127,8 @@ export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: C
   const node = refusedNode(target, prime, draft.observed.cluster);
   // Without a selected node the worker is the first consumer, and the scheduler tries again by itself.
   if (node === undefined) return;
-  // This worker goes through the scheduler, so the prime never had the target's node: a later consumer selected that.
+  // A worker without a nodeName shows that the prime never had a selected node, so provisioning has not failed there.
+  // The target got its node later, from its own consumer.
   const { worker } = draft.observed;
   if (worker !== undefined && worker.spec.nodeName === undefined) return;
   // Wait for the provisioner's event before deleting the prime: only the event has the cause, and it is found by the
@@ -185,8 +186,8 @@ export function warnOfEmptyVolume(draft: DataVolumeDraft, target: Claim): void {
 }
 
 /**
- * Warns of a PVC that is marked as finished but has no volume, as after a restore without the volume. Its populator
- * source is long gone, so nothing would fill it.
+ * Warns of a PVC that is marked as finished but has no volume, as when a backup restores the PVC without its PV. Its
+ * populator source was deleted when it finished, so nothing would fill it.
  */
 export function reportMissingVolume(draft: DataVolumeDraft): void {
   const { target, prime, lookup } = draft.observed;

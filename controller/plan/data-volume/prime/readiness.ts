@@ -58,7 +58,10 @@ function driverOf(target: Claim, { provisioner }: StorageClass): string | undefi
   return annotationsOf(target)[ANNOTATIONS.migratedTo];
 }
 
-/** The node on which provisioning has failed: the target still has it as its selected node, but the prime does not. */
+/**
+ * The node on which provisioning has failed, if any. A provisioner signals that by removing the selected-node
+ * annotation from the prime, while the target still has it.
+ */
 export function refusedNode(target: Claim, prime: Claim, facts: ClusterFacts): string | undefined {
   const readiness = primeReadiness(target, facts);
   const hasNode = annotationsOf(prime)[ANNOTATIONS.selectedNode] !== undefined;

@@ -21,7 +21,9 @@ const MIB = 1024 * 1024;
  */
 const CLASS_RETRY_MS = 30_000;
 
-/** This is the plan's last step, because a rejected expansion would keep any later action from running. */
+/**
+ * This must be the plan's last step: the API server may reject the expansion, and a plan stops at its first failure.
+ */
 export function planExpansion(draft: DataVolumeDraft): void {
   const { observed } = draft;
   const edit = raisedSize(observed);
@@ -53,7 +55,7 @@ function lowestRequest(claim: Claim): number {
 
 function setRequest(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim, bytes: number): void {
   const spec = { resources: { requests: { storage: String(bytes) } } };
-  // Use a resourceVersion precondition, since a user may just have raised the PVC's request.
+  // Use a resourceVersion precondition, so as not to overwrite a larger request that a user has just set on the PVC.
   draft.patch(target, { metadata: { annotations: sizeRecord(dataVolume) }, spec }, { checked: true });
 }
 
@@ -91,8 +93,8 @@ export function keptSizeText(observed: ObservedDataVolume): string | undefined {
 }
 
 /**
- * True if an expansion was cancelled as far as Kubernetes allows. The disk has the wanted size, so it does not matter
- * that the driver refuses the small remainder of the request.
+ * True if an expansion was cancelled as far as Kubernetes allows, which leaves the request just above the capacity. The
+ * disk has the wanted size, so it does not matter if the driver fails to add that small difference.
  */
 function isTakenBack(observed: ObservedDataVolume): boolean {
   const { target, wanted = Infinity } = sizesOf(observed) ?? {};

@@ -91,8 +91,8 @@ function checkMeasuring(draft: DataVolumeDraft, request: WorkerRequest): Blocker
 }
 
 /**
- * Whether the measuring pod must be replaced. Its result is stored nowhere else, so a retry also replaces a pod that
- * has ended.
+ * Whether the measuring pod must be replaced: the import's settings have changed, or the user has asked for a retry. A
+ * retry also replaces a pod that has ended, because the old result is read from that pod for as long as it exists.
  */
 function isOutdated(draft: DataVolumeDraft, pod: Pod, wanted: Pod, request: WorkerRequest): boolean {
   const differs = (name: string): boolean => annotationsOf(pod)[name] !== annotationsOf(wanted)[name];

@@ -25,7 +25,8 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   const { dataVolume, volume, lookup, worker } = observed;
   const claim = claimToFill(observed) ?? observed.target;
   if (claim === undefined || dataVolume === undefined || isFilled(claim) || isFilledOtherwise(observed)) return false;
-  // The disk may be finished, although the PVC does not say so yet.
+  // A PV is reserved for the handover, or the worker has succeeded: the disk may be finished although the PVC does not
+  // say so yet.
   if (observed.reserved.length > 0 || (worker && endingOf(worker)?.how) === "complete") return false;
   const cause = annotationsOf(claim)[ANNOTATIONS.runningMessage] ?? "";
   const code = errorCodeIn(cause);
@@ -59,7 +60,8 @@ export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolea
   const isRaised = raisedSize(observed) !== undefined;
   if (operationOf(target) === "upload" && (isRunning || isRaised)) {
     const lost = "it is created again at that size, without anything uploaded so far";
-    // An upload worker keeps waiting after an image that does not fit, so only the client learns of that failure.
+    // If an uploaded image does not fit, the worker tells only the client and waits for another upload. The controller
+    // cannot see that failure, so the advice is conditional.
     return isRaised
       ? `The larger size applies after the upload. If the image does not fit, delete PVC ${name}: ${lost}`
       : `If the uploaded image does not fit, raise the size and delete PVC ${name}: ${lost}`;
@@ -69,8 +71,8 @@ export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolea
 }
 
 /**
- * Returns the sizes if the user has removed the size that the PVC was created for. A new PVC would get the measured
- * size.
+ * Returns the old and new sizes if the user has removed the DataVolume's size since the PVC was created. A new PVC
+ * would then get its size by measuring the image.
  */
 function removedSize(observed: ObservedDataVolume): ReturnType<typeof sizesOf> {
   const sizes = sizesOf(observed);
@@ -82,7 +84,7 @@ function mayRestart(observed: ObservedDataVolume, target: Claim, code: ErrorCode
   // An upload may have succeeded before the controller learns of it, so only the user may delete a started upload.
   if (operationOf(target) === "upload") return !hasStarted(observed);
   if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true) return true;
-  // A clone grant covers only this PVC, so a replacement could not use it.
+  // A clone grant is valid for one PVC only, so a recreated PVC would have no permission to clone.
   if (grant !== undefined) return false;
   return code === "TARGET_NO_SPACE" || !hasStarted(observed);
 }

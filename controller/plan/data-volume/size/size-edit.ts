@@ -1,7 +1,7 @@
 /**
  * Detects that a DataVolume's size was edited. Comparing it with the PVC's size is not enough: the PVC may have been
- * adopted, or created with another overhead. So an annotation on the PVC records the DataVolume's request, unless that
- * equals the PVC's own request.
+ * adopted, or created with another overhead. So an annotation on the PVC records the size that the DataVolume asked
+ * for. The annotation is omitted if that equals the PVC's own request.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, ClaimSpec, StringMap } from "../../../api/kube.ts";
@@ -32,11 +32,12 @@ export function raisedSize(observed: ObservedDataVolume): SizeEdit | undefined {
 /** Returns the edit if the user has lowered the DataVolume's size. Removing the size counts as lowering it to 0. */
 export function loweredSize(observed: ObservedDataVolume): SizeEdit | undefined {
   const edit = sizesOf(observed);
-  // If the spec was never edited, a user or an admission webhook has enlarged the PVC.
+  // At generation 1 the spec was never edited, so a larger PVC is the work of a user or an admission webhook.
   if (edit === undefined || edit.dataVolume.metadata.generation === 1) return undefined;
   const request = sizeRequest(edit.dataVolume);
-  // CDI's PVCs have no recorded size, and may be larger because of an overhead or a clone source's size. So without a
-  // record, compare only an explicit size that needs no overhead.
+  // A PVC that CDI created does not record its DataVolume's size, and may be larger because of filesystem overhead or a
+  // clone source's size. For such a PVC, trust the comparison only if the DataVolume has a size and no overhead
+  // applies.
   const isComparable = recordedSize(edit.target) !== undefined || (request > 0 && edit.wanted === request);
   return isComparable && request < edit.applied ? edit : undefined;
 }
@@ -71,12 +72,13 @@ export function recordSize(draft: DataVolumeDraft): void {
 }
 
 /**
- * The annotation that records the DataVolume's size on its PVC; empty if the new PVC's request says the same.
+ * The annotation that records the DataVolume's size on its PVC; empty if a new PVC requests exactly that size.
  * @param spec the PVC's spec, if the PVC is being created
  */
 export function sizeRecord(dataVolume: DataVolume, spec?: ClaimSpec): StringMap {
   const request = sizeRequest(dataVolume);
-  // After an edit, always record the size. Otherwise a webhook that rounds the request up would look like another edit.
+  // Once the DataVolume has been edited, always record its size. Without the record, a PVC whose request a webhook has
+  // rounded up would look as if the DataVolume's size had been lowered.
   const isEdited = (dataVolume.metadata.generation ?? 1) > 1;
   return spec !== undefined && requestedBytes(spec) === request && !isEdited
     ? {}

@@ -1,7 +1,7 @@
 /**
- * The Bound condition: whether the PVC exists and is bound, and what it waits for.
- * The reason for a pending PVC is its newest event, or the prime's. Routine events are reported only if the PVC stays pending,
- * because each report is a write.
+ * The Bound condition: whether the PVC exists and is bound, and what it waits for. The reason for a pending PVC comes
+ * from its newest event, or the prime's. Routine events are reported only if the PVC stays pending, because each report
+ * costs a status write.
  */
 import { parseGoBool } from "../../../api/go-bool.ts";
 import type { Claim } from "../../../api/kube.ts";
@@ -14,7 +14,7 @@ import { problemIn, reasonedCondition } from "./condition-texts.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
 
-/** A routine wait is reported after this long. */
+/** Normal provisioning events are shown in the Bound condition only once the PVC has been pending for this long. */
 const SLOW_BINDING_MS = 30_000;
 
 /** Event reasons of normal provisioning. */
@@ -77,8 +77,8 @@ function pendingCause(view: StatusView): { readonly reason: string; readonly mes
 }
 
 /**
- * The PVC that the newest event is about, if it is still Pending. On the populator path the target always waits, so its
- * routine events are ignored.
+ * The target or prime that the newest event is about, if it is still Pending. A target with a prime is always Pending
+ * until the handover, so its routine events are ignored.
  */
 function waitingClaim({ claim, observed: { pending, prime }, path }: StatusView): Claim | undefined {
   const waiting = [claim, prime].find((one) => one !== undefined && one.metadata.name === pending?.claim);

@@ -8,7 +8,7 @@ import type { ConditionState } from "../../common/condition-times.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
 
-/** newCondition, restricted to documented and external reasons. */
+/** Builds a condition. Its type allows only the documented reasons, and those passed on from Kubernetes components. */
 export const reasonedCondition: (
   type: "Bound" | "Running",
   status: ConditionState["status"],
@@ -17,8 +17,8 @@ export const reasonedCondition: (
 ) => ConditionState = newCondition;
 
 /**
- * The reported problem as a condition of this type, if it belongs there. Once the PVC is bound, problems appear under
- * Running. A DataVolume that has succeeded or failed shows none.
+ * Turns the problem that a step reported into a condition of this type; undefined if it belongs in the other condition.
+ * Once the PVC is bound, problems appear under Running. A DataVolume that has succeeded or failed shows none.
  */
 export function problemIn(
   type: "Bound" | "Running",

@@ -38,7 +38,7 @@ function readyCondition(
   }
   if (phase === "Unknown") return newCondition("Ready", "Unknown");
   const isRunning = running.status === "True";
-  // No PVC can be created from an invalid size, so deleting the PVC would not help.
+  // Leave out the advice to delete the PVC if the new size is invalid, since no PVC could be created from it.
   const sizeText = invalidSizeText(view.dataVolume.spec) ? undefined : deferredSizeText(view.observed, isRunning);
   if (isRunning) return newCondition("Ready", "False", "TransferRunning", sizeText);
   return claim === undefined

@@ -1,7 +1,8 @@
 /**
  * Events of a DataVolume. They derive from the difference between its old and new status, so each is sent once,
- * together with the status patch. To save writes, a skipped phase has no event, and the Bound condition has one only if
- * the phase has none. Unlike CDI, decant sends no warning for a completed import.
+ * together with the status patch. To save writes, a phase that was skipped gets no event, and routine changes of the
+ * Bound condition get one only if the phase change has none. Unlike CDI, decant sends no warning for a completed
+ * import.
  */
 import type { Condition } from "../../../api/cdi.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -86,7 +87,7 @@ function successEvent({ observed, operation, isPrePopulated, isExternal }: Statu
 
 function boundEvent(view: StatusView, bound: Condition, hasPhaseEvent: boolean): StatusEvent | undefined {
   const { reason = "", message = "" } = bound;
-  // A bound or simply pending PVC is normal progress, and gets an event only if the phase has none.
+  // A bound or simply pending PVC is normal progress. Send an event only if this pass sends none for the phase.
   if (bound.status === "True" || message === `PVC ${view.observed.name} Pending`)
     return hasPhaseEvent ? undefined : normal(reason, message);
   if (reason === "" || reason === "NotFound" || reason === "ClaimLost") return undefined;

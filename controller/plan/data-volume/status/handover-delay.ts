@@ -6,7 +6,10 @@ import { workerStatus } from "../../common/pod/running-state.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { StatusView } from "./status-view.ts";
 
-/** The delay, measured from the worker's exit. There is none if the node's clock is off by more than this. */
+/**
+ * How long the status update is put off after the worker's exit. The exit time comes from the node's clock, so nothing
+ * is put off if that clock is wrong by more than this.
+ */
 const HANDOVER_GRACE_MS = 5_000;
 
 /** How long to put off the status update; undefined if it must be written now. */

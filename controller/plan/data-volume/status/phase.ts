@@ -1,8 +1,8 @@
 /**
  * Computes a DataVolume's phase on every pass from the PVC and its annotations. The only other input is the previous
- * phase, which is kept in some cases. There are two differences from CDI: Succeeded requires the PVC to be bound to the
- * filled volume, and WaitForFirstConsumer is shown only if a pod other than the worker must bind the PVC, because
- * KubeVirt creates such a pod in that phase.
+ * phase, which is kept in some cases. There are two differences from CDI. Succeeded requires the PVC to be bound to the
+ * filled volume. WaitForFirstConsumer is shown only if the worker will not bind the PVC, because KubeVirt reacts to
+ * that phase by starting a pod to bind it.
  */
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isCloned } from "../../common/claim-state.ts";
@@ -129,7 +129,8 @@ function pendingPhase(view: StatusView, before: DataVolumePhase | undefined): Da
   if (claim === undefined || annotations[ANNOTATIONS.volumeList] !== undefined) return "Pending";
   if (!waitsForFirstConsumer(findClass(observed.cluster, claim.spec.storageClassName))) return "Pending";
   const isImmediate = bindsImmediately(claim);
-  // A restored PVC has no worker to bind it, so it waits for a consumer even if it requests immediate binding.
+  // A pre-populated PVC gets no worker that could bind it, so it waits for a consumer even if it requests immediate
+  // binding.
   if (view.usesPopulator && !(view.isPrePopulated && isImmediate)) {
     if (!isImmediate && annotations[ANNOTATIONS.selectedNode] === undefined) return "PendingPopulation";
     return before === "PendingPopulation" ? before : "Pending";

@@ -1,8 +1,8 @@
 /**
  * Throttles status writes while the work queue is deep and the API server is the bottleneck. A status then stays
  * unchanged for a while after its last write or the PVC's creation. With 2,000 imports at once, that saves two patches
- * and an event per import. The final phase, warnings (`status.ts`), and the start or end of a wait for a consumer are
- * never delayed.
+ * and an event per import. Some changes are never delayed: the final phase, warnings, and entering or leaving a phase
+ * that waits for a first consumer.
  */
 import { ageMs } from "../../../api/time.ts";
 import type { DataVolumePhase } from "./phase.ts";

@@ -1,6 +1,6 @@
 /**
- * The facts from which a DataVolume's phase, conditions and events are computed. They include the effects of earlier steps, so a
- * worker's exit shows in one patch.
+ * The facts from which a DataVolume's phase, conditions and events are computed. They include the changes that earlier
+ * steps of this pass have planned, so a worker's exit reaches the status in the same pass.
  */
 import type { DataVolume, DataVolumeStatus } from "../../../api/cdi.ts";
 import type { Claim, StringMap } from "../../../api/kube.ts";
@@ -92,9 +92,9 @@ function isAdopted(claim: Claim, { metadata: { uid } }: DataVolume): boolean {
 }
 
 /**
- * Whether the status should count the worker as created. In place, a worker created in this pass counts, since the
- * status changes anyway when the PVC binds. On the populator path it counts only once observed, which saves a patch if
- * it has started by then.
+ * Whether the status should count the worker as created. For a PVC filled in place, a worker that this pass creates
+ * counts, since the status is written anyway when the PVC binds. With a prime, the worker counts only from the next
+ * pass on; if it is running by then, the phase ImportScheduled is skipped, which saves a patch.
  */
 function hasWorker({ worker }: ObservedDataVolume, path: FillPath, filled: StringMap): boolean {
   if (filled[ANNOTATIONS.podPhase] !== undefined || worker?.metadata.uid !== undefined) return true;

@@ -45,7 +45,10 @@ export function planStatus(draft: DataVolumeDraft): void {
   if (dueInMs !== undefined) draft.requeue(dueInMs);
 }
 
-/** The value of status.appliedSize. It is left out for an expansion that this pass applies, which saves two writes. */
+/**
+ * The value of status.appliedSize: the earlier size, while an edit of the DataVolume's size has not reached the PVC. It
+ * is left out if this pass expands the PVC, which saves setting it and clearing it again.
+ */
 function appliedSizeOf({ observed }: StatusView, phase: DataVolumePhase): number | undefined {
   if (observed.target === undefined) return observed.rejected?.kind === "PersistentVolumeClaim" ? 0 : undefined;
   const isApplied = phase === "Succeeded" && expansionProblem(observed) === undefined;

@@ -13,8 +13,8 @@ import type { ActionList } from "../../common/action-list.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 
 /**
- * Whether the DataVolume may adopt an existing PVC with its content. A PVC that was created for this same DataVolume
- * needs the `populatedFor` annotation.
+ * Whether the DataVolume may adopt an existing PVC with its content. If the PVC was created for this same DataVolume,
+ * somebody has removed its owner reference, and only the `populatedFor` annotation allows adopting it again.
  */
 export function isAdoptable(claim: Claim, dataVolume: DataVolume, { config }: ClusterFacts): boolean {
   const { name, uid } = dataVolume.metadata;
@@ -26,8 +26,8 @@ export function isAdoptable(claim: Claim, dataVolume: DataVolume, { config }: Cl
 }
 
 /**
- * True for an adoptable PVC that has the same controller as the DataVolume. CDI 1.55 and 1.56 made the VM the owner of
- * a finished PVC.
+ * True for an adoptable PVC that has the same controller, usually a VM, as the DataVolume. Such PVCs exist because CDI
+ * 1.55 and 1.56 made the VM the owner of a finished PVC.
  */
 export function isSiblingClaim(claim: Claim, dataVolume: DataVolume, facts: ClusterFacts): boolean {
   const owner = controllerOf(claim);

@@ -1,6 +1,6 @@
 /**
- * Handles a DataVolume whose PVC exists: its ownership, the binding of an expected static PV, and the work left once it is
- * filled.
+ * Handles a DataVolume whose PVC exists: adopts the PVC if allowed, waits for it to bind a static PV if one is
+ * expected, and cleans up once it is filled.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
@@ -49,7 +49,8 @@ function checkAdoption(draft: DataVolumeDraft, dataVolume: DataVolume, target: C
 function adoptionRemedy({ metadata: { name, uid } }: DataVolume, target: Claim): string {
   const other = controllerOf(target);
   if (other !== undefined) return `It cannot be adopted while ${other.kind} ${other.name} controls it`;
-  // Users remove the owner reference to keep a disk when its VM is deleted, so allowClaimAdoption does not restore it.
+  // A PVC that was created for this DataVolume has lost its owner reference. Users remove that to keep a disk when its
+  // VM is deleted, so allowClaimAdoption does not put it back, and the advice differs.
   return annotationsOf(target)[ANNOTATIONS.createdForDataVolume] === uid
     ? `Put its owner reference back, or annotate it with ${ANNOTATIONS.populatedFor}=${name} if it holds the whole disk`
     : `To adopt it with its content, annotate the DataVolume with ${ANNOTATIONS.allowClaimAdoption}=true`;
@@ -69,7 +70,8 @@ function awaitVolume(draft: DataVolumeDraft, dataVolume: DataVolume, target: Cla
     });
     markPrePopulated(draft, dataVolume, target);
   } else if (isEmpty(target, dataVolume, draft.observed.volume)) {
-    // The PVC got a new, empty volume instead. Delete it, since the next PVC may bind an expected one.
+    // The PVC was bound to a new, empty volume instead of a listed static PV. Delete it, so that the next PVC can try
+    // again.
     const [user] = deleteData(draft, target, { madeFor: dataVolume, cause: "retired" }, draft.observed.lookup);
     if (user === undefined) return;
     const cause = `PVC ${target.metadata.name} is bound to the new volume ${volumeName} instead of an expected one`;
@@ -81,8 +83,8 @@ function awaitVolume(draft: DataVolumeDraft, dataVolume: DataVolume, target: Cla
 }
 
 /**
- * True if a new PV was provisioned for the PVC, and nothing has filled it. The volumeList annotation does not prove
- * that, since it may have been copied from another PVC.
+ * True if a new PV was provisioned for the PVC, and nothing has filled it. The caller deletes such a PVC, so this also
+ * checks that it was created for this DataVolume and has no data source.
  */
 function isEmpty(target: Claim, dataVolume: DataVolume, volume: Volume | undefined): boolean {
   const { dataSource, dataSourceRef } = target.spec;
@@ -124,7 +126,10 @@ function markPrePopulated(draft: DataVolumeDraft, dataVolume: DataVolume, target
   }
 }
 
-/** Keeps the populator source in existence and up to date until the DataVolume has succeeded, and then deletes it. */
+/**
+ * Creates or updates the VolumeImportSource or VolumeUploadSource that the PVC's dataSourceRef names, and deletes it
+ * once the DataVolume has succeeded.
+ */
 function syncPopulatorSource(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   const { source: found, cluster } = draft.observed;
   const isDone =

@@ -49,8 +49,8 @@ export function importSourceOf(dataVolume: DataVolume, source: ImportSource, fac
     metadata: {
       name: importSourceName(owner.uid),
       ...defined({ namespace: metadata.namespace }),
-      // Exclude it from backups: a restore drops the owner, so nothing would delete it. The restored DataVolume creates
-      // a new one.
+      // Exclude it from backups: a restored copy would have no owner reference, so nothing would delete it. A restored
+      // DataVolume creates a new one.
       labels: { [LABELS.excludeFromBackup]: "true" },
       ownerReferences: [owner],
     },

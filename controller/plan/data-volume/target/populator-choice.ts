@@ -13,7 +13,10 @@ import { findClass } from "../../common/storage-class.ts";
 
 export type PopulatorChoice = { readonly usePopulator: boolean } | { readonly refused: Blocker };
 
-/** The DataVolume's usePopulator annotation decides if it is set, so that an earlier choice is kept. */
+/**
+ * The DataVolume's usePopulator annotation decides if it is set. The controller stores its own choice there too, so a
+ * recreated PVC is filled in the same way.
+ */
 export function choosePopulator(dataVolume: DataVolume, spec: ClaimSpec, facts: ClusterFacts): PopulatorChoice {
   const annotation = annotationsOf(dataVolume)[ANNOTATIONS.usePopulator];
   const isCsi = hasCsiDriver(spec, facts);

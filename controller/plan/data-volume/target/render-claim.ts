@@ -25,7 +25,8 @@ export interface SourceSize {
   /** True if `bytes` is a filesystem's size, and so already includes the overhead. */
   readonly isFilesystem: boolean;
   /**
-   * The smallest request for a filesystem that is to hold this disk. The real overhead may exceed the configured one.
+   * The smallest request that a Filesystem PVC needs for this disk. It is given separately, because a filesystem's real
+   * overhead may exceed the configured one.
    */
   readonly filesystemRequest?: number;
 }

@@ -1,6 +1,7 @@
 /**
- * Keeps a worker from overwriting a retained volume. A backup taken during an import restores a PVC that still asks for
- * that import. The retained volume is not rolled back, and may since have been finished and used.
+ * Keeps a worker from overwriting a PV with the reclaim policy Retain. A PVC that is restored from a backup taken
+ * during its import still asks for that import. But it may bind its old PV, whose disk may since have been finished and
+ * used by a VM.
  */
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Claim, Volume } from "../../../api/kube.ts";
@@ -15,8 +16,9 @@ import { mayFill } from "../worker/start-worker.ts";
 import { bindableVolumes } from "./static-volumes.ts";
 
 /**
- * Why no worker may write the target now. The user allows overwriting with an annotation that holds the PVC's UID, so
- * the annotation has no effect when it is copied to another PVC.
+ * Why no worker may write the target: it may be bound to a retained PV that holds a finished disk. The user allows
+ * overwriting by setting the retry annotation to the PVC's UID, so a copy of that annotation on another PVC has no
+ * effect.
  */
 export function checkRetainedVolume(observed: ObservedDataVolume): Blocker | undefined {
   const { target } = observed;
@@ -35,8 +37,8 @@ export function checkRetainedVolume(observed: ObservedDataVolume): Blocker | und
 }
 
 /**
- * Whether the PVC may come from a backup. A PVC that a restored DataVolume creates counts, as it inherits Velero's
- * label.
+ * Whether the PVC may come from a backup. That includes a new PVC of a restored DataVolume, since the PVC inherits the
+ * label that Velero puts on restored objects.
  */
 function mayBeRestored(target: Claim, { dataVolume }: ObservedDataVolume): boolean {
   const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.takenOver]: takenOver } = annotationsOf(target);
@@ -45,8 +47,8 @@ function mayBeRestored(target: Claim, { dataVolume }: ObservedDataVolume): boole
 }
 
 /**
- * Whether the PVC is or may become bound to a retained PV. The PV's age is ignored, since administrators create new PVs
- * for old data.
+ * Whether the PVC is or may become bound to a PV with the policy Retain. Even a new PV counts, since administrators
+ * create new PV objects for existing data.
  */
 function mayGetRetainedVolume({ metadata, spec }: Claim, { volume, cluster }: ObservedDataVolume): boolean {
   const isRetained = (one: Volume | undefined): boolean =>

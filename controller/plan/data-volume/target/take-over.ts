@@ -1,6 +1,7 @@
 /**
- * A DataVolume that may adopt an unfinished PVC continues to fill it, if the PVC asks for the same disk. KubeVirt
- * allows adoption on every VM's DataVolume, so this can happen after any orphaning delete or restore.
+ * Lets a DataVolume adopt an unfinished PVC and continue to fill it, if both ask for the same disk. This is common:
+ * KubeVirt allows adoption on every VM's DataVolume, and a PVC loses its owner through a restore from a backup or a
+ * delete with `--cascade=orphan`.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import { isSameSource, recordedSource } from "../../../api/clone-source.ts";
@@ -23,7 +24,8 @@ import { contentTypeOf } from "./render-claim.ts";
 const REFUSED = "ErrClaimNotFilled";
 
 /**
- * The problem, if the DataVolume has refused to take over its PVC in this pass. No new work may start on the PVC then.
+ * The problem that was reported in this pass if the DataVolume cannot continue to fill an unfinished PVC that it did
+ * not create. No new work may start on the PVC then.
  */
 export function refusedTakeOver({ foundProblem }: DataVolumeDraft): Blocker | undefined {
   return foundProblem?.reason === REFUSED ? foundProblem : undefined;
@@ -41,8 +43,8 @@ export function takeOver(draft: DataVolumeDraft, dataVolume: DataVolume, target:
   if (source !== undefined && hasGeneratedSource(target)) adopt(draft, dataVolume, source);
   adopt(draft, dataVolume, target);
   draft.annotate(target, {
-    // Reset the worker state of a restored PVC, whose worker does not exist. Keep a terminal error, since the user may
-    // have filled that PVC by hand.
+    // A PVC from a backup has annotations about a worker that no longer exists, so reset them. Keep a terminal error:
+    // the user may since have filled that PVC by hand, and a new worker would overwrite it.
     ...((prime ?? worker) === undefined && !hasTerminalError(target) ? RESET_WORKER_STATE : {}),
     [ANNOTATIONS.createdForDataVolume]: dataVolume.metadata.uid,
     [ANNOTATIONS.takenOver]: "true",

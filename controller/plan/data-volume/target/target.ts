@@ -1,7 +1,7 @@
 /**
- * The target step: creates a DataVolume's PVC, and on the populator path the VolumeImportSource that the PVC names. A
- * problem is reported without a requeue, since a change of a class, profile, PV, CSIDriver or the DataVolume's
- * annotations triggers a new plan.
+ * The target step: creates a DataVolume's PVC and, if decant fills it as a populator, the VolumeImportSource that the
+ * PVC names. A problem is reported without a requeue, since a change of a class, profile, PV, CSIDriver or the
+ * DataVolume's annotations triggers a new plan.
  */
 import type { DataVolume, ImportSource } from "../../../api/cdi.ts";
 import type { Claim, ClaimSpec, DataReference } from "../../../api/kube.ts";
@@ -32,8 +32,8 @@ import {
 } from "./unsupported.ts";
 
 /**
- * The retry interval until CDIConfig exists, which is created at startup. A new PVC must wait for it, because the
- * feature gate and the overhead are applied only when the PVC is created.
+ * How often to check for CDIConfig, which the controller creates at startup. A new PVC must wait for it, because its
+ * feature gates and filesystem overhead are applied only when the PVC is created.
  */
 const CONFIG_WAIT_MS = 1000;
 
@@ -53,13 +53,15 @@ export function planTarget(draft: DataVolumeDraft): void {
   }
   // The DataVolume was restored from a backup, so wait for its PVC to be restored too.
   if (annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] !== undefined) return;
-  // Create no PVC until the status has been reset, since Succeeded would make the new PVC look finished.
+  // The PVC of a finished DataVolume was deleted. Create the new one only after the status has been reset, since
+  // Succeeded would make it look finished.
   if (dataVolume.status?.phase === "Succeeded") return;
   if (cluster.config === undefined) return draft.requeue(CONFIG_WAIT_MS);
   // A static PV may already hold the data, in which case an unsupported source does not matter.
   if (!checksStaticVolumes(dataVolume) && reportUnsupported(draft, dataVolume)) return;
   const isClone = requestedOperation(dataVolume) === "clone";
-  // Compute the spec with a dummy size first: if it is refused, or a static PV holds the data, nothing is measured.
+  // Compute the spec with a dummy size first. If the spec is invalid, or a static PV holds the data, there is no need
+  // to measure the image.
   const asGiven = renderClaim(dataVolume, cluster, isMeasured(dataVolume) ? ANY_SIZE : undefined);
   const volumes = "spec" in asGiven ? volumesFor(dataVolume, asGiven.spec, draft) : [];
   const clone = isClone && volumes.length === 0 ? renderCloneTarget(draft, dataVolume) : undefined;
@@ -109,7 +111,10 @@ function reportRejection(draft: DataVolumeDraft): boolean {
   return true;
 }
 
-/** Reports that the PVC has lost its dataSourceRef, which an API server without AnyVolumeDataSource drops silently. */
+/**
+ * Reports that the PVC has lost its dataSourceRef. An API server without the feature gate AnyVolumeDataSource drops
+ * that field silently.
+ */
 function reportDroppedReference(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   const reference = externalReference(dataVolume);
   if (reference === undefined || !isCustomPopulator(reference) || target.spec.dataSourceRef !== undefined) return;

@@ -1,4 +1,7 @@
-/** The request that a new worker would get now, and whether an existing worker was created for the same request. */
+/**
+ * What a new worker would be asked to do now: the request in the PVC's annotations, with the DataVolume's editable
+ * settings. Also checks whether an existing worker was created for the same request.
+ */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
@@ -33,8 +36,8 @@ export function isForCurrentRequest(pod: Pod, observed: ObservedDataVolume, clai
 }
 
 /**
- * Copies edited worker annotations from the DataVolume to its unfinished PVC. The PVC may outlive the DataVolume, and
- * later shows which settings its disk was made with.
+ * Copies the annotations that configure the worker, such as the format, from the DataVolume to its unfinished PVC after
+ * an edit. The PVC may outlive the DataVolume, and later shows which settings its disk was made with.
  */
 export function recordOverrides(draft: DataVolumeDraft, claim: Claim): void {
   const { target = claim } = draft.observed;

@@ -1,7 +1,7 @@
 /**
  * Classifies how a worker pod ended, from its container states and termination message. A container that the kubelet
- * will restart has not ended. Exit code 0 is final, so the import does not wait for the pod's phase, which lags by over
- * a second, and never changes if a service mesh has added a sidecar.
+ * will restart has not ended, but one with exit code 0 has. The pod's phase is not awaited: it lags by over a second,
+ * and stays Running if a service mesh has added a sidecar.
  */
 import type { ContainerTermination, Pod } from "../../../api/kube.ts";
 import { workerStatus } from "../../common/pod/running-state.ts";

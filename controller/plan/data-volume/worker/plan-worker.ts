@@ -1,6 +1,6 @@
 /**
- * The worker step: keeps at most one pod that writes the PVC to fill. The request and the result are both in that PVC's
- * annotations; only the placement and the overrides come from the DataVolume.
+ * The worker step: keeps at most one pod that writes the PVC to fill. That PVC's annotations hold both what to import
+ * and the result. Only the placement and a few editable settings, such as the format, come from the DataVolume.
  */
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
@@ -63,8 +63,8 @@ export function planWorker(draft: DataVolumeDraft, startPod: StartWorker = start
 }
 
 /**
- * Whether the worker must be replaced: its request has changed, in which case its result is dropped, or it is failing
- * and a setting has been corrected.
+ * Whether the worker must be replaced: either the disk to import has changed, in which case the worker's result is
+ * dropped, or the worker is failing and a setting has been corrected.
  */
 function isOutdated(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
   const { observed } = draft;

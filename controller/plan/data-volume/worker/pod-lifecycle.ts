@@ -9,8 +9,8 @@ import type { DataVolumeDraft } from "../draft.ts";
 import { removeWorker } from "./worker-removal.ts";
 
 /**
- * A failed pod is replaced only at this age. If it failed sooner, its node refused it, and would refuse the next pod
- * too.
+ * A failed pod is replaced only at this age. A pod that fails sooner was probably refused by its node, so replacing it
+ * at once would create pods in a tight loop.
  */
 const REPLACED_AFTER_MS = 10_000;
 

@@ -16,7 +16,10 @@ import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { hasTerminalError, isRetryDue } from "./retry.ts";
 
-/** The PVC whose copy of the certificates must be checked, because a worker uses it or soon will; else undefined. */
+/**
+ * The PVC to fill, if a worker uses or will soon use its ConfigMap with the proxy's certificates. That ConfigMap must
+ * then be checked.
+ */
 export function claimUsingProxyConfigMap(observed: ObservedDataVolume): Claim | undefined {
   const claim = claimToFill(observed);
   const annotations = annotationsOf(claim);
@@ -27,7 +30,7 @@ export function claimUsingProxyConfigMap(observed: ObservedDataVolume): Claim | 
   return isUsed ? claim : undefined;
 }
 
-/** Creates or updates the PVC's copy of the certificates before a worker starts. */
+/** Before a worker starts, creates or updates the PVC's own ConfigMap with the import proxy's CA certificates. */
 export function provideProxyCopy(draft: DataVolumeDraft, claim: Claim, certificates: Certificates): void {
   const { proxyCopy, cluster } = draft.observed;
   if (isCopyOf(proxyCopy, claim)) update(draft, proxyCopy, certificates);
@@ -35,7 +38,8 @@ export function provideProxyCopy(draft: DataVolumeDraft, claim: Claim, certifica
 }
 
 /**
- * Updates the PVC's copy of the certificates, or recreates it if it was deleted. Call this while a worker may read it.
+ * Updates the PVC's ConfigMap with the import proxy's CA certificates, or recreates it if it was deleted. Call this
+ * while a worker may read it.
  */
 export function refreshProxyCopy(draft: DataVolumeDraft, claim: Claim): void {
   const { proxyCopy, cluster, rejected } = draft.observed;

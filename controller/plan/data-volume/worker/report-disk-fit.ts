@@ -1,5 +1,6 @@
 /**
- * Events for a finished disk whose filesystem has too little room, or whose zeros take up room.
+ * Events for a finished disk that does not fit its filesystem, is smaller than requested, or had its holes filled with
+ * zeros.
  */
 import { SHARED_ADVICE, usableSpace } from "../../../../importer/contract/target-size.ts";
 import type { DiskFit } from "../../../../importer/contract/termination.ts";
@@ -27,8 +28,8 @@ export function reportDiskFit(draft: DataVolumeDraft, claim: Claim, fit: DiskFit
   const expected = usableSpace(Number(overheadOf(cluster, claim.spec)), requestedBytes(claim.spec));
   const requested = requestedBytes(dataVolume?.spec.storage ?? claim.spec);
   if (diskSize >= expected || requested === 0) return;
-  // Advise a larger request. A higher overhead would not help: it enlarges the PVC, but is then subtracted from the
-  // free space.
+  // Advise a larger request, not a higher filesystem overhead. The overhead enlarges the PVC, but the worker subtracts
+  // it again when it sizes the disk.
   const enough = Math.ceil((requested * expected) / diskSize / MIB) + 1;
   const sizes = `The disk has ${diskSize} bytes instead of ${expected}`;
   const message = sharedFilesystem

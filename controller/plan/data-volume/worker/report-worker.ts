@@ -44,8 +44,8 @@ const PREALLOCATED_TEXT = "Preallocation applied";
 
 export function reportWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
   const ending = endingOf(pod);
-  // A terminating pod is replaced only once it is gone, but its result is still recorded. A clone's result is not,
-  // since its worker is deleted when another pod may have written the source.
+  // Record the result of a pod that ended while it was terminating, except for a clone. A clone's worker may have been
+  // deleted because another pod wrote the source, in which case its copy is inconsistent.
   const counts = operationOfFilled(claim) !== "clone" && (ending?.how === "complete" || ending?.how === "terminal");
   if (isTerminating(pod) && !counts) return;
   if (ending !== undefined) return reportEnding(draft, claim, pod, ending);
@@ -106,7 +106,7 @@ export function ensureLabel(draft: DataVolumeDraft, claim: Claim): void {
   if (claim.metadata.labels?.[LABELS.app] === undefined) draft.label(claim, { [LABELS.app]: APP });
 }
 
-/** Sends the success event for a PVC filled in place. On the populator path, the handover step sends it instead. */
+/** Sends the success event for a PVC filled in place. If a prime was filled, the handover step sends it instead. */
 export function emitSuccessEvent(draft: DataVolumeDraft, claim: Claim): void {
   const { target } = draft.observed;
   if (target?.metadata.uid !== claim.metadata.uid) return;

@@ -47,9 +47,11 @@ const NEEDS_TWO_PODS = "A copy may need room for two pods at once";
 export function mayFill(claim: Claim, { cluster, target }: ObservedDataVolume): boolean {
   const phase = claim.status?.phase ?? "Pending";
   if (phase !== "Pending") return phase === "Bound";
-  // A pinned pod bypasses the scheduler, and a kubelet that gets it before its PVC is bound backs off for ten seconds.
+  // A pod that is pinned to a node bypasses the scheduler, so it must wait for the PVC to be bound. A kubelet that got
+  // the pod earlier would back off for ten seconds.
   if (pinnedNode(claim, target) !== undefined) return false;
-  // This prime failed on the selected node and will be replaced. A worker would bind it away from the consumer's node.
+  // Provisioning of this prime failed on the target's node, so the prime will be replaced. A worker would get it bound
+  // on some other node, where the target's consumer may be unable to use it.
   if (target !== undefined && refusedNode(target, claim, cluster) !== undefined) return false;
   return !honorsWaitForFirstConsumer(cluster) || bindsImmediately(claim);
 }
@@ -80,7 +82,7 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
   createWorker(draft, claim, workerPod({ claim, target, request, placement, cluster }));
 }
 
-/** Starts a clone or upload worker with the placement from checkStart. Limits on imports do not apply to these. */
+/** Starts a clone or upload worker. The limits on concurrent imports do not apply to these. */
 export function startReceiver(draft: DataVolumeDraft, claim: Claim, task: Omit<TaskPod, "role" | "nodeName">): void {
   const { target, cluster } = draft.observed;
   createWorker(
@@ -90,7 +92,10 @@ export function startReceiver(draft: DataVolumeDraft, claim: Claim, task: Omit<T
   );
 }
 
-/** Reports WaitingForTurn on the DataVolume only, since the wait says nothing about the PVC. */
+/**
+ * Reports that a limit on concurrent imports or clones delays the worker. Only the DataVolume's status shows this; the
+ * PVC's annotations are left alone.
+ */
 export function reportWait(draft: DataVolumeDraft, message: string): void {
   draft.requeue(WAIT_POLL_MS);
   draft.problem("WaitingForTurn", message, { condition: "Running" });

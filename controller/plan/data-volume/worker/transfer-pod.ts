@@ -48,7 +48,7 @@ export function sourceAttachment(claim: Claim): Attachment {
   return { claim, volume, path: "/dev/cdi-source-volume", readOnly };
 }
 
-/** For a pod that listens on TRANSFER_PORT. */
+/** The readiness probe of a pod that listens on TRANSFER_PORT. */
 export function readinessProbe(kind: "https" | "tcp"): Readonly<Record<string, unknown>> {
   const port = TRANSFER_PORT;
   const check = kind === "tcp" ? { tcpSocket: { port } } : { httpGet: { scheme: "HTTPS", path: "/healthz", port } };
@@ -73,7 +73,7 @@ export function tlsMount(podName: string, now: Date): Mount {
 
 /**
  * Creates the TLS Secret of a pending pod. The pod owns the Secret, so the pod must exist first. The controller may not
- * read the Secret, so it repeats the create until the pod starts.
+ * read Secrets, so it cannot see whether this one exists, and repeats the create until the pod starts.
  */
 export function provideCertificate(draft: DataVolumeDraft, pod: Pod | undefined, role: "sender" | "receiver"): void {
   const { target, cluster } = draft.observed;

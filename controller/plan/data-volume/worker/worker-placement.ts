@@ -25,8 +25,8 @@ function requestedPlacement(observed: ObservedDataVolume, claim: Claim): ParsedP
 }
 
 /**
- * Tolerates every taint, for a pod whose volume dictates its node. The consumer that chose the node tolerates its
- * taints, so this pod must too.
+ * Tolerates every taint, for a pod whose volume dictates its node. The VM or pod that chose that node may tolerate
+ * taints that would otherwise keep this pod out.
  */
 export function toleratingAll(placement: Placement): Placement {
   return { ...placement, tolerations: [...(placement.tolerations ?? []), TOLERATE_ALL] };
@@ -51,8 +51,8 @@ export function onlyHost(volume: Volume | undefined): string | undefined {
 }
 
 /**
- * Whether the placement has changed since the pod was created. Tolerations that were added only because the pod's own
- * scheduling has tied the volume to a node do not count.
+ * Whether the placement has changed since the pod was created. Scheduling the pod may have tied its volume to one node,
+ * after which a new pod would get a toleration for every taint. That difference alone does not count.
  */
 export function hasOutdatedPlacement(observed: ObservedDataVolume, claim: Claim, pod: Pod): boolean {
   const { placementHash } = ANNOTATIONS;

@@ -81,11 +81,12 @@ export function workerPod({ claim, target, request, placement, cluster }: Worker
   };
 }
 
-/** The mounts are in CDI's order. */
+/** The importer's mounts other than the PVC to fill, in the same order as in CDI's pods. */
 function mountsOf(claim: Claim, request: WorkerRequest, cluster: ClusterFacts): readonly Mount[] {
   const claimName = scratchName(claim.metadata.name);
   const scratch = { volume: { name: SCRATCH_VOLUME, persistentVolumeClaim: { claimName } }, path: "/scratch" };
-  // Holds the checkpoint for resuming an import to a block volume. A filesystem volume stores the checkpoint itself.
+  // Holds the progress record from which a restarted worker resumes an import to a block volume. On a filesystem
+  // volume, that record is stored on the volume itself.
   const state = { volume: { name: "decant-state", emptyDir: {} }, path: STATE_DIR };
   return [
     ...(request.scratch ? [scratch] : []),

@@ -1,8 +1,8 @@
 /**
  * Deletes worker pods: at once if their PVC is terminating, since they block its deletion; otherwise after they exit,
- * unless `pod.retainAfterCompletion` is set. A prime's worker stays until the handover is done, because
- * `status/handover-delay.ts` reads its exit time. Leaving this to the garbage collector would save one write, but cost
- * kube-controller-manager ten calls, two of which list all pods of the namespace.
+ * unless `pod.retainAfterCompletion` is set. A prime's worker stays until the handover is done, because the status step
+ * reads its exit time. Leaving ended pods to the garbage collector would save one write, but cost
+ * kube-controller-manager ten API calls, two of which list all pods of the namespace.
  */
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
