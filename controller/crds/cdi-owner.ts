@@ -30,7 +30,7 @@ export async function* ownedByCdi(client: Reader, namespace: string): AsyncGener
 }
 
 /**
- * Removes the CDI object from the owners of what decant needs. Call only after the CRDs have been handed over to
+ * Removes CDI's owner reference from the objects that decant needs. Call only after the CRDs have been handed over to
  * decant.
  * @throws ApiError
  */

@@ -39,8 +39,8 @@ function sizeOf(claim: string, field = "requests"): string {
 }
 
 /**
- * The minimum is checked only on creation. If an edit were refused, such as a size without its unit, a forced apply
- * would delete and recreate the object, and so lose the disk.
+ * The minimum is checked only on creation. If this rule refused an edit, such as a size without its unit, a forced
+ * apply (`kubectl apply --force`) would delete and recreate the DataVolume, and so lose its disk.
  */
 const hasMinimumSize: Rule = {
   rule: `!(${hasSize("self")}) || (isQuantity(${sizeOf("self")}) && (oldSelf.hasValue() || !quantity(${sizeOf("self")}).isLessThan(quantity('1Mi'))))`,
@@ -144,7 +144,8 @@ function claim(properties: Readonly<Record<string, Schema>>, description: string
     unchanged(Object.fromEntries(plain)),
     ...EXACT.map(identical),
     `(${hasSize("self", "limits")}) == (${hasSize("oldSelf", "limits")})`,
-    // Before Kubernetes 1.32, the estimated cost of == on quantities exceeds the budget.
+    // Uses compareTo, because before Kubernetes 1.32 the estimated cost of == on quantities exceeds the API server's
+    // limit.
     `(!(${hasSize("self", "limits")}) || quantity(${sizeOf("self", "limits")}).compareTo(quantity(${sizeOf("oldSelf", "limits")})) == 0)`,
   ];
   const all = [hasMinimumSize, hasOneReference, ...rules, changeRule(isSame.join(" && "))];

@@ -77,8 +77,8 @@ const HAS_URL = ["http", "s3", "gcs", "registry"].map((kind) => nonEmptyString(`
 const IS_MEASURABLE = `!(${isArchive}) && (${HAS_URL})`;
 
 /**
- * Applies a rule only on creation. If an edit were refused, a forced apply would delete and recreate the DataVolume,
- * and so lose the disk.
+ * Applies a rule only on creation. If the rule refused an edit, a forced apply (`kubectl apply --force`) would delete
+ * and recreate the DataVolume, and so lose its disk.
  */
 function onCreation({ rule, message }: Rule): Rule {
   return { rule: `oldSelf.hasValue() || (${rule})`, optionalOldSelf: true, message };

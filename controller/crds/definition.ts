@@ -17,8 +17,8 @@ export const OWNER = "decant";
 export const SCHEMA_ANNOTATION = "decant.dev/schema";
 
 /**
- * The title of each of our schemas. It reveals a schema that CDI's operator has restored, since the operator leaves our
- * label and annotation in place.
+ * The title of each of our schemas. If a CRD lacks it, CDI's operator has put its own schema back. Our label and
+ * annotation cannot show that, because the operator leaves them in place.
  */
 export const SCHEMA_TITLE = "decant";
 

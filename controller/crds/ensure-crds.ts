@@ -1,7 +1,7 @@
 /**
- * Decides which CRDs to create or update at startup. Pure.
- * A CRD without our owner label belongs to another installation, such as CDI. Two controllers would fight over the same
- * objects, so nothing is changed and the error explains the handover. A CRD written by a newer release is left alone,
+ * Decides which CRDs to create or update at startup, without making API calls. A CRD without our owner label belongs to
+ * another installation, such as CDI. Two controllers would fight over the same objects, so in that case nothing is
+ * changed, and an error explains how to hand the CRDs over to decant. A CRD written by a newer release is left alone,
  * so that replicas of two releases do not undo each other's work.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -22,7 +22,7 @@ export type CrdDecision =
   | {
       readonly kind: "accepted";
       readonly actions: readonly Action[];
-      /** All CRDs exist and are established. If false, call again after running the actions. */
+      /** True if all CRDs exist and are established. If false, run `actions` and call ensureCrds again. */
       readonly isReady: boolean;
     };
 
@@ -89,7 +89,7 @@ function revisionOf(schema: string): number {
   return Number(SCHEMA.exec(schema)?.[1] ?? 0);
 }
 
-/** A list is replaced as a whole by a merge patch, so no version of the old schema stays. */
+/** A merge patch replaces the whole `versions` list, so nothing of the old schema remains. */
 function updateOf(found: ObservedCrd, crd: CustomResourceDefinition): Action {
   const { uid = "", resourceVersion = "" } = found.metadata;
   const patch = { metadata: { annotations: crd.metadata.annotations }, spec: crd.spec };

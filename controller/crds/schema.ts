@@ -8,7 +8,7 @@
 /** Limits of names in Kubernetes. */
 export const MAX_NAME = 253;
 export const MAX_LABEL = 63;
-/** Room for presigned URLs with session tokens. */
+/** Long enough for a presigned URL that contains a session token. */
 export const MAX_URL = 16_384;
 const MAX_TEXT = 4096;
 

@@ -8,7 +8,7 @@ import type { Rule, Schema } from "./schema.ts";
 import { immutable } from "./unchanged.ts";
 
 const MAX_HEADERS = 64;
-/** The usual limit of HTTP servers. */
+/** The longest header that HTTP servers usually accept. */
 const MAX_HEADER = 8192;
 
 const secretRef = nameOf(

@@ -13,8 +13,8 @@ const RESERVED = ["namespace"];
 const UNCHANGED_MESSAGE = "the spec cannot be changed; delete the object and create it again";
 
 /**
- * Replaces the advice to delete the object (UNCHANGED_MESSAGE) in all rules of a spec. It is for kinds whose deletion
- * can lose data.
+ * Rewrites the message of a spec's immutability rules, so that it gives `advice` instead of telling the user to delete
+ * the object. Use it for kinds whose deletion can lose data.
  */
 export function withChangeAdvice(spec: Schema, advice: string): Schema {
   const message = `the spec cannot be changed; ${advice}`;

@@ -51,7 +51,9 @@ import type { Check, Client } from "./check.ts";
 export interface CheckSection {
   readonly title: string;
   readonly checks: readonly Check[];
-  /** The section's remedies prepare an optional step, so its findings do not count as problems. */
+  /**
+   * True if the section is about an optional step, such as replacing CDI. Its findings then do not count as problems.
+   */
   readonly isAdvice: boolean;
 }
 
@@ -85,8 +87,8 @@ export async function checkCluster(client: Client, now: Date): Promise<readonly 
   // A user who may not list Deployments still gets the other checks.
   const cdi = await findCdiController(client).catch((error: unknown) => void notPermitted(error));
   if (cdi !== undefined) await add("Trying decant in CDI", checkImporter(client, cdi));
-  // If decant is only CDI's importer image, it needs no installation, and obstacles to a complete switch are only
-  // advice.
+  // CDI may run decant's image as its importer while decant's controller is not installed. That is a valid setup, so
+  // whatever would prevent replacing CDI completely is reported only as advice.
   if (cdi !== undefined && usesDecant(cdi) && (await findTokenApi(client)).own === undefined) {
     const obstacles = async (): Promise<Check[]> => [...(await checkCrds(client)), ...(await checkSwitch(client, now))];
     await add("Settings that a complete switch would ignore", checkSettings(client));
@@ -148,15 +150,16 @@ async function checkTerminatingCrds(client: Client): Promise<readonly Check[]> {
 }
 
 async function checkInstallation(client: Client, now: Date): Promise<readonly Check[]> {
-  // While CDI is present, the remedy is to switch and not just to install: decant's controller would not start, and its
-  // webhook would refuse DataVolumes.
+  // While CDI is present, advise the procedure for switching from CDI instead of a plain installation. Next to CDI,
+  // decant's controller would not start, and its webhook would refuse DataVolumes.
   const install = await findCdi(client, now).then(
     ({ leases, foreign }) => (leases.length + foreign.length > 0 ? SWITCH : APPLY),
-    // The error is ignored here, because checkSwitch reports it.
+    // A failure to look for CDI is ignored here, because a later check (checkSwitch) repeats the lookup and reports it.
     () => APPLY,
   );
   const [config] = await listAll<CdiConfig>(client, CACHED_KINDS.CDIConfig);
-  // The APIService names the namespace even if no controller has started there yet.
+  // Prefer the APIService for finding decant's namespace: unlike CDIConfig's annotation, it is set before any
+  // controller has started.
   const { service, own } = await findTokenApi(client);
   const namespace = own?.namespace ?? config?.metadata.annotations?.[ANNOTATIONS.namespace] ?? "decant";
   const logs = `See kubectl -n ${namespace} get pods, and their logs`;
@@ -165,7 +168,7 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
     if (found === undefined) return { name, found: "not installed", remedy: install };
     if (name === PROXY_DEPLOYMENT && found.spec?.replicas === 0) return { name, found: "0 replicas; uploads are off" };
     const { replicas = 0, readyReplicas: ready = 0, updatedReplicas = 0 } = found.status ?? {};
-    // Ready pods do not prove a rollout: the old pods stay ready while the new ones fail.
+    // Ready pods do not prove that a rollout has finished: the old pods stay ready while the new ones fail.
     const old = replicas - updatedReplicas;
     if (old > 0) return { name, found: `rollout unfinished: ${old} of ${replicas} pods are outdated`, remedy: logs };
     return { name, found: `${ready} ready`, remedy: ready > 0 ? undefined : logs };
@@ -216,8 +219,9 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
 }
 
 /**
- * Reports objects that the CDI object still owns. The controller cannot remove that owner itself where the admission
- * plugin OwnerReferencesPermissionEnforcement is on, as on OpenShift.
+ * Reports the objects that decant needs but that CDI's custom resource still owns. decant's controller normally removes
+ * that owner reference, but cannot where the admission plugin OwnerReferencesPermissionEnforcement is on, as on
+ * OpenShift.
  */
 async function checkCdiOwner(client: Client, namespace: string): Promise<readonly Check[]> {
   const owned = await Array.fromAsync(ownedByCdi(client, namespace));

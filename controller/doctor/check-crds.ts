@@ -1,5 +1,6 @@
 /**
- * Asks the API server whether it would accept our CRDs, so that nobody stops CDI for a controller that cannot start.
+ * Asks the API server whether it would accept our CRDs. If it would not, decant's controller cannot start, and an
+ * administrator should learn that before stopping CDI.
  */
 import { truncate } from "../api/truncate.ts";
 import { allCrds } from "../crds/all-crds.ts";
@@ -18,7 +19,8 @@ export async function checkCrds(client: Pick<Client, "dryRun">, crds = allCrds()
       // The API server validates an object before it checks the name, so AlreadyExists means that the CRD is valid.
       if (error.alreadyExists) continue;
       const found = truncate(error.message, MAX_MESSAGE_BYTES);
-      // A dry run needs permission to create, and the other checks only read. So a denial is not reported as a problem.
+      // A dry run needs permission to create CRDs, which a user who runs the otherwise read-only checks may lack. So a
+      // denial is not reported as a problem.
       if (error.status === 403) return [...checks, { name: "CRDs not checked", found }];
       const remedy =
         "The controller cannot start on this cluster, so leave CDI running if you have it. decant needs Kubernetes 1.30 or newer";

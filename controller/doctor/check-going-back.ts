@@ -1,6 +1,7 @@
 /**
- * Names the objects that rely on a feature which CDI lacks. After a return to CDI, it would ignore the feature, and
- * import a different disk or stop polling. Its webhook also refuses every update of an import that has no size.
+ * Names the objects that rely on a feature which CDI lacks. If the cluster went back to CDI, CDI would ignore the
+ * feature, and so import a different disk or stop polling a cron's source. CDI's webhook also refuses every update of a
+ * DataVolume that imports without a size.
  */
 import type { DataImportCron, DataVolume } from "../api/cdi.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";

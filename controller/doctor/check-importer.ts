@@ -17,7 +17,10 @@ const OPENSTACK_POPULATORS: Kind = {
   namespaced: true,
 };
 
-/** Plans are checked too, because a warm migration's multi-stage DataVolumes exist only once its plan has started. */
+/**
+ * The kind of Forklift's migration plans. They reveal upcoming multi-stage imports, since Forklift creates the
+ * DataVolumes of a warm migration only when its plan starts.
+ */
 const FORKLIFT_PLANS: Kind = {
   apiVersion: "forklift.konveyor.io/v1beta1",
   kind: "Plan",
@@ -29,7 +32,10 @@ interface ForkliftPlan extends KubeObject {
   readonly spec?: { readonly warm?: boolean; readonly type?: string; readonly archived?: boolean };
 }
 
-/** Earlier versions of CDI mistake some of a worker's requests, such as the one for scratch space, for success. */
+/**
+ * The oldest supported CDI is 1.60. Earlier versions mistake some of a worker's termination messages, such as a request
+ * for scratch space, for success.
+ */
 const OLDEST_MINOR_VERSION = 60;
 
 const IMAGE_NAME = /^[\w.:/@-]{1,400}/;

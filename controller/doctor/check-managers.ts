@@ -1,5 +1,6 @@
 /**
- * Names the tools that manage CDI. They restart a stopped operator, and removing CDI from them deletes every disk.
+ * Names the tools that manage CDI, such as Helm or Argo CD. Such a tool may restart CDI's operator after it was
+ * stopped, and uninstalling CDI through the tool deletes every disk.
  */
 import { CACHED_KINDS, CUSTOM_RESOURCE_DEFINITION, DEPLOYMENT } from "../api/kinds.ts";
 import type { KubeObject } from "../api/kube.ts";
@@ -10,7 +11,9 @@ import type { Check, Client } from "./check.ts";
 
 const MAX_NAME_BYTES = 253;
 
-/** The label or annotation in which each tool names what an object belongs to. */
+/**
+ * For each deployment tool, the label or annotation that names the release or application that an object belongs to.
+ */
 const MARKS = {
   "Helm release": ANNOTATIONS.helmRelease,
   "Flux HelmRelease": "helm.toolkit.fluxcd.io/name",

@@ -14,7 +14,8 @@ import type { Check, Client } from "./check.ts";
 type Settings = Cdi | CdiConfig | StorageProfile;
 
 /**
- * The feature gates that are not reported as ignored. WebhookPvcRendering is one, since that feature is on by default.
+ * The feature gates that decant honours, and so does not report as ignored. WebhookPvcRendering is listed because
+ * decant has that feature on by default.
  */
 const GATES: readonly unknown[] = [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER, GATE_CLAIM_ADOPTION, "WebhookPvcRendering"];
 
@@ -44,8 +45,8 @@ function ignoredSettings(object: Settings, cdis: readonly Cdi[]): readonly strin
 }
 
 /**
- * The fields that are set although our schema describes them as ignored or lacks them. Unknown fields occur before a
- * switch, while the cluster still has CDI's schema.
+ * The fields that are set although our schema describes them as ignored or lacks them. Fields that it lacks can be set
+ * while the cluster still has CDI's CRDs.
  */
 function unreadFields(path: string, value: unknown, schema: Schema | undefined): readonly string[] {
   if (!isSet(value)) return [];
@@ -74,7 +75,7 @@ function differences(path: string, wanted: unknown, actual: unknown): readonly s
     return Object.keys(wanted).flatMap((name) => differences(`${path}.${name}`, wanted[name], fieldOf(actual, name)));
   // A quantity may be a number in the spec, but is text in the status.
   const expected = typeof wanted === "number" ? String(wanted) : wanted;
-  // CDI leaves false out of the status.
+  // CDI omits status fields that are false, so a missing field counts as false.
   return isSet(wanted) && !isDeepStrictEqual(expected, actual ?? false) ? [path] : [];
 }
 

@@ -43,7 +43,8 @@ export async function mayClone(
   const may = async (what: Omit<Permission, "namespace">): Promise<boolean> =>
     await mayCreate(client, user, { namespace, name: source?.name, ...what });
   if (await may({ group: GROUP, resource: "datavolumes", subresource: "source" })) return true;
-  // A user who can create pods can mount the source and read it anyway. Reading a snapshot also takes creating a PVC.
+  // A user who can create pods can mount a source PVC and read it anyway. To read a snapshot that way, the user must
+  // also be able to create a PVC from it.
   return (
     (await may({ resource: "pods" })) && (source?.kind === "pvc" || (await may({ resource: "persistentvolumeclaims" })))
   );
@@ -51,7 +52,10 @@ export async function mayClone(
 
 const ACCOUNT_PREFIX = "system:serviceaccount:";
 
-/** Whether the user is a service account of another namespace. Such an account may be acting on a tenant's input. */
+/**
+ * Whether the user is a service account of another namespace. Such an account, for example a backup tool's, may be
+ * submitting an object that a tenant wrote.
+ */
 export function isForeignAccount({ username }: UserInfo, namespace: string | undefined): boolean {
   return username.startsWith(ACCOUNT_PREFIX) && !username.startsWith(`${ACCOUNT_PREFIX}${namespace}:`);
 }

@@ -40,7 +40,7 @@ export interface ListOptions {
 
 export interface Listed {
   readonly items: readonly KubeObject[];
-  /** A watch from this version misses nothing. */
+  /** The list's version. A watch that starts from it misses no later change. */
   readonly resourceVersion: string;
 }
 
@@ -246,7 +246,7 @@ async function errorOf(response: HttpResponse): Promise<ApiError> {
   }
 }
 
-/** Checks only for a name; readers check the other fields. */
+/** Checks only for metadata.name; code that reads other fields must check them itself. */
 function isObject(value: unknown): value is KubeObject {
   return isMap(value) && isMap(value["metadata"]) && typeof value["metadata"]["name"] === "string";
 }

@@ -37,7 +37,7 @@ export class ApiError extends Error {
     return this.status === 410 || this.reason === "Expired";
   }
 
-  /** An immediate retry would fail too: forbidden, over quota or invalid. */
+  /** Whether the request was forbidden, over quota or invalid, so that an immediate retry would fail too. */
   get isRefusal(): boolean {
     return this.status === 400 || this.status === 403 || this.status === 422;
   }

@@ -22,7 +22,7 @@ import { trim } from "./trim.ts";
 /** `before` is undefined for a new object, `after` for a deleted one. */
 export type ChangeListener = (kind: CachedKind, before: KubeObject | undefined, after: KubeObject | undefined) => void;
 
-/** Deletions are remembered so that a late response does not restore the object. */
+/** The cache remembers this many deleted objects, so that a late response to a write does not put one back. */
 const MAX_REMEMBERED_DELETIONS = 20_000;
 
 const byUid: Indexer<KubeObject> = ({ metadata }) => (metadata.uid === undefined ? [] : [metadata.uid]);
@@ -242,8 +242,8 @@ export class ClusterCache implements Lookup {
       const isAfterList = resourceVersion !== "" && isNewer(object.metadata.resourceVersion, resourceVersion);
       if (!isAfterList && !listed.has(object.metadata.uid)) this.forget(object);
     }
-    // An object in a cluster-wide list is no longer remembered as deleted. That is safe, because the watch resumes from
-    // this list and reports any later deletion again.
+    // Clear the deletion records of the listed objects, so that `apply` accepts them. This is safe only for a
+    // cluster-wide list: the watch restarts from that list, and so reports any later deletion again.
     if (namespace === undefined) for (const uid of listed) this.#deleted.delete(uid ?? "");
     for (const object of items) this.apply(object);
   }

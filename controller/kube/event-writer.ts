@@ -31,7 +31,7 @@ interface WrittenEvent {
 }
 
 const SOURCE = "decant-controller";
-/** The API's limit, in bytes. */
+/** The API server's limit for an event's message, in bytes. */
 const MAX_MESSAGE = 1024;
 const MAX_NAME_CHARACTERS = 253;
 /**
@@ -48,7 +48,7 @@ export class EventWriter {
     this.#options = options;
   }
 
-  /** @param index the event's position in its plan, which keeps the names of events from the same millisecond apart */
+  /** @param index the event's position in its plan; it makes the names of events from the same millisecond unique */
   async write(action: EventAction, index: number): Promise<void> {
     const { log } = this.#options;
     const message = truncate(action.message, MAX_MESSAGE);

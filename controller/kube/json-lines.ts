@@ -28,7 +28,7 @@ export async function* jsonLines(pieces: AsyncIterable<Uint8Array>, maxLineBytes
       if (line.length > 0) yield JSON.parse(decoder.decode(line));
     }
     if (start === piece.length) continue;
-    // Copied: a piece is a view of a larger buffer.
+    // Copy the bytes, because a view would keep the piece's larger buffer alive.
     waiting.push(Buffer.from(piece.subarray(start)));
     waitingBytes += piece.length - start;
     if (waitingBytes > maxLineBytes) throw tooLong(maxLineBytes);

@@ -10,15 +10,16 @@ const NAME = /^[a-z0-9.-]{1,253}$/;
 const OTHER_NAME = "_other";
 
 /**
- * Returns a limiter for phases and reasons. It passes the first MAX_VALUES short values, and maps the rest to "other".
+ * Returns a function that limits the values of a phase or reason label. It returns the first MAX_VALUES distinct short
+ * values unchanged, and "other" for the rest.
  */
 export function boundedWords(): (value: string) => string {
   return bounded(MAX_VALUES, WORD, "other");
 }
 
 /**
- * Returns a limiter for object names. Each namespace has its own limit, so that one tenant's objects do not hide
- * another's.
+ * Returns a function that limits how many distinct object names become label values. Each namespace has its own limit,
+ * so that one tenant's objects do not crowd out another's.
  */
 export function boundedNames(): (object: { readonly namespace?: string; readonly name: string }) => [string, string] {
   const namespaces = bounded(MAX_NAMESPACES, NAME, OTHER_NAME);

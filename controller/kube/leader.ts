@@ -21,8 +21,8 @@ export interface LeaderOptions {
   /** A monotonic clock in milliseconds, for measuring durations. Defaults to `now`. */
   readonly monotonic?: () => number;
   /**
-   * The namespaces in which a Lease is believed to show another controller. Leases elsewhere are ignored, because
-   * tenants can write Leases in their own namespaces.
+   * The namespaces to search for the Lease of another controller, such as CDI's. Leases in tenants' namespaces are
+   * ignored, because a tenant could create one to stop this controller.
    */
   readonly peerNamespaces: readonly string[];
   readonly sleep: (ms: number) => Promise<void>;
@@ -41,13 +41,16 @@ interface Lease extends KubeObject {
 const LEASE_NAME = "decant-controller";
 const LEASE_SECONDS = 15;
 /**
- * The interval between renewals, as in client-go. It leaves a renewal 8 s on a busy API server before this replica has
- * to give up.
+ * The interval between renewals of the Lease, as in client-go. It leaves 8 s of RENEW_DEADLINE_MS for a renewal to
+ * succeed on a busy API server.
  */
 const RENEW_MS = 2_000;
-/** Shorter than the Lease, so this replica has exited before another can acquire it. */
+/**
+ * The leader exits if it has not renewed the Lease for this long. That is shorter than the Lease's duration, so the
+ * leader is gone before another replica can take over.
+ */
 const RENEW_DEADLINE_MS = 10_000;
-/** Short enough to leave time for a second try. */
+/** The timeout of one renewal request. It leaves time for a second try within RENEW_DEADLINE_MS. */
 const RENEW_TIMEOUT_MS = 3_000;
 const RETRY_PERIOD_MS = 2_000;
 const MAX_LEASE_SECONDS = 3600;
@@ -62,8 +65,8 @@ export const CDI_LEASE_NAME = "cdi-controller-leader-election-helper";
  */
 export async function findOtherController(options: LeaderOptions): Promise<string | undefined> {
   const { client, namespace, now, signal, peerNamespaces } = options;
-  // The namespace in CDIConfig's annotation is trusted too, because only administrators and controllers can write
-  // CDIConfig.
+  // A controller records its namespace in an annotation of CDIConfig. Leases in that namespace are trusted too, because
+  // only administrators and controllers can write CDIConfig.
   const config = await client.find(CACHED_KINDS.CDIConfig, CONFIG_NAME, undefined, signal);
   const trusted = [namespace, ...peerNamespaces, config?.metadata.annotations?.[ANNOTATIONS.namespace]];
   for (const name of [CDI_LEASE_NAME, LEASE_NAME]) {

@@ -38,7 +38,10 @@ export interface QueueOptions {
   /** Whether the key is of an import that has not started, and so has lower priority. Called when the key is added. */
   readonly isNew: (key: string) => boolean;
   readonly concurrencyOfNew: number;
-  /** Called before a new key starts. A refused key is skipped; if all are refused, the queue pauses briefly. */
+  /**
+   * Whether a key for which `isNew` was true may be processed now. If not, the key keeps waiting and the next one is
+   * tried. If no such key may begin, the queue asks again after a short pause.
+   */
   readonly mayBegin: (key: string) => boolean;
   readonly clock: Clock;
   /** Called with each key's waiting and processing time. */
@@ -182,8 +185,9 @@ export class WorkQueue {
       else if (result.requeueAfterMs !== undefined) this.addAfter(key, result.requeueAfterMs);
       return;
     }
-    // If the key was added while it failed, a change may have fixed the cause, so the first failure is retried at once.
-    // Later failures back off, because a key that keeps failing also keeps being added.
+    // If the key was added again during the failed attempt, its object has changed and may now work, so a first failure
+    // is retried at once. Further failures always wait for the backoff delay. Otherwise a key that is added again
+    // during every attempt would be retried in a tight loop.
     const lastMs = this.#backoffMs.get(key);
     const delayMs = nextDelayMs(BACKOFF, lastMs);
     this.#backoffMs.set(key, delayMs);

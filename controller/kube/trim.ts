@@ -13,7 +13,10 @@ import { defined } from "../api/defined.ts";
 const NAMED: ReadonlySet<string> = new Set(Object.values(ANNOTATIONS));
 const NUMBERED: readonly string[] = [...NAMED].filter((name) => name.endsWith("."));
 
-/** Kinds whose unknown annotations are kept, because their PVCs and pods inherit them. */
+/**
+ * The kinds that stay cached with annotations that decant does not know, because the PVCs and pods created for them
+ * inherit those annotations.
+ */
 const COPIED_FROM: readonly CachedKind[] = ["DataVolume", "PersistentVolumeClaim"];
 
 /**
@@ -88,8 +91,8 @@ function lastToEnd(pod: Pod): ContainerStatus | undefined {
 }
 
 /**
- * The worker variables that planners read: the progress metric's owner, whether the worker uses direct I/O, and the
- * settings that come from annotations.
+ * The environment variables of a worker pod that stay in the cache, because planners read them: the label of the
+ * progress metric, whether the worker uses direct I/O, and the settings that come from annotations.
  */
 const READ_VARIABLES: readonly string[] = [
   "OWNER_UID",

@@ -20,8 +20,8 @@ const CREATION_WINDOW_MS = 5 * 60 * 1000;
 
 export interface SignedGrant extends Pick<CloneGrant, "namespace" | "source"> {
   /**
-   * The user whose permission is checked again before the grant is used for a second target PVC. If absent, the
-   * DataVolume's service account is checked.
+   * The user who received the grant. If the target PVC is recreated, this user's permission is checked again before the
+   * grant is reused. If absent, the DataVolume's service account is checked instead.
    */
   readonly user?: UserInfo;
 }
@@ -65,7 +65,10 @@ export async function verifyGrant(dataVolume: DataVolume, key: KeyObject, now: D
   return { grant: hasNoTarget(used) ? withoutUser(payload.grant) : payload.grant, used };
 }
 
-/** The grant that a DataVolume had when it was backed up. A restore changes its UID and may change its namespace. */
+/**
+ * The grant that a DataVolume had when it was backed up. The DataVolume's UID and namespace are not checked, because
+ * restoring a backup changes the UID and may change the namespace.
+ */
 export async function verifyBackedUpGrant(
   dataVolume: DataVolume,
   key: KeyObject,
@@ -73,8 +76,9 @@ export async function verifyBackedUpGrant(
 ): Promise<GrantState | undefined> {
   const payload = await verifiedPayload(dataVolume, key, now);
   if (payload === undefined) return undefined;
-  // After this restore, nothing shows whether the DataVolume already had the restore label. So any grant that was
-  // issued on an update is treated as if an earlier restore had caused it.
+  // Velero has just put its restore label on the DataVolume, so we cannot tell whether the label was there when the
+  // grant was issued. Assume that it was if the grant was issued on an update (it then has a target UID), since that
+  // update may have been an earlier restore by Velero.
   const used = recordedUse(dataVolume, mayBeOverprivileged(payload, dataVolume, payload.target.uid !== undefined));
   return { grant: withoutUser(payload.grant), used };
 }

@@ -15,9 +15,9 @@ interface Issuance {
 }
 
 /**
- * Whether a grant may rest on a powerful account's permission instead of the tenant's. Release 0.2.0 signed such grants
- * for a DataVolume that was created with Velero's restore label, and for some updates by Velero or the controller. A
- * grant names the target's UID only if it was issued on an update.
+ * Whether a grant may have been issued because a powerful account, and not the tenant, had permission to clone. Release
+ * 0.2.0 signed such grants for a DataVolume that was created with Velero's restore label, and for some updates by
+ * Velero or the controller. In that release `target.uid` is set only if the grant was issued on an update.
  */
 export function mayBeOverprivileged(
   { version, grant, target }: Issuance,
@@ -28,8 +28,9 @@ export function mayBeOverprivileged(
   if (version !== undefined) return false;
   if (target.uid === undefined) return user === undefined && hasRestoreLabel;
   if (user === undefined) {
-    // The grant of a DataVolume with an owner does not record who made the update. It is also suspect if the DataSource
-    // is outside the source's namespace, because whoever edited that DataSource could choose any source.
+    // The grant records no user, as for a DataVolume with an owner, so we cannot tell who made the update. Distrust it
+    // if Velero may have made the update. Also distrust it if the DataSource is outside the source's namespace, because
+    // whoever edited that DataSource could choose any source.
     return hasRestoreLabel || (referencedDataSource(dataVolume)?.namespace ?? namespace) !== namespace;
   }
   const isKnown = [CONTROLLER_ACCOUNT, "velero"].some((name) => user.username.includes(name));

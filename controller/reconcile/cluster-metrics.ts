@@ -142,7 +142,7 @@ function outdatedCrons(cache: ClusterCache, facts: ClusterFacts): Sample[] {
   const crons = [...cache.crons.all()].map((cron) => {
     return { cron, outdated: Number(findCondition(cron.status?.conditions, "UpToDate")?.status !== "True") };
   });
-  // Only a limited number of names become label values, so outdated crons are sorted first to get theirs.
+  // Only a limited number of cron names become label values. Outdated crons go first, so that alerts can name them.
   return crons
     .sort((a, b) => b.outdated - a.outdated)
     .map(({ cron, outdated }) => {
@@ -154,7 +154,8 @@ function outdatedCrons(cache: ClusterCache, facts: ClusterFacts): Sample[] {
 }
 
 /**
- * Checks the PVC as well as the phase, because most terminal failures leave the phase in progress, as KubeVirt expects.
+ * Also checks the PVC for a terminal error, because after most such errors the DataVolume's phase stays "in progress"
+ * instead of becoming Failed. KubeVirt expects that behaviour.
  */
 function failedDataVolumes(cache: ClusterCache): DataVolume[] {
   return [...cache.dataVolumes.all()].filter(({ metadata, status }) => {
@@ -170,7 +171,7 @@ function blockedDataVolumes(cache: ClusterCache): Sample[] {
   return [...cache.dataVolumes.all()].flatMap((dataVolume): Sample[] => {
     const { metadata, status } = dataVolume;
     if (status?.phase === "Succeeded" || failed.has(dataVolume)) return [];
-    // Without a message there is nothing to fix, as while the kubelet pulls an image.
+    // A false condition without a message does not count as blocked. It is normal, for example during an image pull.
     const { reason } =
       ["Bound", "Running"]
         .map((type) => findCondition(status?.conditions, type))

@@ -1,7 +1,7 @@
 /**
- * A pod that is tied to its volume's node tolerates every taint, and may bypass the scheduler, so it would return to a
- * node that is being drained. If that node is cordoned, the scheduler decides instead: it finds another node that
- * reaches the volume, or waits for this one.
+ * Keeps new workers off cordoned nodes. A worker that must run on its volume's node tolerates every taint and may set
+ * nodeName, so after an eviction it would return to the node that is being drained. If that node is cordoned, the pod
+ * is left to the scheduler instead, which finds another node that can reach the volume, or waits for this one.
  */
 import { isDeepStrictEqual } from "node:util";
 import { defined } from "../api/defined.ts";
@@ -20,7 +20,10 @@ import { NODE_NAME } from "./lost-nodes.ts";
 /** The prefix of the taints that Kubernetes itself sets, for a cordon and for a node's conditions. */
 const BUILT_IN_TAINTS = "node.kubernetes.io/";
 
-/** The Node is read each time, because a drain evicts pods right after it cordons. @returns the pod to create */
+/**
+ * The Node is fetched on every call. A drain evicts pods right after it cordons, so a cached Node could be stale.
+ * @returns the pod to create
+ */
 export async function avoidCordonedNode(pod: Pod, client: Pick<ApiClient, "find">, lookup: Lookup): Promise<Pod> {
   const { nodeName, tolerations = [] } = pod.spec;
   if (!isDeepStrictEqual(tolerations.at(-1), TOLERATE_ALL)) return pod;
@@ -42,7 +45,7 @@ function nodeOfVolumes(pod: Pod, lookup: Lookup): string | undefined {
   for (const name of mountedClaims(pod)) {
     const claim = lookup.get("PersistentVolumeClaim", pod.metadata.namespace, name);
     const host = onlyHost(lookup.get("PersistentVolume", undefined, claim?.spec.volumeName ?? ""));
-    // A node's name may differ from its host name.
+    // The PV gives a host name, which may differ from the Node's name, so prefer the PVC's selected-node annotation.
     if (host !== undefined) return annotationsOf(claim)[ANNOTATIONS.selectedNode] ?? host;
   }
   return undefined;

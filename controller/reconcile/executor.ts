@@ -32,7 +32,7 @@ export type Execution =
   | { readonly end: "rejected"; readonly rejection: Rejection }
   | { readonly end: "failed"; readonly error: unknown };
 
-/** The reason of a rejection that needs no log line. */
+/** The rejection reason for a request in a namespace that is being deleted. That is routine, so it is not logged. */
 export const NAMESPACE_TERMINATING = "NamespaceTerminating";
 
 type Change = Exclude<Action, { do: "event" | "requeue" }>;
@@ -94,10 +94,11 @@ async function change(action: Change, options: ExecutorOptions, versions: Versio
 }
 
 /**
- * The resourceVersions that the plan's patches take as preconditions. Besides the patches that name a version, two
- * kinds need one. A late patch of a worker's phase would turn the phase back. And for a status, the API server ignores
- * the UID, so only the version keeps the patch off a new object of the same name.
- * @returns undefined if one of those objects has been deleted
+ * The resourceVersions that the plan's patches take as preconditions. Besides the patches that specify a version, two
+ * kinds get the cached one:
+ * - A patch of the pod phase annotation, since a stale patch could overwrite a later phase with an earlier one.
+ * - A status patch, since the API server ignores its UID and could apply it to a new object of the same name.
+ * @returns undefined if the object of such a patch has been deleted
  */
 function requiredVersions(actions: readonly Action[], cache: ClusterCache): Versions | undefined {
   const versions: Versions = new Map();

@@ -184,17 +184,21 @@ function claimKeys(claim: Claim, cache: ClusterCache): readonly string[] {
   const owner = controllerOf(claim);
   if (cloneTargetUid(claim) !== undefined) return cloneObjectKeys(claim, cache);
   if (owner?.kind === "PersistentVolumeClaim") return [importKey(namespace, owner.name)];
-  // A generic ephemeral volume is owned by its pod, and may ask to be filled.
+  // A PVC that a pod owns is a scratch PVC, unless it asks decant to fill it, as a generic ephemeral volume may.
   if (owner?.kind === "Pod" && fillPath(claim) === "none") {
     const pod = cache.pods.get(namespace, owner.name);
     if (pod !== undefined) return podKeys(pod, cache, (one) => controllerOf(one)?.kind !== "Pod");
-    // A scratch PVC briefly outlives its pod. If its name was truncated, the import waits for its next requeue.
+    // The pod is gone, so derive the name of the worker's PVC from the scratch PVC's name. If that name was truncated,
+    // no import is found, and the import continues at its next timed requeue.
     return name.endsWith(SCRATCH_SUFFIX) ? claimNameKeys(namespace, name.slice(0, -SCRATCH_SUFFIX.length), cache) : [];
   }
   return [importKey(namespace, name), ...primeNameKeys(name, cache)];
 }
 
-/** @param counts selects the PVCs to follow; following a PVC that the pod owns would recurse back to the pod */
+/**
+ * @param counts selects which of the pod's PVCs contribute their keys. A PVC that the pod owns maps back to the pod, so
+ *   including it could recurse forever.
+ */
 function podKeys(pod: Pod, cache: ClusterCache, counts: (claim: Claim) => boolean = () => true): readonly string[] {
   const { namespace } = pod.metadata;
   const owner = controllerOf(pod);

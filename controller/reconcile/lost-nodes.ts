@@ -8,8 +8,8 @@ import { ApiError } from "../kube/api-error.ts";
 import { evictOldest } from "../kube/evict.ts";
 
 /**
- * How long a Node that responded is not queried again. Kubernetes waits 40 s before it removes the pods of a deleted
- * Node, so the entry has expired by the time that their removal triggers a plan.
+ * How long a responding Node is cached. Kubernetes removes the pods of a deleted Node after 40 s, which triggers a
+ * plan. This time is shorter, so that plan does not see the deleted Node as responding.
  */
 const CACHE_MS = 30_000;
 

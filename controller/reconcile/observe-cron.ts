@@ -32,8 +32,8 @@ export function observeCron(
         grant: grants.get(dataVolume?.metadata.uid),
       };
       const observed = observe(cache, { namespace, name, now: rest.now, uncached, facts: rest.cluster });
-      // A grant that appeared after `grants` was verified is assumed valid until the next pass, so its DataVolume
-      // counts as a clone.
+      // A DataVolume may have received its grant after `grants` was computed. Until the next pass verifies that grant,
+      // assume that the DataVolume clones `source`.
       const isUnverified =
         annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant] !== undefined && !grants.has(dataVolume?.metadata.uid);
       return isUnverified || isSameSource(neededSource(observed), source) ? (dataVolume ?? observed.target ?? []) : [];

@@ -73,8 +73,8 @@ function sourceOf(
 }
 
 /**
- * A clone's temporary objects. Pods come first, since they keep PVCs from being deleted. Objects that CDI created are
- * found only by the target's UID.
+ * A clone's temporary objects. Pods are listed first, since a PVC cannot be deleted while a pod uses it. The lookup
+ * uses the target's UID as well as its name, because the objects that CDI created record only the UID.
  */
 function cloneObjectsOf(targetKey: string, target: Claim | undefined, cache: ClusterCache): readonly KubeObject[] {
   const keys = [targetKey, target?.metadata.uid ?? ""];
@@ -148,7 +148,8 @@ export function clusterFacts(
       return cache.configs.get(undefined, CONFIG_NAME);
     },
     get cdi() {
-      // If there are several CDI objects, the oldest one that is neither terminating nor our placeholder applies.
+      // If there are several CDI objects, the oldest applies. Terminating ones are skipped, and so is the empty
+      // placeholder that decant creates when there is none.
       const active = [...cache.cdis.all()].filter((cdi) => !isTerminating(cdi) && !isPlaceholder(cdi));
       return active.sort((a, b) => compare(a.metadata.creationTimestamp, b.metadata.creationTimestamp))[0];
     },

@@ -35,7 +35,7 @@ interface ListedEvents {
 
 interface Copies {
   readonly fresh: EventSummary[];
-  /** The messages that were queued so far. */
+  /** The messages of all events that were ever added to `fresh`, so that none is added twice. */
   readonly seen: Set<string>;
   isFinal: boolean;
 }
@@ -49,7 +49,7 @@ const BACKOFF = { minMs: 5_000, maxMs: 300_000 };
 const MAX_REASON = 128;
 const MAX_MESSAGE = 1024;
 
-/** The most events that are copied from one prime. */
+/** The most events that are copied from one prime to its target PVC. */
 const MAX_COPIES = 16;
 
 /**
@@ -67,7 +67,7 @@ export class PendingEvents {
   readonly #options: PendingEventsOptions;
   /** The result of the last list, by the object's UID. */
   readonly #listed = new Map<string, ListedEvents>();
-  /** By the UID of a prime: its events, and which of them were taken. */
+  /** The events to copy from each prime, by the prime's UID. */
   readonly #copies = new Map<string, Copies>();
   /** The objects that plans have asked about since the last `refreshAsked`. */
   readonly #asked = new Set<Claim | Pod>();

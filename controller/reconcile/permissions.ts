@@ -39,8 +39,8 @@ export async function grantOf(
 }
 
 /**
- * Whether a DataSource or DataImportCron may show the state of its source. Without this check, the status would reveal
- * which objects exist in other namespaces.
+ * Whether the status of a DataSource or DataImportCron may show the state of its source. Without this check, a tenant
+ * could learn from that status which objects exist in other namespaces.
  */
 export async function mayObserve(
   { metadata }: KubeObject,

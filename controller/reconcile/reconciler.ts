@@ -63,7 +63,9 @@ export interface ReconcilerOptions {
   readonly installation: () => Installation | undefined;
   readonly health?: () => InstallationHealth | undefined;
   readonly progressOf: (key: string) => string | undefined;
-  /** Whether the work queue is so deep that short-lived states are not written. */
+  /**
+   * Whether the work queue has so many waiting keys that plans should save API calls by not writing short-lived states.
+   */
   readonly isQueueDeep: () => boolean;
 }
 
@@ -74,11 +76,15 @@ interface RecentRejection {
   readonly until: number;
 }
 
-/** A quota or permission that was fixed is noticed within `maxMs`. */
+/**
+ * The delays between retries of a rejected API call. `maxMs` bounds how late a corrected quota or permission is
+ * noticed.
+ */
 const BACKOFF = { minMs: 1_000, maxMs: 30_000 };
 /**
- * How long a key's backoff is remembered. A successful pass does not reset it, because a clone whose receiver is
- * rejected successfully recreates its sender before each retry.
+ * How long a key's backoff delay is remembered. A successful pass does not reset the delay, because successes and
+ * rejections can alternate: if a clone's receiver pod is rejected, each retry first recreates the sender pod, which
+ * succeeds.
  */
 const REMEMBERED_MS = 300_000;
 
@@ -254,7 +260,10 @@ export class Reconciler {
     });
   }
 
-  /** Requeues at once to report the rejection; a later pass retries the call. */
+  /**
+   * Records a rejected API call and when to retry it. The key is requeued at once, so that the next pass can report the
+   * rejection; that pass does not repeat the call.
+   */
   #backOff(key: string, rejection: Rejection): WorkResult {
     const { log, now } = this.#options;
     evictOldest(this.#rejections, ({ until }) => now() - until >= REMEMBERED_MS);
@@ -278,7 +287,9 @@ export class Reconciler {
 }
 
 interface Planned {
-  /** Reads the cache as it is when it is called. */
+  /**
+   * Makes the plan. It reads the cache at the time of the call, so it sees changes that arrived during the preparation.
+   */
   readonly plan: () => readonly Action[];
   readonly refreshInMs?: number | undefined;
 }

@@ -1,7 +1,7 @@
 /**
- * A plan that could cost a disk is made again from objects that the API server has just returned. Each kind has its own
- * watch, so the cache can show a combination that never existed, and no precondition covers more than the object that
- * is written.
+ * Before a plan that could destroy a disk is executed, its objects are fetched from the API server and the plan is made
+ * again. Each kind has its own watch, so the cache can show a combination of objects that never existed. A write's
+ * precondition cannot catch that, since it covers only the object that is written.
  */
 import type { Action } from "../api/action.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
@@ -44,7 +44,8 @@ function risksClaim(action: Action, name: string): boolean {
   if (action.do === "create") {
     const { object } = action;
     if (object.kind === "Pod") return writtenClaims(object as Pod).includes(name);
-    // A PVC for an existing volume is a risk too: it is created with an owner, whose deletion would delete the disk.
+    // Creating a PVC that may bind to an existing PV (it names one, or lists candidates in an annotation) is a risk
+    // too. The PVC gets an owner, and deleting that owner would delete the disk on the PV.
     const volume = (object as Claim).spec?.volumeName ?? annotationsOf(object)[ANNOTATIONS.volumeList];
     return object.kind === "PersistentVolumeClaim" && volume !== undefined;
   }
@@ -66,8 +67,9 @@ export async function reread(parsed: ParsedKey, { client, cache }: RereadOptions
     }
     return;
   }
-  // The DataVolume is read last. An orphaning delete marks the DataVolume before it releases the PVC, so in this order
-  // a released PVC is never seen without that mark.
+  // The order matters. Deleting a DataVolume with --cascade=orphan first sets its deletionTimestamp, and then removes
+  // the PVC's owner reference. Reading the DataVolume last ensures that if the PVC has lost its owner that way, we also
+  // see that the DataVolume is being deleted.
   for (const kind of ["PersistentVolumeClaim", "DataVolume"] as const) {
     const cached = cache.get(kind, namespace, name);
     const found = await client.find(CACHED_KINDS[kind], name, namespace);

@@ -47,7 +47,8 @@ export class Turns {
 
   /** A clone's sender and receiver share one turn. It counts for the target's namespace, wherever the pods run. */
   get copies(): CopyCounts {
-    // A sender runs until it is removed, so it holds the turn only while its receiver may still be starting.
+    // A sender keeps running until it is deleted, so a running sender does not show that its clone is active. It counts
+    // towards the clone limit only while it is new, when its receiver may still be starting.
     const pods = this.#indexed("copy").filter(
       (pod) => this.#isWorking(pod) || (this.#isSender(pod) && this.#isNew(pod)),
     );
@@ -110,7 +111,10 @@ export class Turns {
     return this.#cache.claims.by("uid", copyTargetUid(pod) ?? "")[0];
   }
 
-  /** Counts only real workers that run or are new, since anybody can label a pod or request one that cannot start. */
+  /**
+   * Whether a pod counts towards the limits. It must have a real worker's name, because anybody can put a worker's
+   * labels on a pod. It must also be running or new, or a pod that can never start would block other imports forever.
+   */
   #isWorking(pod: Pod): boolean {
     if (this.#expectedName(pod) !== pod.metadata.name) return false;
     const status = workerStatus(pod);

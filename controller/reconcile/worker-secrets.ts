@@ -9,7 +9,10 @@ import { evictOldest } from "../kube/evict.ts";
 import { nameKey } from "../kube/store.ts";
 import type { Keyring } from "../pki/keyring.ts";
 
-/** Shorter than the planner's retry interval, so that a retry does try to create the Secret again. */
+/**
+ * How long a created Secret is remembered, and so not created again. A plan asks for the Secret again after
+ * CERTIFICATE_RETRY_MS. This time is shorter, so that such a retry reaches the API server.
+ */
 const REMEMBERED_MS = 25_000;
 const MAX_REMEMBERED = 2000;
 

@@ -1,5 +1,6 @@
 /**
- * Completes a PVC that is labelled applyStorageProfile, as spec.storage of a DataVolume is completed.
+ * Fills in the missing fields of a PVC that is labelled applyStorageProfile. They come from the StorageProfile, as for
+ * a DataVolume's spec.storage.
  */
 import { storageSource } from "../api/clone-source.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
@@ -29,7 +30,7 @@ export async function admitClaim(
   claim: Claim,
   { client, settings }: ServerContext,
 ): Promise<readonly PatchOperation[]> {
-  // A restored PVC has been completed before, and must keep matching its volume.
+  // A PVC that already names its PV, as one from a backup does, was completed before and must keep matching that PV.
   if (claim.spec.volumeName) return [];
   const cache = new ClusterCache();
   for (const kind of ["CDIConfig", "StorageClass", "StorageProfile"] as const) {
@@ -47,8 +48,9 @@ export async function admitClaim(
     size,
   );
   if ("refused" in rendered) throw new Denied(422, `The StorageProfile cannot be applied: ${rendered.refused}`);
-  // A restored PVC inherits the applyStorageProfile label, but its size already includes the overhead. The size is
-  // kept, because drivers refuse to restore into a larger PVC.
+  // A PVC that is restored from a snapshot or backup inherits the applyStorageProfile label, but its size already
+  // includes the filesystem overhead. Do not add the overhead again, because drivers refuse to restore into a larger
+  // PVC.
   const isSized = size === undefined && (storageSource(claim)?.kind === "snapshot" || isRestored(claim));
   return [
     { op: "add", path: "/spec", value: isSized ? { ...rendered.spec, resources: storage.resources } : rendered.spec },
@@ -73,7 +75,8 @@ async function sourceSize(
       : undefined;
   const bytes = source && (source.kind === "VolumeSnapshot" ? restoreSizeOf(source) : capacityOf(source));
   if (!bytes) return undefined;
-  // A driver copies the volume as it is. Only our clone puts a Block volume into a file, which needs the overhead.
+  // `isFilesystem` means that the size already includes the filesystem overhead. A CSI driver copies the volume as it
+  // is, so nothing is added. Only decant's own clone can turn a Block volume into a file, which needs extra space.
   if (!isOurs) return { bytes, isFilesystem: true };
   if (source.kind !== "VolumeSnapshot") return { bytes, isFilesystem: source.spec.volumeMode !== "Block" };
   const content = await find("VolumeSnapshotContent", source.status?.boundVolumeSnapshotContentName);

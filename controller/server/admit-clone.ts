@@ -1,8 +1,8 @@
 /**
  * Authorises clones across namespaces. The webhook sees every creation of such a DataVolume and every change that could
- * widen its grant, so the grant annotation holds only what the webhook put there.
- * The source is what the spec leads to, and the requester is the authenticated user. Labels and annotations often come
- * from a tenant's template by way of a powerful account, so they can only withhold or limit a grant.
+ * widen its grant, so the grant annotation holds only what the webhook put there. The check relies on the source in the
+ * spec and on the authenticated user. Labels and annotations can withhold or limit a grant but never widen it, because
+ * a powerful account such as KubeVirt's often copies them from a tenant's template.
  */
 import { randomBytes } from "node:crypto";
 import type { DataVolume, NamespacedName, DataSource } from "../api/cdi.ts";
@@ -29,8 +29,8 @@ import { Denied } from "./server-context.ts";
 import type { ServerContext, PatchOperation } from "./server-context.ts";
 
 /**
- * For a DataVolume with one of these annotations, KubeVirt skips its own permission check, and then creates it under
- * its own powerful account.
+ * If a VM's DataVolume template has one of these annotations, KubeVirt does not check the permission to clone, yet
+ * creates the DataVolume under its own powerful account.
  */
 const UNCHECKED = [ANNOTATIONS.prePopulated, ANNOTATIONS.checkStaticVolume];
 
@@ -62,8 +62,9 @@ export async function admitClone(
 }
 
 /**
- * Whether an update needs a permission check. The matchConditions in deploy/api.yaml send the webhook these updates,
- * and those that keepGrant handles.
+ * Whether an update needs a permission check: it sets a new grant, erases the record of the grant's use, or removes an
+ * UNCHECKED annotation. The matchConditions in deploy/api.yaml must send these updates to the webhook, and also those
+ * that drop a grant (see keepGrant).
  */
 function needsReview(after: StringMap, before: StringMap): boolean {
   const { cloneGrant, cloneGrantUsed } = ANNOTATIONS;
@@ -133,20 +134,23 @@ function newGrant(needed: SignedGrant, dataVolume: DataVolume, requester: UserIn
 }
 
 /**
- * The grant for a restored DataVolume. It permits no more than the backed-up grant did, although the backup tool's
- * account may clone anything. Without a usable backed-up grant, the DataVolume's service account needs the permission.
+ * The grant for a DataVolume that is restored from a backup. It permits no more than the backed-up grant did, although
+ * the backup tool's account may clone anything. Without a usable backed-up grant, the new grant takes effect only if
+ * the DataVolume's service account may clone the source.
  */
 function restoredGrant(needed: SignedGrant, dataVolume: DataVolume, backedUp: GrantState | undefined): GrantState {
-  // Velero drops owner references. If the DataVolume has an owner, its grant may come from a template instead of a
-  // backup, and must not override what a DataSource names.
+  // Velero drops owner references, so a DataVolume with an owner may have copied its grant from the owner's template
+  // instead of a backup. If it clones a DataSource, ignore that grant, which could name another source than the
+  // DataSource does.
   const isKept = controllerOf(dataVolume) === undefined || directSource(dataVolume) !== undefined;
   return (isKept ? backedUp : undefined) ?? { grant: needed, used: withNoTarget() };
 }
 
 /**
- * Whether the request is part of a restore. Velero labels what it creates or overwrites, so a new restore name in the
- * label shows one. But a tenant can set that name in advance. So any update of a labelled DataVolume by another
- * namespace's service account counts as a restore too, unless it asks to renew the grant.
+ * Whether the request is part of restoring a Velero backup. Velero labels each object that it creates or overwrites
+ * with the name of its Restore, so a changed label value shows a restore. But a tenant can set the value in advance, so
+ * that it does not change. Therefore any update of a labelled DataVolume by another namespace's service account counts
+ * too, unless the update asks to renew the grant.
  */
 function isRestore(dataVolume: DataVolume, before: DataVolume | undefined, user: UserInfo): boolean {
   if (!isRestored(dataVolume)) return false;

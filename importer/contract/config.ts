@@ -30,7 +30,7 @@ export interface WorkerConfig {
   /** Unvalidated; see `requireSource`. */
   readonly source: string;
   readonly endpoint: string;
-  /** `kubevirt` or `archive`. The content is a disk if this is empty or the source ignores it. */
+  /** `kubevirt` (a disk image) or `archive` (a tar to unpack). Empty means a disk image. Some sources ignore it. */
   readonly contentType: string;
   /** The PVC's storage request in bytes; undefined keeps the image's size. */
   readonly imageSize: number | undefined;
@@ -63,9 +63,9 @@ export interface WorkerConfig {
   /** Unvalidated; the import checks it. */
   readonly format: string | undefined;
   readonly member: string | undefined;
-  /** The list of the overlays' paths, not yet validated. */
+  /** The paths of the overlay images to apply on top of the source image, as one string that is not yet validated. */
   readonly overlays: string | undefined;
-  /** The selector of an artifact's layer, not yet validated. */
+  /** The annotations that select one layer of an OCI artifact, as JSON that is not yet validated. */
   readonly layer: string | undefined;
   readonly architecture: string | undefined;
   readonly nodePull: boolean;
@@ -130,7 +130,8 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
   const named = selectsLayer ? "registry" : text("IMPORTER_SOURCE");
   const source =
     overlays !== undefined && named.endsWith(OVERLAYS_SUFFIX) ? named.slice(0, -OVERLAYS_SUFFIX.length) : named;
-  // `echo` ends a Secret's value with a newline. Spaces may belong to a password, but never to an S3 key.
+  // Strip the newline that `echo` leaves in a Secret's value. Spaces are trimmed only from S3 keys, because a password
+  // may contain them.
   const credential = (name: SettingName): string | undefined =>
     (source === "s3" ? text(name).trim() : text(name).replace(/^\ufeff|[\r\n]+$/g, "")) || undefined;
   const eitherCase = (name: SettingName): string | undefined => env[name.toUpperCase()] || given(name);
@@ -209,9 +210,10 @@ export function reportsTerminalErrors(env: Environment): boolean {
 }
 
 /**
- * Whether the controller recognises a checksum mismatch that is reported with exit status 0. CDI before 1.65 does not,
- * so there a damaged layer or OVA must exit with a failure. CDI defines every variable that it knows, even an empty
- * one, and IMPORTER_CHECKSUM came with that feature, so its absence reveals an older CDI.
+ * Whether the controller recognises a checksum mismatch that is reported with exit status 0. CDI before 1.65 would take
+ * it for success, so under it a damaged image layer or OVA must cause a non-zero exit. CDI sets every variable that it
+ * knows, even to an empty value. So an older CDI is one that sets IMPORTER_FINAL_CHECKPOINT but not IMPORTER_CHECKSUM,
+ * which 1.65 added.
  */
 export function controllerKnowsChecksums(env: Environment): boolean {
   const defines = (name: SettingName): boolean => env[name] !== undefined;

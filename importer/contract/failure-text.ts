@@ -14,7 +14,10 @@ import { errorCode, errorText } from "./outcome.ts";
 import type { ErrorCode } from "./outcome.ts";
 import type { Phase } from "../phases.ts";
 
-/** Advice on keeping volumes thin, for the controller's event about a volume whose holes were filled with zeros. */
+/**
+ * Advice on keeping block volumes thinly provisioned. The controller adds it to the event that says that a worker had
+ * to write zeros for a disk's holes.
+ */
 export const THIN_ADVICE = wordRemedy(KEEP_THIN, "cluster");
 
 /**
@@ -35,7 +38,9 @@ export interface FailureSite {
   readonly leadsWithCause?: boolean;
 }
 
-/** For a failure outside an import's stages, which gets none of CDI's prefixes. */
+/**
+ * The FailureSite for errors outside an import. The stage `choice` is used because it adds no prefix to the message.
+ */
 export const NO_SITE: FailureSite = { stage: "choice", source: "", contentType: "", endpoint: "" };
 
 interface MessageRule {
@@ -74,7 +79,8 @@ const MESSAGE_RULES: readonly MessageRule[] = [
     text: (own, { algorithm, expected, actual, of }) => {
       const both = `expected ${text(algorithm)}:${text(expected)}, calculated ${text(algorithm)}:${text(actual)}`;
       const words = `checksum validation failed: checksum mismatch: ${both}`;
-      // The user did not supply a layer's digest, so the message must name the layer.
+      // `of` is set if the checksum is not the user's but that of a part, such as an image layer. decant's own message
+      // is then appended, because it names that part.
       return of === undefined ? words : `${words}: ${own}`;
     },
   },
@@ -158,21 +164,21 @@ export function failureText(error: unknown, site: FailureSite): string {
   const size = sizeToRequest(error);
   if (size !== undefined)
     return `the disk does not fit on its volume. Raise the DataVolume's size to at least ${size}, in its manifest (CDI: ${asCdi(own)})`;
-  // Some of decant's messages begin with CDI's words. Programs match those words together with CDI's prefix, so they
-  // are repeated after the prefix.
+  // Programs written for CDI search for its stage prefix followed by its error text. So append that prefix, followed by
+  // the part of decant's message that is in CDI's wording, if any.
   const matched = asCdi(CDI_WORDS.exec(own)?.[0] ?? "").replace(/: $/, "");
   return own + (own.includes(matched) ? "" : ` (CDI: ${matched})`);
 }
 
 /**
- * The size to advise if a stream was not read to its end, so that the disk's size is unknown. The margin is that of
- * `filesystemFor`.
+ * Stands in for a number in the advice on PVC size when the disk's size is unknown, because the stream was not read to
+ * its end. Keep the margin equal to the one that `filesystemFor` adds.
  */
 const SIZE_OF_STREAM = "the disk's uncompressed size (plus 10 % and 128Mi on a filesystem volume)";
 
 /**
- * The PVC size that would fix the error, or undefined if a larger volume would not help. It does not help against a
- * filesystem's limit on file size, which is the TARGET_TOO_SMALL that has an errno.
+ * The PVC size that would fix the error, or undefined if a larger volume would not help. A TARGET_TOO_SMALL with an
+ * errno means that the filesystem's limit on file size was hit, and a larger volume does not raise that limit.
  */
 export function sizeToRequest(error: unknown): string | undefined {
   const { claim = SIZE_OF_STREAM, errno } = contextOf(error);
@@ -207,7 +213,8 @@ function infoPrefix(code: ErrorCode, site: FailureSite): string {
 function transferPrefix(code: ErrorCode, site: FailureSite): string {
   if (site.contentType === "archive") {
     if (code === "SOURCE_CHECKSUM") return DIRECTORY;
-    // tar's status for an unreadable archive. CDI's tests match on it.
+    // CDI runs tar, which exits with status 2 for an unreadable archive. CDI's tests match on that text, so we imitate
+    // it.
     return `${DIRECTORY}unable to untar files from endpoint: ${isOfImage(code) ? "exit status 2: " : ""}`;
   }
   if (code === "SOURCE_CHECKSUM") return SCRATCH;

@@ -39,7 +39,7 @@ export function labelsFromEnvironment(environment: readonly string[]): ImageLabe
   return { labels: Object.fromEntries(sorted), refused: [...refused] };
 }
 
-/** @param before ends with an underscore, or is empty */
+/** @param before the part of the variable's name before KUBEVIRT_IO_; it ends with an underscore, or is empty */
 function labelKey(before: string, after: string): string {
   return `${before.replaceAll("_", ".")}kubevirt.io/${after.replaceAll("_", "-")}`.toLowerCase();
 }

@@ -2,7 +2,7 @@
  * The limits of a list of overlays, and how the controller hands one to the worker.
  */
 
-/** Enough for more than three months of daily backups. */
+/** With one overlay for each daily incremental backup, this covers more than three months. */
 export const MAX_OVERLAYS = 100;
 
 /** The longest value of the overlays annotation, in bytes. */

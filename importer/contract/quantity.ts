@@ -10,7 +10,10 @@
 /** Longer than any realistic quantity. */
 const MAX_TEXT_LENGTH = 100;
 
-/** Beyond this exponent, in either direction, no number of MAX_TEXT_LENGTH digits changes the result. */
+/**
+ * Exponents are clamped to plus or minus this value. That changes no result: with at most MAX_TEXT_LENGTH digits, the
+ * quantity is by then already above the largest size or below one byte.
+ */
 const MAX_EXPONENT = 200;
 
 const LARGEST = 2n ** 63n - 1n;

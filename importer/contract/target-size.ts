@@ -74,8 +74,9 @@ export function finalDiskSize(virtualSize: number, volume: Volume): number {
  */
 export function blankDiskSize(volume: Volume, preallocation: boolean, requested?: number): number {
   if (volume.kind === "block") return preallocation ? Math.min(volume.capacity, requested ?? volume.capacity) : 0;
-  // The overhead is taken from the request if the result fits, because a storage migration needs the full size. CDI
-  // takes it from the free space, where the filesystem has already deducted its own overhead.
+  // Prefer the PVC's request minus the overhead, if that fits: a blank disk that receives a VM's storage migration must
+  // not be smaller than the original. CDI starts from the free space instead, which deducts the overhead twice, since
+  // the free space already excludes the filesystem's own metadata.
   const full = usableSpace(volume.overhead, volume.requested ?? volume.free);
   return withMargin(full) <= volume.free ? full : usableSpace(volume.overhead, availableSpace(volume));
 }
@@ -131,8 +132,8 @@ export function requireRoom(
 }
 
 /**
- * A laxer `requireRoom`, for copying a volume: a sparse disk that fitted its source must fit a PVC of that size,
- * whatever the overhead.
+ * A laxer `requireRoom`, for copying a volume. On a filesystem it accepts any disk up to the PVC's request, even if the
+ * free space is less, because a sparse disk may have exceeded the free space of its source volume too.
  */
 export const requireCapacity: typeof requireRoom = (size, volume, known) => {
   if (volume.kind === "block" || size > Math.max(volume.free, volume.requested ?? 0)) requireRoom(size, volume, known);

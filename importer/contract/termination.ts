@@ -33,8 +33,8 @@ export interface DiskFit {
    */
   readonly sharedFilesystem?: true | undefined;
   /**
-   * Many holes were filled with zeros on a block volume, because its storage class is not declared to keep unwritten
-   * blocks zero.
+   * Set if the worker wrote zeros for many of the disk's holes on a block volume. It has to unless the storage class is
+   * declared to read unwritten blocks as zeros.
    */
   readonly zerosWritten?: true | undefined;
 }
@@ -93,17 +93,17 @@ export function blankEnding(
 
 export interface FailureOptions {
   readonly ownController: boolean;
-  /** False if the controller would take the message of a checksum mismatch for success. */
+  /** False under an older CDI, which would take a checksum mismatch that is reported with exit status 0 for success. */
   readonly knowsChecksums?: boolean;
   /** Strings to redact from the message. */
   readonly secrets: readonly string[];
 }
 
 /**
- * A pod of decant's controller may outlive it and be adopted by CDI's, which takes exit status 0 for a finished disk.
- * These keys make CDI replace the pod instead: `scratchSpaceRequired` works for an importer, and `deadlinePassed` for
- * the receiver of an upload or clone. decant's controller is not misled, because it checks for a failure before it
- * reads these keys.
+ * Added to the message of a failure that exits with status 0. If the cluster goes back to CDI, its controller may adopt
+ * the pod and would take that status for a finished disk. These keys make CDI replace the pod instead:
+ * `scratchSpaceRequired` works for an importer, and `deadlinePassed` for the receiver of an upload or clone. decant's
+ * controller is not misled, because it checks for a failure before it reads these keys.
  */
 const REPLACE_POD = { scratchSpaceRequired: true, deadlinePassed: true } as const;
 

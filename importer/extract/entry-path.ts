@@ -7,7 +7,7 @@ import { encodeText } from "../../formats/archives/tar/text.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { FormatError } from "../../formats/errors.ts";
 
-/** Each level keeps a descriptor open. Linux limits a path to 4096 bytes. */
+/** The most directory levels in an entry's path. Unpacking keeps one file descriptor open for each level. */
 const MAX_DEPTH = 1024;
 
 /**

@@ -75,7 +75,10 @@ class Unpacker {
   readonly #warnings: Warning[] = [];
   #entries = 0;
   #contentLength = 0;
-  /** Unsynced bytes of files that are too small for their own write-behind. */
+  /**
+   * Bytes written to small files since the last sync. Large files are not counted, since they are flushed as they are
+   * written.
+   */
   #dirty = 0;
 
   constructor(window: StreamWindow, options: UnpackOptions) {
@@ -202,8 +205,8 @@ class Unpacker {
         throw new FormatError("FORMAT_CORRUPT", what);
       }
       const old = parent.stat(name);
-      // The name already refers to the target file. If the entry links to itself, removing the name would lose the
-      // file.
+      // Nothing to do if `name` already is the file to link to. If the entry links to itself, removing `name` would
+      // even lose the file.
       if (old !== undefined && old.ino === found.ino && old.dev === found.dev) return;
       parent.remove(name);
       parent.createHardLink(name, from, fromName);

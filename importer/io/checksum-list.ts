@@ -14,7 +14,7 @@ export interface ChecksumList {
 }
 
 interface ChecksumEntry extends Checksum {
-  /** Empty if the line has only digits. */
+  /** The file name; empty if the line has only a checksum. */
   readonly name: string;
 }
 
@@ -77,7 +77,8 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
     throw new UsageError(`${listName} lists several files, and the source has no file name`, { remedy });
   }
   const wanted = file?.split(SEPARATOR).reverse() ?? [];
-  // openSUSE lists a "Current" image under the name of its build. A name of "-" is what sha256sum prints for a pipe.
+  // The list may name the file differently. openSUSE lists its "Current" image under the name of a specific build, and
+  // sha256sum prints the name "-" for input from a pipe.
   const isRenamed = names.length === 1 && BUILD_OR_ALIAS.test(`${names[0]} ${wanted[0]}`);
   const isForAny = file === undefined || isRenamed || names.every((name) => name === "" || name === "-");
   const matches = isForAny ? entries : best(entries, ({ name }) => closeness(name, wanted));

@@ -32,7 +32,10 @@ export function parseChecksum(text: string): Checksum {
   return { algorithm, hex };
 }
 
-/** Prefixes bare digits, or a line of sha256sum's output, with the algorithm that the number of digits implies. */
+/**
+ * Adds the algorithm to a checksum that lacks one: bare hex digits, or a line of sha256sum's output. The number of
+ * digits determines the algorithm.
+ */
 export function withAlgorithm(text: string): string {
   const [, digits = ""] = /^\s*([\da-f]+)(?:\s+[^\n]*)?$/i.exec(text.trim()) ?? [];
   const [algorithm] = Object.entries(HEX_LENGTHS).find(([, length]) => length === digits.length) ?? [];

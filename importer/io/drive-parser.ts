@@ -20,7 +20,8 @@ export async function driveParser<T>(parsing: Parsing<T>, file: Pick<RandomAcces
     if (buffer.length < need.length) buffer = new Uint8Array(need.length);
     const into = buffer.subarray(0, need.length);
     const answer = file.readAt(into, need.offset);
-    // A local read is synchronous and is not awaited: thousands of awaits would take longer than reading the tables.
+    // A local read returns its count at once. It is not awaited, because an image needs thousands of small reads, and
+    // the awaits would take longer than the reads.
     const count = typeof answer === "number" ? answer : await answer;
     step = parsing.next(into.subarray(0, checkFulfilled(need, count)));
   }

@@ -21,7 +21,7 @@ const MIN_LENGTH = 16 * 1024 * 1024;
 
 interface Window {
   readonly end: number;
-  /** The parser's first result, which may cover only a part of the window. */
+  /** The window's first batch of extents. If it ends before `end`, the rest is parsed later. */
   readonly extents: Promise<readonly Extent[]>;
 }
 

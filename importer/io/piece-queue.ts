@@ -50,7 +50,7 @@ export class PieceQueue {
   /** Requests the next range. */
   add({ start, end }: PieceRange): void {
     const piece: Piece = { start, end, coming: this.#source.fetch({ start, end }) };
-    // `take` reports the error, unless the queue is closed first.
+    // A failed fetch is ignored here. `take` throws its error later, when it reaches this piece.
     piece.coming.then(
       (bytes) => (piece.bytes = bytes),
       () => undefined,

@@ -21,7 +21,9 @@ export type FillPiece = (into: Uint8Array, offset?: number) => Promise<void>;
 export interface PieceSink<P extends Span> {
   /** The most bytes that all connections together may have requested at one time. */
   readonly window: number;
-  /** Whether all pieces up to this one can be taken without waiting for an earlier one. */
+  /**
+   * Whether the sink is ready for this piece. If not, the download waits for `progress` before it requests the piece.
+   */
   admits(piece: P): boolean;
   /** Resolves when `admits` may have changed. */
   progress(): Promise<unknown>;
@@ -37,10 +39,14 @@ export interface PieceDownloader {
    * @throws SourceError, Interrupted, or what the sink throws
    */
   download<P extends Span>(pieces: Iterator<P>, sink: PieceSink<P>): Promise<void>;
-  /** Whether the download uses a single response, and that response is about to reach the span. */
+  /**
+   * Whether the download uses a single connection whose response is about to reach `span`, so that reading `span` needs
+   * no new request.
+   */
   isAt(span: Span): boolean;
   /**
-   * Reads a table between two calls of `download`. The next piece may lie in the gap before the table.
+   * Reads one of the image's tables, such as a qcow2 L2 table, over the download's own connection. Call it between two
+   * calls of `download`. The next download may start with a piece that lies before the table.
    * @returns the number of bytes read
    */
   readNext(into: Uint8Array, offset: number): Promise<number>;
@@ -52,8 +58,8 @@ export interface ReadCache {
   /** Fetches the span into the cache if the server allows a further connection. @throws SourceError, Interrupted */
   prefetch(span: Span): Promise<void>;
   /**
-   * Reads bytes and caches them, however long the read is.
-   * @returns the number of bytes; 0, without reading, if they might evict bytes that were cached earlier
+   * Reads bytes that will be needed again, and caches them even if the read is long.
+   * @returns the number of bytes; 0, without reading, if caching them might evict bytes that were cached earlier
    */
   readInAdvance(into: Uint8Array, offset: number): number | Promise<number>;
 }

@@ -66,7 +66,7 @@ export interface LocalAccess extends SyncAccess {
 export function openLocalAccess(spec: LocalSpec): LocalAccess {
   if (spec.segments === undefined) return new LocalFile(spec);
   const whole = new LocalFile({ fd: spec.fd, name: spec.name, size: Number.MAX_SAFE_INTEGER });
-  // A view of a synchronous file is synchronous.
+  // The cast is safe: FileSegments reads synchronously if the underlying file does.
   return new FileSegments(spec, whole, spec.segments) as LocalAccess;
 }
 
@@ -143,7 +143,7 @@ export class FileSegments implements RandomAccess {
       const hostOffset = (this.#segments[3 * i + 2] ?? 0) + at - start;
       const result = this.#file.readAt(into.subarray(at - offset, dataUntil - offset), hostOffset);
       if (typeof result !== "number") {
-        // A later segment may throw before this one is awaited.
+        // Prevents an unhandled rejection: if reading a later segment throws, this promise is never awaited.
         result.catch(() => undefined);
         late.push(result);
       }

@@ -9,6 +9,6 @@ export function openRandomAccess(spec: ReadSpec): SyncAccess {
   if (spec.remote !== undefined) throw new Error("a remote file is read by the thread that opened it");
   if (spec.parts === undefined) return openLocalAccess(spec);
   const joined = new JoinedFiles(spec, spec.parts);
-  // A view of a synchronous file is synchronous.
+  // The cast is safe: FileSegments reads synchronously if the underlying file does.
   return spec.segments === undefined ? joined : (new FileSegments(spec, joined, spec.segments) as SyncAccess);
 }

@@ -3,7 +3,10 @@
  */
 import { isZero } from "../../formats/bytes.ts";
 
-/** The grain is the size of the blocks that are tested for zeros. A block is skipped only if all of it is zero. */
+/**
+ * The size of the blocks that are tested for zeros (unrelated to VMDK's grains). A block is skipped only if all of it
+ * is zero.
+ */
 export const ZERO_GRAIN = 4096;
 
 const STRIDE = 64 * 1024;
@@ -31,8 +34,8 @@ export function splitZeros(
     if (!zero) {
       end = Math.min(at + grain - ((offset + at) % grain), bytes.length);
       zero = isZero(bytes, at, end);
-      // Skips the following grains whose first byte is not zero, as in most data. The loop is tight, so that the CPU
-      // overlaps its cache misses.
+      // Fast path for typical data: a block whose first byte is not zero needs no further test. The loop is kept
+      // minimal, so that the CPU can wait for several cache misses at once.
       if (!zero) while (end < bytes.length && bytes[end] !== 0) end = Math.min(end + grain, bytes.length);
     }
     if (zero !== runZero) {

@@ -19,7 +19,10 @@ const READ = 0;
 const WRITE = 1;
 const RESIZE = 3;
 
-/** A writer denies reading too, since its disk is incomplete. */
+/**
+ * The permissions that each kind of access uses, and denies to other processes. A writer also denies reading, because
+ * the disk is incomplete while it is written.
+ */
 const CLAIMS = {
   read: { uses: [READ], denies: [WRITE, RESIZE] },
   write: { uses: [READ, WRITE, RESIZE], denies: [READ, WRITE, RESIZE] },

@@ -9,7 +9,10 @@ import { loadKernel } from "./kernel.ts";
 /** The page size, and so the extra length needed to align a buffer. */
 export const PAGE = 4096;
 
-/** glibc's header before a large allocation. It is assumed if the real address is unavailable. */
+/**
+ * A large allocation usually starts this many bytes into a page, after glibc's header. This offset is assumed if a
+ * buffer's real address is unavailable.
+ */
 const LIKELY_REMAINDER = 16;
 
 /** Allocates a page-aligned buffer, whose content is not zeroed. */

@@ -82,7 +82,8 @@ function readOrNothing(file: string): string | undefined {
 
 function statOrNothing(name: string): fs.BigIntStats | undefined {
   try {
-    // A target named `missing/../disk` is written as `disk`.
+    // If the path does not resolve as given, try it normalised: decant writes a target named `missing/../disk` to
+    // `disk`, even if the directory `missing` does not exist.
     const options = { bigint: true, throwIfNoEntry: false } as const;
     return fs.statSync(osPath(name), options) ?? fs.statSync(osPath(absolutePath(name)), options);
   } catch {

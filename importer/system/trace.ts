@@ -6,7 +6,7 @@ import { channel } from "node:diagnostics_channel";
 
 const traces = channel("decant");
 
-/** @param message must not contain secrets, like an error's message */
+/** @param message is shown to users, so it must not contain secrets */
 export function trace(message: string): void {
   traces.publish(message);
 }

@@ -1,5 +1,5 @@
 /**
- * Reads the firmware hint from a finished disk.
+ * Guesses from a finished disk's partition table whether it boots with UEFI or BIOS.
  */
 import fs from "node:fs";
 import type { Firmware } from "../../formats/firmware.ts";
@@ -10,7 +10,7 @@ import type { WorkerPaths } from "./paths.ts";
 import { volumeKind } from "./volume.ts";
 import { diskPath } from "./worker-target.ts";
 
-/** Returns undefined for an archive, and under any controller but decant's, since only that one uses the hint. */
+/** Returns undefined for an archive. Also returns undefined under CDI's controller, which does not use the result. */
 export function diskFirmware(paths: WorkerPaths, config: WorkerConfig): Firmware | undefined {
   if (!config.ownController || unpacksArchive(config)) return undefined;
   try {
@@ -18,7 +18,7 @@ export function diskFirmware(paths: WorkerPaths, config: WorkerConfig): Firmware
     const fd = cleanup.adopt(fs.openSync(diskPath(volumeKind(paths), paths, config), "r"), fs.closeSync);
     return readFirmware((into, position) => fs.readSync(fd, into, { position }));
   } catch {
-    // A hint must not fail a finished import.
+    // The firmware is only a hint, so failing to read it must not fail a finished import.
     return "unknown";
   }
 }

@@ -14,7 +14,8 @@ import { diskPath } from "./worker-target.ts";
 
 /**
  * @param sizing `cloned` if the disk keeps its source's size, and so may be larger than the free space; `grown` if it
- *   was grown to the PVC's request, and so may have ended up smaller. A VM artifact's layer is checked for both.
+ *   was grown to the PVC's request, and so may have ended up smaller than requested. A disk from an OCI artifact's
+ *   layer (`config.layer`) is grown, but is checked for both problems.
  */
 export function diskFit(
   paths: WorkerPaths,

@@ -1,6 +1,7 @@
 /**
- * Node pull: gets the image's environment from the sidecar. GET `/info` returns `{"env":["NAME=value"]}`, from which
- * the PVC's labels are derived. The response is untrusted and optional.
+ * Gets a container image's environment when the kubelet has pulled the image and a sidecar serves its disk (node pull).
+ * The sidecar answers GET `/info` with `{"env":["NAME=value"]}`, from which the PVC's labels are derived. The response
+ * is untrusted and optional.
  */
 import { readDocument } from "../http/document.ts";
 import type { HttpClient } from "../http/http-client.ts";

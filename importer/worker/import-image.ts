@@ -77,7 +77,8 @@ function openTargetOrClose(openTarget: () => Target, source: Source): Target {
 
 function runOptions(source: Source, { config, volume, paths, engine, log }: ImportSettings): RunOptions {
   let diskSize: number | undefined;
-  // A layer is a volume that KubeVirt has exported, and its importer requests exactly that volume's size.
+  // An OCI artifact's layer holds a volume that KubeVirt has exported, and the PVC for it requests exactly that
+  // volume's size. So the disk gets the laxer size check of a copied volume, which ignores the filesystem overhead.
   const isCopy = config.layer !== undefined && !config.preallocation;
   const requireFit: typeof requireRoom = isCopy ? requireCapacity : requireRoom;
   return {
@@ -104,8 +105,8 @@ export function readingOptions(
     ...engine,
     format: namedFormat(config),
     member: config.member,
-    // A tar without a disk in it is imported as a raw disk, which may begin with a tar. That applies only under other
-    // controllers, because they have no annotation for naming the format.
+    // Under CDI's controller, a tar that contains no disk image is imported as a raw disk, since a raw disk may happen
+    // to begin with a tar. Under decant's controller, the user says so with the format annotation instead.
     keepsTar: !config.ownController && config.member === undefined,
     archives: config.ownController || config.member !== undefined || config.format !== "raw",
     verify: false,

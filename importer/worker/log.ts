@@ -48,7 +48,7 @@ export function openLog({ verbosity, write, now }: LogOptions): Log {
       try {
         write(`${redacted(line, secrets)}\n`);
       } catch {
-        // There is nowhere left to report it.
+        // Writing the log failed, and there is nowhere else to report that.
       }
     },
   };

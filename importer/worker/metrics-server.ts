@@ -44,8 +44,8 @@ const HEADER_TIMEOUT_MS = 10_000;
 const CHECK_INTERVAL_MS = 1000;
 
 /**
- * Only a controller and perhaps Prometheus connect. But Node.js counts a connection that closed before its handshake
- * until HEADER_TIMEOUT_MS has passed, so leave room for port probes.
+ * Only a controller and perhaps Prometheus connect. The limit is much higher to allow for port probes: if a connection
+ * closes before its TLS handshake, Node.js keeps counting it until HEADER_TIMEOUT_MS has passed.
  */
 export const MAX_CONNECTIONS = 64;
 
@@ -112,7 +112,8 @@ async function makeRegistry({ ownerUid, progress, isClone = false }: MetricsServ
       registers: [],
       collect() {
         const { done, total } = progress();
-        // A counter cannot be set, and adding increments would accumulate floating-point error.
+        // A Counter has no set(), so reset it and add the whole value. Adding differences would accumulate
+        // floating-point error.
         this.reset();
         this.inc({ [PROGRESS_METRIC.label]: ownerUid }, scale.update(done, total));
       },

@@ -43,13 +43,19 @@ export interface OpenWorkerSourceOptions {
   readonly decoding: DecodeOptions;
   readonly signal: AbortSignal;
   readonly log: Log;
-  /** Collects what the source must release on its server, even after an interrupt while it is being opened. */
+  /**
+   * The source registers its server-side cleanup here, so that the cleanup runs even if opening the source is
+   * interrupted.
+   */
   readonly resources?: Resources;
   /** The length of the first range request, for a caller that needs only the start of the file. */
   readonly firstLength?: number;
 }
 
-/** Short, because the disk is finished and the sidecar responds either at once or never. */
+/**
+ * The idle timeout of the request that asks the sidecar for the container image's labels. It is short, because the
+ * labels are optional and the sidecar responds either at once or never.
+ */
 const LABELS_STALL_MS = 5000;
 
 const OUTAGE_LOG_INTERVAL_MS = 5000;
@@ -70,7 +76,8 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
   const { http } = sourceOptions;
   const endpoint = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
   logOutages(http, log);
-  // The kind is explicit, so an endpoint can never select a local file.
+  // Passing `kind` stops openSource from guessing it from the endpoint, so a tenant's endpoint can never select a local
+  // file.
   const source = await openSource(endpoint, sourceOptions, kind);
   if (source.transport !== undefined) log.info("transport chosen", { transport: source.transport });
   const { environment } = source;
@@ -104,7 +111,8 @@ export async function probeWorkerOverlays(
 }
 
 /**
- * Logs that the server is unavailable or being waited for. It polls, because the requests are made in other threads.
+ * Periodically logs that the source's server is unavailable or being waited for. It polls the shared `outage` state,
+ * because the requests are made in other threads.
  */
 function logOutages({ outage }: HttpOptions, log: Log): void {
   const check = (): void => {
@@ -117,7 +125,7 @@ function logOutages({ outage }: HttpOptions, log: Log): void {
 function httpOptionsFor(kind: ImageSourceKind, config: WorkerConfig): HttpOptions {
   const http = connectionOf(config);
   if (kind === "http") return http;
-  // A PVC's extra headers are meant for a web server.
+  // The user's extra HTTP headers are meant only for an http source, so other kinds of source do not send them.
   return { ...http, headers: [], tunnelUserAgent: kind === "registry" ? REGISTRY_TUNNEL_USER_AGENT : undefined };
 }
 

@@ -61,8 +61,8 @@ function locate(endpoint: string, source: string): { readonly location: Location
 }
 
 /**
- * @param hasBucket the first segment of `directory` may be a bucket, so the path must neither leave that segment nor
- *   add a first directory
+ * @param hasBucket true if the URL's first path segment may be a bucket name. `path` must then not change that segment,
+ *   neither by leaving it with `..` nor by adding a directory where `directory` is empty.
  */
 function resolve(path: string, index: number, { server, directory, encode }: Location, hasBucket: boolean): string {
   const segments = path.split("/").map(decode);

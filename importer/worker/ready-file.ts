@@ -1,6 +1,7 @@
 /**
- * Node pull: a sidecar serves the image on the pod's loopback interface. It creates a ready file that contains the
- * disk's file name, and waits for the worker's done file.
+ * The handshake with the sidecar in a node pull, where the kubelet pulls the container image and a sidecar serves its
+ * disk on the pod's loopback interface. The sidecar creates a ready file that contains the disk's file name, and runs
+ * until the worker creates a done file.
  *
  * The sidecar is untrusted. The name is treated as bytes and percent-encoded, so that a disk named `50%?.img` is found
  * and no name can address another path.

@@ -20,7 +20,7 @@ import { makeDoneFile, waitForReadyFile } from "./ready-file.ts";
 import type { Worker } from "./run-worker.ts";
 import { readSourceConfig } from "./source-secret.ts";
 
-/** Length of the first request, which holds the headers of most formats. */
+/** The length of the first range request. This much of an image contains the headers of most formats. */
 const START_LENGTH = 256 * 1024;
 
 class SizeFound extends Error {

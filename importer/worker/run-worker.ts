@@ -161,8 +161,8 @@ class Attempt {
       return scratchEnding();
     }
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
-    // A rejected login is terminal even with DECANT_RESTART_ERRORS, because repeating a wrong password would lock the
-    // account.
+    // A rejected login is reported as terminal even if DECANT_RESTART_ERRORS asks for a restart after every error. Each
+    // restart would repeat the wrong password, which could lock the account.
     const ownController = errorCode(error) === "SOURCE_LOGIN" ? hasOwnController(env) : reportsTerminalErrors(env);
     const knowsChecksums = controllerKnowsChecksums(env);
     const ending = failureEnding(error, this.#site(), { ownController, knowsChecksums, secrets });
@@ -215,8 +215,8 @@ class Attempt {
       readyFile === undefined ? undefined : await waitForReadyFile(readyFile, systemClock, signal, ownController);
     await using resources = new Resources();
     const options = { config, servedName, env, decoding, signal, log, resources };
-    // The overlays are probed before the stage `connect`, because that stage's error messages do not say which file is
-    // missing.
+    // Check the overlays before the stage becomes "connect". Errors in that stage get CDI's wording, which would not
+    // say which file is missing.
     const overlays = await probeWorkerOverlays(kind, urls, options, decoding);
     this.#stage = "connect";
     const open = (): Promise<WorkerSource> =>
@@ -224,8 +224,8 @@ class Attempt {
     const opened = await open();
     const transfer = (): Promise<Report> =>
       this.#transfer(opened.source, { overlays, reopenBase: async () => (await open()).source }, volume, config);
-    // A failed archive's files are removed, because decant's controller unpacks another archive onto the same volume
-    // once the user has corrected the source.
+    // If unpacking an archive fails, fillDirectory removes its files. Otherwise they would mix with those of the next
+    // archive, which decant's controller unpacks onto the same volume once the user has corrected the source.
     const fillsDirectory = ownController && unpacksArchive(config) && volume.kind === "filesystem";
     const { notes } = await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
     this.#sync(volume, config);

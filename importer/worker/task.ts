@@ -39,8 +39,8 @@ export async function runTask(task: Task, worker: Worker, options: TaskOptions):
   try {
     secrets = secretsOf(readSourceConfig(worker));
     log.hide(secrets);
-    // Device access is checked before a server starts listening. The container must exit on a denial, because a
-    // corrected device owner takes effect only in a new container.
+    // Check access to block devices before the task starts a server, so that a denial ends the container. A server that
+    // kept running could never succeed, because a corrected device owner takes effect only in a new container.
     requireDeviceAccess(options.source, "source");
     requireDeviceAccess(paths.device, "target");
     ending = { exit: EXIT_OK, ...encodeMessage(await task(worker, options)) };

@@ -32,11 +32,14 @@ export function volumeKind(paths: WorkerPaths): Volume["kind"] {
 }
 
 interface LeftoverOptions {
-  /** Keep disk.img, because it is being continued or belongs to an archive's tree. */
+  /** Keep an existing disk.img. By default it is removed as a leftover. */
   readonly keepsDisk?: boolean;
   /** Keep a partial disk that has a checkpoint. */
   readonly resumes?: boolean;
-  /** The free space that the caller needs, in bytes. The wait for the leftovers' space ends once this much is free. */
+  /**
+   * The free space that the caller needs, in bytes. Some filesystems free a removed file's space with a delay, and
+   * removeLeftovers stops waiting for that once this much is free.
+   */
   readonly needed?: number | undefined;
 }
 
@@ -80,8 +83,8 @@ export function probeVolume(kind: Volume["kind"], paths: WorkerPaths, config: Wo
   // If space is short, syncs first: the filesystem may not yet have freed the files that a failed attempt has just
   // removed.
   if (freeSpace(paths.data) < (config.imageSize ?? 0)) commitRemovals(paths.data);
-  // The space of a partial disk that was kept for resuming counts as free, since that file becomes the disk or is
-  // emptied.
+  // A failed attempt may have left a partial disk for resuming. Its space counts as free, since this attempt either
+  // continues that file or empties it.
   const partial = partialPath(path.join(paths.data, DISK_NAME));
   const { free, total } = filesystemSpace(paths.data);
   return {

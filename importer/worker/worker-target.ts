@@ -42,7 +42,7 @@ export function openWorkerTarget(
   return openFileTarget(target, target, { ...common, force: true, resume, mode: DISK_MODE, owner: undefined });
 }
 
-/** An archive is unpacked without the engine, so it gets the null target. */
+/** An archive is unpacked straight into the directory, so it gets a placeholder target that discards all writes. */
 function openForTree(kind: Volume["kind"]): Target {
   if (kind === "filesystem") return openNullTarget();
   throw new UsageError("cannot unpack an archive to a block volume", {

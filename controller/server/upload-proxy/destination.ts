@@ -69,14 +69,17 @@ export async function findDestination(
   }
 }
 
-/** Uses CDI's status and text. CDI escapes the annotation, so its clients may put the text into a page as it is. */
+/**
+ * The error for a PVC whose content type annotation is invalid, with CDI's status and text. The value is HTML-escaped
+ * as in CDI, because clients written for CDI may insert the text into a web page unescaped.
+ */
 function invalidContentType(name: string, contentType: string, route: UploadRoute): HttpError {
   const shown = truncate(contentType, MAX_SHOWN_TYPE_BYTES)
     .replaceAll(/[\p{Cc}\p{Cf}]+/gu, " ")
     .replaceAll("&", "&amp;")
     .replaceAll("<", "&lt;")
     .replaceAll(">", "&gt;");
-  // A tus client would retry a 503.
+  // A tus client gets 400 instead of CDI's 503, because it would retry a 503 in vain.
   return new HttpError(
     route.kind === "tus" ? 400 : 503,
     `rejecting upload request for PVC ${name} - upload content-type ${shown} is invalid`,

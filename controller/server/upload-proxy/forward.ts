@@ -48,8 +48,8 @@ const KEEP_ALIVE_MS = 30_000;
 /** @throws HttpError, the same for every failure so that the proxy is useless as a port scanner */
 export async function forward(request: IncomingMessage, to: Upstream, signal: AbortSignal): Promise<WorkerResponse> {
   const { host, port, path, secureContext, identity: servername } = to;
-  // Without keep-alive, Node.js would close the connection at the end of an early response, before that response has
-  // been read.
+  // Ask for keep-alive. Otherwise, if the worker responds while the upload is still being sent, Node.js closes the
+  // connection before we have read that response.
   const headers = { ...pick(request.headers, REQUEST_HEADERS), connection: "keep-alive" };
   const options = { host, port, path, secureContext, servername, headers, signal, method: request.method };
   const upstream = https.request({ ...options, agent: false, timeout: CONNECT_TIMEOUT_MS });

@@ -106,12 +106,17 @@ export function pageScript(window: PageWindow): void {
     const size = (bytes: number): string => `${(bytes / mib).toFixed(1)} MiB`;
     await new Promise<unknown>((resolve, reject) => {
       let hasSent = false;
-      /** The cause of a failure whose response did not arrive. */
+      /**
+       * The worker's error message, if the upload failed but the response that said so was lost. It is fetched
+       * afterwards.
+       */
       let lostCause: string | undefined;
       const upload = new window.tus.Upload(file, {
-        // A browser reads no response while it is sending, so the first request is short, to show a refusal early.
+        // A browser reads no response while it is sending. So the first request is short, and a refused image is
+        // reported early.
         chunkSize: 4 * mib,
-        // The rest is one request, since a token is checked only when a request starts.
+        // Send the rest in one request. The token is checked only when a request starts, so it may then expire during
+        // the upload.
         onChunkComplete: () => void (upload.options.chunkSize = Infinity),
         endpoint,
         uploadUrl: endpoint + id,
@@ -121,7 +126,8 @@ export function pageScript(window: PageWindow): void {
         onBeforeRequest: (request) => request.setHeader("authorization", `Bearer ${token}`),
         async onAfterResponse(request, response) {
           if (request.getMethod() !== "HEAD") return;
-          // After any failed HEAD the library would start again from the first byte.
+          // Throw, so that tus-js-client retries. It would treat a failed HEAD as a lost upload and restart from the
+          // first byte.
           if (response.getStatus() >= 500) throw new Error("unavailable");
           if (response.getStatus() !== 404 || !hasSent) return;
           const probe = await call("PATCH", id);

@@ -1,6 +1,6 @@
 /**
- * The event for an upload that its worker refused. The worker keeps waiting, so no status shows it, and only the client
- * would know the cause.
+ * Builds the Kubernetes event for an upload that its worker refused. The worker just waits for another upload, so no
+ * status shows the failure, and without the event only the client would know the cause.
  */
 import { defined } from "../../api/defined.ts";
 import type { KubeObject } from "../../api/kube.ts";

@@ -44,8 +44,8 @@ export interface ProxyOptions extends CredentialPaths {
 const MAX_CONNECTIONS = 1024;
 
 /**
- * A worker accepts one upload at a time, and the further requests allow for retries. The limit keeps one token from
- * using up all connections.
+ * A worker accepts one upload at a time; the limit is higher only to leave room for retries. It keeps the holder of one
+ * token from using up all of the proxy's connections.
  */
 const MAX_REQUESTS_PER_PVC = 8;
 
@@ -82,7 +82,8 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
       reply(response, 500, "internal error");
     });
   });
-  // Node's own reply leaves the connection open for the rest of the body, which would delay the exit.
+  // Answers an unknown Expect header and closes the connection. Node.js's default reply keeps the connection open for
+  // the rest of the body, which would delay the proxy's shutdown.
   server.on("checkExpectation", (_, response) => reply(response, 417, "unknown expectation", { connection: "close" }));
   using _ = credentials.watch(() => server.setSecureContext(credentials.serverOptions));
   const isReady = (): boolean => server.listening;

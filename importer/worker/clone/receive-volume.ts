@@ -26,7 +26,7 @@ export class VolumeReceiver {
   readonly #config: WorkerConfig;
   readonly #streams: SparseDecoder[] = [];
   #total: number | undefined;
-  /** Set once the disk is complete. */
+  /** The warnings from writing the disk. Empty until the disk is complete. */
   notes: readonly Warning[] = [];
 
   constructor(worker: Worker, config: WorkerConfig) {

@@ -1,5 +1,6 @@
 /**
- * The programs of the copy strategy: one pod that mounts both volumes, or a sender and a receiver.
+ * The entry points of the workers that clone a volume by copying its data: either one pod that mounts both volumes, or
+ * a sender pod and a receiver pod.
  */
 import { tlsProfileOptions } from "../../contract/tls-profile.ts";
 import type { Worker } from "../run-worker.ts";

@@ -44,8 +44,9 @@ export async function* encodeVolume(volume: string, content: CloneContent): Asyn
       disk = openFile(path.join(volume, DISK_NAME), locks);
     else if (content === "disk") throw new SourceError("SOURCE_NOT_FOUND", `it has no file ${DISK_NAME}`);
 
-    // A leftover partial disk on the source is not sent. Unpacking it would replace the receiver's unfinished disk of
-    // the same name, which would then be committed.
+    // The disk is sent separately from the tar of the other files. A partial disk that an earlier worker left on the
+    // source is excluded too: the receiver writes its own disk under that temporary name, and unpacking would overwrite
+    // it.
     const excluded = disk === undefined ? [] : [DISK_NAME, partialPath(DISK_NAME)];
     let filesSize: number | undefined;
     if (isDirectory && content !== "disk") {

@@ -1,6 +1,6 @@
 /**
- * The receiver's connection to the sender. The receiver dials, because only a client socket can read into a reused
- * buffer.
+ * The receiver's connection to the sender of a clone. The receiver opens the connection, because in Node.js only a
+ * client socket can read into a reused buffer.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import type { TLSSocket } from "node:tls";
@@ -23,7 +23,10 @@ export class SenderConnection implements ByteStream {
   /** The number of bytes received so far. */
   received = 0;
   readonly #socket: TLSSocket;
-  /** What was already decrypted when the socket paused. */
+  /**
+   * Bytes that TLS had already decrypted, and so still delivered, when the socket was paused. The next read takes them
+   * first.
+   */
   readonly #backlog: Uint8Array[] = [];
   #space: Uint8Array = new Uint8Array(0);
   #wake: (() => void) | undefined;

@@ -37,7 +37,7 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
 
   const kind = volumeKind(paths);
   const convert = async (): Promise<Report> => {
-    // A disk.img that the volume came with is replaced only by a complete upload.
+    // If the volume already has a disk.img, keep it for now, so that a failed upload does not destroy it.
     removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
     const settings = { config, volume: probeVolume(kind, paths, config), paths, engine, log };
     const attempts = importInto(() => openWorkerTarget(kind, paths, config), source, settings, signal);

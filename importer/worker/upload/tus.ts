@@ -23,7 +23,7 @@ import { errorCode, errorText } from "../../contract/outcome.ts";
 const VERSION = "1.0.0";
 const EXTENSIONS = "creation,creation-defer-length,termination";
 
-/** After a request of an upload, no other upload may replace that upload for this long. */
+/** How long an upload stays reserved for its client between two requests. After that, a new upload may replace it. */
 const BETWEEN_REQUESTS_MS = 5000;
 
 /**

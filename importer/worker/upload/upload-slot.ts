@@ -17,7 +17,7 @@ export interface UploadSession {
   /** The tus upload ID; undefined for an upload in one POST. */
   readonly id: string | undefined;
   readonly feed: UploadFeed;
-  /** Resolves when the conversion has ended and cleaned up: to the response for a failure, or to undefined. */
+  /** Resolves once the conversion has ended and cleaned up: to the error response if it failed, else to undefined. */
   readonly outcome: Promise<HttpError | undefined>;
   length: number | undefined;
   /**
