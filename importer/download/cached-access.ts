@@ -7,10 +7,13 @@ import type { ReadCache, Span } from "../io/pieces.ts";
 import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
 import { LruCache } from "../../formats/lru-cache.ts";
 
-/** Blocks are small because the image data around a table is fetched with it, and again by the download. */
+/**
+ * The unit of caching. It is small because image data that shares a block with a table is fetched twice: once with the
+ * table, and again when the disk's data is downloaded.
+ */
 const BLOCK_LENGTH = 16 * 1024;
 
-/** 4 MiB in total: enough for the tables of the few windows of the disk that are parsed at the same time. */
+/** The cache holds 4 MiB. A parser works on only a few ranges of the disk at a time, and their tables fit in that. */
 const MAX_BLOCKS = 256;
 const MAX_BLOCKS_IN_ADVANCE = (MAX_BLOCKS * 3) / 4;
 
@@ -20,7 +23,7 @@ const MAX_CACHED_LENGTH = 256 * 1024;
 type Block = Uint8Array | Promise<Uint8Array>;
 
 export interface UncachedAccess extends RandomAccess {
-  /** @param isOptional if no extra connection is available, fail instead of interrupting the main download */
+  /** @param isOptional fail if the read cannot get a connection of its own, instead of interrupting the download */
   readAt(into: Uint8Array, offset: number, isOptional?: boolean): number | Promise<number>;
 }
 
@@ -121,7 +124,8 @@ export class CachedAccess implements RandomAccess, ReadCache {
       const bytes = await block;
       if (this.#blocks.peek(number) === block) this.#blocks.set(number, bytes);
     } catch {
-      // Waiting readers get the error, and a later read makes a new request.
+      // Drop the failed block from the cache, so that a later read fetches it again. Readers that are already waiting
+      // for the block get the error.
       if (this.#blocks.peek(number) === block) this.#blocks.delete(number);
     }
   }

@@ -14,8 +14,8 @@ export interface TunedDownload {
   /** Rejects once the download is closed. */
   sample(ms: number): Promise<RateSample>;
   /**
-   * Measures the total rate with one trial connection added, whose bytes are discarded. Giving it real work would split
-   * the first response, which cannot be undone.
+   * Measures the total rate with one trial connection added, whose bytes are discarded. If it fetched needed bytes, the
+   * response that is streaming the whole file would have to be abandoned, which cannot be undone.
    */
   probe(ms: number): Promise<number>;
 }

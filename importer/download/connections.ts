@@ -1,10 +1,10 @@
 /**
  * The connections of one download. The import depends on the main connection; the extra connections are optional.
  *
- * The main connection starts as the first GET. It serves reads just ahead of its position, and otherwise stays open in
- * reserve. Any failure of an extra connection lowers the connection limit for a while. If no extra connection is
- * allowed, the main connection skips forward to the wanted bytes. It is closed only to read bytes that it has already
- * passed.
+ * The main connection starts with the first GET, which requests the whole file. It serves reads just ahead of its
+ * position, and otherwise stays open as a fallback. Any failure of an extra connection lowers the connection limit for
+ * a while. If no extra connection is allowed, the main connection skips forward to the wanted bytes. It is closed only
+ * to read bytes that it has already passed.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -19,17 +19,23 @@ import { ResponseCursor } from "./response-cursor.ts";
 import type { NextRead } from "./response-cursor.ts";
 import { ResumingReader } from "./resuming-reader.ts";
 
-/** How long the connection limit stays lowered after a failure. The time doubles with each new backoff period. */
+/**
+ * How long fewer connections are allowed after an extra connection has failed. The time doubles whenever the limit has
+ * to be lowered anew.
+ */
 const FIRST_BACKOFF_MS = 4000;
 const MAX_BACKOFF_MS = 64_000;
 
 /**
- * An idle main connection is replaced after this time. Servers close a response that is not being read, and by then the
- * URL may have expired.
+ * An idle main connection is replaced after this time. Servers eventually close a response that is not being read. A
+ * signed URL may have expired by then, so that no new request could be made.
  */
 const MAX_RESERVE_MS = 15_000;
 
-/** How many bytes the main connection skips at a time. After each step, an extra connection may be tried again. */
+/**
+ * The main connection reaches a later offset by discarding bytes, this many at a time. Between steps, the read can
+ * switch to an extra connection if one is allowed again.
+ */
 const SKIP_LENGTH = 4 * MIB;
 const MAX_GAP_IF_REFUSED = 8 * MIB;
 
@@ -40,7 +46,7 @@ interface Connection {
   readonly cursor: ResponseCursor;
 }
 
-/** A span that is being read. */
+/** A contiguous range of the file that is being read, and the extra connection that serves it, if any. */
 interface Run {
   readonly end: number;
   extra?: Connection | undefined;
@@ -48,7 +54,7 @@ interface Run {
 
 export class Connections {
   readonly meter = new RateMeter();
-  /** If true, a read that would have to close the first GET fails instead. */
+  /** If true, the initial request for the whole file stays open: a read that could succeed only by closing it fails. */
   keepsFirstGet = false;
   readonly #file: RemoteFile;
   readonly #size: number;
@@ -60,7 +66,7 @@ export class Connections {
    */
   readonly #runs = new Set<Run>();
   #main: Connection;
-  /** The connection that `#readInstead` opens for a single read, while the main connection is disconnected. */
+  /** A temporary connection for one out-of-order read, which is opened while the main connection is disconnected. */
   #substitute: ResumingReader | undefined;
   #mainQueue: Promise<unknown> = Promise.resolve();
   #mainUsedMs: number;
@@ -70,6 +76,7 @@ export class Connections {
   #isClosed = false;
 
   /**
+   * @param first the reader of the initial request for the whole file, which becomes the main connection
    * @param body the bytes of `first` from the start of the file
    * @param file the file that later connections read from
    */
@@ -80,7 +87,10 @@ export class Connections {
     this.#mainUsedMs = this.#nowMs;
   }
 
-  /** Lets `use` read pieces of a span in ascending order. `use` must not wait for a run that was started later. */
+  /**
+   * Calls `use` with a function that reads parts of `span` in ascending order. `use` must not wait for a later
+   * `readRun` call, because that call may itself be waiting for this one to end.
+   */
   async readRun(span: Span, use: (fill: Fill) => Promise<void>): Promise<void> {
     const run: Run = { end: endOf(span) };
     this.#runs.add(run);
@@ -204,8 +214,9 @@ export class Connections {
   }
 
   /**
-   * Serializes work on the main connection. Once the first GET has been closed, errors are marked `ranges: "unusable"`,
-   * which asks for a restart of the import without range requests.
+   * Serializes work on the main connection. Once the initial request for the whole file has been closed, this
+   * connection depends on range requests. Its errors are then marked `ranges: "unusable"`, so that the import restarts
+   * without them.
    */
   async #onMain(work: () => Promise<void>): Promise<void> {
     const done = this.#mainQueue.then(work);
@@ -245,8 +256,8 @@ export class Connections {
    */
   async #moveMain(piece: Span): Promise<void> {
     const { reader, cursor } = this.#main;
-    // After a transient refusal, a long gap is not worth skipping if the first GET was replaced before: the server may
-    // allow only one connection, but it is known to accept a replacement.
+    // A server that temporarily refuses extra connections may allow only one at a time. If the main connection has been
+    // reopened before, reopening is known to work, and is faster than discarding the bytes of a long gap.
     const isReplaceable = this.#hasClosedFirstGet && this.#refusal?.error.context.transient === true;
     if (reader.isConnected && cursor.covers(piece, isReplaceable ? MAX_GAP_IF_REFUSED : Infinity))
       return await cursor.skip(piece.offset, SKIP_LENGTH);

@@ -44,9 +44,9 @@ export function isWholeFile({ status, headers }: Head): boolean {
 }
 
 /**
- * Whether a response shows that the file was modified after `startedMs`. Two cases do not count as a change: an error
- * page that is sent with status 200, and a file of the same size with an earlier date, because servers behind a load
- * balancer may each give their copy a different validator.
+ * Whether a response shows that the file was modified after `startedMs`, when the download began. Two cases do not
+ * count as a change: an error page that is sent with status 200, and a file of the same size with an earlier date,
+ * because servers behind a load balancer may each give their copy a different validator.
  */
 export function showsChange(response: Head, whole: Representation, startedMs = 0, isBySize = false): boolean {
   const now = representationOf(response.headers, 0);

@@ -1,7 +1,7 @@
 /**
- * Verifies that a new response continues the data that a reader has received. If there is no validator, or a redirect
- * now leads elsewhere, the response must repeat the reader's last bytes. If those bytes are all zeros, an earlier
- * non-zero sample is compared too.
+ * Verifies that a new response continues the data that a reader has received. If the server sends no validator (ETag or
+ * date), or a redirect now leads elsewhere, the new request starts a little early, and the repeated bytes must match.
+ * Zeros would match in any disk, so in that case an earlier non-zero block is fetched and compared too.
  */
 import { isZero } from "../../formats/bytes.ts";
 import type { SourceError } from "../errors.ts";
@@ -18,8 +18,8 @@ export interface Requests {
   /** Reads exactly `length` bytes of the reader's current response. */
   take(length: number): Promise<Uint8Array>;
   /**
-   * Closes the current response, because some servers allow only one connection. The reader of an extra connection
-   * keeps its response open.
+   * Closes the current response, because some servers allow only one connection. A reader that is itself an additional
+   * connection of the download keeps its response open.
    * @returns whether the response was closed
    */
   release(): boolean;
@@ -32,11 +32,14 @@ export class Continuity {
   readonly #requests: Requests;
   readonly #isOpenEnded: boolean;
   #overlap: Overlap | undefined;
-  /** The part of the overlap that is still to be compared, because the last response ended before covering it. */
+  /**
+   * A resumed response repeats bytes that were already received, for comparison. If it ended before repeating them all,
+   * these are the bytes that remain to be compared.
+   */
   #uncompared: Uint8Array | undefined;
   /**
-   * A sample that `confirm` must compare again. It was compared before the current response began, and the file may
-   * have changed in between.
+   * Earlier bytes of the file that `confirm` must fetch and compare again. They last matched before the current
+   * response began, and the file may have changed in between.
    */
   #unconfirmed: Sample | undefined;
 
@@ -92,13 +95,20 @@ export class Continuity {
     return end;
   }
 
-  /** Compares the unconfirmed sample again, once a response has ended. @throws SourceError, Interrupted */
+  /**
+   * Called after a response has ended. If a sample of the file was last compared before that response began, fetches
+   * and compares it again, since the file may have changed in between.
+   * @throws SourceError, Interrupted
+   */
   async confirm(): Promise<void> {
     if (this.#unconfirmed !== undefined) await this.#compare(this.#file.location.copy(), this.#unconfirmed);
     this.#unconfirmed = undefined;
   }
 
-  /** Discards a partial comparison. Called after a failure, so that the next response repeats the whole overlap. */
+  /**
+   * Called after a failure. Forgets how many of the repeated bytes have matched, so that the next response is compared
+   * from the first of them again.
+   */
   reset(): void {
     this.#uncompared = undefined;
   }

@@ -1,5 +1,6 @@
 /**
- * Streams a whole remote file in order. Pieces that arrive early are buffered, up to a fixed window.
+ * Streams a whole remote file in order. It is fetched in pieces, and those that arrive ahead of the reader are
+ * buffered, up to a fixed number of bytes.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { copyBytes, MIB } from "../../formats/bytes.ts";
@@ -11,7 +12,10 @@ import type { Downloader } from "./downloader.ts";
 
 const PIECE_LENGTH = MIB / 2;
 const WINDOW = 16 * MIB;
-/** A single connection needs only a small window, because it reads ahead into its socket buffer anyway. */
+/**
+ * How many bytes are fetched ahead of the reader with a single connection. Few are needed, because the socket's own
+ * buffer reads ahead too.
+ */
 const SINGLE_WINDOW = 2 * PIECE_LENGTH;
 
 export class DownloadStream implements ByteStream {

@@ -1,5 +1,6 @@
 /**
- * The download of one file, from its first GET. It offers the file in order, by random access, or for reading an index.
+ * The download of one file, which begins with a GET for the whole file (the "first GET"). The file can then be read in
+ * order or by random access. An archive's index can also be read while the archive is streamed.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
@@ -17,7 +18,7 @@ import type { RemoteFile } from "./remote-file.ts";
 import type { ResumingReader } from "./resuming-reader.ts";
 import { mayExpire } from "./signed-url.ts";
 
-/** A smaller file is read from its first GET alone, because range requests would not pay off. */
+/** A smaller file is read with a single GET, because range requests would not pay off. */
 const MIN_LENGTH_FOR_RANGES = 4 * MIB;
 
 export class Download {
@@ -25,11 +26,11 @@ export class Download {
   readonly openedMs: number;
   /** The file's size according to the first response. */
   readonly size: number | undefined;
-  /** The service shows a file only once it is complete, as object stores do. */
+  /** True if the server never serves a partly written file, as is the case for object stores. */
   readonly isAtomic: boolean;
   /** Whether the import relies on range requests. If it then fails, a retry with a single GET may still succeed. */
   usesRanges = false;
-  /** True if the first range requests failed with a transient error, so that the server may still support ranges. */
+  /** True if range requests were given up after a transient error. The server may support them nevertheless. */
   mayHaveRanges = false;
   readonly #first: ResumingReader;
   #connections: Connections | undefined;
@@ -60,7 +61,7 @@ export class Download {
 
   /**
    * Whether range requests should work and the file is large enough to gain from them. False for a signed URL that may
-   * expire during the download, which is requested again only if its connection drops.
+   * expire during the download: an open response survives the expiry, but new range requests would fail.
    */
   get prefersRanges(): boolean {
     const { location, client } = this.file;
@@ -74,7 +75,7 @@ export class Download {
     return Number.isNaN(ageMs) ? undefined : ageMs;
   }
 
-  /** Changes when the server's content does; undefined if the server does not tell. */
+  /** A string that changes when the file on the server does; undefined if the response headers identify no version. */
   get version(): string | undefined {
     return this.#first.headers.get("x-goog-generation") ?? versionOf(this.file.representation);
   }
@@ -87,7 +88,7 @@ export class Download {
   /**
    * Reads the file in order, over several connections once they prove faster. A single connection is used if only the
    * start is needed, if a rate limit is set, or if there is a proxy, since proxies cache a whole GET best.
-   * @param body the body of the first GET, from its first byte
+   * @param body the body of the initial request for the whole file, from its first byte
    * @param isChecksummed the content's own checksums detect a mix of two versions, so only a different size counts as a
    *   change
    */
@@ -102,7 +103,8 @@ export class Download {
   }
 
   /**
-   * Tries to open the file for random access, while the first GET stays open as a fallback.
+   * Tries to open the file for random access, while the first GET, which requests the whole file, stays open as a
+   * fallback.
    * @param head the first bytes of `body`, which is the whole body of the first GET
    * @param use reads from the file; while `isOnTrial` is true, its reads use only extra connections
    * @param waitsForRanges retry transient failures, even if that closes the first GET
@@ -128,7 +130,8 @@ export class Download {
         if (!(error instanceof SourceError) || !connections.keepsFirstGet) throw error;
         if (this.file.change !== undefined) throw this.file.change;
         if (error.context.transient !== true) return undefined;
-        // A server that allows one connection answers 503, or does not answer, for as long as the first GET is open.
+        // The cause may be the request for the whole file, which is still open: a server that allows only one
+        // connection answers other requests with 503, or not at all.
         if (attempt > 1 || error.context.stalled === true) {
           // Servers without range support often answer every range request with 500.
           this.mayHaveRanges = !waitsForRanges && error.context.status !== 500;
@@ -141,7 +144,10 @@ export class Download {
     }
   }
 
-  /** Whether a range is served within a few attempts, after `tryRanges` has failed. The first GET stays open. */
+  /**
+   * Whether the server answers a range request within a few attempts, after earlier range requests have failed. The
+   * initial request for the whole file stays open.
+   */
   async servesRangeAgain(): Promise<boolean> {
     const connections = this.#connect(this.#first);
     for (let attempt = 1; attempt < MAX_ATTEMPTS; attempt++) {
@@ -156,9 +162,10 @@ export class Download {
   /**
    * Opens random access alongside the stream, to read an archive's index at the end of the file. The caller must
    * compare what it reads with the stream.
-   * @param need with `optional`, the file must have a validator; only with `required` may a read close the first GET
-   * @param isOneStream ranges failed in an earlier attempt, so `preferred` never becomes `required`
-   * @returns undefined if the server has no ranges, or refuses them permanently while `need` is `preferred`
+   * @param need how much the caller depends on the index. With `optional`, the file must have a validator. With
+   *   `required`, a read may close the stream's connection. `preferred` becomes `required` after a transient failure.
+   * @param isOneStream range requests failed in an earlier attempt, so `preferred` never becomes `required`
+   * @returns undefined if the server has no ranges, or refuses range requests permanently while `need` is `preferred`
    * @throws SourceError
    */
   async openRandomAccess(
@@ -167,8 +174,8 @@ export class Download {
   ): Promise<RandomAccess | undefined> {
     if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
     if (need === "optional" && !this.hasRanges) return undefined;
-    // Unless the index is optional, validators are ignored: the archive's checksums cover the index, and servers behind
-    // a load balancer may send different validators.
+    // Unless `need` is `optional`, ETags and dates are ignored, because servers behind a load balancer may disagree on
+    // them. These reads fetch an archive's index, and the archive's checksums reveal an index of another version.
     const { location, representation } = this.file;
     const unvalidated = { ...representation, validator: undefined, etag: undefined, lastModified: undefined };
     const connections = this.#connect(

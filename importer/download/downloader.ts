@@ -1,5 +1,6 @@
 /**
- * Groups the wanted pieces of a remote file into long runs, each of which one response serves.
+ * Downloads a list of byte ranges ("pieces") of a remote file. Nearby pieces are grouped into long runs, and each run
+ * is fetched with one request.
  *
  * With one connection, a run includes all pieces that lie close together. With several connections, each fetches one
  * segment of consecutive pieces at a time.
@@ -15,18 +16,21 @@ import type { RateSample, TunedDownload } from "./connection-tuner.ts";
 import type { Connections } from "./connections.ts";
 import { ChangeSignal } from "../system/change-signal.ts";
 
-/** The maximum number of pieces that are scheduled in one batch. */
+/** The maximum number of byte ranges that are queued for download at a time. */
 const MAX_PLANNED = 1024;
 
 /**
- * A run may download bytes a second time to bridge the gaps between its pieces, but only up to this fraction of the
- * wanted bytes. Otherwise a fragmented image could be fetched many times over.
+ * One request for several ranges also downloads the gaps between them. Gaps that may have been downloaded before are
+ * limited to this fraction of the wanted bytes. Otherwise a fragmented image could be fetched many times over.
  */
 const MAX_WASTE = 1 / 4;
 
 const MIN_SEGMENT = 2 * MIB;
 
-/** The most that a speed probe downloads and discards. No probe starts with less than this left. */
+/**
+ * The most bytes that a trial connection downloads and discards to measure the rate. No trial starts if the download is
+ * within this distance of those bytes, which are the last of the file.
+ */
 const PROBE_LENGTH = 4 * MIB;
 
 export class Downloader implements PieceDownloader, TunedDownload {
@@ -85,7 +89,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
   }
 
   sample(ms: number): Promise<RateSample> {
-    // Added connections must start now, not when a segment ends, or the sample misses them.
+    // Wake the download loop, so that it opens any newly allowed connections now. If it waited for a running request to
+    // end, this measurement would miss them.
     this.#tuned.notify();
     return this.#server.meter.during(this.#sleep(ms));
   }
@@ -109,7 +114,10 @@ export class Downloader implements PieceDownloader, TunedDownload {
     this.#server.close();
   }
 
-  /** Segments get shorter towards the end of the queue, so that all connections stay busy until the end. */
+  /**
+   * How many bytes one connection fetches with one request. The length shrinks as the queue empties, so that all
+   * connections stay busy until the end.
+   */
   #segmentLength(queue: readonly Span[], { window }: Pick<PieceSink<Span>, "window">): number {
     const left = queue.reduce((sum, { length }) => sum + length, 0);
     return Math.min(window / this.connections, Math.max(MIN_SEGMENT, left / (2 * this.connections)));
@@ -117,8 +125,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
 
   /**
    * Fetches the first `count` pieces as one run.
-   * @param isAlone true with a single connection: wait for the sink before each piece, and stop as soon as the tuner
-   *   adds connections
+   * @param isAlone true with a single connection: wait until `sink` has room before each piece, and stop as soon as
+   *   more connections are allowed
    * @returns the number of pieces that were fetched
    */
   async #fetch<P extends Span>(

@@ -14,7 +14,10 @@ export interface FirstGet {
   readonly representation: Representation;
   /** The length of the body, if the server states it. */
   readonly end: number | undefined;
-  /** Content-Length of a chunked body. Chunks override it (RFC 9112, 6.3), but a shorter body counts as truncated. */
+  /**
+   * The Content-Length of a response that is also chunked. Chunked encoding overrides that header (RFC 9112, 6.3), but
+   * a body that is shorter still counts as truncated.
+   */
   readonly minEnd?: number | undefined;
   readonly isUnframed: boolean;
 }

@@ -1,10 +1,10 @@
 /**
- * Keeps the bytes that a resumed response is compared with if it has no validator: the last bytes that a reader
- * received, and a non-zero sample.
+ * Keeps the last bytes that a reader received, and takes samples of non-zero data. If a server sends no validator (ETag
+ * or date), a resumed download fetches these bytes again to check that the file is unchanged.
  */
 import { isZero } from "../../formats/bytes.ts";
 
-/** The number of bytes that are fetched twice. */
+/** How many bytes a resumed download fetches again, to check that the file is unchanged. */
 export const OVERLAP_LENGTH = 64 * 1024;
 
 export class Overlap {
@@ -37,7 +37,8 @@ export interface Sample {
 }
 
 /**
- * Copies the last non-zero block of `bytes`. Zeros are useless as a sample, because they would match in any two disks.
+ * Copies the last non-zero block of `bytes`. It is later fetched again to check that the file is unchanged. Zeros would
+ * prove little, because they match in most disks.
  * @param offset the position of `bytes` in the file
  */
 export function sampleOf(bytes: Uint8Array, offset: number): Sample | undefined {

@@ -1,7 +1,9 @@
 /**
- * The state that all readers of a remote file share. It decides whether a response is still of the same version.
+ * The state that all readers of a remote file share. It decides whether a response is still of the same version of the
+ * file.
  *
- * A validator is trusted only at the URL that sent it. If there is no validator, `Continuity` compares bytes.
+ * A validator (ETag or date) is trusted only at the URL that sent it. If there is none, a resumed download fetches some
+ * bytes again and compares them (see `continuity.ts`).
  */
 import type { SourceError } from "../errors.ts";
 import type { HttpResponse, GetRequest, HttpClient } from "../http/http-client.ts";
@@ -26,8 +28,9 @@ export interface ChangePolicy {
    */
   readonly refusesMoves?: boolean;
   /**
-   * If set, all readers fail once any response shows a different version, because the first GET may be reading a file
-   * that is being overwritten. With `of-size` only a different size counts, since the content has its own checksums.
+   * If set, all readers fail once any response shows a different version, because a response that is still open may be
+   * reading the file while it is overwritten. With `of-size` only a different size counts, since the content has its
+   * own checksums.
    */
   readonly refusesChanges?: boolean | "of-size";
   /**
@@ -41,7 +44,7 @@ export class RemoteFile {
   readonly client: HttpClient;
   /** When the first response was sent, by the server's clock. */
   readonly startedMs: number;
-  /** The location of the last URL that proved to serve this version. */
+  /** The most recent URL, after redirects, that is known to serve the version of the file that is being downloaded. */
   location: SourceLocation;
   /**
    * The version that responses must match. If it has no validator, a caller that reads a range must know by other means
@@ -51,9 +54,14 @@ export class RemoteFile {
   policy: ChangePolicy = {};
   /** How often a body was interrupted or stalled, and then resumed. */
   resumes = 0;
-  /** Recent non-zero bytes, to compare with a response that has no validator. */
+  /**
+   * Recently received non-zero bytes. If no ETag or date proves the file unchanged, they are fetched again and
+   * compared.
+   */
   sample: Sample | undefined;
-  /** The body had no length and its TLS ended without close_notify, so it may be truncated. */
+  /**
+   * True if the response stated no length and its TLS connection ended without close_notify, so it may be truncated.
+   */
   mayBeCut = false;
   /** True if a response on an extra connection showed a different version, even if the download continued. */
   wasSeenChanged = false;
@@ -87,7 +95,7 @@ export class RemoteFile {
   }
 
   /**
-   * Whether the validator alone proves a response to be of this version.
+   * Whether the ETag or date alone can prove that a response is of the expected version, without comparing bytes.
    * @param location where the response came from
    */
   isValidated(location: SourceLocation, requested: URL): boolean {
@@ -96,7 +104,7 @@ export class RemoteFile {
   }
 
   /**
-   * Requests a range of this version. The caller must `check` the response.
+   * Requests a range of the expected version of the file. The caller must `check` the response.
    * @throws SourceError, Interrupted
    */
   async request(
@@ -153,12 +161,17 @@ export class RemoteFile {
     return this.policy.allowsOtherDates === true && lastModified !== undefined && validator === (etag ?? null);
   }
 
-  /** What a response must match if its bytes are compared too. */
+  /**
+   * The size and validators expected of a response that is also checked by comparing bytes that were already received.
+   */
   get #expectedIfCompared(): Representation {
     return this.#ignoresDates ? { ...this.representation, lastModified: undefined } : this.representation;
   }
 
-  /** Records a change of the file that an extra connection sees, since errors of extra connections are ignored. */
+  /**
+   * Records whether the response shows that the file has changed. Throwing would not be enough, because errors on a
+   * download's additional connections are ignored.
+   */
   #noteChange(response: HttpResponse, location: SourceLocation): void {
     const { refusesChanges = false } = this.policy;
     if (refusesChanges === false || location.resource !== this.location.resource) return;

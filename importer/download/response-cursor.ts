@@ -1,5 +1,6 @@
 /**
- * Reads ascending pieces of a file from one long response: skips short gaps, and repeats bytes that two pieces share.
+ * Reads byte ranges of a file in ascending order from one long response. Short gaps between ranges are discarded, and
+ * bytes that two ranges share are delivered twice.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { endOf, MAX_GAP } from "../io/pieces.ts";
@@ -7,8 +8,8 @@ import type { Span } from "../io/pieces.ts";
 import type { RateMeter } from "./rate-meter.ts";
 
 /**
- * The last 512 bytes read are always kept, because a compressed cluster may share its last sector with the next piece,
- * even if that piece is not known yet.
+ * The last 512 bytes read are always kept, because a compressed cluster may share its last sector with the next
+ * cluster, whose read may not have been requested yet.
  */
 const MIN_KEPT = 512;
 
@@ -23,7 +24,7 @@ export class ResponseCursor {
   /** The bytes just before the position. */
   #kept: Uint8Array = new Uint8Array(0);
   #skipped: Uint8Array | undefined;
-  /** True if the last read kept the gap before it. A read that directly follows then has no gap to keep. */
+  /** True if the last read saved the bytes that it skipped, in case a later read goes back to them. */
   #keptGap = false;
 
   constructor(body: ByteStream, span: Span, meter: RateMeter) {
@@ -65,8 +66,8 @@ export class ResponseCursor {
   }
 
   /**
-   * Reads like `#fill`, but keeps the bytes of the gap before `offset` for the next read. QEMU packs the first
-   * compressed clusters of an L2 table into the space that is left before the table.
+   * Reads at `offset`, and saves the bytes that it skips on the way, because the next read may need them. In qcow2,
+   * QEMU may store compressed clusters just before the L2 table that lists them, and the table is read first.
    */
   async #fillKeepingGap(into: Uint8Array, offset: number): Promise<void> {
     if (offset === this.#position && this.#keptGap) return await this.#fill(into, offset, Infinity);

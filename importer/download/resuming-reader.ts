@@ -42,7 +42,7 @@ export class ResumingReader implements ByteStream {
   readonly file: RemoteFile;
   /** If true, each request gets one attempt with a short timeout. Otherwise requests are retried through an outage. */
   isOptional = false;
-  /** The response headers of the first GET, if this reader has sent it. */
+  /** The response headers of the initial request for the file, if this reader sent that request. */
   headers: ResponseHeaders = { get: () => null };
   readonly #closing = new AbortController();
   readonly #continuity: Continuity;
@@ -50,7 +50,9 @@ export class ResumingReader implements ByteStream {
   #end: number | undefined;
   #current: OpenBody | undefined;
   #isFirstGet = false;
-  /** The length of the next range, for a caller that needs only the start. */
+  /**
+   * The most bytes that the next range request asks for. Finite only if the caller needs just the start of the file.
+   */
   #step = Infinity;
   /** The file offsets at which the last failure happened and the last complete range ended. */
   #failedAt: number;
@@ -65,7 +67,7 @@ export class ResumingReader implements ByteStream {
     this.#continuity = new Continuity(file, this.#requests(), end === undefined);
   }
 
-  /** Sends the first GET. @throws SourceError */
+  /** Sends the initial request for the file, and returns a reader of its response. @throws SourceError */
   static async open(client: HttpClient, location: SourceLocation): Promise<ResumingReader> {
     const first = await firstGet(client, location);
     const startedMs = Date.parse(first.response.headers.get("date") ?? "") || client.clock.now();
@@ -127,7 +129,9 @@ export class ResumingReader implements ByteStream {
     this.file.representation = representation;
   }
 
-  /** Repeats the first GET. Nothing was read yet, so a newer version of the same size is accepted. */
+  /**
+   * Repeats the initial request for the file. Nothing was read yet, so a newer version of the same size is accepted.
+   */
   async #startOver(): Promise<void> {
     const { client, location, representation: before } = this.file;
     const first = await firstGet(client, location, this.#closing.signal);
@@ -215,7 +219,8 @@ export class ResumingReader implements ByteStream {
       if (end !== Infinity || this.#position < minEnd) throw this.#truncated(undefined);
       this.disconnect();
       if (isUnframed === true && (await this.#findsMore())) return undefined;
-      // If a 416 has confirmed the end of the file, `#end` is already set and the body was not truncated.
+      // Without a length or a TLS close_notify, the body may have been cut off. That is ruled out if `#end` is set,
+      // which means that a range request past this position got status 416.
       this.file.mayBeCut = isUnframed === true && body.lacksCloseNotify && this.#end === undefined;
       this.#end = this.#position;
       return undefined;

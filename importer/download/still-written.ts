@@ -20,7 +20,7 @@ interface Comparison {
   readonly isSame?: () => Promise<boolean>;
   /**
    * Whether a different validator counts as a change, and not only a different size. By default it counts only if range
-   * requests were used, because scripts make up a new validator for each response.
+   * requests were used, because server-side scripts may make up a new validator for each response.
    */
   readonly trustsValidator?: boolean;
 }
@@ -48,7 +48,8 @@ export async function confirmStill(
   const location = file.location.copy();
   const response = await requestFirstByte(client, location, signal);
   if (response === undefined || location.resource !== file.location.resource) return;
-  // A program that copies the file may set its final length first, so an unchanged size proves nothing.
+  // A program that is copying the file to the server may set its final length first. An unchanged size therefore proves
+  // nothing, and a trusted ETag or date is compared too.
   if (!showsChange(response, representation, file.startedMs, !trustsValidator)) return;
   if ((await isSame?.()) === true) return;
   file.wasSeenChanged = true;
@@ -56,7 +57,8 @@ export async function confirmStill(
 }
 
 /**
- * Waits and retries if the server is limiting requests (429 or 503).
+ * Requests the file's first byte to get its current headers. Waits and retries if the server is limiting requests (429
+ * or 503).
  * @returns undefined if the request fails, which is no error because the URL may be single-use
  */
 async function requestFirstByte(

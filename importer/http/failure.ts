@@ -124,7 +124,7 @@ const PROXY_REMEDY = "Give the right user name and password in the proxy URL.";
 /**
  * Describes a response with an unexpected status.
  * @param nowMs used if Retry-After is a date
- * @param asRegistry the server is already addressed as a registry, so the hint to use docker:// is omitted
+ * @param asRegistry the user named the source as a container registry, so the error does not suggest docker://
  * @param proxy named in the message for plain http, where the response may come from the proxy itself
  */
 export function statusFailure(
@@ -151,7 +151,7 @@ export function statusFailure(
   );
 }
 
-/** Uses the standard reason phrase, because the server's is untrusted. */
+/** Formats a status with its standard reason phrase, because the phrase that the server sent is untrusted text. */
 function statusText(status: number): string {
   const text = STATUS_CODES[status];
   return text === undefined ? String(status) : `${status} ${text}`;

@@ -35,7 +35,10 @@ import { traceRequest, traceResponse } from "./trace-exchange.ts";
 export interface GetRequest {
   /** Added to `HttpOptions.headers`. Unlike those headers, these are also sent after a redirect to another origin. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** The accepted statuses: [200], plus 206, 412 and 416 for a range. A redirect listed here is not followed. */
+  /**
+   * The statuses that are returned instead of thrown: typically 200, plus 206, 412 and 416 for a range request. A
+   * redirect listed here is not followed.
+   */
   readonly statuses: readonly number[];
   readonly signal?: AbortSignal;
   /**
@@ -44,7 +47,9 @@ export interface GetRequest {
    * - `optional`: the transfer can do without this request, so it gets one attempt and a short timeout.
    */
   readonly policy?: "continuation" | "optional";
-  /** True for image data, which `BulkTransport` receives into fixed buffers. Other requests use node-fetch. */
+  /**
+   * True for image data, which decant's own HTTP client receives into reused buffers. Other requests use node-fetch.
+   */
   readonly isBulk?: boolean;
   /** Whether to retry after a transient failure. Default: yes, except for a POST, which may have taken effect. */
   readonly repeats?: boolean;
@@ -52,14 +57,14 @@ export interface GetRequest {
 
 export interface SendRequest extends GetRequest {
   readonly method: Method;
-  /** Set its Content-Type in `headers`. */
+  /** The request body. The caller sets its Content-Type in `headers`. */
   readonly body?: string;
 }
 
 export interface HttpResponse {
   readonly status: number;
   readonly headers: ResponseHeaders;
-  /** The caller must close it. */
+  /** The caller must close the body. */
   readonly body: BodyReader;
 }
 
@@ -72,14 +77,14 @@ type Response = Omit<HttpResponse, "body"> & { readonly body: ByteStream };
 const ATTEMPTS_AT_PINNED_URL = 3;
 
 /**
- * After these statuses, a URL that was sent as written is retried with percent-escapes. The server may require the
- * escapes, or the URL's signature may have been computed with them.
+ * URLs are first sent as they were written, without escaping characters such as `{`. After one of these statuses, the
+ * request is repeated with percent-escapes, which the server or the URL's signature may require.
  */
 const REFUSED_SPELLING: readonly number[] = [400, 403, 404];
 
 /**
- * The idle timeout of optional requests. It is short because a server that allows only one connection leaves them
- * waiting for as long as our other response is open.
+ * The idle timeout of requests that the download can do without. It is short because a server that allows only one
+ * connection leaves them unanswered for as long as the download's main response is open.
  */
 const OPTIONAL_STALL_MS = 5000;
 
@@ -167,7 +172,7 @@ export class HttpClient {
     signal: AbortSignal,
     attempt: number,
   ): Promise<HttpResponse | Failure> {
-    // Read before the request, since concurrent requests renew the same location.
+    // Read these fields before sending, because a concurrent request may change the redirect target in `location`.
     const { hop, isPinned } = location;
     if (!isPinned) return await this.#tryMirrors(location, hop, request, signal);
     const outcome = await this.#follow(location, hop, request, signal);
@@ -194,7 +199,8 @@ export class HttpClient {
       const outcome = await this.#follow(location, start, request, signal);
       if (!("error" in outcome) || outcome.error.context.transient === true) return outcome;
       const { mirror, status } = outcome.error.context;
-      // If the original URL fails now, it may be single-use. The earlier mirror's failure is then the real cause.
+      // This failure is not a mirror's. If a mirror failed earlier, report that failure instead: the original URL may
+      // have failed only because it is single-use.
       if (mirror === undefined) return ofMirror ?? outcome;
       // Repeating a wrong password can lock an account.
       if (attempt === MAX_ATTEMPTS || request.policy === "optional" || status === 401 || status === 407) return outcome;
@@ -328,7 +334,7 @@ export class HttpClient {
       compress: false,
       signal,
     });
-    // The signal closes the connection.
+    // `close` has nothing to do, because aborting the request's signal closes the connection.
     const body = generatedStream(response.body as AsyncIterable<Buffer>, { close: () => undefined });
     return { status: response.status, headers: response.headers, body };
   }

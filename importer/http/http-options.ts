@@ -1,5 +1,6 @@
 /**
- * Options of the HTTP client. They have their own module, because the client is loaded only for URLs.
+ * Options of the HTTP client. They have their own module so that they can be imported without the client, which is
+ * loaded only if the source is a URL.
  */
 import type { AgentSettings } from "./connection/agents.ts";
 import type { Credentials } from "./request/authorization.ts";
@@ -22,9 +23,12 @@ export interface HttpOptions extends AgentSettings {
   readonly outage?: OutagePolicy | undefined;
   /** Allows redirects from https to http. Set it only if a digest will be verified. */
   readonly allowsDowngrade: boolean;
-  /** The server is already addressed as a registry, so errors omit the hint to use docker://. */
+  /** True if the user named the source as a container registry. Errors then do not suggest a docker:// URL. */
   readonly asRegistry?: boolean;
-  /** The size of the first range, for callers that need only the start. If undefined, the whole file is requested. */
+  /**
+   * For callers that need only the start of a file: how many bytes the first request asks for. If undefined, the whole
+   * file is requested.
+   */
   readonly firstLength?: number | undefined;
   /** The server's limit on concurrent connections for one download. */
   readonly maxConnections?: number;

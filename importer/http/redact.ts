@@ -25,7 +25,10 @@ export function plainText(text: string): string {
   return text.replaceAll(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]+/g, " ").slice(0, MAX_TEXT_LENGTH);
 }
 
-/** `node-fetch` puts this before the reason. URLs contain no spaces, so the first match is the right one. */
+/**
+ * In an error message of `node-fetch`, this text separates the URL from the reason. URLs contain no spaces, so the
+ * first match cannot be part of the URL.
+ */
 const REASON = ", reason: ";
 
 /** A socket error. It contains no URL, so its message is safe to show. */
@@ -43,7 +46,7 @@ export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return "unknown";
   const start = error.message.indexOf(REASON);
   const code = codeOf(error) ?? "unknown";
-  // Any other text may contain secrets and is dropped.
+  // Keep only node-fetch's reason or a socket error's message. Any other text may contain secrets.
   const text = start === -1 ? systemText(error, code) : error.message.slice(start + REASON.length);
   return text === "" ? code : plainText(text);
 }

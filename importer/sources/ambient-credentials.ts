@@ -8,7 +8,7 @@ import { retryDelayMs } from "../http/timing/retry-delay.ts";
 import { trace } from "../system/trace.ts";
 import type { Source } from "./source.ts";
 
-/** The limit is low, because a credential helper may prompt the user at each lookup. */
+/** The limit on attempts to get credentials. It is low because a credential helper may prompt the user each time. */
 const MAX_LOOKUPS = 3;
 
 /**

@@ -26,7 +26,7 @@ export function openBlank(name: string): Source {
 }
 
 export function blankSource(size: number, name = `${BLANK}${size}`): Source {
-  // The file has no stored segments, so the invalid file descriptor is never used.
+  // An empty `segments` list makes the whole file a hole, so no read ever uses the invalid file descriptor.
   const file = openLocalAccess({ fd: -1, name, size, segments: new Float64Array(0) });
   return { name, path: undefined, size, file, stream: () => new FileStream(file), close: () => undefined };
 }

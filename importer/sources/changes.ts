@@ -10,8 +10,8 @@ import { reopenWhenStable, STABLE_MS } from "./reopen-when-stable.ts";
 import type { Source } from "./source.ts";
 
 /**
- * How long a file must have been unmodified if nothing suggests that it is incomplete. HTTP dates have a resolution of
- * one second.
+ * How long a file must have been unmodified to count as complete, if nothing suggests otherwise. This is more than one
+ * second, which is the resolution of HTTP dates.
  */
 const QUIET_MS = 2000;
 
@@ -28,10 +28,10 @@ export function expectChanges(
 ): void {
   if (download === undefined) return;
   download.file.policy = {
-    // A retry accepts a redirect to a new path and compares a sample of bytes instead, so that a server whose paths or
-    // dates keep changing can still be read.
+    // A redirect to a new path may lead to another version of the file, so a first attempt without a checksum refuses
+    // it. A retry compares a sample of bytes instead, so that a server whose paths keep changing can still be read.
     refusesMoves: !isRetry && !hasChecksum,
-    // A checksum or digest already detects a mix of two versions.
+    // With a checksum or digest there is no need to fail early, because it detects bytes from two versions of the file.
     refusesChanges: !hasChecksum && integrity === undefined && canRestart,
     allowsOtherDates: isRetry,
   };
@@ -49,14 +49,15 @@ export interface ChangeCheck {
    */
   readonly doubt: "none" | "usual" | "short" | "changed";
   /**
-   * Decodes the source again, and returns whether it yields the same disk. Undefined for an archive whose disks are all
-   * read in one pass.
+   * Decodes the source again, and returns whether it yields the same disk. Undefined if all disks of an archive are
+   * imported in a single read of the archive.
    */
   readonly givesSameDisk?: (source: Source) => Promise<boolean>;
 }
 
 /**
- * Checks, before the commit, that the source has not changed. A changed local file only causes a warning.
+ * Checks that the source has not changed, before the written disk is made final. A changed local file only causes a
+ * warning.
  * @throws SourceError SOURCE_CHANGED
  */
 export async function confirmUnchanged(
@@ -64,11 +65,12 @@ export async function confirmUnchanged(
   { strict, signal, doubt, givesSameDisk }: ChangeCheck,
 ): Promise<void> {
   const { locks, download } = source;
-  // Wait if the local file is new, because a whole conversion may fit between two writes of a slow copy.
+  // Wait if the local file was modified just now. Another program may still be copying it, so slowly that the whole
+  // conversion fits between two of its writes.
   if (strict && doubt !== "none") await wait(QUIET_MS - Math.max(0, locks?.ageMs ?? Infinity), signal);
   await locks?.warnOfChanges(async () => {
-    // The same disk is not proof enough: a copy that set the length first and is now writing zeros yields it too. Such
-    // a file's modification time keeps changing, which the wait reveals.
+    // Decoding the same disk again does not prove that the file is complete: a program that set the file's length first
+    // may be filling it with zeros. So wait too, to see whether the modification time keeps changing.
     const started = systemClock.now();
     if ((await givesSameDisk?.(source)) !== true) return false;
     await wait(started + STABLE_MS - systemClock.now(), signal);
@@ -78,13 +80,14 @@ export async function confirmUnchanged(
   if (doubt !== "usual") return await confirmStill(download, doubt === "changed" ? RECENT_MS : STABLE_MS, signal);
   if (download.ageMs === undefined) return;
   const isSame = async (): Promise<boolean> => {
-    // Comparing the disks pays only in strict mode, where a restart has to wait. Otherwise a restart costs no more.
+    // If the file's date or ETag has changed, decoding it again shows whether the disk has. That saves time only with
+    // `strict`, where a restarted import must wait for the file to settle. Otherwise a restart is just as cheap.
     if (!strict || source.reopen === undefined || givesSameDisk === undefined) return false;
     const again = await reopenWhenStable(source.reopen.bind(source), source, signal);
     return await givesSameDisk(again).finally(() => again.close());
   };
-  // For an archive that was read in one pass, trust the validator whenever reading a single disk from the archive would
-  // have used ranges.
+  // A changed ETag or date counts as a change if range requests were used. An import of all disks of an archive (no
+  // `givesSameDisk`) uses none, so there it counts if an import of one disk would have used them.
   const trustsValidator = download.usesRanges || (givesSameDisk === undefined && download.prefersRanges);
   await confirmStill(download, QUIET_MS, signal, { isSame, trustsValidator });
 }

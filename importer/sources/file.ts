@@ -24,7 +24,8 @@ export function openFile(path: string, locks?: SourceLocks): Source {
 }
 
 /**
- * Like `openFile`, but waits for a FIFO's writer outside the main thread, which must answer signals.
+ * Like `openFile`, but waits for a FIFO's writer outside the main thread, so that the main thread can still handle
+ * signals.
  * @param signal ends the wait; the source is then empty
  */
 export async function openPath(path: string, signal: AbortSignal, locks?: SourceLocks): Promise<Source> {
@@ -42,17 +43,17 @@ export function isFifo(path: string): boolean {
   try {
     return fs.statSync(osPath(path)).isFIFO();
   } catch {
-    return false; // opening reports what is wrong
+    return false; // the later attempt to open the path reports the error
   }
 }
 
 function openAsWriter(path: string): Disposable | undefined {
   try {
-    // Unlike O_WRONLY, opening for reading and writing succeeds even if the reader's thread has not called open yet.
+    // Open the FIFO for reading and writing. Unlike O_WRONLY, that succeeds even if no reader has opened it yet.
     const fd = fs.openSync(osPath(path), "r+");
     return { [Symbol.dispose]: () => fs.closeSync(fd) };
   } catch {
-    return undefined; // the thread stays blocked until another writer comes
+    return undefined; // the pending open for reading stays blocked until another writer opens the FIFO
   }
 }
 

@@ -1,5 +1,6 @@
 /**
- * An http or https source. The first GET supplies the metadata, and also serves as the stream until ranges are used.
+ * An http or https source. One initial GET supplies the file's size and version. Its body is the source's stream,
+ * unless the import switches to range requests.
  */
 import { HttpClient } from "../http/http-client.ts";
 import type { HttpOptions } from "../http/http-options.ts";
@@ -47,7 +48,7 @@ export interface UrlOptions {
   readonly service?: ServiceCredentials | undefined;
   /** Cancels the first request. */
   readonly signal?: AbortSignal | undefined;
-  /** The service shows a file only once it is complete, as object stores do. */
+  /** True if the server never serves a partly written file, as is the case for object stores. */
   readonly isAtomic?: boolean;
   readonly clock?: Clock | undefined;
 }

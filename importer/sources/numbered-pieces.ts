@@ -66,7 +66,8 @@ export async function joinPieces(
   const directory = new ImageDirectory(first, options);
   const pieces = names.map((name) => directory.open(`./${name}`, first));
   if (gap !== undefined) throw incomplete(`the piece ${quoted(gap.missing)} is missing`);
-  // `split -n` spreads the remainder, so lengths may differ by one byte.
+  // All pieces but the last must be as long as the first, give or take one byte: if the size does not divide evenly,
+  // `split -n` makes some pieces one byte longer.
   const odd = pieces.slice(0, -1).find(({ size }) => size === 0 || Math.abs(size - file.size) > 1);
   if (odd !== undefined) throw incomplete(`${nameOf(odd)} has ${odd.size} bytes, but the first piece has ${file.size}`);
   if (directory.parts.length < pieces.length) throw incomplete("two of the pieces are the same file");
@@ -75,7 +76,8 @@ export async function joinPieces(
   const size = pieces.reduce((sum, piece) => sum + piece.size, 0);
   const joined = new JoinedFiles({ name, size, parts: directory.parts }, directory.parts);
   const required = requiredSize(await readHead(joined));
-  // The last piece can be missing only if the final file has the full piece length, since a shorter piece is the end.
+  // The image's header describes more bytes than the pieces have. Blame a missing piece only if the last file is as
+  // long as the first, since a shorter file would be the final piece.
   if (required !== undefined && required.minSize > size && pieces.at(-1)?.size === file.size)
     throw incomplete(
       `the last piece is missing: the ${required.name} describes ${required.minSize} bytes, not ${size}`,

@@ -82,8 +82,9 @@ export async function openOvfFiles(
 }
 
 /**
- * Warns about manifests that list `disk` but are not named after the descriptor, as happens if the descriptor was
- * renamed. Manifests of other VMs in the directory do not list this disk, so they cause no warning.
+ * Warns about checksum manifests (`.mf`) that list `disk` but are not verified, because they are not named after the
+ * OVF descriptor. That happens if the descriptor was renamed. Manifests of other VMs in the directory do not list this
+ * disk, so they cause no warning.
  */
 function uncheckedManifests(folder: string, disk: string): Warning[] {
   const listsDisk = (file: string): boolean => {

@@ -22,7 +22,10 @@ import { readHead } from "../unwrap/detect-image.ts";
 import { openFile } from "./file.ts";
 import type { PieceNames, PieceStyle } from "../../formats/identify/piece-names.ts";
 
-/** With `may-be-whole` the file is read alone, and with `may-be-pieces` the files are joined. Both cause a warning. */
+/**
+ * Whether numbered files are pieces of one split file. With `may-be-whole` the first file is read alone, and with
+ * `may-be-pieces` the files are joined. Both cause a warning.
+ */
 export type Verdict = "whole" | "may-be-whole" | "unclear" | "may-be-pieces" | "pieces";
 
 type Row = Readonly<Record<PieceStyle, Verdict>>;
@@ -49,23 +52,26 @@ const row = (split: Verdict, padded: Verdict, dotted: Verdict, fromZero: Verdict
  */
 const VERDICTS = {
   completeImage: row(WHOLE, WHOLE, WHOLE, WHOLE, WHOLE),
-  // The first file is a complete raw disk. It may still be a piece, if its filesystem happens to end at the cut.
+  // The first file is a complete raw disk. It may still be a piece of a larger disk that happened to be split where its
+  // filesystem ends.
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
   // A complete raw disk is followed by a file of unknown data, which may be what lies after the last partition.
   completeRawBesideData: row(WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE, WHOLE),
-  // The sizes add up to the size that the first file states. Separate disks have round sizes and may do so by chance.
+  // The files' sizes add up to the disk size that the first file states. Separate disks have round sizes, which may add
+  // up to it by chance.
   totalIsStated: row(JOIN, JOIN, JOIN, JOIN_WARN, WHOLE_WARN),
-  // The first file is too short, and the next looks like a disk but may be the rest: a piece may happen to begin with a
-  // partition, or with an image file that the guest stores.
+  // The first file is shorter than the disk that it describes. The next looks like a disk but may be the rest: a piece
+  // may happen to begin with a partition, or with an image file that the guest stores.
   shortRawBesideItsRest: row(JOIN_WARN, JOIN_WARN, JOIN_WARN, WHOLE_WARN, WHOLE_WARN),
-  // The first file is too short, and the next looks like another disk or is larger. They may still be pieces, because
-  // pieces that were cut by hand can have any length.
+  // The first file is shorter than the disk that it describes, and the next looks like another disk or is larger. They
+  // may still be pieces, because pieces that were cut by hand can have any length.
   shortRawBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   mayBeCutBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE),
   besideDisk: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
   // The next file is compressed or an archive. Joined, the files would end mid-sector, which is rare for a raw disk.
   rawBesideWrapped: row(WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
-  // The first file is too short. It may just be truncated, and must then not be completed from an unrelated file.
+  // The first file is shorter than the disk that it describes. It may be a truncated download rather than a piece, and
+  // joining would then append an unrelated file.
   short: row(JOIN, JOIN_WARN, JOIN_WARN, REFUSE, REFUSE),
   // The first file is compressed or an archive, whose decoder detects truncation or trailing data by itself.
   wrapped: row(JOIN, JOIN, JOIN, WHOLE, WHOLE),
@@ -88,7 +94,10 @@ interface FirstFile extends MemberClass {
   readonly endsWithData: boolean;
   /** The size of the partition that begins where this file ends, if one does. */
   readonly roomAtCut: number | undefined;
-  /** The next file begins with the same bytes, as it would if it were a second download of the same file. */
+  /**
+   * True if the next numbered file begins with the same bytes as this one, as it would if it were a second download of
+   * the same file.
+   */
   readonly isRepeated: boolean;
 }
 
@@ -96,8 +105,8 @@ interface NextFile extends MemberClass {
   readonly head: Uint8Array;
   readonly beginsWithData: boolean;
   /**
-   * The file begins with a filesystem that is larger than the file, as happens if a piece is cut at a backup
-   * superblock.
+   * The file begins with a filesystem that is larger than the file, as happens if a disk was split just where its
+   * filesystem keeps a backup superblock.
    */
   readonly isShortVolume: boolean;
 }
@@ -113,7 +122,10 @@ export async function judgePieces(folder: string, { names, gap, style }: PieceNa
   return VERDICTS[evidenceOf(first, next, sizes, /\D\d$/.test(names[0] ?? ""))][style];
 }
 
-/** @param isSingleDigit the names end with one digit, which people use more often than `split` does */
+/**
+ * @param isSingleDigit the file names end with one digit (`disk1`), which suggests that a person chose them and not
+ *   `split`
+ */
 function evidenceOf(
   first: FirstFile,
   next: NextFile | undefined,
@@ -126,7 +138,7 @@ function evidenceOf(
     return next?.kind === "unknown" && next.beginsWithData ? "completeRawBesideData" : "completeRaw";
   }
   const total = sum(sizes);
-  // `split -n` may give the remainder to the last piece.
+  // Allow one extra byte per file: if the size does not divide evenly, `split -n` may add the rest to the last piece.
   const isNextLarger = (sizes[1] ?? 0) > size + sizes.length;
   // A boot signature or a compressed file alone does not mark a new disk: the signature's two bytes occur by chance,
   // and a guest's filesystem is full of compressed files.
@@ -154,8 +166,8 @@ function evidenceOf(
   if (kind === "wrapped") return "wrapped";
   if (size % SECTOR !== 0) return "partialSector";
   if (isSingleDigit && next?.kind === "wrapped" && total % SECTOR !== 0) return "rawBesideWrapped";
-  // Data on both sides of the cut suggests pieces: most disks end with zeros, and most disks without a known layout
-  // begin with zeros.
+  // Non-zero data at the end of the first file and at the start of the next suggests one split disk: most disks end
+  // with zeros, and most disks without a known layout begin with zeros.
   if (first.endsWithData && next?.beginsWithData === true) return "dataAcrossCut";
   if (length !== "spare") return "none";
   return sizes.length > 2 && sizes[1] === size && (sizes.at(-1) ?? 0) < size ? "spareAndShortLast" : "spare";
@@ -192,7 +204,7 @@ async function examineFirst(file: RandomAccess, next: NextFile | undefined): Pro
   const isRepeated = next !== undefined && Buffer.compare(head, next.head) === 0;
   const facts = { ...content, size, endsWithData, roomAtCut: partitionSizeAt(head, size), isRepeated };
   const withLength = (length: FirstFile["length"]): FirstFile => ({ ...facts, length });
-  // Two images are two disks, even if the first is damaged.
+  // If both files begin with an image format's header, they are separate disks, even if the first is damaged.
   if (content.kind === "image" && next?.kind === "image") return withLength("complete");
   if (content.kind === "wrapped") return withLength("unknown");
   const format = detectFormat(head, tail);

@@ -1,5 +1,5 @@
 /**
- * Looks for a local file's other pieces in its directory.
+ * Looks in a local file's directory for other numbered pieces of the same split file, such as `disk.002`.
  */
 import fs from "node:fs";
 import path from "node:path";

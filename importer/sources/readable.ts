@@ -35,7 +35,7 @@ class ReadableBytes implements ByteStream {
     // A web stream is wrapped in a Node.js stream, because its own iterator cannot cancel it during a read.
     this.#input = input instanceof ReadableStream ? Readable.fromWeb(input) : input;
     this.#chunks = this.#input[Symbol.asyncIterator]();
-    // The next read reports the error; without a listener it would crash the process first.
+    // An `error` event without a listener would crash the process. The next read reports the error instead.
     if (isNodeStream(this.#input)) this.#input.on("error", () => undefined);
   }
 

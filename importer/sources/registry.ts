@@ -22,7 +22,7 @@ import type { VsphereOptions } from "./vsphere/vsphere.ts";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 
-/** A scheme has at least two letters. Write `./name` for a file name with a colon. */
+/** Matches a URL scheme of at least two characters. A file whose name looks like a URL can be given as `./name`. */
 const SCHEME = /^([a-z][a-z0-9+.-]+):\/\//i;
 
 /** The services that an http(s) URL can address. */
@@ -54,7 +54,7 @@ export interface SourceOptions extends CommonOptions {
   readonly imageio?: Own<ImageioOptions>;
   /** For a vi:// URL. */
   readonly vsphere?: Own<VsphereOptions>;
-  /** For the worker, whose endpoint names only the server. */
+  /** For a vSphere disk in the worker, where the source URL names only the server, and these options name the disk. */
   readonly vddk?: Own<VddkOptions>;
 }
 
@@ -122,7 +122,7 @@ export type SourceTypeName = keyof typeof sourceTypes;
  * @throws UsageError for an unknown scheme
  */
 export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTypeName {
-  // A file name may also start with one of these prefixes, so an existing file takes precedence.
+  // A name such as `oci:x` may also be a file name. If such a file exists, it takes precedence.
   if (/^(?:oci|docker-archive|nbds?(?:\+unix)?):/i.test(name) && existsSync(name)) return "file";
   const [type] = Object.entries<SourceType>(sourceTypes).find(([, { pattern }]) => pattern?.test(name)) ?? [];
   if (type !== undefined) return type === "http" ? urlKind : (type as SourceTypeName);

@@ -7,7 +7,7 @@ import type { Source } from "./source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { trace } from "../system/trace.ts";
 
-/** How long a changed file must stay the same. Polling ends after five minutes. */
+/** How long a changed file must stay the same to count as complete. `MAX_POLLS` such waits make five minutes. */
 export const STABLE_MS = 5000;
 const MAX_POLLS = 60;
 
@@ -22,14 +22,15 @@ export async function reopenWhenStable(
 ): Promise<Source> {
   const outage = failed.download?.file.client.options.outage;
   const comparesEtags = failed.download?.file.policy.refusesChanges === true;
-  // Any state seen before counts as stable. A file that is being written never returns to an earlier state, whereas
-  // servers behind a load balancer may take turns reporting their own.
+  // The file counts as stable once its size and ETag match those of any earlier poll, not only the last. A file that is
+  // being written never returns to an earlier state, whereas servers behind a load balancer may alternate between their
+  // own ETags.
   const seen = [failed];
   try {
     for (let polls = 0; polls < MAX_POLLS; polls++) {
       const source = await orInterrupted(reopen(), signal, (late) => late.close());
       const { download, size } = source;
-      // Dates are not compared, because scripts send the time of the request as Last-Modified.
+      // Dates are not compared, because server-side scripts may send the time of the request as Last-Modified.
       const isAlike = (other: Source): boolean =>
         size === other.size &&
         (!comparesEtags || (download?.ageMs ?? Infinity) >= FRESH_MS || etagOf(source) === etagOf(other));

@@ -54,8 +54,8 @@ export class SourceLocks {
   }
 
   /**
-   * Warns if a file was modified since it was added. Locks cannot prevent that, because a program that copies a file
-   * takes none. Call this while the files are still open.
+   * Warns if a file was modified since it was passed to `add`. The locks are advisory, so they do not stop a program
+   * such as `cp`. Call this while the files are still open.
    * @param isSame called if modification times have changed but sizes have not. If it returns true and no file changes
    *   again meanwhile, there is no warning.
    */

@@ -13,7 +13,7 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
   readonly name: string;
   /** The local path of a file or device, used to check that the source is not the target. */
   readonly path: string | undefined;
-  /** The file names, if numbered pieces were joined. */
+  /** If the source was joined from the numbered pieces of a split file, the file names of those pieces. */
   readonly pieces?: readonly string[];
   /** The stored size in bytes; undefined if unknown until the stream ends. */
   readonly size: number | undefined;
@@ -48,17 +48,23 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
   close(): void;
 }
 
-/** A file or directory that may stand for several files. */
+/**
+ * The members that only a local source has. Its path may lead to further files, such as backing files or an OVF's
+ * disks.
+ */
 interface LocalCapability {
   /** If `path` is a directory or an OVF descriptor, the files that may be read through it. */
   paths?(): readonly string[];
-  /** The locks on this source. Other files that the image refers to are added to them. */
+  /**
+   * Holds the lock on the source file. Files that the image refers to, such as backing files, are locked through it
+   * too.
+   */
   readonly locks?: SourceLocks | undefined;
 }
 
 /** A file on a web server or in an object store. */
 interface HttpCapability {
-  /** Offers other ways to read the file, such as range requests. `stream()` is this download's first GET. */
+  /** Offers other ways to read the file, such as range requests. `stream()` reads the response to its initial GET. */
   readonly download?: Download;
   /**
    * For a source with its own checksum, whose data may arrive partly by range requests: `unchecked` is the stream
@@ -70,8 +76,8 @@ interface HttpCapability {
 /** A disk inside a container image. */
 interface ContainerCapability {
   /**
-   * The `member` option, or the leading part of its path, if that selected this file. The rest of the path then selects
-   * a member of the archive that the file contains.
+   * The part of the user's `member` path that selected this file in the container image: `vm.ova` for `vm.ova/d2.img`.
+   * The rest of the path, if any, names a member of the archive that this file is.
    */
   readonly selectedBy?: string | undefined;
   /** `NAME=value` entries from the configuration of a container image. */
@@ -90,10 +96,11 @@ interface HypervisorCapability {
   /** The disk's size in bytes, as a hypervisor states it. An image of another size is an error. */
   readonly capacity?: number;
   /**
-   * Identifies the state of the VM that the disk belongs to. An import resumes only from a checkpoint of that state.
+   * Identifies the state of the VM that the disk belongs to. An interrupted import is resumed only if this value is
+   * unchanged.
    */
   readonly revision?: string;
-  /** Which of several ways the source reads the disk, for the log. */
+  /** How the source reads the disk, such as "export lease". It is used for the log. */
   readonly transport?: string;
   /**
    * Called with the error of a failed run. Returns a more precise error if the source knows the cause, such as a

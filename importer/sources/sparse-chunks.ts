@@ -1,5 +1,5 @@
 /**
- * Reads a local source for the sparse encoding, without reading its holes.
+ * Reads a local source as chunks of data and lengths of zeros for a sparse upload, without reading the file's holes.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { Source } from "./source.ts";
@@ -13,8 +13,8 @@ import { dataRanges } from "../io/data-ranges.ts";
 import { SourceError } from "../errors.ts";
 
 /**
- * Chunks end at multiples of 1 MiB, so that equal content has the same encoding wherever the file's holes are. Resumed
- * uploads rely on that.
+ * Chunks end at multiples of 1 MiB, so that equal content has the same encoding wherever the file's holes are. A
+ * resumed upload encodes the file again, and relies on getting the same bytes.
  * @throws SourceError, SOURCE_CHANGED if a file is modified meanwhile
  */
 export async function* sparseChunks(source: Source): AsyncGenerator<SparseChunk> {

@@ -89,8 +89,8 @@ export class Agents {
   }
 
   /**
-   * The agent connects through `prepareDial`, like `BulkTransport`, so that proxy tunnels and certificate checks are
-   * the same for all requests.
+   * Creates the agent for https. It connects through `route.ts`, as the separate client for image data does, so that
+   * proxy tunnels and certificate checks are the same for all requests.
    */
   #secureAgent(): http.Agent {
     const agent = new https.Agent(KEPT_ALIVE);
@@ -108,7 +108,10 @@ export class Agents {
     }
   }
 
-  /** Credentials go in a header, because the agents expose the proxy URL to event listeners. */
+  /**
+   * The proxy's credentials go in a header and not in its URL, because the proxy agent passes that URL to event
+   * listeners.
+   */
   #proxyHeaders(proxy: URL, makesTunnel: boolean): Record<string, string> {
     const { userAgent, tunnelUserAgent = userAgent } = this.#settings;
     const headers = { "User-Agent": makesTunnel ? tunnelUserAgent : userAgent };

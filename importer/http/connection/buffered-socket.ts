@@ -1,8 +1,8 @@
 /**
  * A connection that receives into one fixed ring buffer.
  *
- * Node.js's HTTP client allocates a buffer per 64 KiB. Garbage-collecting those buffers took six times the CPU of a
- * whole 1 GB import.
+ * Node.js's HTTP client instead allocates a new buffer for every 64 KiB. In a 1 GB import, garbage-collecting those
+ * buffers took six times as much CPU as the import itself.
  */
 import type net from "node:net";
 import { copyBytes } from "../../../formats/bytes.ts";
@@ -19,7 +19,7 @@ const RING_LENGTH = HIGH_WATER + READ_LENGTH + 256 * 1024;
 const LINE_FEED = 10;
 
 export class BufferedSocket implements ByteStream {
-  /** For writing only. */
+  /** Use it only to write. Received bytes must be read through this class. */
   readonly socket: net.Socket;
   /** True if the TLS connection ended without a close_notify alert, so the peer may have meant to send more. */
   lacksCloseNotify = false;
@@ -33,7 +33,7 @@ export class BufferedSocket implements ByteStream {
 
   constructor(connect: (onread: net.OnReadOpts) => net.Socket) {
     this.socket = connect({ buffer: () => this.#free(), callback: (count) => this.#add(count) });
-    // Node.js ignores `onread` for TLS inside a proxy's tunnel.
+    // For TLS inside a proxy's tunnel, Node.js ignores `onread` and emits `data` events instead.
     this.socket.on("data", (chunk: Buffer) => this.#copy(chunk));
     this.socket.on("error", (error) => this.#finish(new SocketError(error.message, codeOf(error))));
     watchCloseNotify(this.socket, () => (this.lacksCloseNotify = true));
@@ -131,7 +131,7 @@ export class BufferedSocket implements ByteStream {
 
   /**
    * Wakes the reader only after the event loop has read all available data. TLS delivers 16 KiB at a time, and waking
-   * the reader for each record would run every layer above this socket each time.
+   * the reader for each record would run the whole chain of stream readers for only that much data.
    */
   #wakeReader(): void {
     if (this.#wake !== undefined) setImmediate(this.#wake);

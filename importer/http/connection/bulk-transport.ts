@@ -71,7 +71,7 @@ function hostOf({ url, headers }: BulkRequest): string {
 
 function requestText(request: BulkRequest): string {
   const { url, headers, proxy } = request;
-  // Without a tunnel the proxy reads the request itself.
+  // Plain http is not tunnelled. The proxy forwards the request, so it needs the absolute URL and its own headers.
   const forwarder = url.protocol === "http:" ? proxy : undefined;
   const names = headers.map(([name]) => name.toLowerCase());
   const defaults = Object.entries({ Host: url.host, Connection: "keep-alive", ...forwarder?.headers });

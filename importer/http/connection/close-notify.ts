@@ -2,7 +2,8 @@
  * Tells whether a TLS connection ended with the alert close_notify (RFC 8446, 6.1), which Node.js does not report.
  *
  * Node.js ends the stream at the alert, or else at the end of the TCP connection. Only in the second case has libuv
- * stopped reading, so `readStart()` tells the two cases apart.
+ * stopped reading, so calling `readStart()` on the TCP handle tells the two cases apart: it returns EALREADY if libuv
+ * is still reading.
  */
 import type net from "node:net";
 import os from "node:os";
@@ -13,7 +14,7 @@ interface Handle {
   readonly _parent?: { readonly readStart?: () => number; readonly setNoDelay?: unknown; readonly _parent?: unknown };
 }
 
-/** @param onMissing called just before the stream ends, if it is certain that the alert did not come */
+/** @param onMissing called just before the stream ends, if the peer certainly sent no TLS close_notify alert */
 export function watchCloseNotify(socket: net.Socket, onMissing: () => void): void {
   const push = socket.push.bind(socket);
   socket.push = (chunk: unknown, encoding?: BufferEncoding): boolean => {

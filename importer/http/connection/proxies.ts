@@ -2,8 +2,8 @@
  * Selects a URL's proxy from `http_proxy`, `https_proxy` and `no_proxy`, in lower or upper case.
  *
  * `no_proxy` is a comma-separated list of `*`, `host` (with its subdomains), `.domain` (subdomains only), either with
- * `:port`, IP addresses and CIDR blocks. Loopback never uses a proxy, because an import with `pullMethod: node`
- * connects to localhost.
+ * `:port`, IP addresses and CIDR blocks. Loopback never uses a proxy, because an import with `pullMethod: node` fetches
+ * the image from a server on localhost.
  */
 import { BlockList, isIP } from "node:net";
 import { UsageError } from "../../errors.ts";

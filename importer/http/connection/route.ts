@@ -1,5 +1,5 @@
 /**
- * Opens a connection for `BulkTransport` or node-fetch: directly, to a proxy, or through a proxy's tunnel.
+ * Opens the connection for an HTTP request: directly, to a proxy, or through a proxy's tunnel.
  */
 import http from "node:http";
 import https from "node:https";
@@ -11,8 +11,8 @@ import { codeOf, SocketError } from "../redact.ts";
 import { connectPinned } from "./thumbprint.ts";
 
 /**
- * A response may be silent for hours. TCP keep-alive probes stop firewalls from dropping the connection, and detect a
- * dead peer.
+ * A server may send nothing for hours in the middle of a response. TCP keep-alive probes stop firewalls from dropping
+ * the connection, and detect a dead peer.
  */
 const KEEP_ALIVE_MS = 60_000;
 

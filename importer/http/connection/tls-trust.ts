@@ -31,7 +31,7 @@ export interface OwnCertificates {
   readonly warnings: readonly string[];
 }
 
-/** A certificate has 1 or 2 kB, and a full CA bundle about 250 kB. */
+/** The size limit for a certificate file. One certificate has 1 or 2 kB, and a full CA bundle about 250 kB. */
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
 
 /** CA bundle paths of the common distributions. The first readable one is used. */
@@ -107,7 +107,7 @@ export function systemBundle(): string | undefined {
   });
 }
 
-/** Falls back to the Mozilla roots bundled with Node.js. */
+/** The system's CA bundle, or the Mozilla roots that come with Node.js if the system has none. */
 function systemCertificates(): readonly string[] {
   const bundle = systemBundle();
   return bundle === undefined ? tls.rootCertificates : [fs.readFileSync(bundle, "utf8")];

@@ -19,7 +19,10 @@ export interface Hop {
 }
 
 export interface RedirectRules {
-  /** The source's name in error messages. The first hop may not show it, being the target of an earlier redirect. */
+  /**
+   * The source's name in error messages. It cannot always be taken from the first URL, because a request may start at
+   * the target of an earlier redirect.
+   */
   readonly name?: string;
   /** Allows https to http, for callers that verify a digest. */
   readonly allowsDowngrade: boolean;

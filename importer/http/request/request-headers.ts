@@ -34,8 +34,8 @@ export async function requestHeaders(
     ["Accept-Encoding", "identity"],
   ];
   const extra = hop.isTrusted ? options.headers.map(([name, value]): [string, string] => [name, value.trim()]) : [];
-  // A registry's session cookie is a credential. It is withheld from blob storage that is reached over plain http,
-  // which would otherwise get the cookie if it is on the registry's host.
+  // A registry's session cookie is a credential. Cookies are matched by host, so a redirect to plain-http blob storage
+  // on the registry's host would send it unencrypted. Such a request therefore gets no stored cookies.
   const isPlainStorage = options.asRegistry === true && !hop.isTrusted && hop.url.protocol === "http:";
   const unsigned = withCookies(
     merged(own, merged(extra, Object.entries(request.headers ?? {}))),

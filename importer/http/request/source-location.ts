@@ -18,7 +18,10 @@ export class SourceLocation {
   readonly first: URL;
   /** The credentials from the URL's user info. */
   readonly auth: BasicAuth | undefined;
-  /** The path is secret: it is never shown, and redirects are not followed because they could repeat it. */
+  /**
+   * True if the URL's path is a secret. The path is then never shown, and redirects are not followed, because their
+   * URLs could contain it.
+   */
   readonly isSecret: boolean;
   readonly cookies: CookieJar;
   #current: URL;
@@ -76,7 +79,7 @@ export class SourceLocation {
     return this.mirror === undefined ? this.name : `${this.name} (redirected to ${this.mirror})`;
   }
 
-  /** `current` without its query, which a redirect may sign anew each time. */
+  /** The URL after redirects, without its query. The query may hold a signature that differs on every redirect. */
   get resource(): string {
     return this.#current.origin + this.#current.pathname;
   }

@@ -1,9 +1,9 @@
 /**
  * Describes the version of a file that a server sends, and checks whether a later response is of the same version.
  *
- * Responses may be joined only under a strong validator: a strong ETag (RFC 9110 8.8.3), or a Last-Modified date at
- * least a minute old, since two changes within its resolution give the same date (8.8.2.2). A weak ETag does not
- * guarantee identical bytes.
+ * Bytes from two responses may be combined only under a strong validator: a strong ETag (RFC 9110 8.8.3), or a
+ * Last-Modified date at least a minute old, since a file with a newer date could change again without getting a
+ * different date (8.8.2.2). A weak ETag does not guarantee identical bytes.
  */
 
 export interface Representation {
@@ -14,13 +14,13 @@ export interface Representation {
   readonly etag: string | undefined;
   readonly lastModified: string | undefined;
   /**
-   * Set if the ETag is strong and Last-Modified is just the time of the response, as scripts often send it. A response
-   * with the same ETag then counts as the same version, whatever its date.
+   * Set if the ETag is strong and Last-Modified is just the time of the response, as server-side scripts often send it.
+   * A response with the same ETag then counts as the same version, whatever its date.
    */
   readonly isDatedNow?: true;
   /** From Accept-Ranges. With `unstated`, ranges are still tried. */
   readonly ranges: "bytes" | "none" | "unstated";
-  /** Informational only. */
+  /** The Content-Type header. It is not used to detect the image's format. */
   readonly contentType: string | undefined;
 }
 
@@ -32,7 +32,10 @@ export interface ResponseHeaders {
 /** The minimum age of a Last-Modified date that serves as a validator. */
 const SETTLED_MS = 60_000;
 
-/** A Last-Modified date within this time of the Date header counts as "now". The two may be rounded differently. */
+/**
+ * A Last-Modified date within this time of the Date header is taken to be just the time of the response. The two
+ * headers may be rounded differently.
+ */
 const NOW_MS = 2000;
 
 const STRONG_ETAG = /^"[\x21\x23-\x7e\x80-\xff]*"$/;

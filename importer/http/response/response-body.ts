@@ -25,7 +25,8 @@ export class ResponseBody implements ByteStream {
    */
   constructor(socket: BufferedSocket, headers: ResponseHeaders, ended: () => void) {
     const length = contentLength(headers);
-    // Chunked encoding overrides Content-Length. `ResumingReader` still treats Content-Length as a minimum.
+    // Chunked encoding overrides Content-Length. With any other transfer encoding, a Content-Length is ambiguous and is
+    // rejected.
     const isCoded = headers.get("transfer-encoding") !== null && !isChunked(headers);
     if (headers.get("content-length") !== null && (length === undefined || isCoded))
       throw invalidResponse("its Content-Length is malformed or contradicts another header");
@@ -40,7 +41,7 @@ export class ResponseBody implements ByteStream {
     return this.#socket.lacksCloseNotify;
   }
 
-  /** @throws SocketError, also if a body without a length ends in a reset */
+  /** @throws SocketError, including when a body without a stated length ends with a connection reset */
   read(into: Uint8Array): number | Promise<number> {
     if (into.length === 0) return 0;
     if (this.#missing === 0) return this.#nextChunk === undefined ? 0 : this.#startChunk().then(() => this.read(into));
@@ -49,7 +50,7 @@ export class ResponseBody implements ByteStream {
   }
 
   close(): void {
-    // The request's signal closes the socket.
+    // Nothing to do: aborting the request's signal closes the socket.
   }
 
   #passed(count: number): number {

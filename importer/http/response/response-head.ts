@@ -16,7 +16,7 @@ export interface ResponseHead {
   readonly keepsAlive: boolean;
 }
 
-/** @param problem never quotes the response, which may repeat a secret */
+/** @param problem must not quote the response, because the server may have echoed a secret in it */
 export function invalidResponse(problem: string): SocketError {
   return new SocketError(`invalid HTTP response: ${problem}`, "ERR_HTTP_INVALID_RESPONSE");
 }

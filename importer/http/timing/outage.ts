@@ -8,7 +8,10 @@ export interface OutagePolicy {
   readonly limitMs: number;
   /** The number of requests that are currently being retried. */
   waiting: number;
-  /** What the source is waiting for while its server is available. The progress line shows it after "waiting for". */
+  /**
+   * What the import is waiting for, if the delay is not an outage: for example, another task of the VM. The progress
+   * line shows it after "waiting for".
+   */
   waitingFor?: string | undefined;
 }
 

@@ -5,10 +5,16 @@
 import type { Throttle } from "../response/body-reader.ts";
 import type { Clock } from "./clock.ts";
 
-/** The burst allowance. Without it, every slightly late timer would lower the rate. */
+/**
+ * How much unused time a reader may make up for with a burst. Without this, every slightly late timer would lower the
+ * rate.
+ */
 const CREDIT_MS = 100;
 
-/** Keeps reads small, so that a low limit does not cause pauses of minutes. */
+/**
+ * One read takes at most an eighth of a second's worth of bytes. With a low rate limit, a large read would be followed
+ * by a pause of minutes.
+ */
 const PIECES_PER_SECOND = 8;
 
 export class RateLimit {

@@ -2,7 +2,8 @@
  * Reads a Google Cloud Storage object through the XML API, with no overall timeout.
  *
  * The object is requested as stored. Otherwise the service would decompress a gzip-encoded object, which breaks ranges
- * and checksums. Its CRC-32C is verified at the end of the stream. Ambient credentials are sent only to Google.
+ * and checksums. Its CRC-32C is verified at the end of the stream. Credentials found on this machine are sent only to
+ * Google, never to another endpoint.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { openUrl } from "../http.ts";
@@ -24,11 +25,14 @@ export interface OpenGcsOptions {
    * Path of a service account key. Default: GOOGLE_APPLICATION_CREDENTIALS, else ambient credentials, else anonymous.
    */
   readonly credentialsFile?: string | undefined;
-  /** False for a tenant's key, which must not name other files or URLs to read. Default: true. */
+  /**
+   * False if a cluster user supplied the key file. It then must not make decant read other files or URLs. Default:
+   * true.
+   */
   readonly isOwnFile?: boolean;
-  /** Whether ambient credentials may be used. Default: true. */
+  /** Whether this machine's own credentials (gcloud login, metadata service) may be used. Default: true. */
   readonly usesMachine?: boolean;
-  /** Replaces the advice for a denied anonymous request. */
+  /** Replaces the default advice in the error for a denied anonymous request. */
   readonly anonymousRemedy?: string | undefined;
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;

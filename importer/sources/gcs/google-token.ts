@@ -32,16 +32,17 @@ interface ClientOptions {
 
 const SCOPE = "https://www.googleapis.com/auth/devstorage.read_only";
 
-/** The library's message if there are no ambient credentials. */
+/** The error message of google-auth-library if it finds no credentials on this machine. */
 const NONE_FOUND = /^Could not load the default credentials/;
 
-/** A service account key has about 2.4 kB. */
+/** The size limit for a credentials file. A service account key has about 2.4 kB. */
 const MAX_FILE_LENGTH = 64 * 1024;
 
 /**
  * Returns undefined if there are no credentials, so that the request is anonymous.
  * @param credentialsFile undefined selects ambient credentials
- * @param isOwnFile the file is the user's, not a tenant's, so it may name other files and URLs to read
+ * @param isOwnFile the file belongs to whoever runs decant, not to a cluster user, so it may name other files and URLs
+ *   to read
  * @throws SourceError SOURCE_DENIED if the file is unreadable or rejected
  */
 export async function findGoogleToken(
@@ -55,7 +56,7 @@ export async function findGoogleToken(
   try {
     const client =
       credentialsFile === undefined
-        ? // The project is not needed, but without one the library would run gcloud to find it.
+        ? // The project ID is a dummy. Without one, the library would run gcloud to find it.
           await new google.GoogleAuth({ scopes: [SCOPE], projectId: "none", clientOptions: options }).getClient()
         : clientFor(readJson(credentialsFile), google, options, isOwnFile);
     const { token } = await client.getAccessToken();
@@ -90,7 +91,7 @@ function clientFor(
       ? google.ExternalAccountClient.fromJSON({ ...(json as ExternalAccountClientOptions), ...options })
       : null;
   if (client !== null) return client;
-  // The message names no other type, because `json.type` is untrusted text.
+  // The message does not quote `json.type`, because that is untrusted text.
   throw new SourceError(
     "SOURCE_DENIED",
     `Google credentials of ${isFederated ? "type external_account" : "this type"} are not accepted here`,
@@ -133,7 +134,7 @@ export class GoogleAuthorizer implements Authorizer {
     return [["Authorization", `Bearer ${this.#current.token}`]];
   }
 
-  /** Concurrent rejected requests share one renewal. */
+  /** Renews the token after a request was rejected. Concurrent calls share one renewal. */
   async refused(): Promise<boolean> {
     return await (this.#renewal ??= this.#renew().finally(() => (this.#renewal = undefined)));
   }
@@ -147,7 +148,8 @@ export class GoogleAuthorizer implements Authorizer {
 }
 
 /**
- * Describes a failure to get a token. The cause is omitted, because it contains the request with its signed assertion.
+ * Describes a failure to get a token. `error` is not attached as the cause, because it contains the token request,
+ * including its credentials.
  */
 function unavailable(error: unknown, credentialsFile: string | undefined): SourceError {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";

@@ -21,7 +21,7 @@ export interface EngineOptions extends Login {
   readonly clock: Clock;
 }
 
-/** Real responses are only a few KiB long. */
+/** The size limit for an API response. Real responses are only a few KiB long. */
 const MAX_RESPONSE_LENGTH = 1024 * 1024;
 
 /** The default path if the endpoint has none. */
@@ -33,7 +33,7 @@ const INACTIVITY_SECONDS = 60;
 /** The engine's message for a disk that another operation has locked. */
 const LOCKED = /\b(?:disk is|disks are) locked\b/i;
 
-/** For these statuses the body contains the reason. */
+/** The statuses with which the oVirt engine refuses a request and gives the reason in the body. */
 const REFUSALS: readonly number[] = [400, 403, 404, 409, 500];
 
 const XML = { Accept: "application/xml", "Content-Type": "application/xml", Version: "4" };
@@ -76,7 +76,8 @@ export class OvirtEngine {
   }
 
   /**
-   * Cannot be interrupted, because that could leave an orphaned transfer on the engine.
+   * Creates an image transfer. It takes no abort signal: the response holds the transfer's ID, without which the
+   * transfer could not be ended.
    * @throws SourceError SOURCE_UNAVAILABLE with the engine's reason
    */
   async createTransfer(diskId: string): Promise<TransferState | "locked"> {

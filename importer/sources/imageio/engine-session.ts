@@ -14,7 +14,7 @@ const TOKEN_PATH = "/ovirt-engine/sso/oauth/token";
 const LOGOUT_PATH = "/ovirt-engine/services/sso-logout";
 const SCOPE = "ovirt-app-api";
 
-/** A token has a few hundred bytes. */
+/** The size limit for a login response. The token in it has a few hundred bytes. */
 const MAX_RESPONSE_LENGTH = 64 * 1024;
 
 /** Only tokens that are valid in a header are accepted. */

@@ -14,7 +14,7 @@ import type { DataRun, DiskExtents } from "./extents.ts";
 /** At 20 ms per request, four connections reach 400 MB/s with this size. */
 const PIECE_LENGTH = 2 * 1024 * 1024;
 
-/** More connections do not help, because a single reader consumes them. */
+/** The limit on concurrent requests. More do not help, because a single reader consumes all their data. */
 const MAX_AT_ONCE = 4;
 
 export class ExtentStream implements ByteStream {

@@ -4,7 +4,10 @@
  */
 import { SourceError } from "../../errors.ts";
 
-/** Enough for about 220,000 extents. A disk with a longer list is read in full. */
+/**
+ * The size limit for the JSON list of extents, enough for about 220,000. If the list is longer, the whole disk is
+ * downloaded, including its zeros.
+ */
 export const MAX_LIST_LENGTH = 16 * 1024 * 1024;
 
 /** Zero gaps up to this length are fetched with the surrounding data, which is faster than another request. */
@@ -48,7 +51,10 @@ export function parseExtents(json: Uint8Array, name: string): DiskExtents {
   return { size: at, runs };
 }
 
-/** Clips the extents to `size`, because a host's volume may be larger than its disk. */
+/**
+ * Clips the extents to `size`, because the storage volume on the oVirt host may be larger than the virtual disk that it
+ * holds.
+ */
 export function clipExtents(extents: DiskExtents, size: number): DiskExtents {
   if (extents.size <= size) return extents;
   const inside = extents.runs.filter((run) => run.start < size);

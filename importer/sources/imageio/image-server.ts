@@ -100,8 +100,8 @@ async function fetchExtents(client: HttpClient, location: SourceLocation): Promi
 }
 
 /**
- * The size that the transfer's ticket gives access to, which may be less than the volume's size. Undefined if the
- * server does not support ranges.
+ * The number of bytes that the server lets this transfer read, which may be less than the extent list covers
+ * (`listed`). Undefined if the server does not support ranges.
  */
 async function fetchSize(client: HttpClient, location: SourceLocation, listed: number): Promise<number | undefined> {
   if (listed === 0) return undefined;

@@ -1,8 +1,8 @@
 /**
  * Reads an oVirt disk through an image transfer: the engine creates it, and a host serves the data.
  *
- * `finish` must end the transfer, or the disk stays locked. The engine's tokens and URLs are never shown, since the
- * transfer URL alone grants read access.
+ * The caller must end the transfer with the source's `finish` method, or the disk stays locked. The engine's tokens and
+ * URLs are never shown, since the transfer URL alone grants read access.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
@@ -32,7 +32,7 @@ export interface ImageioOptions {
   readonly clock?: Clock;
 }
 
-/** The transfer is extended after this long without a fetch. */
+/** After this long without downloading data, the oVirt engine is asked to reset the transfer's inactivity timeout. */
 const KEEP_ALIVE_MS = 30_000;
 
 /** The statuses that the image server returns once the transfer has ended. */
@@ -145,7 +145,10 @@ class ImageioSource implements Source {
     await engine.close();
   }
 
-  /** Keeps the engine from timing out during a slow write or a long run of zeros. */
+  /**
+   * Keeps the oVirt engine from ending the transfer as inactive while nothing is downloaded, as happens during a slow
+   * write to the target or a long range of zeros.
+   */
   async #keepAlive(): Promise<void> {
     const { disk, transfer, clock } = this.#parts;
     const { signal } = this.#closing;
@@ -157,7 +160,7 @@ class ImageioSource implements Source {
         await transfer.extend();
         await disk.touch?.();
       } catch {
-        // If the transfer has really ended, the next read reports it.
+        // A failed keep-alive is ignored. If the transfer has really ended, the next read fails.
       }
     }
   }

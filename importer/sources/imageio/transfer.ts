@@ -9,7 +9,7 @@ import type { Clock } from "../../http/timing/clock.ts";
 import type { TransferState } from "./engine-response.ts";
 import type { OvirtEngine } from "./engine-api.ts";
 
-/** The poll interval while a host is getting ready. */
+/** The poll interval while the oVirt host prepares a new transfer. */
 const INITIALIZING_MS = 1000;
 
 /** The retry interval for a locked disk. Retries are unlimited. */
@@ -18,7 +18,7 @@ const LOCKED_MS = 15_000;
 const CLEAN_UP_TRIES = 10;
 const CLEAN_UP_MS = 2000;
 
-/** Phases that need no cleanup. */
+/** The phases of a transfer that has ended or is ending, so that it need not be finalized or cancelled. */
 const ENDED_PHASE = /^(?:cancelled|finalizing|finished)/;
 
 export class ImageTransfer {
@@ -55,7 +55,7 @@ export class ImageTransfer {
     await this.#engine.act(this.id, "extend");
   }
 
-  /** Unlocks the disk. Returns a warning instead of failing. */
+  /** Ends the transfer, which unlocks the disk. Returns a warning instead of failing. */
   async end(succeeded: boolean): Promise<Warning | undefined> {
     return await endTransfer(this.#engine, this.id, succeeded, this.#clock);
   }

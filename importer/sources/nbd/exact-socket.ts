@@ -7,12 +7,13 @@ import { prematureClose } from "../../http/connection/buffered-socket.ts";
 import { codeOf, SocketError } from "../../http/redact.ts";
 
 /**
- * The size of a spare buffer that receives data while no read is waiting. Node.js asks for its next buffer in advance.
+ * The size of a spare buffer that receives data while no read is waiting. It is needed because Node.js asks for the
+ * next receive buffer before the next read has supplied one.
  */
 const SPARE_LENGTH = 8 * 1024;
 
 export class ExactSocket {
-  /** For writing and closing only. */
+  /** Use it only to write and to close. Received bytes must be read through this class. */
   readonly socket: net.Socket;
   readonly #spare = new Uint8Array(SPARE_LENGTH);
   /** The bytes in the spare buffer that no read has taken yet. The socket stays paused until they are taken. */

@@ -34,7 +34,7 @@ export interface BlockStatus {
 /** The limit on separate ranges in the reply to one read. It allows for 2 MiB sent as shuffled 512-byte sectors. */
 const MAX_FRAGMENTS = 4096;
 
-/** The protocol allows 2^20 extents after the context ID. */
+/** The size limit for a block status reply: a 4-byte context ID, and at most 2^20 extents of 8 bytes each. */
 const MAX_STATUS_LENGTH = 4 + 8 * 2 ** 20;
 
 /** The limit on extents kept from one block status reply, which bounds memory. The rest are requested again. */
@@ -137,7 +137,7 @@ export class NbdClient {
     });
   }
 
-  /** Receives while requests are pending. Any error fails all of them. */
+  /** Receives replies while requests are pending. A connection or protocol error fails all pending requests. */
   async #receive(): Promise<void> {
     this.#isReceiving = true;
     try {

@@ -31,7 +31,8 @@ export class NbdStream implements ByteStream {
   /** The extents from the last block status reply. */
   #runs: Run[] = [];
   /**
-   * `#at` is the next byte to deliver and `#asked` the next byte to request. `#atRun` and `#askedRun` index their runs.
+   * `#at` is the next byte to deliver and `#asked` the next byte to request. `#atRun` and `#askedRun` are the indexes
+   * in `#runs` of the extents that contain those bytes.
    */
   #at: number;
   #atRun = 0;

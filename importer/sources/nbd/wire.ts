@@ -1,5 +1,5 @@
 /**
- * A connection to an NBD server, with exact-length reads, an idle timeout and SourceErrors.
+ * A connection to an NBD server, with exact-length reads and an idle timeout. Failures are thrown as SourceErrors.
  */
 import { once } from "node:events";
 import net from "node:net";

@@ -18,7 +18,7 @@ import { isSelected, nameOf, TITLE } from "./select-descriptor.ts";
 
 const IMAGE_CONFIGS = ["application/vnd.oci.image.config.v1+json", "application/vnd.docker.container.image.v1+json"];
 
-/** The placeholder for a required descriptor that has no content. */
+/** The media type of OCI's empty placeholder blob, which stands in where a manifest requires a descriptor. */
 const EMPTY = "application/vnd.oci.empty.v1+json";
 
 /** Media types of layers: `…image.layer.v1.tar+gzip`, `…image.rootfs.diff.tar.gzip`. */
@@ -39,7 +39,8 @@ export function hasOnlyTitledBlobs({ layers }: ImageManifest): boolean {
 }
 
 /**
- * Like `chooseBlob`, but also inspects the start of the blobs to tell the disk from companion files.
+ * Selects the blob that is the disk. If there are several and no selector, their first bytes are inspected to rule out
+ * other files, such as notes.
  * @throws the FormatErrors of `chooseBlob`; SourceError
  */
 export async function findBlob(

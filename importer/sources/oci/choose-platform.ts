@@ -2,7 +2,7 @@
  * Selects the manifest for the requested platform from an index. The default is this machine's platform.
  *
  * The OS is always Linux, since it describes the container and not the guest. Among several matches the one without a
- * variant is preferred, then the first. The error texts are CDI's.
+ * variant is preferred, then the first. The error messages are the same as in KubeVirt's CDI.
  */
 import { MEMBER_SELECTS } from "../../../formats/remedy.ts";
 import { listed } from "../../../formats/archives/shown-names.ts";
@@ -41,7 +41,7 @@ export function goArchitecture(nodeArch: string): string {
  */
 export function choosePlatform(index: ImageIndex, architecture: string, selector: string | undefined): Descriptor {
   const [only, ...others] = index.manifests;
-  // A sole manifest without a platform matches any.
+  // If the index has only one manifest and that states no platform, it is accepted for any architecture.
   if (only !== undefined && others.length === 0 && only.platform === undefined) return only;
   const selected = selector === undefined ? [] : index.manifests.filter((manifest) => isSelected(manifest, selector));
   const candidates = selected.length > 0 ? selected : index.manifests;

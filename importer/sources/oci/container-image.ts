@@ -57,14 +57,14 @@ export interface ContainerImageOptions {
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Read each blob with one GET, because range requests have failed. */
+  /** If true, each blob is read with one GET. Set after range requests have failed in an earlier attempt. */
   readonly asOneStream?: boolean;
   /** How layers are decompressed. */
   readonly decoding?: DecodeOptions;
 }
 
 export interface ContainerImage extends Source {
-  /** `NAME=value` lines of the image's configuration, for labels. */
+  /** The `NAME=value` environment entries of the image's configuration, from which PVC labels are derived. */
   readonly environment: readonly string[];
 }
 
@@ -141,7 +141,9 @@ function givenLogin(reference: RegistryReference, options: ContainerImageOptions
 
 interface ChosenManifest {
   readonly manifest: ImageManifest;
-  /** The `member` option, or undefined if it has already served to select the manifest. */
+  /**
+   * The user's name for the file to import. Undefined if that name selected this manifest, and so names no file in it.
+   */
   readonly member: string | undefined;
   readonly warnings: readonly Warning[];
 }
@@ -268,7 +270,10 @@ async function findDiskOrArchive(
   throw missing;
 }
 
-/** The disk does not depend on the lower layers, so a failure to read them is only a warning. */
+/**
+ * Warns about other disks in the layers below the chosen disk. The import does not need those layers, so a failure to
+ * read them is only a warning too.
+ */
 async function lowerLayerWarnings(disk: FoundDisk): Promise<Warning[]> {
   try {
     const others = await disk.disksBelow();

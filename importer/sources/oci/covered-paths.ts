@@ -34,7 +34,7 @@ export class CoveredPaths {
     if (base === OPAQUE) {
       if (isOfInterest(folder)) this.#remember(folder, "opaque");
     } else if (!base.startsWith(`${WHITEOUT}${WHITEOUT}`)) {
-      // Names with a double prefix are AUFS metadata.
+      // An ordinary whiteout. Names that begin with `.wh..wh.` are excluded, because they are AUFS metadata.
       const hidden = folder === "" ? base.slice(WHITEOUT.length) : `${folder}/${base.slice(WHITEOUT.length)}`;
       if (isOfInterest(hidden)) this.#remember(hidden, "removed");
     }

@@ -1,9 +1,10 @@
 /**
- * Parses registry credentials in the format of docker, podman and Kubernetes: `{"auths": {"quay.io": {"auth":
- * "dXNlcjpwYXNz"}}}`.
+ * Parses registry credentials in the format of docker, podman and Kubernetes:
+ * `{"auths": {"quay.io": {"auth": "dXNlcjpwYXNz"}}}`.
  *
  * `~/.docker/config.json`, podman's `auth.json` and pull secrets all use it. The entry with the longest matching
- * repository prefix is used. Credential helpers are external programs, so only the command line supports them.
+ * repository prefix is used. Credential helpers are external programs, so only decant's command line runs them, and the
+ * worker does not.
  * @see containers-auth.json(5); docker "Credential stores"
  */
 import path from "node:path";
@@ -13,7 +14,7 @@ import type { JsonObject } from "./json-object.ts";
 import type { RegistryReference } from "./reference.ts";
 import type { RegistryLogin } from "./token-auth.ts";
 
-/** A file with a hundred registries has about 20 KiB. */
+/** The size limit for a credentials file. One with a hundred registries has about 20 KiB. */
 export const MAX_CONFIG_LENGTH = 1024 * 1024;
 
 /** A host name label with wildcards. At most two wildcards are allowed, which bounds backtracking. */
@@ -80,7 +81,7 @@ function bestEntry(auths: JsonObject, names: readonly string[]): JsonObject | un
   for (const [key, value] of Object.entries(auths)) {
     const entry = asObject(value);
     const name = plainKey(key);
-    // A plain key takes precedence over a legacy key, which has a scheme and an API path.
+    // If two keys name the same registry, a plain key (`quay.io`) wins over a legacy key (`https://quay.io/v1/`).
     if (entry !== undefined && (!entries.has(name) || name === key)) entries.set(name, entry);
   }
   const patterns = [...entries].filter(([key]) => key.includes("*"));

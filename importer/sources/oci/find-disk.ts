@@ -2,9 +2,9 @@
  * Finds the disk in a container image: the single file in `/disk` of the merged filesystem.
  *
  * Layers are streamed from the top down, and nothing is stored. The disk comes from the topmost layer that has one in
- * that directory. Notes and other companion files are chosen only if there is nothing else. That layer is read to its
- * end, to detect a second disk and to verify its digest. Only the start of each lower layer is checked, to avoid
- * downloading a base image.
+ * that directory. Files such as notes are chosen only if there is nothing else. The disk's layer is read to its end, to
+ * detect a second disk and to verify its digest. Only the start of each lower layer is checked for other disks, to
+ * avoid downloading a base image.
  *
  * A link restarts the search at its target, which may be in a lower layer but never outside the image. A hard link
  * refers to its own layer or a lower one, even if an upper layer replaces that path.
@@ -32,7 +32,7 @@ export interface FoundDisk {
   readonly path: string;
   /** The file's size in bytes. */
   readonly size: number;
-  /** Stored bytes that remain to be downloaded. */
+  /** How many bytes of the disk's layer, as stored (compressed), remain to be downloaded. */
   readonly rest: number;
   /** Ends only after the whole layer is read, and fails if the layer is corrupt or has a second disk. */
   readonly stream: ByteStream;
@@ -62,7 +62,7 @@ interface FoundFile {
 
 const FOLDER = "disk";
 
-/** The longest chain of links. Each link costs a pass over the layers. */
+/** The longest chain of links. Following each link means reading the layers again. */
 const MAX_LINKS = 16;
 
 /** The limit on the total length of the recorded file names. */
@@ -180,7 +180,7 @@ class LayerSearch {
   readonly #index: number;
   readonly #search: Search;
   readonly #covered: CoveredPaths;
-  /** Candidate links, mapped to their targets. */
+  /** The links in this layer that may lead to the disk, by path, each with the search for its target. */
   readonly #links = new Map<string, Wanted>();
   #detour: Wanted | undefined;
   #namesLength = 0;
@@ -260,7 +260,10 @@ class LayerSearch {
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", message);
   }
 
-  /** The single path that this layer's candidate links lead to. A chain of links counts as its final target. */
+  /**
+   * The one path that this layer's links to a possible disk lead to; throws if they lead to several. A chain of links
+   * counts as its final target.
+   */
   #onlyLink(): Wanted | undefined {
     if (this.#links.size === 0) return undefined;
     const ends = new Map([...this.#links.values()].map((next) => [next.path, next]));

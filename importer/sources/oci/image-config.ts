@@ -13,7 +13,7 @@ export interface ImageConfig {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** The empty config that stands in for an artifact, which has no image config. */
+/** The empty config that is used for an OCI artifact, which has no image config of its own. */
 export const NO_CONFIG: ImageConfig = { architecture: "", environment: [], labels: {} };
 
 /** The size limit for a config. Even with a history of hundreds of layers, a config has about 100 KiB. */

@@ -2,7 +2,7 @@
  * Streams a container image layer: decompresses it, iterates over its entries, and verifies its digest at the end.
  *
  * Only the blob's digest from the manifest is verified. The config's `diff_ids` cover the same data uncompressed, and
- * hashing it again takes 30 % of the time for a layer with a sparse disk.
+ * are skipped: for a layer with a sparse disk, hashing the data a second time would take 30 % of the import's time.
  *
  * Compression and tar are detected by content, because media types are often wrong. Errors name the layer and the
  * offset.

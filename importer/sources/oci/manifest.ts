@@ -43,13 +43,16 @@ export interface ImageManifest {
   readonly artifactType: string | undefined;
 }
 
-/** The size limit that registries apply. */
+/** The size limit for a manifest, which is the same as registries apply. */
 export const MAX_MANIFEST_LENGTH = 4 * 1024 * 1024;
 
 /** A generous limit: overlayfs supports only 500 layers. */
 const MAX_LAYERS = 1024;
 
-/** Generous, because an index also lists attestations and, in some registries, artifacts. */
+/**
+ * The limit on the entries of an index. It is generous, because an index also lists attestations and, in some
+ * registries, artifacts.
+ */
 const MAX_MANIFESTS = 4096;
 
 /** The Accept header of a manifest request. */

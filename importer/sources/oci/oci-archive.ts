@@ -34,10 +34,10 @@ const BLOB = /^blobs\/sha(?:256|512)\/[0-9a-f]{64,128}$/;
 /** The limit on blobs in a tar. The in-memory index of this many blobs takes about 10 MiB. */
 const MAX_BLOBS = 65_536;
 
-/** The standard tag annotation, and containerd's. */
+/** The annotations that hold an image's tag or name: the OCI standard's, and containerd's. */
 const REF_NAMES = ["org.opencontainers.image.ref.name", "io.containerd.image.name"];
 
-/** The files of a layout. */
+/** The files of an OCI image layout, in a directory or a tar file. */
 interface LayoutFiles {
   /** Returns undefined if the layout has no such file. */
   open(name: string): LocalAccess | undefined;
@@ -153,7 +153,8 @@ function tarFiles(path: string): LayoutFiles {
 }
 
 /**
- * The names need no path check, since each is `index.json` or built from a digest. Blobs are verified by their digests.
+ * Opens the files of an OCI image layout in a directory. A name cannot escape the directory, since it is either
+ * `index.json` or built from a digest. A blob's content is verified by its digest.
  */
 function directoryFiles(path: string): LayoutFiles {
   const opened = new Map<string, Source>();

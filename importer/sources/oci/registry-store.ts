@@ -31,7 +31,7 @@ export interface RegistryOptions {
   readonly login: RegistryLogin | undefined;
   /** Skips certificate verification and allows plain HTTP. */
   readonly insecure: boolean;
-  /** Read each blob with one GET, because range requests have failed. */
+  /** If true, each blob is read with one GET. Set after range requests have failed in an earlier attempt. */
   readonly asOneStream?: boolean | undefined;
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;
@@ -67,7 +67,7 @@ export class RegistryStore implements ImageStore {
     const hostname = reference.host.replace(/:\d+$/, "").toLowerCase();
     const access = { hostname, repository: reference.repository, login, allowsPlain, header: undefined };
     const auth = new TokenAuth(access, http);
-    // The client that probes for the scheme requests no token, since a public image may not need one.
+    // This client only finds out whether the registry speaks https or http, so it sends no credentials.
     const probing = new HttpClient({ ...http, auth: undefined, asRegistry: true });
     const scheme = await closeOnFailure(probing, options.signal, async () =>
       !allowsPlain ? "https" : reference.isPlain ? "http" : await detectScheme(probing, reference.host),
@@ -141,7 +141,7 @@ export class RegistryStore implements ImageStore {
     return SourceLocation.parse(`${this.#origin}/v2/${this.#reference.repository}/${path}`);
   }
 
-  /** Uses the wording that CDI's users know. */
+  /** Builds the error for a failed registry request, worded as in KubeVirt's CDI because its users know that text. */
   #failure(what: string, { status, bytes }: Document): SourceError {
     const where = `${this.#reference.registry}/${this.#reference.repository}`;
     const message = `reading ${what} in ${where}: ${reasonIn(bytes) ?? `the registry returned ${status}`}`;
@@ -190,12 +190,12 @@ async function detectScheme(client: HttpClient, host: string): Promise<"https" |
     probe("https", repeats).catch(async (error: unknown) => {
       if (!(error instanceof SourceError)) throw error;
       if (NO_TLS.includes(String(error.context["reason"]))) return "http" as const;
-      // With an explicit port, http would connect to the port that has just failed. So it is tried only if the failure
-      // was a proxy's.
+      // If `host` has a port, http would connect to the same port that has just failed with https. In that case http is
+      // tried only if the failure came from a proxy.
       if ((/:\d+$/.test(host) && error.context["proxy"] !== true) || error.code === "SOURCE_TLS") throw error;
       return await probe("http", false).catch(() => Promise.reject(error));
     });
-  // The first round makes no retries, so that a closed port 443 causes no delay.
+  // Try both schemes without retries first, so that a closed port 443 does not delay the fallback to http.
   return await probeBoth(false).catch(() => probeBoth(true));
 }
 

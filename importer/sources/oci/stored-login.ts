@@ -16,7 +16,7 @@ import type { RegistryLogin } from "./token-auth.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Long, because a keychain may prompt the user. */
+/** The time limit for a credential helper. It is long, because a keychain may prompt the user. */
 const HELPER_TIMEOUT_MS = 60_000;
 
 /** The limit on a helper's output. */

@@ -92,7 +92,8 @@ export class TokenAuth implements Authorizer {
       try {
         return await this.#fetchToken(url, query, { ...network, clientCertificate: undefined });
       } catch (error) {
-        // Retry with the client certificate even without a status: some servers close the connection if it is missing.
+        // The token service may require the client certificate, so retry with it unless the status is 5xx. That
+        // includes failures without a status, because some servers just close the connection if it is missing.
         if (!(error instanceof SourceError) || (error.context.status ?? 0) >= 500) throw error;
         trace(`the token service ${url.host} gave no token without the client certificate, so that is presented`);
       }

@@ -3,7 +3,7 @@
  * identity, container role, instance role).
  *
  * The chain is loaded only if the environment has no keys. It reads the process's own environment and home directory,
- * but uses this run's proxies and certificates.
+ * but uses the import's proxies and CA certificates.
  */
 import { UsageError, SourceError } from "../../errors.ts";
 import { Agents } from "../../http/connection/agents.ts";
@@ -21,7 +21,7 @@ export interface AwsCredentials {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The chain's message if no provider has credentials. */
+/** The AWS SDK's error message if none of its providers has credentials. */
 const NONE_FOUND = "Could not load credentials from any providers";
 
 /** The instance metadata timeout is short, because most machines are not EC2 instances. */
@@ -52,7 +52,10 @@ export async function findAwsCredentials(
   };
 }
 
-/** Like findAwsCredentials, but ignores the environment's keys, which do not expire. */
+/**
+ * Gets credentials from the AWS SDK's providers. Also used to renew them, so it skips the check for keys in the
+ * environment, which do not expire.
+ */
 export async function queryProviderChain(
   region: string,
   network: AgentSettings,
@@ -82,7 +85,10 @@ export async function queryProviderChain(
   }
 }
 
-/** Omits the cause, because a service or program may echo secrets in it. */
+/**
+ * Describes a failure to load credentials. `error` is not attached as the cause, because it may contain secrets that a
+ * token service or credential program printed.
+ */
 function unavailable(error: unknown): SourceError {
   const reason = error instanceof Error && /^\w{1,64}$/.test(error.name) ? error.name : "unknown";
   if (isOutage(error, (error as { $metadata?: { httpStatusCode?: number } } | undefined)?.$metadata?.httpStatusCode)) {

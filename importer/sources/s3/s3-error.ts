@@ -11,10 +11,10 @@ import type { SourceErrorCode } from "../../errors.ts";
 import type { Document } from "../../http/document.ts";
 import { isRegion } from "./s3-object.ts";
 
-/** The parts of an error response that can correct the next request. */
+/** The parts of an S3 error response that are needed to report it, or to retry with the right region or time. */
 export interface S3ErrorResponse {
   readonly status: number;
-  /** Undefined if the code is not in the table. */
+  /** The S3 error code, such as `NoSuchKey`. Undefined if this module does not know the code. */
   readonly code: string | undefined;
   /** The bucket's region. */
   readonly region: string | undefined;
@@ -22,7 +22,7 @@ export interface S3ErrorResponse {
   readonly servedAtMs: number | undefined;
 }
 
-/** An error response has a few hundred bytes. */
+/** The size limit for an error response. Real ones have a few hundred bytes. */
 export const MAX_RESPONSE_LENGTH = 64 * 1024;
 
 interface Meaning {
@@ -65,7 +65,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   NoSuchVersion: { code: "SOURCE_NOT_FOUND", because: "no such object version" },
   PermanentRedirect: { code: "SOURCE_UNAVAILABLE", because: "the bucket is in another region", remedy: REGION },
   RequestTimeTooSkewed: { code: "SOURCE_DENIED", because: "the clock skew is too large", remedy: CLOCK },
-  // versitygw's code for an unknown access key, sent with status 404.
+  // The S3 gateway versitygw sends this code, with status 404, for an unknown access key.
   XAdminUserNotFound: { code: "SOURCE_DENIED", because: "unknown access key", remedy: KEYS },
   SignatureDoesNotMatch: { code: "SOURCE_DENIED", because: "the signature does not match", remedy: KEYS },
 };

@@ -43,10 +43,10 @@ export interface S3Settings {
 
 const DEFAULT_REGION = "us-east-1";
 
-/** A region becomes part of a host name and of a signature. */
+/** Valid region names. They are restricted because a region becomes part of a host name and of a signature. */
 const REGION = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/i;
 
-/** Bucket names that are valid in a host name. The wildcard certificate does not cover names with dots. */
+/** Bucket names that are valid in a host name. AWS's wildcard TLS certificate does not cover names with dots. */
 const IN_A_HOST = /^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/;
 
 /** `[bucket.]s3[-fips][.dualstack][.region|-region].amazonaws.com[.cn]`, which includes the legacy spellings. */
@@ -54,7 +54,7 @@ const AWS_HOST =
   /^(?:(?<bucket>[a-z0-9][a-z0-9.-]*)\.)?s3(?<fips>-fips)?(?<dualstack>\.dualstack)?(?:[.-](?<region>(?:[a-z]+-)+\d+))?\.amazonaws\.com(?:\.cn)?$/i;
 /** A VPC interface endpoint. */
 const AWS_PRIVATE_HOST = /\.s3\.(?<region>[a-z0-9-]+)\.vpce\.amazonaws\.com$/i;
-/** The convention of other providers: `s3.eu-central-003.example.com`. */
+/** Finds the region in host names of providers other than AWS, such as `s3.eu-central-003.example.com`. */
 const OTHER_HOST = /(?:^|\.)s3\.(?<region>[a-z]+(?:-[a-z0-9]+)+)\.[^.]+\.[^.]+$/i;
 
 export function isS3Name(text: string): boolean {
@@ -129,7 +129,11 @@ function fromUrl(text: string, region: string | undefined, settings: S3Settings)
 
 type ServiceEndpoint = Pick<S3Object, "region" | "service">;
 
-/** @param explicit overrides the region in the host name; `region` does not, as it may be meant for another service */
+/**
+ * Derives the service and the signing region from an endpoint's URL.
+ * @param region a default, possibly set for another service, so it does not override the region in an AWS host name
+ * @param explicit the region that the user gave for this source, which overrides all others
+ */
 function endpointOf(url: URL, region: string | undefined, explicit?: string): ServiceEndpoint {
   const aws = AWS_HOST.exec(url.hostname)?.groups;
   if (aws !== undefined) {

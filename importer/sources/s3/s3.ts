@@ -35,7 +35,7 @@ export interface OpenS3Options {
   readonly credentials?: S3Keys | undefined;
   /** Overrides the region in the URL or the environment. */
   readonly region?: string | undefined;
-  /** Replaces the advice for a denied anonymous request. */
+  /** Replaces the default advice in the error for a denied anonymous request. */
   readonly anonymousRemedy?: string | undefined;
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;
@@ -107,7 +107,10 @@ async function signingFor(object: S3Object, options: OpenS3Options): Promise<Aws
   return { credentials, region: object.region, profile: env["AWS_PROFILE"] || undefined, clockOffsetMs: 0 };
 }
 
-/** Undefined if the failure was not an error response, or the request no longer fails that way. */
+/**
+ * Repeats a failed request to read the S3 error in its body. Returns undefined if `error` did not come from an error
+ * response, or if the request now gets none.
+ */
 async function fetchErrorResponse(
   client: HttpClient,
   url: string,

@@ -34,7 +34,10 @@ interface Obstacle {
   readonly remedy: Remedy;
 }
 
-/** If this fails, no lease remains held. @throws SourceError, Interrupted */
+/**
+ * Opens the disk through a vSphere export lease, or else from its datastore. On failure, no lease remains held.
+ * @throws SourceError, Interrupted
+ */
 export async function chooseTransport(chosen: ChosenDisk): Promise<OpenTransport> {
   const { scope, state, disk, name } = chosen;
   throwIfInterrupted(scope.signal);
@@ -93,8 +96,8 @@ async function openFromDatastore(chosen: ChosenDisk, why: string, obstacle: Obst
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
     const { message, advice: remedy, context, cause } = error;
-    // If the export was permitted but failed, its error code is the one reported. A rejected login keeps its own code,
-    // so that the password is not tried again.
+    // Both the export and the datastore have failed. Report the export's error code, unless the export was merely not
+    // permitted. If the datastore's error is a rejected login, report that, so that the password is not tried again.
     const code = obstacle.code === "SOURCE_DENIED" || error.code === "SOURCE_LOGIN" ? error.code : obstacle.code;
     const remedies =
       remedy === undefined ? obstacle.remedy : advise`${obstacle.remedy} As for the datastore: ${remedy}`;

@@ -7,7 +7,7 @@ import { child, childCount, referenceOf, typeOf } from "./soap.ts";
 import type { Reference } from "./soap.ts";
 
 export interface VirtualDisk {
-  /** The device key. It is reused if another disk is later attached to the same slot. */
+  /** The device key. It is reused if another disk is later attached at the same controller and unit. */
   readonly key: string;
   /** Such as `Hard disk 1`. */
   readonly label: string;

@@ -23,7 +23,7 @@ import type { Reference } from "./soap.ts";
 import type { Transport } from "./transport.ts";
 
 const POLL_MS = 500;
-/** Five minutes for a host to get ready. */
+/** The limit on polls while the ESXi host prepares the export: five minutes in all. */
 const MAX_POLLS = 600;
 
 const DEFAULT_TIMEOUT_SECONDS = 300;
@@ -33,7 +33,7 @@ const DEFAULT_TIMEOUT_SECONDS = 300;
 const REPORTS_PER_TIMEOUT = 5;
 const MAX_REPORT_INTERVAL_MS = 30_000;
 
-/** The faults of a lease that no longer exists. */
+/** The SOAP fault types which mean that the lease no longer exists. */
 const GONE: readonly unknown[] = ["NotAuthenticated", "ManagedObjectNotFound", "InvalidState", "Timedout"];
 
 export class ExportLease {
@@ -49,7 +49,8 @@ export class ExportLease {
   }
 
   /**
-   * Cannot be interrupted, because the reference is needed to end the lease.
+   * Asks vSphere for an export lease. It takes no abort signal: the response identifies the new lease, which could not
+   * be ended otherwise.
    * @param name of the disk, for messages
    * @throws SourceError
    */
@@ -135,15 +136,15 @@ export class ExportLease {
         const percent = String(percentDone());
         await this.#session.call("HttpNfcLeaseProgress", this.#reference, { percent }, { signal, isOfSession: true });
       } catch {
-        // If the lease has really ended, the stream reports it.
+        // A failed progress report is ignored. If the lease has really ended, reading the disk fails.
       }
     }
   }
 }
 
 /**
- * The thumbprint of the ESXi host's certificate, as stated by the server that we have already verified. Since vSphere
- * 9, the server may send the certificate itself instead of a thumbprint.
+ * The thumbprint of the ESXi host's certificate, as stated by the API server (usually vCenter), whose own certificate
+ * was already verified. Since vSphere 9, the server may send the certificate itself instead of a thumbprint.
  */
 function hostThumbprint(device: XmlNode): string | undefined {
   const stated = parseThumbprint(childText(device, "sslThumbprint") ?? "");

@@ -16,7 +16,7 @@ import { closeOnFailure, throwIfInterrupted } from "../../system/or-interrupted.
 import type { Session } from "./session.ts";
 import type { Transport } from "./transport.ts";
 
-/** Enough for 8 TB of zeros at 100 MB/s. */
+/** How long the ESXi host may send nothing, as it does while it reads zeros. This is enough for 8 TB at 100 MB/s. */
 const MAX_SILENCE_MS = 24 * 3600 * 1000;
 
 /** An export cannot be resumed, because a new lease starts again at the first byte. */
@@ -38,7 +38,10 @@ export class ExportStream {
   readonly #export: Export;
   readonly #signal: AbortSignal;
   readonly #client: HttpClient;
-  /** The error from the lease check that ended the wait for a silent host. */
+  /**
+   * While the host sends nothing, the lease is checked periodically. If a check fails, the download ends with this
+   * error.
+   */
   #failure: Error | undefined;
   #hasEnded = false;
 
@@ -140,7 +143,7 @@ export class ExportStream {
       if (outage !== undefined) outage.waitingFor = "the ESXi host to send data";
       if (isChecking) return;
       isChecking = true;
-      // The lease check retries through a vCenter outage, which does not stop the host.
+      // `isHeld` keeps retrying while vCenter is down, because the ESXi host continues the export without vCenter.
       const failure = await this.#export
         .isHeld()
         .then((isHeld) => (isHeld ? undefined : leaseLost(this.#export.name)), asError);
@@ -163,7 +166,8 @@ export class ExportStream {
 
   /**
    * Reports a format error after the end of the response as a truncated export, since only the image's parser can tell
-   * that the response ended early. Errors of strict mode are left alone, because they concern a complete image.
+   * that the response ended early. A warning that the `strict` option turned into an error is left alone, because it
+   * concerns a complete image.
    */
   #explain(error: unknown): SourceError | undefined {
     if (!this.#hasEnded || !(error instanceof FormatError) || "warnings" in error.context) return undefined;

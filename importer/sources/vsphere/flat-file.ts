@@ -2,8 +2,8 @@
  * Reads a disk's flat file from its datastore, through the server's `/folder` URLs. The file is the raw disk, and the
  * server supports range requests for it.
  *
- * The file's name is taken from the VMDK descriptor, because after a rename or a restore, `NAME-flat.vmdk` may be a
- * leftover.
+ * The file's name is read from the VMDK descriptor instead of being guessed. After a disk was renamed or restored from
+ * a backup, a file with the usual name `NAME-flat.vmdk` may be a stale copy.
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { bytesStream } from "../../../formats/byte-stream.ts";
@@ -25,10 +25,10 @@ import type { Inventory, VmState } from "./inventory.ts";
 import type { Session } from "./session.ts";
 import type { Transport } from "./transport.ts";
 
-/** Real descriptors have less than 1 KiB. */
+/** The size limit for a VMDK descriptor. Real ones have less than 1 KiB. */
 const MAX_DESCRIPTOR_LENGTH = 64 * KIB;
 
-/** ESXi answers further connections with 503. */
+/** The limit on concurrent connections to a datastore. ESXi answers any more with 503. */
 const MAX_CONNECTIONS = 4;
 
 const PRIVILEGES = "Give the user Datastore.Browse and Datastore.FileManagement on the datastore and its datacenter.";

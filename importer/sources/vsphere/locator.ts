@@ -27,9 +27,9 @@ export interface Locator {
 export function parseLocator(text: string): Locator {
   const [, base = text, key, value = ""] = /^(.*?)\?(uuid|bios|moref|ds|ip|dns)=(.*)$/s.exec(text) ?? [];
   const [, userInfo = "", host = "", rest = ""] = /^vi:\/\/([^/]*@)?([^/]*)(.*)$/is.exec(base) ?? [];
-  // A Windows account is written CORP\user.
+  // Escape the backslash of a Windows account such as CORP\user, which the URL parser would take for a slash.
   const authority = userInfo.replaceAll("\\", "%5C") + host;
-  // If an `@` follows the apparent query, that query is really part of a password, and the URL is rejected.
+  // In `vi://user:pass?uuid=x@host`, what looks like a query is really part of the password. Such a URL is rejected.
   const isInUserInfo = rest === "" && /^[^/]*@/.test(value);
   const server = /[?#\\]/.test(authority) || isInUserInfo ? null : URL.parse(`https://${authority}`);
   const path = rest.split("/").flatMap((name) => (name === "" ? [] : percentDecoded(name)));
@@ -51,7 +51,7 @@ function vmAddressOf(path: readonly string[], key: string | undefined, value: st
     return id === undefined ? undefined : { id };
   }
   if (key === "ds") {
-    // ovftool's manual writes [datastore]/folder/vm.vmx.
+    // Accept `[datastore]/folder/vm.vmx`, as in ovftool's manual, as well as the API's `[datastore] folder/vm.vmx`.
     const [, datastore, file] = /^(\[.+?\])[ /]?(.+)$/s.exec(value) ?? [];
     return file === undefined ? undefined : { vmxFile: `${datastore} ${file}`, datacenter: path };
   }

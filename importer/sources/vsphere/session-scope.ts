@@ -51,10 +51,10 @@ export class SessionScope {
     const { session } = this;
     this.#ending.abort();
     using _ = setTimeout(() => session.close(), MAX_CLEANUP_MS);
-    // A login or a request for a lease may still be under way.
+    // Wait for a login or lease request that is still under way, so that what it creates is released too.
     await this.#opening;
     this.transport?.close();
-    // If this fails, the lease ends with its session.
+    // A failure is ignored, because the logout below ends the lease too.
     await this.lease?.end(succeeded).catch(() => undefined);
     try {
       await session.logOut();

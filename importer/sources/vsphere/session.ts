@@ -22,7 +22,7 @@ import { plainText } from "../../http/redact.ts";
 import { child, envelope, localizedFault, parseResponse, referenceOf, referenceTo } from "./soap.ts";
 import type { Arguments, Fault, Reference } from "./soap.ts";
 
-/** The devices of a VM with 60 disks take about 200 KiB. */
+/** The size limit for a SOAP response. The device list of a VM with 60 disks takes about 200 KiB. */
 const MAX_RESPONSE_LENGTH = 4 * MIB;
 
 /** The API version of the first request, whose response states the server's own version. */
@@ -79,7 +79,8 @@ export class Session {
   get authorizer(): Authorizer {
     return {
       headers: ({ url }) => Promise.resolve(url.origin === this.url.origin ? Object.entries(this.#cookie()) : []),
-      // A 401 may also mean a missing privilege. This call logs in again only if the session has expired.
+      // A 401 may also mean a missing privilege. So make a harmless API call, which logs in again only if the session
+      // has expired.
       refused: () => this.call("CurrentTime", SERVICE_INSTANCE).then(() => true),
     };
   }
@@ -173,7 +174,7 @@ export class Session {
     return new SourceError("SOURCE_UNAVAILABLE", `${method} failed on ${host}: ${reason}`, { ...remedy, context });
   }
 
-  /** Cannot be interrupted, because the cookie is needed to end the session. */
+  /** Logs in. It takes no abort signal: the response sets the session cookie, which is needed to log out. */
   #logIn(): Promise<unknown> {
     const { user: userName, password } = this.#login;
     this.#loggingIn = this.#send("Login", this.service.sessionManager, { userName, password }, { creates: true });
@@ -203,7 +204,7 @@ export class Session {
       ...this.#cookie(),
     };
     const body = envelope(method, target, values);
-    // A fault has status 500.
+    // Status 500 is accepted, because SOAP faults are sent with it.
     const request = { method: "POST", headers, body, statuses: [200, 500], repeats: !creates } as const;
     const location = SourceLocation.parse(this.url.href);
     const answer = await readDocument(

@@ -32,7 +32,10 @@ export interface VsphereOptions {
   readonly http: HttpOptions;
   /** Cancels the import. */
   readonly signal: AbortSignal;
-  /** Closing these resources waits for the session to end, even if the source is still being opened. */
+  /**
+   * The caller's cleanup list. The vSphere logout is added to it, so that the caller can wait for the logout even if
+   * opening the source is interrupted.
+   */
   readonly resources?: Resources | undefined;
   /** The disk's label or file name. If undefined, the VM must have only one disk. */
   readonly member?: string | undefined;
@@ -51,8 +54,9 @@ export interface VsphereAddress {
 }
 
 /**
- * govc's TLS variables, with the equivalent options for a hint. The variables themselves are ignored, because a setting
- * left over from another tool must not change whom decant trusts.
+ * Maps the TLS environment variables of govc (VMware's CLI) to decant's equivalent options, which TLS errors suggest.
+ * The variables themselves are ignored, because a setting left over from another tool must not change whom decant
+ * trusts.
  */
 const GOVC_TLS_OPTIONS = {
   GOVC_INSECURE: OPTION.insecure,
@@ -82,7 +86,8 @@ export function addressOf(
 /** @throws SourceError, UsageError, Interrupted */
 export async function openVsphere(address: VsphereAddress, options: VsphereOptions): Promise<Source> {
   const scope = newScope(address, options);
-  // Another task may change the VM's disks, so each attempt reads them again.
+  // `open` is retried while the VM is busy with another task. That task may change the VM's disks, so each attempt
+  // looks them up again.
   const open = async (): Promise<Source> => {
     const { inventory, state } = await lookUp(scope, address, options);
     const disk = await inventory.chooseDisk(state, options.member);

@@ -1,6 +1,6 @@
 /**
- * Retries while a VM or server is busy, for as long as an outage would be waited out. A VM may be busy because its
- * disks are often imported at the same time.
+ * Retries while a VM or server is busy, with the same time limit as for a server outage. A common cause is that another
+ * disk of the same VM is being imported at the same time.
  */
 import { SourceError } from "../../errors.ts";
 import { pause } from "../../http/timing/clock.ts";
