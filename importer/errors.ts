@@ -17,7 +17,7 @@ import type { Remedy } from "../formats/remedy.ts";
  * - `SOURCE_LOGIN`: a server that locks accounts rejected the password, so it must not be tried again
  * - `SOURCE_IN_USE`: the disk belongs to a VM that is not powered off
  * - `SOURCE_TLS`: certificate verification or the handshake failed
- * - `SOURCE_CHANGED`: the validator differs on a resume, or between two ranges
+ * - `SOURCE_CHANGED`: the ETag or Last-Modified date differs on a resume, or between two ranges
  * - `SOURCE_TRUNCATED`: fewer bytes arrived than were announced
  * - `SOURCE_UNAVAILABLE`: the source is unreachable, times out or returns a server error
  * - `SOURCE_CHECKSUM`: the data is complete, but its digest does not match
@@ -56,11 +56,11 @@ export type SourceErrorContext = ErrorContext & {
   readonly ranges?: "unusable";
   /** The server answered a range request with the whole file. */
   readonly rangeIgnored?: true;
-  /** The origin that failed, if a redirect led there. */
+  /** The origin of the server that failed, if the request was redirected to that server. */
   readonly mirror?: string;
   /** The server's Retry-After. */
   readonly retryAfterMs?: number;
-  /** A redirect led to another path than before. */
+  /** The URL now redirects to a different path than it did earlier in the import. */
   readonly moved?: true;
 };
 
@@ -82,7 +82,7 @@ export class TargetError extends CodedError<TargetErrorCode> {
 export class UsageError extends CodedError<"USAGE"> {
   override name = "UsageError";
 
-  /** @param message any option in it is spelled as on the command line */
+  /** @param message may name options, which are rendered as command-line flags */
   constructor(message: Remedy, details: ErrorDetails = {}) {
     super("USAGE", wordRemedy(message, "command") ?? "", details);
   }
@@ -170,7 +170,7 @@ const TRANSLATIONS: Readonly<Record<string, Translation>> = {
 /**
  * Wraps a system error in a TargetError. A TargetError is returned unchanged.
  * @param doing completes "cannot …": `write at 1048576`, `create`
- * @param path safe to show
+ * @param path appears in the message, so it must contain no secret
  */
 export function toTargetError(error: unknown, doing: string, path: string): TargetError {
   if (error instanceof TargetError) return error;

@@ -1,6 +1,6 @@
 /**
- * The transition table of the phase machine. `--explain` prints it, ARCHITECTURE.md draws it, and tests check it.
- * Transitions only lead forward, so it cannot loop.
+ * The transition table of the import's state machine. `--explain` prints it, ARCHITECTURE.md draws it, and tests check
+ * it. Transitions only lead forward, so it cannot loop.
  */
 export type Phase = "Info" | "Transfer" | "Convert" | "Resize" | "Complete";
 
@@ -15,7 +15,7 @@ export const transitions = {
 /** The outcomes that a step of phase P may return. */
 export type Outcome<P extends Phase> = keyof (typeof transitions)[P] & string;
 
-/** Where `outcome` of `phase` leads. */
+/** Returns the phase that follows when `phase` ends with `outcome`. */
 export function nextPhase<P extends Phase>(phase: P, outcome: Outcome<P>): Phase {
   const row: Readonly<Record<string, Phase>> = transitions[phase];
   const next = row[outcome];
@@ -25,7 +25,7 @@ export function nextPhase<P extends Phase>(phase: P, outcome: Outcome<P>): Phase
 
 export interface PhaseRecord {
   readonly phase: Phase;
-  /** Undefined for Complete. */
+  /** How the phase ended. Undefined for the last phase, Complete. */
   readonly outcome: string | undefined;
   readonly seconds: number;
 }
@@ -46,7 +46,7 @@ export interface Progress {
   readonly disk?: number;
 }
 
-/** Formats the table, and marks the phases and outcomes that a run went through. */
+/** Formats the transition table as text, and marks the phases and outcomes that occur in `path`. */
 export function explainPhases(path: readonly PhaseRecord[] = []): string {
   const lines: string[] = [];
   for (const [phase, row] of Object.entries(transitions)) {

@@ -28,7 +28,8 @@ import type { CommonOptions, ImageOptions, ImageSource } from "./types.ts";
 export type PendingSource = string | Source;
 
 /**
- * Takes ownership of a stream. Comes first in every call, so that the stream is closed whatever fails later.
+ * Takes ownership of `source` if it is a stream. Every API function calls this first, so that the stream is closed
+ * whatever fails later.
  * @throws UsageError
  */
 export function adoptSource(source: ImageSource, resources: Resources): PendingSource {
@@ -80,7 +81,7 @@ export class Call {
     if (invalid !== undefined) throw new UsageError(advise`${OPTION.followDir} ${invalid} is not a directory`);
     this.resources = resources;
     this.#target = target;
-    // A dependent signal adds no listener to the caller's, which many calls may share.
+    // Unlike an abort listener, AbortSignal.any adds no listener to the caller's signal, which many calls may share.
     this.signal = AbortSignal.any([this.#cancel.signal, ...(options.signal === undefined ? [] : [options.signal])]);
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
     this.env = options.env ?? process.env;
@@ -100,7 +101,10 @@ export class Call {
     return this.#http.outage?.waitingFor;
   }
 
-  /** Options for opening any file but the first image, because `join: true` applies only to the first image. */
+  /**
+   * Options for opening any file other than the call's first image. They turn off `join` (reading numbered pieces as
+   * one file), because that option describes only the first image.
+   */
   get withoutJoin(): Pick<ImageOptions, "join"> {
     return { join: this.options.join === undefined ? undefined : false };
   }
@@ -134,7 +138,7 @@ export class Call {
     return await this.#withSiblings(source, join, allDisks);
   }
 
-  /** Undefined unless the source is a virtual machine. */
+  /** Lists the disks of a vSphere VM. Returns undefined for any other source. */
   async listDisks(pending: PendingSource): Promise<DiskList | undefined> {
     if (typeof pending !== "string" || !isVirtualMachine(pending)) return undefined;
     return await orInterrupted(listDisks(pending, await this.#sourceOptions(pending, "vddk"), "vddk"), this.signal);

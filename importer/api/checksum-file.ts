@@ -20,13 +20,13 @@ import { CONVERT_RULES } from "./check-options.ts";
 const MAX_LIST_LENGTH = 4 * MIB;
 
 export interface ChecksumFile {
-  /** @throws UsageError unless the list has one checksum for the source */
+  /** @throws UsageError unless the checksum file has exactly one checksum for the source */
   checksumOf(source: PendingSource, pieces?: readonly string[]): Checksum;
   readonly notes: readonly Warning[];
 }
 
 /**
- * Reads the list once for all images, since it may be a pipe.
+ * Reads a checksum list such as SHA256SUMS. It is read once for the source and all overlays, since it may be a pipe.
  * @throws UsageError, SourceError, Interrupted
  */
 export async function readChecksumFile(
@@ -62,15 +62,18 @@ export async function readChecksumFile(
 }
 
 /**
- * Whether `name` is on another server than the first remote image. Headers and request signatures are credentials, and
- * are meant only for that image's server.
+ * Whether the URL `name` is on a different server from the first remote image in `images`. The user's HTTP headers and
+ * request signatures are credentials, and are meant only for that image's server.
  */
 export function isOtherServer(name: string, images: readonly PendingSource[]): boolean {
   const server = images.map(serverOf).find((one) => one !== undefined);
   return server !== undefined && server !== serverOf(name);
 }
 
-/** Returns the client certificate if `name` is on the first remote image's host, on any port, as after a redirect. */
+/**
+ * Returns the client certificate if the URL `name` has the same host as the first remote image in `images`. The port
+ * may differ, as it may in a redirect.
+ */
 export function certificateFor(name: string, images: readonly PendingSource[], call: Call): Call["clientCertificate"] {
   const server = images.map(serverOf).find((one) => one !== undefined) ?? name;
   return URL.parse(server)?.hostname === URL.parse(name)?.hostname ? call.clientCertificate : undefined;

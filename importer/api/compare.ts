@@ -38,7 +38,7 @@ async function compareImages(
   const sizes = [a.virtualSize, b.virtualSize] as const;
   const warnings = wordWarnings([...call.warnings, ...a.warnings, ...b.warnings]);
   if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };
-  // Disposal frees the decoders when a difference ends the reading early.
+  // `await using` frees the decoders even if the comparison stops early, at the first difference.
   await using left = interruptible(readPieces(a.image, a.file, call.decoding.decoders), call.signal);
   await using right = interruptible(readPieces(b.image, b.file, call.decoding.decoders), call.signal);
   const offset = await firstDifference(left, right, ignoreExcess ? a.virtualSize : Infinity);

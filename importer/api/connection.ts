@@ -59,7 +59,9 @@ function trustSettings({ cacert = [], insecure }: CommonOptions): TrustSettings 
   return { files, folders, insecure: insecure === true };
 }
 
-/** Credentials for an http(s) or vi:// URL; registries and clouds have their own files. */
+/**
+ * Looks up the netrc credentials for an http(s) or vi:// URL. Registries and clouds have their own credential files.
+ */
 export function netrcCredentials(
   name: string,
   netrcFile: string | undefined,

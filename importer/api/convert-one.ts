@@ -44,7 +44,7 @@ const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4
 /** Hooks that convertAllDisks() uses when the disk is one of several. */
 export interface ConvertHooks {
   readonly role?: Role;
-  /** Called with each target that is opened, so that the caller can commit it if `role` defers the commit. */
+  /** Called with each target that is opened, so that the caller can commit all disks together at the end. */
   readonly onTarget?: (target: Target) => void;
   readonly warningsOf?: (source: Source) => Call["warnings"];
 }
@@ -63,15 +63,15 @@ export async function convertOne(
   const call = new Call(options, CONVERT_RULES, resources, targetName);
   const given = toRunOptions(targetName, options, call);
   const openOwn = targetOpener(targetName, options, call, onTarget);
-  // Open the target before a remote source, whose link may work for only one request. A local source is opened first
-  // instead, since it may be the target itself.
+  // Open the target before a remote source, so that a bad target does not waste a one-time download link. A local
+  // source is opened before the target, since the two may be the same file.
   const early = isRemote(pending) ? openOwn() : undefined;
   if (early !== undefined && role?.followedBy === undefined) resources.use({ close: () => early.abort() });
   const { checksumFile, overlays: names = [] } = options;
   const listed =
     checksumFile === undefined ? undefined : await readChecksumFile(checksumFile, pending, names.map(nameOf), call);
   const overlays = names.length === 0 ? [] : await probeOverlays(pending, targetName, options, call, given, listed);
-  // With a checksum, a redirect from https to http is safe.
+  // A redirect from https to http is allowed if there is a checksum, which would reveal any tampering.
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: (listed ?? given.checksum) !== undefined });
   const opened = await open();
   const runOptions = { ...given, checksum: listed?.checksumOf(pending, opened.pieces) ?? given.checksum };
@@ -177,7 +177,8 @@ function targetOpener(
     stateFolder: env["DECANT_STATE_DIR"] || undefined,
   };
   return (aborted) => {
-    // A failed attempt may have written data, so `assumeZero` weakens to `unwrittenIsZero` for the next attempt.
+    // An aborted attempt may have written data, so the next attempt cannot assume that the whole device is zero
+    // (`assumeZero`), only that its unwritten blocks are (`unwrittenIsZero`).
     const zeros =
       aborted === undefined
         ? { assumeZero, unwrittenIsZero }
@@ -205,7 +206,7 @@ async function runWithProgress(
   const tick = (): void => {
     try {
       const { signal, isReconnecting } = call;
-      // Hashing the zeros of a large disk takes minutes, in which no count changes.
+      // Hashing a large disk takes minutes in which the progress stands still, so tell the user what is going on.
       const isHashing = hasDigest && attempts.progress.phase === "Complete";
       const waitingFor = call.waitingFor ?? (isHashing && "the digest of the whole disk");
       if (!signal.aborted)

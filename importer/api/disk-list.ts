@@ -1,6 +1,4 @@
-/**
- * The disks of an OVF descriptor, as results list them.
- */
+/** Turns the disks of an OVF descriptor into the lists that the API's results contain. */
 import { isDescriptor } from "../../formats/archives/member-names.ts";
 import { MAX_OVF_LENGTH } from "../../formats/archives/ova.ts";
 import { listedConfigurations, listedMachines } from "../../formats/archives/ovf-machine.ts";
@@ -32,7 +30,7 @@ export function listsOf(
   };
 }
 
-/** The bytes of a source that is a local .ovf file. */
+/** Reads the source if it is a local .ovf file. Returns undefined for any other source. */
 export async function bareDescriptor({ name, file }: Source): Promise<Uint8Array | undefined> {
   if (file === undefined || !isDescriptor(name) || file.size > MAX_OVF_LENGTH) return undefined;
   const bytes = new Uint8Array(file.size);

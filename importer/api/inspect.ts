@@ -30,7 +30,7 @@ const START_LENGTH = 256 * 1024;
 /** How long to try reading the firmware type. It is only a hint, and not worth waiting out a server's rate limit. */
 const FIRMWARE_WAIT_MS = 5000;
 
-// Enough slots for a stream's headers, even for a VHDX whose region table follows a megabyte of log.
+// Enough 1 MiB slots to buffer a stream's headers, even for a VHDX with a megabyte of log before its metadata.
 const SLOTS = 12;
 
 /**

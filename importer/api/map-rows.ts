@@ -51,9 +51,9 @@ async function showsHostHoles(image: DiskImage, file: RandomAccess): Promise<boo
 }
 
 /**
- * Detects a qcow2 with preallocated metadata: the file's allocated space is less than its clusters need, by at least a
- * tenth and by at least two clusters. qemu-img counts the clusters by refcount; this uses the file's length, which
- * includes freed clusters.
+ * Detects a qcow2 with preallocated metadata: the space that the filesystem has allocated to the file falls short of
+ * the file's length by at least a tenth and by at least two clusters. qemu-img compares with the clusters in use
+ * instead of the length, so the two may disagree if the image has freed clusters.
  */
 async function isMostlyUnwritten(file: RandomAccess): Promise<boolean> {
   if (file.spec.segments !== undefined) return true;
@@ -71,7 +71,7 @@ function toRow(part: Extent, whole: Extent, image: DiskImage): MapRow {
     return { ...base, present: true, zero: false, data: true, ...(plain ? { offset: part.stored.offset } : {}) };
   }
   const offset = part.hostOffset === undefined ? {} : { offset: part.hostOffset };
-  // qemu-img counts a host hole inside an allocated cluster as data, except in a raw disk.
+  // qemu-img reports an allocated cluster as data even where the image file is sparse. Raw disks are the exception.
   const data = whole.kind === "data" && image.format !== "raw";
   const present = part.kind === "zero" || ALWAYS_PRESENT.includes(image.format);
   return { ...base, present, zero: true, data, ...offset };

@@ -1,6 +1,4 @@
-/**
- * The option `overlays` of convert(): what it excludes, and how its sources are opened.
- */
+/** Checks the `overlays` option of convert() against the other options, and opens the overlays. */
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { MAX_OVERLAYS } from "../contract/overlay-list.ts";
 import { UsageError } from "../errors.ts";
@@ -66,7 +64,7 @@ function checkExclusions(target: string, { checksum, verify, resume, digest }: C
 function checkNames(names: readonly string[], base: PendingSource, target: string): void {
   if (names.length > MAX_OVERLAYS) throw new UsageError(`there are more than ${MAX_OVERLAYS} overlays`);
   const earlier = typeof base === "string" ? [base] : [];
-  // Errors name an overlay by its number, since its URL may contain a signature.
+  // Errors name an overlay by its number, since its URL may contain a secret, as a presigned URL does.
   for (const [index, name] of names.entries()) {
     if (isSameStorage(name, target)) throw new UsageError(`the target ${target} is the same as overlay ${index + 1}`);
     // Refuse a named pipe before opening it, because the open would wait for a writer.

@@ -1,6 +1,4 @@
-/**
- * Splits the time of a run into stages.
- */
+/** Splits the duration of a conversion into stages such as reading, decoding and writing. */
 import type { Report } from "../processor/report.ts";
 import type { Stages } from "./types.ts";
 

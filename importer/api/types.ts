@@ -51,13 +51,16 @@ export type CommonOptions = Optional<{
   netrcFile: string;
   /** Download limit in bytes per second, over all connections of the call. */
   limitRate: number;
-  /** Reads the parents or extents of a local image, from its own directory. */
+  /** Also reads the backing files or VMDK extent files that a local image refers to, if they are in its directory. */
   follow: boolean;
-  /** More directories in and below which parents or extents may be read. Implies `follow`. */
+  /**
+   * More directories, with their subdirectories, from which backing files and VMDK extent files may be read. Implies
+   * `follow`.
+   */
   followDir: string | readonly string[];
   /**
-   * Whether the source is the first of several numbered pieces, which are then joined. Default: decided from their
-   * content if `follow` is set, otherwise false.
+   * Whether the source is the first of several numbered files that together form one image, and are to be read as one.
+   * Default: detected from the files' content if `follow` is set, otherwise false.
    */
   join: boolean;
   /** Reads a local image even if QEMU has it open for writing, and takes no lock on it. */
@@ -91,7 +94,8 @@ export type ConvertOptions = ImageOptions &
     /** Grows the disk to this size: bytes, or a quantity such as `"10Gi"`. */
     size: number | string;
     /**
-     * If false, compression and archives are not removed: use it for a raw disk that starts like one. Default: true.
+     * If false, the source is not decompressed or unpacked. Use it for a raw disk whose first bytes look like a
+     * compressed file or an archive. Default: true.
      */
     unwrap: boolean;
     /** Default: `off`. */
@@ -114,12 +118,13 @@ export type ConvertOptions = ImageOptions &
     threads: number;
     /** Writes with O_DIRECT. */
     direct: boolean;
-    /** Shares blocks with a local image on XFS and Btrfs. */
+    /** Reflinks data from a local image instead of copying it. Works on XFS and Btrfs. */
     reflink: boolean;
     /** Trusts that a target device already reads as zeros. */
     assumeZero: boolean;
     /**
-     * Declares that a device's unwritten blocks always stay zero, so holes are checked by reading instead of written.
+     * Declares that a target device's unwritten blocks always read as zeros. The disk's holes are then only read, to
+     * check that they are zero, instead of being overwritten with zeros.
      */
     unwrittenIsZero: boolean;
     /** Treats warnings as errors. */
@@ -180,7 +185,10 @@ export interface ConvertResult {
   readonly phases: readonly PhaseRecord[];
   readonly stages: Stages;
   readonly warnings: readonly Warning[];
-  /** Information about what was dropped or overridden. Notes are not errors, even with `strict`. */
+  /**
+   * Remarks on parts of the source that were not converted, or settings that were overridden. Notes are not errors,
+   * even with `strict`.
+   */
   readonly notes: readonly Warning[];
   /** SHA-256 of the disk in hex, with the `digest` option. */
   readonly digest?: string;
@@ -271,7 +279,7 @@ interface MappedImage {
 }
 
 export interface DiskMap extends MappedImage {
-  /** Ascending and contiguous. */
+  /** The rows in ascending order, without gaps. */
   readonly rows: readonly MapRow[];
 }
 

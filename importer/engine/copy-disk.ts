@@ -17,7 +17,7 @@ import { openBackgroundAccess } from "../io/background-access.ts";
 
 /**
  * @param image must have a known virtual size
- * @param signal stops the copy between two batches
+ * @param signal stops the copy between two batches of extents
  * @returns once every job has succeeded
  * @throws FormatError, SourceError, TargetError: the first error stops all jobs
  */
@@ -66,7 +66,8 @@ async function copyInBatches(
       }
     }
     await outlet.settle();
-    // Tables without data start no job, so yield here for signals and progress.
+    // A stretch of the disk without data starts no job, so nothing above has yielded to the event loop. Yield here, so
+    // that signals are handled and progress is reported.
     await pause();
   }
   await runBatch();

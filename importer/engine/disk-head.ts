@@ -67,8 +67,9 @@ function* mapHead(image: DiskImage, length: number): Parsing<Extent[]> {
 }
 
 /**
- * Finds the extents of the disk's first `length` bytes in a stream. A scan does not report holes, so this stops once
- * the scan has reported data both within that range and at or after its end.
+ * Finds the extents of the disk's first `length` bytes in a stream. A scan does not report holes, so the extents may
+ * never cover that whole range. The search therefore stops once it has found an extent in the range, and an extent that
+ * reaches or passes the range's end.
  */
 function* scanHead(image: DiskImage, length: number): Parsing<Extent[]> {
   const found: Extent[] = [];

@@ -13,9 +13,9 @@ import type { DataExtent } from "./jobs/planner.ts";
 
 export interface DiskOutlet {
   readonly pool: JobPool;
-  /** Holes shorter than this many bytes are written with the data around them. See `grainOf`. */
+  /** Holes shorter than this many bytes are written with the data around them. Set for a compressed qcow2. */
   readonly grain?: number | undefined;
-  /** Set for a resumable import. */
+  /** Tracks finished jobs and saves checkpoints. Set only for a resumable import. */
   readonly ledger?: JobLedger | undefined;
   /**
    * Checks that a range ending at `end` fits on the target. Without this check, zeros beyond the end of a device would
@@ -33,9 +33,12 @@ export interface DiskOutlet {
   inline(bytes: Uint8Array, offset: number): void;
   /** Records the zero ranges that a finished job found. */
   jobDone(result: JobResult): void;
-  /** Called between batches, to bound the memory that the collected zero ranges use. */
+  /** Called between batches of extents. Zeroes some of the collected zero ranges if there are too many to keep. */
   settle(): Promise<void>;
-  /** Lets the copier zero the target ahead of the data. Set only for a raw stream, whose size is unknown. */
+  /**
+   * Zeroes a part of the target before its data is written, so that its holes need no requests of their own. Set only
+   * for a raw stream, whose size is unknown.
+   */
   readonly zeros?: Pick<Target["zeros"], "wantsAhead" | "ahead">;
   /** Receives an estimate of the disk's total bytes of data, used to show progress until all tables are read. */
   expect?(dataBytes: number): void;
@@ -76,7 +79,8 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
       target.writeAt(bytes, offset);
     },
     jobDone: ({ zeroRanges }) => {
-      // A resumed import reads the checkpointed jobs back, so their zeros must be on the target before a checkpoint.
+      // On resuming, the ranges of finished jobs are read back from the target and checked. So with checkpoints, a
+      // job's zero ranges must be written before the next checkpoint (`isDue`), instead of at the end.
       const isDue = target.checkpoints?.isInUse === true;
       for (let i = 0; i < zeroRanges.length; i += 2) zeros.add(zeroRanges[i] ?? 0, zeroRanges[i + 1] ?? 0, isDue);
     },

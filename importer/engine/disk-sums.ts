@@ -9,7 +9,7 @@ import { crc32 } from "node:zlib";
 import { alignDown, isZero, MIB } from "../../formats/bytes.ts";
 
 const BLOCK = MIB;
-/** Blocks that lie a multiple of 64 GiB apart share a sum. */
+/** The number of checksums. Each block of the disk is added to one, and blocks a multiple of 64 GiB apart share it. */
 const SUMS = 65_536;
 export const SUMS_PERIOD = SUMS * BLOCK;
 
@@ -41,7 +41,10 @@ export class DiskSums {
     }
   }
 
-  /** The start of the first block whose sum is not zero, modulo SUMS_PERIOD. */
+  /**
+   * Once two disks have been added, returns the offset (modulo SUMS_PERIOD) of the first block in which they differ.
+   * The sums of equal blocks cancel to zero.
+   */
   firstDifference(): number | undefined {
     const index = this.#sums.findIndex((sum) => sum !== 0);
     return index < 0 ? undefined : index * BLOCK;

@@ -1,6 +1,4 @@
-/**
- * Errors in the data of an extent, shared by the converting and the comparing reader.
- */
+/** Errors for an extent whose data is missing or cannot be decompressed. Converting and comparing both use them. */
 import { hex } from "../../formats/bytes.ts";
 import { FormatError, REMEDY } from "../../formats/errors.ts";
 

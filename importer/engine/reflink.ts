@@ -1,9 +1,9 @@
 /**
- * Shares blocks between the image and the disk on XFS and Btrfs, which takes a third to half of the time of writing
- * them.
+ * Reflinks data from the image file into the disk file on XFS and Btrfs, which takes a third to half as long as writing
+ * it.
  *
- * copy_file_range is not used: it falls back to copying silently, and the bytes are already in memory for the zero
- * search.
+ * copy_file_range is not used, because it silently falls back to copying. That gains nothing over a plain write, since
+ * the bytes have already been read to look for zeros.
  * @see ioctl_ficlonerange(2)
  */
 import fs from "node:fs";

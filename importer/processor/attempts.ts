@@ -66,7 +66,10 @@ export class ImportAttempts {
     }
   }
 
-  /** Prepares another `run` after a failed run, with a new source and target. The history of restarts is kept. */
+  /**
+   * Prepares another call of `run` after a failure, with a new source and target. Earlier restarts stay on record, so
+   * that the limit on restarts still holds.
+   */
   replace(source: Source, target: Target): void {
     this.#processor = this.#processorOf(source, target);
   }
@@ -91,8 +94,8 @@ export class ImportAttempts {
     const wasComplete =
       restart.cause === "mixed-versions" && this.progress.phase === "Complete" && error instanceof SourceError;
     if (this.#options.strict && wasComplete) {
-      // The remote file was replaced or is still being written, and only waiting can tell which. So in strict mode the
-      // next attempt waits longer for changes, instead of failing on the restart warning.
+      // The remote file changed during the import: it was either replaced or is still being written. Strict mode would
+      // fail on a restart warning, so give none. Instead, the next attempt watches the file longer for changes.
       this.#role = { ...this.#role, hasChanged: true };
     } else if (!restart.isHarmless) {
       const warning: Warning = {

@@ -1,5 +1,5 @@
 /**
- * Runs the phase machine for one image, from its first byte to a committed disk.
+ * Runs the state machine for one image, from its first byte to a committed disk.
  *
  * There is no error phase. When a step throws, the processor stops everything and aborts the target.
  */
@@ -25,7 +25,7 @@ import type { Target } from "../targets/target.ts";
 import { confirmDamaged } from "../sources/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
 
-/** How long a step may take to notice that its resources are closed. */
+/** After a failure, how long to wait for the running step to notice that its threads and source are closed. */
 const STOP_GRACE_MS = 1000;
 
 export class DataProcessor {

@@ -23,13 +23,19 @@ export class Meter {
     return (this.#counted = new CountedStream(stream));
   }
 
-  /** Times reads of the unwrapped stream. Their wait time minus the source's is the time spent on unwrapping. */
+  /**
+   * Times the reads of the unwrapped stream. Subtracting the time spent waiting for the source gives the time spent on
+   * unwrapping.
+   */
   timeImage(stream: ByteStream): ByteStream {
     this.#image = { timed: new CountedStream(stream), waitedBeforeMs: this.sourceWaitMs };
     return this.#image.timed;
   }
 
-  /** Switches progress to bytes of the disk. Holes and zeros reported to the returned outlet reduce the total. */
+  /**
+   * From now on, measures progress in bytes of the disk instead of the source. Returns a wrapper of `outlet` that
+   * subtracts holes and zeros from the progress total.
+   */
   countDisk(outlet: DiskOutlet, virtualSize: number): DiskOutlet {
     const disk = (this.#disk = { outlet, dataBytes: virtualSize, expected: Infinity, share: 0 });
     return {
@@ -46,14 +52,15 @@ export class Meter {
     };
   }
 
-  /** Notes how far into the disk a stream has got. */
+  /** Records the highest disk offset that a streamed image has reached. */
   reach(offset: number): void {
     this.#reached = Math.max(this.#reached, offset);
   }
 
   progress(phase: Phase): Progress {
     const { size, capacity } = this.#source;
-    // A source with a capacity but no length, such as a vSphere export, arrives in disk order: use the offset reached.
+    // A source such as a vSphere export states the disk's size (`capacity`) but not its own length. Its data arrives in
+    // disk order, so the disk offset reached shows the progress.
     if (this.#disk === undefined && size === undefined && capacity !== undefined) {
       return { phase, done: this.#reached, total: capacity };
     }
@@ -70,7 +77,7 @@ export class Meter {
     return { phase, done: Math.min(total, done), total };
   }
 
-  /** Undefined if the source is not read as a stream. */
+  /** The bytes received from the source so far. Undefined if the source is not read as a stream. */
   get streamedBytes(): number | undefined {
     return this.#source.transferred?.().bytes ?? this.#counted?.bytes;
   }

@@ -3,12 +3,13 @@
  */
 
 /**
- * - `moved`: a redirect now leads to another path, which may be another release
+ * Why an import starts again.
+ * - `moved`: the URL now redirects to another path, which may be another release of the image
  * - `needs-ranges`: range requests would avoid a spill file
- * - `mixed-versions`: a change of the file would explain the failure
- * - `ranges-unusable`: a single GET may work
- * - `tar-without-disk`: the tar itself is to be the disk
- * - `not-resumable`: the download cannot go on from where it is
+ * - `mixed-versions`: the remote file may have changed while it was read
+ * - `ranges-unusable`: range requests failed, but a single GET may work
+ * - `tar-without-disk`: a tar contains no disk, so the tar itself is imported as a raw disk
+ * - `not-resumable`: the download broke off and cannot be resumed
  */
 export type Cause =
   | "moved"

@@ -1,17 +1,19 @@
-/**
- * Opens the spill file of a streamed image, unless range requests can do without one.
- */
+/** Opens the spill file of a streamed image, unless a restart with range requests would make it unnecessary. */
 import { spillInto } from "../engine/stream/spill-file.ts";
 import { SourceError } from "../errors.ts";
 import type { Spill } from "../io/spill.ts";
 import type { Context } from "./state.ts";
 
-/** Asks for another attempt that waits for range requests, after a transient failure of them forced streaming. */
+/**
+ * Thrown if the image is being streamed only because a range request failed temporarily. The import then restarts, and
+ * retries range requests instead of streaming.
+ */
 export class RangesPreferred extends SourceError {}
 
 /**
- * Opens the spill file, or asks for a restart with range requests. The link may have expired, so the first GET is
- * abandoned only if a range request succeeds, or if the spill file cannot be created.
+ * Opens the spill file, or throws RangesPreferred to restart the import with range requests. A restart gives up the
+ * running download, and fails if the URL has expired since. So it is chosen only if a trial range request succeeds, or
+ * if the spill file cannot be created.
  * @throws RangesPreferred, and the same errors as `spillInto`
  */
 export async function openSpill({ source, options }: Context): Promise<Spill> {

@@ -32,7 +32,7 @@ export interface Report {
   readonly warnings: readonly Warning[];
   readonly notes: readonly Warning[];
   readonly phases: readonly PhaseRecord[];
-  /** Where the time went, summed over threads. */
+  /** Byte counts and time per stage, summed over threads. */
   readonly totals: Totals;
   readonly waitedForSourceMs: number;
   /** Time spent decompressing and unpacking a stream. */

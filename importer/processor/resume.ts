@@ -8,13 +8,13 @@ import type { Context, StateOf } from "./state.ts";
 
 /**
  * Returns the key that identifies the source in a checkpoint, or undefined unless the source is a remote image with
- * random access. The key is a hash, because the URL may contain a signature.
+ * random access. The key is a hash, because the URL may contain a secret.
  */
 export function resumeKey({ source }: Context, state: StateOf<"stream" | "random-access">): string | undefined {
   if (state.outcome === "stream" || source.download === undefined) return undefined;
   const { location, representation } = source.download.file;
   const { image, unwrapped } = state.input;
-  // The location is included because a validator is meaningful only for one resource (RFC 9110, 8.8.1).
+  // Include the URL, because a validator (ETag or date) is meaningful only for one resource (RFC 9110, 8.8.1).
   const facts = [
     location.first.href,
     location.resource,
@@ -23,8 +23,8 @@ export function resumeKey({ source }: Context, state: StateOf<"stream" | "random
     image.format,
     image.virtualSize,
     ...(source.revision === undefined ? [] : [source.revision]),
-    // Invalidates checkpoints of Xen's dynamic VHDs from decant 0.3.0 or older, which ignored the sector bitmaps and
-    // may have written wrong data.
+    // Changes the key for Xen's dynamic VHDs, so that their checkpoints from decant 0.3.0 or older do not match. Those
+    // versions ignored the sector bitmaps and may have written wrong data.
     ...(image.features.includes("creator tap") ? ["bitmaps"] : []),
   ];
   return createHash("sha256").update(JSON.stringify(facts)).update(unwrapped.head).digest("hex");
@@ -40,6 +40,6 @@ export function settleCheckpoint({ checkpoints }: Target, error: unknown): void 
   try {
     checkpoints?.discard();
   } catch {
-    // A leftover checkpoint is harmless, because the abort removes the partial disk or mark that it refers to.
+    // A leftover checkpoint is harmless: aborting the target removes the partial file or device marker that it needs.
   }
 }

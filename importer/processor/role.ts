@@ -1,6 +1,6 @@
 /**
- * The part that one run of the phase machine plays in an import of several runs: attempts, overlays or disks. No user
- * sets it.
+ * Tells one run of the state machine how it relates to the other runs of its import, such as retries, overlays or
+ * further disks. These settings are internal, not user options.
  */
 import type { DiskSums } from "../engine/disk-sums.ts";
 
@@ -13,18 +13,21 @@ export interface OverlayHeader {
 
 export interface Role {
   /**
-   * Set if the source is an overlay. The target then already holds the disk below at its final size, and after a
-   * failure `ChainImport` aborts the target, not this run.
+   * Set if the source is an overlay. The target then already holds the earlier images, and has its final size. After a
+   * failure this run leaves it to the caller (`ChainImport`) to abort the target.
    */
   readonly overlay?: OverlayHeader;
   /** Set if an overlay or other disks follow this run. The run then leaves the commit to its caller. */
   readonly followedBy?: "overlay" | "other disks" | undefined;
-  /** If set, the run writes nothing: it only decodes the source again and adds the data to these sums. */
+  /** If set, the run writes nothing. It only decodes the source again and computes the disk's checksums in `sums`. */
   readonly sums?: DiskSums;
-  /** Passes a stream's buffer from one successful run to the next, since V8 is slow to free shared memory. */
+  /** Lets the next run reuse a successful run's stream buffer (`slab`), since V8 is slow to free shared memory. */
   readonly reused?: { slab?: SharedArrayBuffer };
   /** What earlier attempts have shown: range requests fail (`unusable`), or would avoid a spill file (`needed`). */
   readonly ranges?: "unusable" | "needed" | undefined;
-  /** An earlier attempt saw the remote file change, so the file must stay unchanged for longer to count as complete. */
+  /**
+   * An earlier attempt saw the remote file change, so it may still be being uploaded. This attempt watches it for
+   * longer before trusting that it is complete.
+   */
   readonly hasChanged?: boolean;
 }

@@ -1,6 +1,4 @@
-/**
- * The policy of one conversion, as the library or the worker sets it.
- */
+/** The settings of one conversion, made by the library's API or by the worker pod. */
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Checksum } from "../io/checksum.ts";
@@ -31,7 +29,7 @@ export interface RunOptions {
   readonly digest: boolean;
   /** Share blocks with a local image if the filesystem supports it. */
   readonly reflink?: boolean;
-  /** Open the files that a local image refers to, such as parents and extents. Never set by the worker. */
+  /** Open the files that a local image refers to, such as backing files and VMDK extents. Never set in a worker pod. */
   readonly follow?: boolean;
   readonly followDirs?: readonly string[];
   /** Called when a phase starts. */
@@ -48,7 +46,7 @@ export interface RunOptions {
   readonly spillFolder: SpillLocation;
   /**
    * Called with a lower bound of the disk size, for a stream whose size is unknown until its end.
-   * @param known `so far` if the bound is only what has been read, and not the announced length
+   * @param known `so far` if `leastSize` counts the bytes read so far, rather than a length that the source announced
    * @throws TargetError TARGET_TOO_SMALL as soon as the disk cannot fit
    */
   readonly checkRoom?: (leastSize: number, known?: "so far") => void;

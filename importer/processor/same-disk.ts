@@ -15,8 +15,8 @@ export function canReadBack({ target, role }: Context): boolean {
 }
 
 /**
- * Whether `source` decodes to the same disk as the first reading did. Also false if the two cannot be compared. The
- * caller closes `source`.
+ * Whether `source`, a newly opened copy of the imported source, decodes to the disk that was just imported. Also false
+ * if the two cannot be compared. The caller closes `source`.
  */
 export async function givesSameDisk(context: Context, state: Before<"Complete">, source: Source): Promise<boolean> {
   if (state.outcome === "unpacked" || source.size !== context.source.size) return false;

@@ -1,8 +1,8 @@
 /**
- * Opens the image a second time, for --digest with `null:`, and for --verify of a local file.
+ * Opens the image a second time, for --verify of a local file, and for --digest if the target `null:` keeps no disk.
  *
- * A second reading needs an uncompressed file. With a checksum the first reading is a stream, so the file is unwrapped
- * again for random access.
+ * This works only for an uncompressed file. If the user gave a checksum, the import reads the file as a stream, so the
+ * file is unwrapped again here to get random access.
  */
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { driveParser } from "../io/drive-parser.ts";
@@ -12,8 +12,8 @@ import type { UnwrapOptions, Unwrapped } from "../unwrap/unwrap.ts";
 import type { Context, ImageFile } from "./state.ts";
 
 /**
- * Called before anything is written. Returns undefined if the options need no second reading, or if the source allows
- * none and --verify has to compare checksums instead.
+ * Opens the image a second time, before anything is written. Returns undefined if neither --verify nor --digest needs
+ * that, or if the source can be read only once; --verify then uses checksums taken during the import.
  * @throws UsageError for `null:` with --verify, or with --digest of a source that can be read only once
  */
 export async function openSecondReading(

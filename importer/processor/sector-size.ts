@@ -7,7 +7,7 @@ import type { Warning } from "../../formats/disk-format.ts";
 import { likelySectorSize, readPartitionTable } from "../../formats/partition-table.ts";
 import type { Target } from "../targets/target.ts";
 
-/** Called once the disk is written. */
+/** Warns if the partition table was made for another sector size than the device's. Called once the disk is written. */
 export function sectorSizeWarnings(target: Target, virtualSize: number): Warning[] {
   if (target.kind !== "block-device") return [];
   const head = new Uint8Array(Math.min(HEAD_LENGTH, virtualSize));

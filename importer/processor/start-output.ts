@@ -1,5 +1,5 @@
 /**
- * Prepares the target and starts the engine, once the image is known and before anything is written.
+ * Prepares the target and starts the threads that write to it, once the image is known and before anything is written.
  */
 import { GIB, MIB } from "../../formats/bytes.ts";
 import { TAIL_LENGTH } from "../../formats/disk-format.ts";
@@ -36,13 +36,14 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   const store = key === undefined ? undefined : target.checkpoints;
   const restored = key === undefined ? undefined : store?.restore(key, virtualSize ?? 0);
   const finalSize = virtualSize === undefined ? undefined : options.finalSize(virtualSize);
-  // Check now, because when the Complete phase checks the warnings, the device's old content is already gone.
+  // Check for old RAID or similar signatures now, so that strict mode fails before the device is overwritten.
   if (options.strict && finalSize !== undefined) checkWarnings(context, oldSignatureWarnings(target, finalSize));
   if (isOverlay) target.zeros.beginOverlay();
   else target.begin(finalSize);
-  // No early flush with checkpoints: they flush too, and the kernel reports a write error to only one of two flushes.
+  // No background flushing if there is a checkpoint store. Saving a checkpoint flushes too, and the kernel reports a
+  // write error to only one of two flushes, so the checkpoint could miss the error.
   const earlyFlush = store !== undefined ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
-  // Closing does not wait: flush errors reach the run through `fail`, and a slow flush must not delay an interrupt.
+  // Do not wait for a flush in progress, since it would delay an interrupt. Its errors still go to `context.fail`.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
   const needsSums = options.verify ? state.input.secondReading === undefined : options.strict && !canReadBack(context);
   const sums = role.sums ?? (needsSums ? new DiskSums() : undefined);
@@ -64,7 +65,7 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   throwIfInterrupted(signal);
   const pool = startPool(context, state, sums);
   const outlet = { ...diskOutlet(target, activities.use(pool), signal, sums), ledger };
-  // Zeroing stops before the threads do, since a terminated thread may hold a lock of the target.
+  // Stop zeroing before the threads are terminated: a terminated thread may leave a lock held that zeroing needs.
   activities.use({ close: () => stop.abort() });
   return { signal, outlet: isOverlay ? { ...outlet, hole: () => undefined } : outlet, earlyFlush, sums };
 }
@@ -76,7 +77,7 @@ function startPool(
 ): JobPool {
   const file = state.outcome === "random-access" ? state.file : undefined;
   const local = file?.spec.remote === undefined ? file : undefined;
-  // Small overlays start on the main thread: starting threads for each of them would take longer than writing it.
+  // Small overlays start on the main thread: starting worker threads would take longer than writing the overlay.
   const isSmallOverlay = role.overlay !== undefined && (source.size ?? Infinity) < SMALL_PLAIN_IMAGE;
   const spec = {
     read: local?.spec,
@@ -87,7 +88,7 @@ function startPool(
     sums: sums?.shared,
     decoders: options.decoders,
   };
-  // Compressed output starts all threads at once, because compressing costs far more than the rules below save.
+  // Compressing the output takes so much CPU that even a small image is worth starting all threads at once.
   if (target.writer?.compression !== undefined) return openJobPool(spec, options.threads);
   return openJobPool(
     spec,
@@ -99,11 +100,11 @@ function startPool(
 }
 
 /**
- * Fails early if a raw stream cannot fit. If it is uncompressed, its disk has at least the size that the server states,
- * less a possible VHD footer.
+ * Fails early if a raw stream cannot fit on the target. For an uncompressed stream, the disk is at least as long as the
+ * source's stated size, less a possible VHD footer.
  */
 function checkMinimumSize({ source, target, options }: Context, { unwrapped }: Input): void {
-  // Check the requested size now, or growing the disk would zero the whole device before it fails.
+  // Check now that the size the user asked for fits. Otherwise the import would zero the whole device before failing.
   if (target.capacity !== undefined) checkFits(target, options.finalSize(0));
   if (unwrapped.wrappers.length > 0 || source.size === undefined) return;
   options.checkRoom?.(Math.max(0, source.size - TAIL_LENGTH));

@@ -1,5 +1,5 @@
 /**
- * The states of the phase machine. A step returns its outcome together with exactly what the next phase needs.
+ * The states of the import's state machine. A step returns its outcome together with exactly what the next phase needs.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskImage } from "../../formats/disk-format.ts";
@@ -31,9 +31,12 @@ export interface Context {
   readonly activities: Resources;
   /** The files and streams that a step may still be reading. They are closed last. */
   readonly inputs: Resources;
-  /** Decodes a source with the run's options into `sums`, and writes nothing. Returns the source's virtual size. */
+  /**
+   * Decodes a source with this import's options only to compute its checksums in `sums`; nothing is written. Returns
+   * the source's virtual size.
+   */
   readonly decodeInto: (sums: DiskSums, source: Source) => Promise<number>;
-  /** Fails the run from outside a step. */
+  /** Fails the import with an error from background work, such as a flush, that no step is awaiting. */
   readonly fail: (error: Error) => void;
 }
 
@@ -52,11 +55,14 @@ export interface ImageFile {
 
 export interface ImageInput extends Input {
   readonly image: DiskImage;
-  /** A second handle on the image. Set only if verification, or a digest with `null:`, has to read it again. */
+  /**
+   * The image, opened a second time. Set only if it has to be read again: to verify the target, or to compute a digest
+   * when the target is `null:` and cannot be read back.
+   */
   readonly secondReading: ImageFile | undefined;
 }
 
-/** The running engine that writes to the target. */
+/** The threads and state that write to the target while an image is copied. */
 export interface Output {
   readonly outlet: DiskOutlet;
   /** Aborted by an interrupt or a failure. */

@@ -1,6 +1,6 @@
 /**
- * Removes a source's wrappers with the best available access: a local file in place, an unwrapped remote image by range
- * requests, and anything else as a stream.
+ * Removes a source's wrappers with the best available access: a local file in place, a remote image without wrappers by
+ * range requests, and anything else as a stream.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -22,7 +22,10 @@ import { cacheTables } from "../engine/remote/table-prefetch.ts";
 /** Bytes of a remote image read up front. They usually hold the first tables, saving a round trip for each. */
 const REMOTE_HEAD_LENGTH = MIB / 2;
 
-/** The checksums of these wrappers detect a mix of two versions, but not a file that is still growing. */
+/**
+ * These wrappers have checksums, which fail if a download mixes two versions of the file. They do not reveal that the
+ * file is still growing.
+ */
 const CHECKSUMMED: readonly Wrapper["name"][] = ["gzip", "xz", "bzip2", "zip", "7z"];
 
 export interface UnwrapSourceOptions extends UnwrapOptions {
@@ -32,9 +35,12 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
   readonly follow?: FollowOptions | undefined;
   /** Read the image with one GET, because range requests have failed. */
   readonly asOneStream: boolean;
-  /** Retry a transient range failure, because falling back to a stream would lose a checkpoint or need a spill file. */
+  /**
+   * Retry a range request that fails temporarily, instead of falling back to a stream. Set if streaming would lose a
+   * checkpoint or need a spill file.
+   */
   readonly waitsForRanges?: boolean | undefined;
-  /** Wraps the stored bytes if they are read as a stream. */
+  /** Lets the caller count or hash the source's bytes, before any decompression, if they are read as a stream. */
   readonly wrapStream: (stream: ByteStream) => ByteStream;
 }
 
@@ -79,7 +85,8 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const unwrapped = await download.tryRanges(
     first,
     async (file, isOnTrial) => {
-      // Send the first range request alone: a caching proxy that lacks the file fetches it for each concurrent request.
+      // Finish the first range request before fetching tables in parallel: a caching proxy that does not have the file
+      // yet would download it once for each concurrent request.
       const opened = await unwrapFile(file, options);
       if (isOnTrial && !download.isPartial) await cacheTables(file, opened.format);
       return opened;

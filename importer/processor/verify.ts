@@ -46,7 +46,7 @@ async function compareWithImage({ target, options, signal }: Context, { image, f
   for await (const piece of readPieces(image, file, options.decoders)) {
     let at = 0;
     while (at < piece.length) {
-      // Skip zeros that are holes in the target, which make up most of a very large disk.
+      // Where the image has zeros, skip the target's holes instead of reading them. They are most of a very large disk.
       if (piece.bytes === undefined) at = Math.max(at, target.nextData(piece.offset + at) - piece.offset);
       const length = Math.min(COMPARE_LENGTH, piece.length - at);
       const expected = piece.bytes?.subarray(at, at + length);

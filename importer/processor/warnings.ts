@@ -1,6 +1,4 @@
-/**
- * Collects the warnings of a run, which strict mode turns into errors, and its notes, which it does not.
- */
+/** Collects the warnings and notes of an import. Strict mode turns warnings into errors, but not notes. */
 import { blankDiskNotes } from "../../formats/archives/ovf-machine.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
@@ -59,7 +57,10 @@ export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesSh
   return [{ code: "TARGET_NOTE", severity: "notice", message: "no blocks were shared", advice }];
 }
 
-/** Warns if a download may be truncated. Only an unwrapped raw disk needs this; other formats detect a missing end. */
+/**
+ * Warns if a download may be truncated. Only a raw disk without wrappers needs this; other formats detect a missing
+ * end.
+ */
 export function uncertainEndWarnings({ source, options }: Context, { unwrapped, image }: ImageInput): Warning[] {
   const isProven = (options.checksum ?? source.integrity ?? source.capacity) !== undefined;
   const isBare = image.format === "raw" && unwrapped.wrappers.length === 0;
@@ -68,7 +69,7 @@ export function uncertainEndWarnings({ source, options }: Context, { unwrapped, 
   return [{ code: "SOURCE_END_UNCONFIRMED", message, advice: advise`; ${OPTION.checksum} would detect that` }];
 }
 
-/** Notes about what was dropped or overridden. */
+/** Returns the notes for the report, such as that the disk was grown or that parts of the source were left out. */
 export function notesOf(
   { unwrapped, image, descriptor }: ImageInput,
   virtualSize: number,

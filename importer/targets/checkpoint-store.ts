@@ -3,8 +3,8 @@
  *
  * A checkpoint that fails any check is ignored. Besides the fields of `Checkpoint`, the file has two that tie it to one
  * import, without storing a URL or credentials:
- * - `source`: a SHA-256 of the URL, where it leads, its validator and size, the format and the image's first bytes
- * - `target`: the partial file's inode and birth time, or the device's mark, and the preallocation
+ * - `source`: a SHA-256 of the URL, its redirect target, the ETag or date, the size, the format and the first bytes
+ * - `target`: the preallocation mode, and the partial file's inode and birth time or a random ID written on the device
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -15,9 +15,15 @@ import { isOwnFile } from "./own-file.ts";
 import { syncFolder } from "./sync-folder.ts";
 import type { Findings } from "./findings.ts";
 
-/** Raise this when a field or the meaning of a job changes. Version 1 lacks `data`, so such an import starts over. */
+/**
+ * The version of the checkpoint file. Raise it when a field changes, or when an image is split into jobs differently. A
+ * version 1 checkpoint lacks the field `data`, so it is ignored and its import starts over.
+ */
 const VERSION = 3;
-/** A checkpoint of this version has the same fields, but counts jobs planned in batches of extents in virtual order. */
+/**
+ * An older checkpoint version that can still be resumed. It has the same fields, but its job count assumes that jobs
+ * are planned from batches of extents in virtual order.
+ */
 export const BATCHED_VERSION = 2;
 const MAX_LENGTH = 4096;
 
@@ -26,7 +32,7 @@ const fdatasync = promisify(fs.fdatasync);
 export interface Checkpoint {
   /** The format version, if the checkpoint was read from a file. */
   readonly version?: number;
-  /** The number of leading jobs that are done. */
+  /** How many jobs are done, counted from the first job up to the first unfinished one. */
   readonly jobs: number;
   /** A SHA-256, chained over the extents of the jobs that are done. */
   readonly plan: string;

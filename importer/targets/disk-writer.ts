@@ -18,8 +18,8 @@ export interface DiskWriterSpec extends WriterSpec {
 }
 
 /**
- * Runs of zeros and holes shorter than the returned length should be written with the data around them. Undefined means
- * that zeros of any length may be skipped.
+ * Returns the target's write granularity: holes and stretches of zeros shorter than this should be written with the
+ * data around them. Undefined means that zeros of any length may be skipped.
  */
 export function grainOf(spec: DiskWriterSpec | undefined): number | undefined {
   return spec?.compression === undefined ? undefined : CLUSTER_SIZE;

@@ -1,7 +1,7 @@
 /**
  * Flushes the disk in the background while it is still being written.
  *
- * Write-behind sends pages to the storage device, but a device, especially a virtual one, keeps them in its own cache
+ * Writeback sends pages to the storage device, but a device, especially a virtual one, keeps them in its own cache
  * until a flush. Flushing early shortens the final flush, which saves about a fifth of the time for a plain qcow2. It
  * runs on Node.js's thread pool and does not block writers.
  */

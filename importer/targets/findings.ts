@@ -6,7 +6,7 @@ import type { Warning } from "../../formats/disk-format.ts";
 /**
  * - `warning`: a doubt about the disk or its use, which fails strict mode
  * - `notice`: an option could not be honoured; it is reported as a warning, but the disk is right
- * - `note`: an effect other than the disk's content
+ * - `note`: a side effect that the user should know of, such as an erased backup GPT
  */
 type Severity = "warning" | "notice" | "note";
 

@@ -31,5 +31,5 @@ export function openNullTarget(): Target {
 }
 
 function nothing(): void {
-  // nothing is kept
+  // This target stores nothing, so there is nothing to do.
 }

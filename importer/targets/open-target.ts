@@ -20,7 +20,10 @@ import type { Preallocation, Target } from "./target.ts";
 export interface TargetOptions {
   /** Default: raw. qcow2 cannot be combined with `preallocate` or `resume`. */
   readonly format?: "raw" | "qcow2" | undefined;
-  /** Compresses a qcow2. `folder` holds the staging file, and defaults to the target's directory. */
+  /**
+   * Compresses a qcow2. `folder` is for the temporary file of data that waits to be compressed, and defaults to the
+   * target's directory.
+   */
   readonly compression?: (Omit<CompressionOptions, "folder"> & { readonly folder: string | undefined }) | undefined;
   /** Replace an existing file once the new one is complete. Default: refuse. */
   readonly force?: boolean;
@@ -40,7 +43,10 @@ export interface TargetOptions {
   readonly stateFolder?: string | undefined;
   /** The umask for a new file. Default: the process's. */
   readonly umask?: number;
-  /** If false, use only writes and truncation, as when koffi is not installed. Default: true. */
+  /**
+   * If false, use only writes and truncation, as when koffi (the FFI package for system calls) is not installed.
+   * Default: true.
+   */
   readonly kernelCalls?: boolean;
 }
 

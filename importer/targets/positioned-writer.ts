@@ -2,9 +2,8 @@
  * Writes to a target's descriptor from any thread, in whole sectors.
  *
  * Extents have a granularity of 512 bytes or less, but a device may need multiples of 4096. A partial sector is
- * therefore read, patched and written under a shared lock, so two threads can write its halves in any order. The held
- * head (a device's first MiB) goes to shared memory until commit. For O_DIRECT, data is copied through an aligned
- * buffer.
+ * therefore read, patched and written under a shared lock, so two threads can write its halves in any order. A device's
+ * first MiB goes to shared memory until commit. For O_DIRECT, data is copied through an aligned buffer.
  */
 import fs from "node:fs";
 import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
@@ -19,7 +18,7 @@ import type { WriteBehindSpec } from "./write-behind.ts";
 import { SLOT_BYTES, WriteQueue } from "./write-queue.ts";
 import type { WriteQueueSpec } from "./write-queue.ts";
 
-/** Plain data that can be sent to a thread. */
+/** The settings and shared state of a writer, as plain data that can be sent to a thread. */
 export interface WriterSpec {
   readonly fd: number;
   /** The target's name, which is safe to show in messages. */

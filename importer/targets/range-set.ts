@@ -47,7 +47,8 @@ export class RangeSet {
   #set(start: number, end: number, isMember: boolean): void {
     if (start >= end) return;
     const [from, to] = [this.#countBelow(start), this.#countBelow(end + 1)];
-    // An odd number of bounds precedes an offset that is in the set.
+    // An offset is in the set if an odd number of bounds precedes it. A new bound is needed at each end of the range
+    // where membership differs from `isMember`.
     const isEdge = (count: number): boolean => (count % 2 === 1) !== isMember;
     this.#bounds.splice(from, to - from, ...(isEdge(from) ? [start] : []), ...(isEdge(to) ? [end] : []));
   }

@@ -27,7 +27,10 @@ export interface Target {
   /** The disk is padded to a multiple of this many bytes: 1 for a file, or a device's logical sector (512 or 4096). */
   readonly sectorSize: number;
   readonly capacity: number | undefined;
-  /** The writer for worker threads; undefined if they need not write. Final once `begin` has returned. */
+  /**
+   * What a worker thread needs to write to this target; undefined if nothing is written. It may change until `begin`
+   * has returned.
+   */
   readonly writer: DiskWriterSpec | undefined;
   /** The target's warnings and notes. The list is complete after commit. */
   readonly findings: Findings;

@@ -2,9 +2,10 @@
  * Write-behind: bounds a target's dirty pages, so that a container with little memory and a slow disk is not
  * OOM-killed.
  *
- * All threads add their writes to one counter. The thread that completes a window waits for the previous window's
- * writeback, starts writeback of the dirty pages, and drops the clean ones. Other threads continue until they complete
- * the next window, and then wait. So at most three windows are dirty or in flight, whatever the number of threads.
+ * All threads add their writes to one counter. A window is 64 MiB of writes. The thread that completes a window waits
+ * for the previous window's writeback, starts writeback of the dirty pages, and drops the clean ones. Other threads
+ * continue until they complete the next window, and then wait. So at most three windows are dirty or in flight,
+ * whatever the number of threads.
  *
  * sync_file_range is preferred, because fdatasync takes about a third longer.
  */
@@ -14,10 +15,10 @@ import { isUnsupported, kernelError, loadKernel } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";
 
-/** Plain data that can be sent to a thread. */
+/** The shared state of write-behind, as plain data that can be sent to a thread. */
 export interface WriteBehindSpec {
   readonly fd: number;
-  /** If false, each window is synced with fdatasync instead of sync_file_range. */
+  /** Whether native system calls are available. If not, fdatasync is used instead of sync_file_range. */
   readonly kernelCalls: boolean;
   /** Bytes written by all threads, and how many of them were sent to the disk. */
   readonly progress: SharedArrayBuffer;
@@ -58,7 +59,7 @@ export class WriteBehind {
 
   /**
    * Records `length` bytes written by this thread.
-   * @throws a writeback error of an earlier window, which the kernel reports only once
+   * @throws a writeback error of earlier writes, which the kernel reports only once
    */
   wrote(length: number): void {
     this.#unreported += length;

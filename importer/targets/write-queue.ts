@@ -1,6 +1,7 @@
 /**
  * Keeps several O_DIRECT writes in flight, through Linux's asynchronous I/O. That needs neither threads nor an event
- * loop. There is no page cache to merge adjacent writes, so a few requests stay open for more data until they are full.
+ * loop. There is no page cache to merge adjacent writes, so the queue holds back a few requests and appends adjacent
+ * data to them until they are full.
  *
  * All threads share one queue, so the main thread can wait for every write. Writes complete in any order, and their
  * errors surface in a later call: drain the queue before the target is read, flushed, truncated, or written again at
@@ -13,23 +14,25 @@ import type { Errno, Kernel } from "../system/kernel.ts";
 import { PAGE, pageStart } from "../system/page-aligned.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";
 
-/** Plain data that can be sent to a thread. */
+/** The write queue's shared state, as plain data that can be sent to a thread. */
 export interface WriteQueueSpec {
   readonly fd: number;
-  /** Starting at its first page boundary, this memory holds a page of control words and then the data slots. */
+  /**
+   * Starting at its first page boundary, this memory holds one page of queue state and then a data buffer per request.
+   */
   readonly memory: SharedArrayBuffer;
   readonly locks: SharedArrayBuffer;
 }
 
 const SLOTS = 16;
 /**
- * How many requests may stay open for more data. Several are needed, because each thread writes at its own offset, and
- * a qcow2 stores its incompressible clusters slightly out of order.
+ * How many requests may be held back, unsubmitted, so that adjacent data can be appended. Several are needed, because
+ * each thread writes at its own offset, and a qcow2 stores its incompressible clusters slightly out of order.
  */
 const MAX_OPEN = 6;
 export const SLOT_BYTES = 512 * KIB;
 
-// asm/unistd.h
+// The system call numbers of io_setup, io_destroy, io_submit and io_getevents, from asm/unistd.h.
 const CALLS_BY_ARCH: Readonly<Record<string, Readonly<Record<"setup" | "destroy" | "submit" | "getEvents", number>>>> =
   {
     x64: { setup: 206, destroy: 207, submit: 209, getEvents: 208 },
@@ -37,19 +40,22 @@ const CALLS_BY_ARCH: Readonly<Record<string, Readonly<Record<"setup" | "destroy"
   };
 const CALLS = CALLS_BY_ARCH[process.arch];
 
-// linux/aio_abi.h, little-endian, in 64-bit words
+// The layouts of struct iocb and struct io_event (linux/aio_abi.h), as indexes of little-endian 64-bit words.
 const IOCB = { data: 0, command: 2, buffer: 3, length: 4, offset: 5, words: 8 } as const;
 const IO_EVENT = { data: 0, result: 2 } as const;
 const IOCB_CMD_PWRITE = 1n;
 
-/** Indexes of the control words. A slot is free while the length in its request is 0. */
+/** Indexes of the 64-bit words that hold the queue's shared state. A request is free while its length is 0. */
 const CONTEXT = 0;
 const FIRST_ERRNO = 1;
 const REQUEST_LIST = 2;
 const WRITE_COUNT = 3;
 const EVENT = 4;
 const REQUESTS = Array.from({ length: SLOTS }, (_, slot) => (slot + 1) * (IOCB.words + 1));
-/** Index of the word after a request. It holds the WRITE_COUNT of an open request's latest data, and otherwise 0. */
+/**
+ * Index of an extra word after each request's iocb. While the request is unsubmitted, the word holds the queue's write
+ * count at its latest append, which shows which request is stalest. Otherwise it is 0.
+ */
 const LAST_WRITE = IOCB.words;
 
 export class WriteQueue {
@@ -85,7 +91,7 @@ export class WriteQueue {
   }
 
   /**
-   * Copies whole sectors into the queue. They may not be submitted until the next `drain`.
+   * Copies whole sectors into the queue. They might stay unsubmitted until the next `drain`.
    * @throws the first error of any write
    */
   write(bytes: Uint8Array, offset: number): void {
@@ -125,7 +131,7 @@ export class WriteQueue {
     return part.length;
   }
 
-  /** Returns the open request whose data ends at `offset`, or else an empty request that starts there. */
+  /** Returns the unsubmitted request whose data ends at `offset`, or else an empty request that starts there. */
   #requestEndingAt(offset: number): number {
     let [open, stalest] = [0, 0];
     for (const one of REQUESTS) {

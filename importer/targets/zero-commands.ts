@@ -1,5 +1,5 @@
 /**
- * Zeroes ranges of a block device, or of a file under an overlay, with the first method that works.
+ * Zeroes ranges of a block device, or of a file to which an overlay is applied, with the first method that works.
  *
  * Punching a hole guarantees zeros and may unmap; BLKZEROOUT makes the kernel write them. Discard is not used, because
  * a discarded range may read differently each time. An unsupported method is not tried again. All methods drop the
@@ -60,7 +60,8 @@ export class ZeroCommands {
       this.#options.writeZeros(offset, length);
       return true;
     }
-    // Write the unaligned edges first: they go through the page cache, from which the methods drop only whole pages.
+    // Write zeros to the range's unaligned edges first. They go through the page cache, and the zeroing calls below
+    // drop only whole pages from it.
     this.#options.writeZeros(offset, start - offset);
     this.#options.writeZeros(end, offset + length - end);
     for (let method = next(); method !== undefined; method = next()) {

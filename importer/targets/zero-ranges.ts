@@ -47,12 +47,12 @@ export class ZeroRanges {
     this.#zeroing = zeroing;
   }
 
-  /** Whether unwritten ranges read as zeros. Final once the target's `begin` has returned. */
+  /** Whether unwritten ranges read as zeros. The value may change until the target's `begin` has returned. */
   get startsZeroed(): boolean {
     return !this.#isOverlay && this.#zeroing.startsZeroed();
   }
 
-  /** Whether calling `ahead` can save any work. */
+  /** Whether zeroing ranges before their data is written, with `ahead`, can save any work. */
   get wantsAhead(): boolean {
     return !this.startsZeroed && !this.#isOverlay && this.#zeroing.ahead?.() !== undefined;
   }
@@ -63,8 +63,8 @@ export class ZeroRanges {
    */
   add(offset: number, length: number, isDue = false): void {
     if (this.startsZeroed) return;
-    // Skip ranges that are already handled. An overlay's zeros may replace data, so they are kept apart from the base's
-    // holes, which can then stay unwritten on thin storage.
+    // Skip the parts that are already zeroed or due to be. An overlay's zeros may have to overwrite data, so they go to
+    // `#due`. The base image's holes stay in `#deferred`, and may then be left unwritten on thin storage.
     const known = this.#isOverlay ? this.#deferred : this.#zeroed;
     const ranges = this.#isOverlay || isDue ? this.#due : this.#deferred;
     for (const gap of known.gaps(offset, offset + length)) ranges.add(...gap);
@@ -75,14 +75,20 @@ export class ZeroRanges {
     if (this.#deferred.size > 0) this.#deferred.remove(offset, offset + length);
   }
 
-  /** Called between batches: clears ranges early if there are too many. `remove` must not be called while this runs. */
+  /**
+   * Called between batches of extents: clears ranges early if there are too many. `remove` must not be called while
+   * this runs.
+   */
   async settle(signal?: AbortSignal): Promise<void> {
     if (this.#due.size >= MAX_RANGES) await this.sync(signal);
     if (this.#deferred.size >= MAX_RANGES)
       await this.#run(this.#zeroing.clear(this.#deferred.takeShorterHalf()), signal);
   }
 
-  /** Clears the ranges that are due, and waits for all writes. Called before a checkpoint or an overlay. */
+  /**
+   * Clears the ranges that were added as due, and waits for all writes. Called before a checkpoint is saved or an
+   * overlay is applied.
+   */
   sync(signal?: AbortSignal): Promise<void> {
     return this.#run(this.#zeroing.clear(this.#due.take()), signal);
   }
@@ -126,7 +132,7 @@ export class ZeroRanges {
         this.writtenBytes += written;
         await pause();
       }
-      // Wait for the zeros to land, because a stream or an overlay may still write data to these ranges.
+      // Wait until the zeros are written, or they could overwrite data that a stream or an overlay writes here later.
       this.#zeroing.drain();
     };
     return (this.#running = this.#running.then(work));

@@ -25,13 +25,16 @@ export interface OpenedMember {
   readonly file: RandomAccess;
   readonly warnings: readonly Warning[];
   readonly capacity: number | undefined;
-  /** A stream of the member that fails at its end if the manifest's digest differs. Undefined without such a digest. */
+  /**
+   * A stream of the member that fails at its end if its digest differs from that in the OVA's manifest. Undefined if
+   * the manifest has no digest for it.
+   */
   readonly checkedStream: ByteStream | undefined;
   readonly split: Selection["split"];
 }
 
 /**
- * @returns undefined if the disk is in chunks, so that the archive must be read as a stream
+ * @returns undefined if an OVA splits the disk into several members (chunks), which can be joined only by streaming
  * @throws FormatError from MemberChoice or the archive
  */
 export async function openMember(

@@ -1,9 +1,9 @@
 /**
  * Finds the disk in a streamed archive, and returns its content as a stream.
  *
- * A member must be chosen when it arrives, but only the archive's end confirms the choice. So the last `read` walks the
- * remaining members, checks the choice and the manifest, and throws if either fails. A small first file that does not
- * look like a disk is buffered, and is used as the disk if no better candidate follows.
+ * A member must be chosen when it arrives, but a later member may prove the choice wrong. So the stream's last `read`
+ * goes through the remaining members, and throws if the choice was wrong or an OVA's manifest does not match. A small
+ * first file that does not look like a disk is buffered, and is used as the disk if no better candidate follows.
  */
 import type { Archive } from "../../formats/archives/archive.ts";
 import { checkDigest } from "../../formats/archives/choose-member.ts";
@@ -26,11 +26,16 @@ export interface MemberStreamOptions
   extends Partial<Omit<ArchiveContext, "pause">>, Pick<WalkOptions, "configuration" | "onDescriptor"> {
   /** The user declared the disk to be raw, so a member is accepted even if it starts like a known document type. */
   readonly isRaw?: boolean;
-  /** The `--member` value that selected this archive. It also selects a member of the same name. */
+  /**
+   * Set if this archive is nested in another, where `--member` chose it by this name. A member of this archive with the
+   * same name is chosen too.
+   */
   readonly usedMember?: string | undefined;
   /** Called with the name of the member whose content is returned. */
   readonly onTaken?: (name: string) => void;
-  /** Called at the end of the archive with the confirmed member, which carries the archive's warnings. */
+  /**
+   * Called at the end of the archive, once the choice of member is certain. `chosen` includes the archive's warnings.
+   */
   readonly onChosen?: (chosen: ChosenMember) => void;
 }
 
@@ -49,8 +54,8 @@ export async function openMemberStream(
   try {
     const taken = await untilTaken(walker, options.isRaw === true);
     options.onTaken?.(taken.name);
-    // Zip and 7z have their own CRCs, so their members are hashed only once an OVF package's files were seen. Hashing
-    // just in case a manifest follows would double the time.
+    // Hash the member in case an OVA manifest follows. Hashing doubles the time, and zip and 7z have their own CRCs, so
+    // their members are hashed only if files of an OVF package have already been seen.
     const hashes = archive.name === "tar" || walker.choice.sawPackageFiles;
     const digests = new MemberDigests(hashes ? walker.choice.digestsWanted : []);
     let isChecked = false;
@@ -83,7 +88,10 @@ const MANIFEST_UNCHECKED: Warning = {
   message: "the OVF manifest comes after the disk, so only the archive's CRC-32 was verified",
 };
 
-/** Stands in for a large member that is not a disk. If it turns out to be the only file, reading this stream throws. */
+/**
+ * Returns a placeholder stream for a large member that is not a disk. It is read only if the archive has no other file,
+ * and then throws an error that names the member's file type.
+ */
 function refusedDocument(start: Uint8Array): ByteStream {
   const type = identifyHead(start.subarray(0, HEAD_LENGTH));
   return {
@@ -138,7 +146,7 @@ async function untilTaken(walker: MemberWalker, isRaw: boolean): Promise<Taken> 
   return kept;
 }
 
-/** Reads the remaining members, and throws unless the final choice is the member that was already returned. */
+/** Reads the remaining members. Throws if they show that the disk is not the member with the index `delivered`. */
 async function confirm(walker: MemberWalker, delivered: number): Promise<ChosenMember> {
   for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) await walker.consider(entry);
   const chosen = walker.finish();

@@ -17,12 +17,15 @@ interface Member {
 /** Returns a member's first bytes, or an empty array if they cannot be read. */
 type ReadHead = () => Promise<Uint8Array>;
 
-/** What VMware and Hyper-V append to a disk's name. */
+/** What VMware and Hyper-V append to a disk's file name to name its snapshot. */
 const SNAPSHOT_SUFFIX = /(?:-\d{6}\.(vmdk)|_[\da-f-]{36}\.a(vhdx?))$/i;
 
 export class ArchivedSnapshots {
   readonly #wanted: string;
-  /** Maps each snapshot's name to its parent's identity, or to undefined if it refers to the wanted disk by name. */
+  /**
+   * Maps each snapshot's name to the IDs that it records for its parent. The value is undefined if the snapshot refers
+   * to the user's chosen member by file name.
+   */
   readonly #parents = new Map<string, Identity | undefined>();
   readonly #identities = new Map<string, Identity | undefined>();
   #read = 0;
@@ -31,7 +34,7 @@ export class ArchivedSnapshots {
     this.#wanted = descriptorOf(wanted);
   }
 
-  /** Records the identity of a member that may be chosen as the disk. */
+  /** Records the IDs in the header of a member that may be chosen as the disk, to match them with snapshots later. */
   async addDisk({ name, size }: Member, readHead: ReadHead): Promise<void> {
     const snapshots = formatByName(name)?.snapshots;
     if (snapshots === undefined || ++this.#read > MAX_SNAPSHOTS_READ) return;
@@ -46,7 +49,8 @@ export class ArchivedSnapshots {
       if (error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED") return new Uint8Array(0);
       throw error;
     });
-    // If the head does not hold the parent link (a VHDX stores it megabytes in), derive it from the snapshot's name.
+    // If the member's first bytes do not name its parent (a VHDX does so megabytes in), derive the parent's name from
+    // the snapshot's name.
     const byName = { parent: { name: name.replace(SNAPSHOT_SUFFIX, ".$1$2"), format: undefined } };
     const parent = parseHead<{ parent: ParentLink | undefined } | undefined>(
       format.links(size ?? sizeOf(head)),
@@ -69,14 +73,14 @@ export class ArchivedSnapshots {
   }
 }
 
-/** Guesses a member's size from its head, because a streamed zip may state the size only after the data. */
+/** Guesses a member's size from its first bytes, because a streamed zip may state the size only after the data. */
 function sizeOf(head: Uint8Array): number {
   return head.length < HEAD_LENGTH ? head.length : Number.MAX_SAFE_INTEGER;
 }
 
 /**
  * Runs a parser on a member's first bytes.
- * @returns the argument `unknown` if the head is too short to tell, or undefined if the member has another format
+ * @returns the argument `unknown` if `head` is too short to tell, or undefined if the member has another format
  */
 function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | undefined {
   if (head.length === 0) return unknown;
@@ -86,7 +90,8 @@ function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | u
     while (step.done !== true) {
       const { offset, length, shortAtEnd } = step.value;
       if (offset >= head.length) return unknown;
-      // Pad a read past the head with zeros: VirtualBox may reserve 100 KiB for a descriptor and leave most of it zero.
+      // Pad a read past `head` with zeros: VirtualBox may reserve 100 KiB for a VMDK descriptor and leave most of it
+      // zero.
       const bytes = head.subarray(offset, offset + length);
       isPadded ||= offset + length > HEAD_LENGTH && head.length === HEAD_LENGTH;
       step = parsing.next(shortAtEnd === true ? bytes : Buffer.concat([bytes], length));

@@ -1,7 +1,7 @@
 /**
- * Finds a backing file, which its child identifies only by path. In a copied directory tree, an absolute path leads
- * nowhere, or to the original file, which may have changed since. Only the user knows whether a tree is a copy, and
- * says so by passing its directory to --follow-dir.
+ * Finds a backing file, which its child image identifies only by path. If the images were copied to another directory,
+ * an absolute path leads nowhere, or to the original backing file, which may have changed since. Only the user knows
+ * whether they are copies, and says so by passing the directory of the copies to --follow-dir.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -20,7 +20,8 @@ import type { ImageDirectory, ImageFilePart } from "./image-directory.ts";
 export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
   const recorded = pathOf(name, child.path);
   const exists = fs.existsSync(recorded);
-  // Trust a relative path, or an absolute path into the image's own directory, which a copied tree would not have.
+  // Trust a relative path, or an absolute path into the image's own directory. If the images had been copied here from
+  // elsewhere, an absolute path would point to the old directory.
   if (exists && (!path.isAbsolute(name) || directory.isOwn(recorded)))
     return { parent: directory.open(name, child.path), warnings: [] };
   const known = [recorded, ...directory.parts.map((part) => part.path)];
@@ -33,7 +34,8 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
     const warnings = [...modifiedAfter(directory.parts, parent), ...(doubt ? [unverified(name, child, doubt)] : [])];
     return { parent, warnings };
   }
-  // If the recorded parent exists, another file replaces it only if the user named that file's exact directory.
+  // Look for a file of the same name in the --follow-dir directories. If the recorded path exists too, accept such a
+  // file only from a directory that the user named exactly, not from a subdirectory.
   const given = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && isNew(file));
   const found = choose(exists ? given.filter((file) => directory.isGiven(path.dirname(file))) : given, beside, child);
   if (found !== undefined) {
@@ -50,8 +52,8 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
 }
 
 /**
- * Picks the parent among `files`. A file of that name next to the child (`beside`) is never passed over silently, since
- * a template often has the same name as the layer above it: if it is not in `files`, the choice is ambiguous.
+ * Picks the parent among `files`. `beside` is a file with the parent's name in the child's directory. It wins if it is
+ * in `files`. If it is not, and `files` has another candidate, either could be the parent, so this throws.
  */
 function choose(files: readonly string[], beside: string | undefined, child: ImageFilePart): string | undefined {
   if (beside === undefined || files.length === 0) return onlyOne(files, child);
@@ -59,8 +61,9 @@ function choose(files: readonly string[], beside: string | undefined, child: Ima
 }
 
 /**
- * Warns if the parent is newer than an image above it, since a running VM writes only its top image. This is not an
- * error, because OpenStack touches the base images that are in use.
+ * Warns if the parent was modified later than one of its overlays. A running VM writes only to the top overlay, so the
+ * parent may have been changed by mistake. It is not an error, because OpenStack updates the mtime of base images in
+ * use.
  */
 function modifiedAfter(chain: readonly ImageFilePart[], parent: ImageFilePart): Warning[] {
   const { mtimeMs } = fs.fstatSync(parent.fd);
@@ -77,7 +80,10 @@ function unverified(file: string, child: ImageFilePart, how: string): Warning {
   };
 }
 
-/** The error for a parent outside the allowed directories. If a possible copy was found, it suggests no command. */
+/**
+ * The error for a parent outside the allowed directories. If `copy`, a possible copy of the parent, was found, the
+ * error suggests no ready-made command, because only the user knows which file is right.
+ */
 function outside(name: string, child: ImageFilePart, copy: string | undefined): FormatError {
   const original = allowing(folderOf(name));
   const other = copy === undefined ? "" : `, perhaps ${quoted(folderOf(copy))}`;

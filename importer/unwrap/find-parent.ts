@@ -1,6 +1,6 @@
 /**
- * Finds the parent of a snapshot. The recorded path belongs to the hypervisor's host, so it is only a hint for where to
- * look in the allowed directories. The recorded identity decides which file is the parent.
+ * Finds the parent of a snapshot. The parent path in the snapshot's header was valid on the hypervisor's host, so it is
+ * only a hint for where to look. The parent IDs in the header decide which file is the parent.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -36,7 +36,7 @@ export async function findParent(
     const matches: string[] = [];
     for (const file of bounded(files, child)) {
       const reading = directory.peek(file, (access) => identify(access, format));
-      // A search by identity alone also opens unrelated files, so it skips those that cannot be read.
+      // A search by ID instead of by file name also opens unrelated files, so it skips those that cannot be read.
       const actual = await (isNamed ? reading : unlessUnreadable(reading));
       if (actual !== undefined && isSameImage(identity, actual)) matches.push(file);
       else if (isNamed) other ??= actual;
@@ -45,13 +45,13 @@ export async function findParent(
   };
   const isOther = (file: string): boolean => !isSameStorage(file, child.path);
   const recorded = recordedPaths(names, child).filter((file) => directory.has(file) && isOther(file));
-  // Take the first recorded path that matches, as a hypervisor does.
+  // Try the parent paths in the snapshot's header, and take the first file with the right IDs, as a hypervisor does.
   let [found] = await matching(recorded, true);
   if (recorded.length === 0) {
     const namesakes = directory.list().filter((file) => isNamedBy(names, file) && isOther(file));
     found = onlyOne(await matching(namesakes, true), child);
   }
-  // Search by identity alone: VirtualBox finds a parent by UUID whatever its name, and Xen records a device name.
+  // Search by ID, ignoring file names: VirtualBox finds a parent by UUID, and Xen records a device name, not a file's.
   if (found === undefined && (names.length === 0 || identity.ids.some((id) => id.startsWith("UUID")))) {
     const images = directory
       .list()
@@ -90,7 +90,7 @@ function bounded(files: readonly string[], child: ImageFilePart): readonly strin
 
 /**
  * Returns the only candidate, or throws if there are several different files. No candidate is preferred, because a
- * backup has the same name and identity as the parent but may be older.
+ * backup has the same name and IDs as the parent but may be older.
  */
 export function onlyOne(files: readonly string[], child: ImageFilePart): string | undefined {
   const [first] = files;
@@ -106,8 +106,8 @@ function machineFolder(file: string): string {
 }
 
 /**
- * Returns the existing files that the recorded names probably mean: at the recorded path, in a sibling directory named
- * like the recorded directory, or in the VM's own directory.
+ * Returns the existing files that a snapshot's recorded parent paths (`names`) probably mean. It tries each path
+ * itself, then its file name in a directory of the recorded name next to the VM's directory, and in the VM's directory.
  */
 export function likelyPaths(names: readonly string[], child: ImageFilePart): string[] {
   const machine = machineFolder(child.path);
@@ -117,7 +117,10 @@ export function likelyPaths(names: readonly string[], child: ImageFilePart): str
   return [...recordedPaths(names, child), ...moved].filter((file) => fs.existsSync(file));
 }
 
-/** The directory to suggest for --follow-dir. It is chosen by file names, since its files may not be opened yet. */
+/**
+ * The directory to suggest for --follow-dir when a parent is missing. It is chosen by file names alone, because the
+ * user has not yet allowed its files to be opened.
+ */
 function likelyFolder(
   { names }: SnapshotLink,
   child: ImageFilePart,

@@ -26,7 +26,8 @@ import { trace } from "../system/trace.ts";
 const MAX_CHAIN_LENGTH = 101;
 
 /**
- * Returns `unwrapped` itself if it names no other file, or is not a plain local file.
+ * Opens the parents or extent files that an image names, and returns them as one image. Returns `unwrapped` itself if
+ * it names no other file, or is not a plain local file.
  * @throws FormatError, SourceError, UsageError
  */
 export async function followReferences(
@@ -126,7 +127,7 @@ class Chain {
       if (span !== undefined) {
         if (this.#layers.has(span.fd))
           throw new FormatError("FORMAT_INVALID", `the descriptor loops at ${nameOf(span)}`);
-        // Opened once now, so that a bad extent is refused before anything is written.
+        // Parse this extent file's header now, so that a bad extent is refused before anything is written.
         const alone = extentPart({ ...extent, span: { ...span, start: 0 } }, depth, (image) => this.images.push(image));
         if (alone.open !== undefined) await driveParser(alone.open(), accessTo(span));
       }

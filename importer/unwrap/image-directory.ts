@@ -1,6 +1,6 @@
 /**
  * Opens the files that an image names. The names are untrusted: after resolving links each must be a regular file in or
- * below the image's own directory, or one that the user has allowed.
+ * below the image's own directory, or a directory that the user has allowed.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -24,7 +24,7 @@ const MAX_SEARCHED_ENTRIES = 65_536;
 const MAX_SUGGESTED_LENGTH = 1024;
 
 export interface FollowOptions {
-  /** Owns the file descriptors that are opened, and closes them. */
+  /** Takes ownership of the file descriptors that are opened, and closes them at the end. */
   readonly resources: Resources;
   /** Further directories that may be read. */
   readonly folders?: readonly string[] | undefined;
@@ -34,7 +34,8 @@ export interface FollowOptions {
 
 export interface ImageFilePart extends FilePart {
   /**
-   * The path by which the file was named, with symlinks unresolved. Names in the file are relative to its directory.
+   * The path by which the file was named, with symlinks unresolved. Relative paths that the file contains are resolved
+   * against this path's directory.
    */
   readonly path: string;
 }
@@ -64,7 +65,7 @@ export class ImageDirectory {
   }
 
   /**
-   * Opens a file and adds it to `parts`. A file that is named twice gets the same `start`.
+   * Opens a file and adds it to `parts`. A file that is opened twice is added only once.
    * @param referrer the path of the file that contains `name`
    * @throws FormatError for a file that is not allowed; SourceError; UsageError if the file is the target
    */
@@ -105,7 +106,10 @@ export class ImageDirectory {
     return this.#roots.includes(fs.realpathSync.native(folder), 1);
   }
 
-  /** Like `has`, but judges by the path alone: the file need not exist, and its symlinks are not resolved. */
+  /**
+   * Whether a path lies in the allowed directories, judging by its text alone: the file need not exist, and symlinks in
+   * the path are not resolved.
+   */
   covers(file: string): boolean {
     const given = [path.dirname(this.#image), ...this.#folders].map((folder) => path.resolve(folder));
     return this.#contains(path.resolve(file), [...this.#roots, ...given]);
@@ -150,7 +154,8 @@ export class ImageDirectory {
     } catch (error) {
       const errno = errnoName(error);
       if (errno === undefined) throw error;
-      // Do not reveal to the image's author whether a file exists elsewhere.
+      // For a path outside the allowed directories, give the same error whether or not the file exists, so that a
+      // crafted image cannot probe the filesystem.
       if (!this.covers(named)) throw outside();
       throw new SourceError(
         errno === "EACCES" ? "SOURCE_DENIED" : "SOURCE_NOT_FOUND",
@@ -173,7 +178,7 @@ export function pathOf(name: string, referrer: string): string {
   return path.isAbsolute(name) ? name : `${path.dirname(referrer)}/${name}`;
 }
 
-/** The directory that has to be allowed for a file. */
+/** The directory that the user must pass to --follow-dir so that `file` may be read. */
 export function folderOf(file: string): string {
   return path.dirname(fs.existsSync(file) ? fs.realpathSync.native(file) : path.resolve(file));
 }

@@ -1,6 +1,4 @@
-/**
- * Presents the chunks of an OVA's disk as one archive member.
- */
+/** Presents a disk that an OVA splits into numbered files (chunks) as one archive member. */
 import type { MemberChoice } from "../../formats/archives/choose-member.ts";
 import type { ArchiveEntry } from "../../formats/archives/compressed-archive.ts";
 import type { OvaChunks } from "../../formats/archives/ova-chunks.ts";
@@ -9,7 +7,10 @@ import { MemberDigests } from "./member-digests.ts";
 
 type Entries = AsyncGenerator<ArchiveEntry>;
 
-/** The joined member must be read to its end before the next entry is requested. */
+/**
+ * Yields the archive's entries, with the chunks of a split disk joined into one entry. That entry must be read to its
+ * end before the next is requested.
+ */
 export async function* withJoinedChunks(entries: Entries, choice: Pick<MemberChoice, "beginChunks">): Entries {
   try {
     let step = await entries.next();

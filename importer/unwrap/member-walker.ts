@@ -1,5 +1,6 @@
 /**
- * Presents an archive's members to MemberChoice one by one, each classified by its first bytes.
+ * Goes through an archive's members, classifies each by its first bytes, and passes it to MemberChoice, which picks the
+ * disk.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { OnLink } from "../../formats/archives/archive.ts";
@@ -26,8 +27,8 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import { ArchivedSnapshots } from "./archived-snapshots.ts";
 
 /**
- * Yield to the event loop this often, because V8 finishes a garbage collection in a task. Until that task runs, most
- * garbage stays allocated: 30 MB for a walk of 50 ms.
+ * Yield to the event loop after this many calls of `pause`, because V8 needs an event loop task to finish a garbage
+ * collection. Without it, 30 MB of garbage piled up in 50 ms of listing an archive.
  */
 const PAUSES_PER_YIELD = 32;
 
@@ -90,17 +91,19 @@ export class MemberWalker {
   }
 
   /**
-   * Passes the current entry to MemberChoice. The returned `head` is valid until the next entry, and is empty if the
-   * user named a member.
+   * Classifies the current entry, and asks MemberChoice whether it is the disk. The returned `head` holds the entry's
+   * first bytes until the next entry is read, and is empty if the user named a member.
    */
   async consider(entry: WalkedEntry): Promise<{ verdict: Verdict; content: MemberClass; head: Uint8Array }> {
     const { member } = entry;
-    // If the user named a member, nothing is classified: other members may be encrypted or use an unsupported method.
+    // If the user named a member, do not read members to classify them: the others may be encrypted or use an
+    // unsupported compression method.
     const head = this.#isNamed ? new Uint8Array(0) : await this.peek(entry);
     const content: MemberClass = this.#isNamed ? { kind: "document" } : await classifyMember(head, this.#decoding);
     const verdict = this.choice.consider(member, content);
     if (verdict === "read") {
-      // `choice.consider` has already limited a known size. The extra byte lets the parsers detect an oversized file.
+      // `choice.consider` has already refused a member that states too large a size. If the size is unknown, the extra
+      // byte lets the parser detect an oversized file.
       const bytes = new Uint8Array((member.size ?? MAX_OVF_LENGTH) + 1);
       const text = bytes.subarray(0, await readFully(entry.open(), bytes));
       if (isDescriptor(member.name)) this.#onDescriptor?.(text);

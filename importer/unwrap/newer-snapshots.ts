@@ -40,12 +40,14 @@ export async function newerSnapshotWarnings(image: string, hasOverlays = false):
     if (parent === undefined) continue;
     if (parent.identity === undefined) {
       const recorded = path.resolve(path.dirname(snapshot), parent.name);
-      // The file name alone is enough, because in a copied directory the recorded path still leads to the original.
+      // A matching file name is enough: if the directory was copied, the snapshot's path to its parent still points to
+      // the original disk, not to this copy.
       if (!hasOverlays && (isNamedBy([parent.name], disk) || realPath(recorded) === disk))
         return [snapshotWarning(name)];
       continue;
     }
-    // The name must match as well, because content IDs are not unique: ESXi gives every new disk the same ID.
+    // Require the parent's file name to match as well as its IDs, because ESXi gives every new disk the same content
+    // ID.
     if (parent.names.length > 0 && !isNamedBy(parent.names, disk)) continue;
     const identity = await unlessUnreadable(directory.peek(disk, (file) => identify(file, format)));
     if (identity !== undefined && isSameImage(parent.identity, identity)) return [snapshotWarning(name)];

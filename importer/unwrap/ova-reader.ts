@@ -63,7 +63,7 @@ export class OvaReader {
   readonly #input: OvaInput;
   #ova: OvaDisks;
   /**
-   * Whether the descriptor and the manifest were read in advance, so that their position in the archive is irrelevant.
+   * Whether the descriptor and the manifest were read in advance. If so, they may come after the disks in the archive.
    */
   #isIndexed = false;
   /** Members that look like disks, and that the descriptor does not declare. */
@@ -80,7 +80,7 @@ export class OvaReader {
   }
 
   /**
-   * Yields the disks and CDs in archive order. They are verified only when the iteration ends.
+   * Yields the disks and CDs in archive order. Their checksums are verified only when the iteration ends.
    * @throws FormatError, SourceError
    */
   async *members(stream: ByteStream): AsyncGenerator<DiskMember, undefined> {

@@ -18,7 +18,7 @@ export interface SelectOptions extends WalkOptions {
   readonly decoding: DecodeOptions;
   /** If true, choosing a VMDK descriptor selects the extent files that it lists. */
   readonly joinsExtents: boolean;
-  /** Closing it cancels the search. */
+  /** Closing these resources cancels the search for the disk. */
   readonly resources?: Resources | undefined;
 }
 
@@ -86,15 +86,17 @@ async function choose(
   { member: wanted, joinsExtents }: SelectOptions,
   splitDisks: Map<number, SplitDisk>,
 ): Promise<ChosenMember | undefined> {
-  // Whether the member that streaming would choose is a whole disk, rather than part of a split VMDK.
+  // Whether a single streaming pass would find a whole disk, rather than part of a split VMDK. Undefined until a likely
+  // disk is found.
   let isPassEnough: boolean | undefined;
   let room = joinsExtents ? MAX_DESCRIPTORS_LENGTH : 0;
   for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) {
     const { name, size } = entry.member;
-    // A disk stored in chunks has no size here. Fall back to streaming, which alone can join the chunks.
+    // A member without a size is a disk that an OVA splits into chunks. Only streaming can join them, so fall back to
+    // it.
     if (size === undefined) return undefined;
-    // This entry lies behind the disk in a solid block. Opening it would decode the disk twice and double the time, so
-    // fall back to streaming.
+    // This entry follows the disk in a solid 7z block, so opening it means decompressing the disk an extra time. Fall
+    // back to streaming, which is twice as fast.
     if (entry.isDeep === true && isPassEnough === true) return undefined;
     const { verdict, head } = await walker.consider(entry);
     const mayBeDescriptor = SplitDisk.mayBeDescriptor(size);

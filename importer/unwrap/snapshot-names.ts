@@ -1,6 +1,6 @@
 /**
- * Recognises snapshots by their file names. Headers are not enough: a linked clone refers to its template in the same
- * way, but does not make the template out of date.
+ * Recognises snapshots by their file names. A header that names a disk as its parent is not enough: a linked clone has
+ * such a header too, but unlike a snapshot it does not mean that the disk is out of date.
  */
 import path from "node:path";
 import { advise, OPTION } from "../../formats/remedy.ts";
@@ -41,7 +41,7 @@ function hasOtherExtension(name: string, disk: string): boolean {
   const { name: stem, ext } = path.parse(disk);
   if (!name.startsWith(`${stem}.`)) return false;
   const rest = name.slice(stem.length + 1);
-  // As in rocky-9.4-web, a dot may be part of a version number instead.
+  // The dot may be part of a version number, as in rocky-9.4-web, and then does not start an extension.
   const isVersion = /\d$/.test(stem) && /^\d{1,2}[-_]/.test(rest);
   return !isVersion || ext === `.${path.parse(rest).name}`;
 }

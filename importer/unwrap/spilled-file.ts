@@ -8,7 +8,10 @@ import { Interrupted } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Spill } from "../io/spill.ts";
 
-/** Closing the file closes the spill. @throws SourceError, TargetError, Interrupted */
+/**
+ * Copies `stream` into `spill`, and returns random access to the copy. Closing the result closes `spill`.
+ * @throws SourceError, TargetError, Interrupted
+ */
 export async function spilledFile(stream: ByteStream, spill: Spill, name: string): Promise<RandomAccess> {
   let [size, isClosed] = [0, false];
   const close = (): void => {

@@ -40,18 +40,22 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions
   readonly archives: boolean;
   /** The bytes are the guest's raw disk, so nothing is unwrapped or detected. */
   readonly verbatim?: boolean;
-  /** Like `verbatim`, but applies after one layer of compression has been removed. */
+  /**
+   * Once one layer of compression is removed, the bytes are the guest's raw disk: nothing more is unwrapped or
+   * detected.
+   */
   readonly verbatimOnceDecoded?: boolean;
   /** Set when unpacking a tree of files: only compression is removed, and the tar reader validates the rest. */
   readonly isTree?: boolean;
-  /** Closing it cancels the search for a member. */
+  /** Closing these resources cancels the search for an archive's disk. */
   readonly resources?: Resources;
   /** Opens a spill file for an archive that cannot be read without its index. `resources` closes the file. */
   readonly openSpill?: (() => Spill) | undefined;
 }
 
 /**
- * Gives random access to a stream's bytes, if the source supports it. Only a `required` need may interrupt the stream.
+ * Opens the source of a stream for random access, to read an archive's index. Returns undefined if that is not
+ * possible. Only if `need` is `required` may the stream's running download be closed to make the range requests.
  */
 export type OpenIndex = (need: "required" | "preferred" | "optional") => Promise<RandomAccess | undefined>;
 
@@ -68,7 +72,10 @@ export type Unwrapped = Detected & { readonly chain?: readonly ChainLayer[] } & 
     | { readonly file: undefined; readonly stream: ByteStream }
   );
 
-/** Information from the wrappers. It can grow until a stream ends, since an archive's manifest may come last. */
+/**
+ * What unwrapping has found out about the source. More may be added until a stream ends, since an archive's manifest
+ * may come last.
+ */
 interface Findings {
   /** The names of the wrappers, outermost first, such as `gzip`, `tar`. */
   readonly wrappers: string[];
@@ -189,8 +196,8 @@ export async function unwrapStream(
 }
 
 /**
- * Chooses the member from the archive's index. If the server refuses the index, this returns undefined, and the member
- * is chosen while streaming.
+ * Chooses the member from the archive's index, which is read by random access. If that is unavailable or a range
+ * request fails, this returns undefined, and the member is chosen while streaming.
  */
 async function selectFromIndex(
   archive: CompressedArchive,
@@ -238,8 +245,9 @@ function noFindings(): Findings {
 }
 
 /**
- * The detection options for the fully unwrapped content.
- * @throws FormatError FORMAT_UNRECOGNISED if the user's member was expected in a nested file that is not an archive
+ * Returns the options for detecting the disk format once all wrappers are removed.
+ * @throws FormatError FORMAT_UNRECOGNISED if the requested member was not found, and the file that might have contained
+ *   it is not an archive
  */
 function innermost(
   { member, outerMember, format, verbatim, isTree, unwrap, mayBeCut, name = "the source" }: UnwrapOptions,
@@ -254,7 +262,7 @@ function innermost(
     format: verbatim === true || isTree === true ? "raw" : format,
     name: wrappers.length === 0 ? name : `the content of ${name}`,
     unwrap,
-    // Only unwrapped data can be truncated unnoticed, because a wrapper detects a missing end.
+    // Only a source without wrappers can be truncated unnoticed, because a wrapper detects a missing end.
     mayBeCut: mayBeCut === true && wrappers.length === 0 && isTree !== true,
   };
 }

@@ -37,7 +37,8 @@ export class DiskDirectory {
   }
 
   /**
-   * Runs the checks that are possible before the source is contacted, since a link may work for only one request.
+   * Checks the output directory before the source is contacted, because a one-time download link would be wasted if the
+   * directory then proved unusable.
    * @throws the same errors as `prepare`
    */
   check(): void {
@@ -48,7 +49,7 @@ export class DiskDirectory {
   }
 
   /**
-   * Checks every name before the first disk is read, and creates the directory.
+   * Checks the path of every output file before the first disk is read, and creates the directory.
    * @param inputs the local files that are read
    * @throws UsageError, TargetError
    */

@@ -17,7 +17,7 @@ export async function convertMachine(
   if ((checksum ?? checksumFile) !== undefined) throw new UsageError("one checksum cannot cover the disks of a VM");
   if (machine.disks.length === 0) throw new SourceError("SOURCE_NOT_FOUND", `${machine.name} has no disk`);
   output.prepare(machine.disks.length, []);
-  // Nothing locks the VM between the exports of two disks, so warn if its revision changes.
+  // Nothing locks the VM between the exports of two disks, so warn if the VM's configuration revision changes.
   const revisions = new Set<string | undefined>();
   const message = `${machine.name} was modified after its first disk was read, so its disks may not match each other`;
   const warningsOf = ({ revision }: Source): Warning[] =>

@@ -1,5 +1,6 @@
 /**
- * Converts the disks of an OVA or OVF. No disk is committed before the archive's end, where its checksums are known.
+ * Converts the disks of an OVA or OVF. No disk is committed until the whole archive is read, because the checksums may
+ * come last.
  */
 import type { OvfDrive } from "../../../formats/archives/ovf-machine.ts";
 import { wordWarnings } from "../../../formats/remedy.ts";
@@ -162,7 +163,10 @@ function sourceOf({ size, content }: DiskMember, archive: Source): Source {
   };
 }
 
-/** The archive is read once, so another drive with the same file gets a copy of the disk that was written. */
+/**
+ * Returns a source that reads back an already converted disk. It is for a second drive that uses the same file of the
+ * archive, because the archive is read only once.
+ */
 function copyOf({ result: { size }, target }: Written, { name }: Source): PendingSource {
   if (target.kind === "null") return `${BLANK}${size}`;
   const stream = targetStream(target, size);

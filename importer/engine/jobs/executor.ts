@@ -23,18 +23,18 @@ import { openReflink } from "../reflink.ts";
 import type { Reflink } from "../reflink.ts";
 import { splitZeros } from "../../io/zero-search.ts";
 
-/** Plain data, so that it can be sent to a thread. */
+/** The settings of a job executor, as plain data that can be sent to a thread. */
 export interface ExecutorSpec {
   /** The local image file, for jobs that read their input themselves. */
   readonly read: ReadSpec | undefined;
   readonly slab: SharedArrayBuffer | undefined;
-  /** If undefined, the data is decoded and discarded. */
+  /** Where to write. If undefined, the data is decoded and discarded. */
   readonly writer: DiskWriterSpec | undefined;
   /** Whether unwritten ranges of the target read as zeros. */
   readonly startsZeroed: boolean;
   /** Reflink unencoded data from the image file instead of writing it, where possible. */
   readonly reflink?: boolean;
-  /** The shared memory of a DiskSums, to which all data is added for verification. */
+  /** Shared memory for the disk's checksums (a DiskSums). All decoded data is added to them, for later verification. */
   readonly sums?: SharedArrayBuffer | undefined;
   readonly decoders: DecoderChoice;
   readonly counters: SharedArrayBuffer;
@@ -42,7 +42,7 @@ export interface ExecutorSpec {
   readonly stopped?: SharedArrayBuffer;
 }
 
-/** A job's input, and the `storedAt` position of its first byte. */
+/** A job's input bytes. `base` is the position of the first byte, on the same scale as each extent's `storedAt`. */
 interface LoadedInput {
   readonly bytes: Uint8Array;
   readonly base: number;
@@ -128,7 +128,7 @@ export class JobExecutor {
       return ahead.bytes;
     }
     if (this.#file === undefined) throw new Error("job without a file");
-    // The size is rounded up because jobs differ by a few bytes, and each reallocation leaves a buffer as garbage.
+    // Round the size up: jobs differ in length by a few bytes, and each reallocation would leave a buffer as garbage.
     if (this.#readBuffer.length < length) this.#readBuffer = pageAligned(alignUp(length, MIB));
     const started = performance.now();
     const count = this.#file.readAt(this.#readBuffer.subarray(0, length), offset);

@@ -1,9 +1,9 @@
 /**
  * Tracks which jobs of a resumable import are done, saves checkpoints, and skips what an earlier run has finished.
  *
- * An image always yields the same jobs in the same order, so a count describes the progress. A hash of the counted jobs
- * proves that a resumed run has planned the same jobs. A hash of their data, which is read back, proves that nothing
- * else has written to the disk.
+ * An image always yields the same jobs in the same order, so a checkpoint need only count the finished jobs. It also
+ * holds two hashes. A hash of those jobs' extents proves that a resumed run has planned the same jobs. A hash of their
+ * data, which a resumed run reads back from the target, proves that nothing else has written to the disk.
  */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
@@ -33,7 +33,10 @@ interface Position extends Omit<Checkpoint, "data" | "version"> {
 
 export interface LedgerEntry extends Position {
   readonly needsCrc: boolean;
-  /** The CRC of the job's data on the target. Set if an earlier run finished the job and it is refetched as a check. */
+  /**
+   * The CRC of the data that an earlier run wrote for this job. Set only if the job is downloaded again, to check that
+   * the source still has the same data.
+   */
   readonly keptCrc: number | undefined;
   result?: { readonly crc: number | undefined };
 }
@@ -43,7 +46,7 @@ export interface LedgerOptions {
   readonly restored: Checkpoint | undefined;
   readonly target: Pick<Target, "kind" | "readAt" | "zeros">;
   readonly virtualSize: number;
-  /** Receives the data of skipped jobs, read back from the target, for verification. */
+  /** The disk's checksums for verification. The data of skipped jobs is read back from the target and added to them. */
   readonly sums?: DiskSums | undefined;
   readonly signal: AbortSignal;
   readonly fail: (error: Error) => void;
@@ -71,7 +74,10 @@ export class JobLedger {
     this.#data = options.restored?.data ?? "";
   }
 
-  /** Whether the restored checkpoint counts jobs planned in batches. The import must then plan the same way. */
+  /**
+   * Whether the restored checkpoint is of the older version that counts jobs planned in batches of extents. The import
+   * must then plan its jobs in batches too, or the count would refer to other jobs.
+   */
   get countsBatches(): boolean {
     return this.#options.restored?.version === BATCHED_VERSION;
   }
@@ -91,11 +97,12 @@ export class JobLedger {
     const jobs = this.#planned.jobs + 1;
     const plan = chained(this.#planned.plan, job.items);
     const { length, touchesEnds } = coverage(job, virtualSize);
-    // A sample of the finished jobs is downloaded again and compared: by now, a redirect or symlink may lead to another
-    // file with the same validator.
+    // Download a sample of the already finished jobs again, and compare them with the target. Since the earlier run, a
+    // redirect or symlink may have come to lead to another file with the same ETag or date.
     const isSample = Number.isInteger(Math.log2(jobs)) || jobs === restored?.jobs;
     const sums = isSample ? undefined : this.#options.sums;
-    // Jobs at either end of the disk are not read back, because a device keeps its ends zeroed until the commit.
+    // Jobs at either end of the disk are not read back but redone: on a device, the disk's first and last MiB are
+    // zeroed whenever an import starts.
     const keptCrc = this.isReadingBack && !touchesEnds ? this.#crcOnTarget(job, sums) : undefined;
     if (keptCrc !== undefined) this.#readBack = chained(this.#readBack, String(keptCrc));
     if (jobs === restored?.jobs && plan !== restored.plan) throw mismatch("the image's tables");
@@ -111,7 +118,10 @@ export class JobLedger {
     return entry;
   }
 
-  /** Whether the job may be downloaded now, within MAX_UNSAVED. @throws the error of a failed save or comparison */
+  /**
+   * Whether the job may be downloaded now, without getting more than MAX_UNSAVED bytes ahead of the last checkpoint.
+   * @throws if saving a checkpoint has failed, or if a job that was downloaded again differed from the target
+   */
   admits(entry: LedgerEntry): boolean {
     if (this.#failure !== undefined) throw this.#failure;
     const isNext = entry === this.#pending[0] && this.#saving === undefined;
@@ -157,8 +167,9 @@ export class JobLedger {
   }
 
   /**
-   * Has the device zero the long runs of zeros in `kept` again. The earlier run may have read these zeros without
-   * writing them, if it was decant 0.4.0 or had other options.
+   * Tells the target to zero the long stretches of zeros in `kept`, which is data read back from the target. The
+   * earlier run may have left them unwritten because they already read as zeros, and unwritten blocks may not stay
+   * zero.
    */
   #zeroAgain(kept: Uint8Array, offset: number): void {
     splitZeros(kept, offset, (from, to, isZero) => {

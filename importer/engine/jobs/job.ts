@@ -1,5 +1,5 @@
 /**
- * A job is a thread's unit of work: a run of the image file to read, decode and write.
+ * A job is a thread's unit of work: a contiguous range of the image file to read, decode and write.
  *
  * Jobs are sent between threads, so they are typed arrays with one row of ITEM_FIELDS numbers per extent.
  */
@@ -15,8 +15,8 @@ export const ITEM = {
   offset: 1,
   length: 2,
   /**
-   * Where the stored bytes start: a host offset for `file` and `downloaded` input, otherwise a position in the slab or
-   * the transferred bytes.
+   * Where the extent's stored bytes start. For a job whose input is `file` or `downloaded` this is a host offset.
+   * Otherwise it is a position in the job's memory: the stream's shared buffer, or the bytes sent with the job.
    */
   storedAt: 3,
   storedLength: 4,
@@ -46,7 +46,9 @@ export type JobInput =
     }
   /** The image file's bytes from `offset` on, in shared memory. */
   | { readonly kind: "downloaded"; readonly offset: number; readonly bytes: Uint8Array }
-  /** Bytes in the slab that all threads share; positions count from its start. */
+  /**
+   * The bytes are in the slab, the shared memory that holds a stream's slots. Positions count from the slab's start.
+   */
   | { readonly kind: "slab" }
   /** Bytes whose buffer is transferred to the thread. */
   | { readonly kind: "bytes"; readonly bytes: Uint8Array };

@@ -8,16 +8,19 @@ import type { Stored } from "../../../formats/disk-format.ts";
 import { ITEM, ITEM_FIELDS, PLAIN, setItem } from "./job.ts";
 import type { FileJob } from "./job.ts";
 
-/** At most this many extents are held before they become jobs: 3.5 MiB of numbers. */
+/** At most this many extents are collected before they are turned into jobs. A full batch takes 3.5 MiB of memory. */
 export const MAX_BATCH = 65_536;
 
 /** The most bytes that one job reads. Only a single encoded extent can exceed it. */
 export const RUN_LENGTH = 2 * 1024 * 1024;
 
-/** Shorter than RUN_LENGTH, because every connection buffers a run. */
+/** The most bytes that one job downloads. It is less than RUN_LENGTH, because every connection buffers that much. */
 export const REMOTE_RUN_LENGTH = 1024 * 1024;
 
-/** Shorter than RUN_LENGTH, because every thread buffers a run, and extra reads cost little next to decoding. */
+/**
+ * The most bytes that one job reads of compressed extents. It is less than RUN_LENGTH, because every thread buffers
+ * that much, and extra reads cost little next to decoding.
+ */
 const ENCODED_RUN_LENGTH = 1024 * 1024;
 
 /** Reading through a gap up to this length is cheaper than a second read. */
@@ -57,7 +60,7 @@ export class JobPlanner {
   /** Yields the batch's jobs in host order, and leaves the planner empty. */
   *jobs(): Generator<FileJob> {
     let run = new Run(this.#hostSize, this.#runLength);
-    // Reused, since an object for each of a batch's rows would grow the heap by megabytes.
+    // Reuse one array for all extents, since an object for each would grow the heap by megabytes.
     const piece = new Float64Array(ITEM_FIELDS);
     for (const row of this.#hostOrder()) {
       for (let at = 0, isLast = false; !isLast; at += this.#runLength) {
@@ -74,8 +77,8 @@ export class JobPlanner {
   }
 
   /**
-   * Copies the part of an extent that starts `at` bytes into it to `piece`. A plain extent is cut into pieces of at
-   * most the run length; an encoded extent is always one piece.
+   * Fills `piece` with the part of the extent in `row` that starts `at` bytes into it. A plain extent is cut into
+   * pieces of at most `#runLength` bytes; an encoded extent is always one piece.
    * @returns whether this is the extent's last piece
    */
   #copyPiece(row: number, at: number, piece: Float64Array): boolean {
@@ -124,8 +127,8 @@ class Run {
     if (this.isEmpty) return true;
     const start = item[ITEM.storedAt] ?? 0;
     const end = start + (item[ITEM.storedLength] ?? 0);
-    // An item can start before this run: two extents may share bytes of the file, and all pieces of a long extent are
-    // planned before the next extent.
+    // Despite the sorting, an item can start before this read does: two extents may share bytes of the file, and all
+    // pieces of a long extent are planned before the next extent.
     if (start < this.#start) return false;
     const longest = item[ITEM.encoding] === PLAIN ? this.#runLength : ENCODED_RUN_LENGTH;
     return start - this.#end <= MAX_GAP && Math.max(end, this.#end) - this.#start <= longest;

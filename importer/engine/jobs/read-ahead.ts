@@ -1,5 +1,5 @@
 /**
- * Reads the next jobs of a local file on libuv's threads, while the calling thread writes the current one.
+ * Reads the input of the next jobs from a local file on libuv's threads, while the calling thread runs the current job.
  */
 import { performance } from "node:perf_hooks";
 import { alignUp, MIB } from "../../../formats/bytes.ts";
@@ -30,7 +30,7 @@ export async function* readAhead(jobs: Iterable<FileJob>, file: Pick<RandomAcces
   try {
     for (const job of jobs) {
       const reading = read(job);
-      // Prevents an unhandled rejection. `oldest` throws the error when it reaches this read.
+      // Prevents an unhandled rejection. The error is not lost: `oldest()` awaits this promise later and throws it.
       reading.catch(() => undefined);
       if (reads.push(reading) === READS_AHEAD) yield await oldest();
     }

@@ -12,8 +12,8 @@ import { clearUnwritten } from "../../../formats/sector-bitmap.ts";
 import { splitBlock } from "./split-block.ts";
 
 /**
- * How many bytes all connections together may have requested. A large window costs no memory, because jobs are written
- * in any order.
+ * How many bytes all connections together may have requested. A large window costs no memory, because each job is
+ * written as it arrives, without waiting for earlier jobs.
  */
 const WINDOW = 64 * MIB;
 
@@ -85,7 +85,7 @@ export class JobDownload implements PieceSink<JobPiece> {
   async progress(): Promise<void> {
     const { pool, ledger } = this.#outlet;
     const changed = ledger?.changed();
-    // Waiting for the pool also reports a failed job.
+    // Wait until the ledger changes or a job ends. `waitForJob` also throws the error of a failed job.
     await Promise.race([changed, pool.waitForJob().then((wasBusy) => (wasBusy ? undefined : changed))]);
   }
 

@@ -15,11 +15,11 @@ import { JobPlanner, REMOTE_RUN_LENGTH } from "../jobs/planner.ts";
 import type { DataExtent } from "../jobs/planner.ts";
 import { MAX_SHARED_TAIL } from "../stream/stream-buffer.ts";
 
-/** Jobs are collected up to these limits, so that several connections have work. */
+/** Planned jobs are collected up to these limits before they are downloaded, so that several connections have work. */
 const MAX_READY_JOBS = 1024;
 const MAX_READY_ROWS = 16_384;
 
-/** How many rows the planner sorts at a time. They arrive sorted, so a larger batch would only use more memory. */
+/** How many extents the planner sorts at a time. They arrive sorted, so a larger batch would only use more memory. */
 const BATCH_ROWS = 8192;
 
 /**
@@ -35,10 +35,13 @@ export class FileSweep {
   #behind = new FutureExtents();
   /** The lowest host offset among the extents that were added since the last `settle`. */
   #latestStart = Infinity;
-  /** Host offsets. `#dataEnd` is the end of the planned extents; `#position` also counts the tables reached so far. */
+  /**
+   * Two host offsets. `#dataEnd` is where the planned extents end. `#position` is where the planned extents or the
+   * tables reached so far end, whichever is later.
+   */
   #dataEnd = 0;
   #position = 0;
-  /** Starts at 1 to allow for the image's header, which is the first gap between extents. */
+  /** How many more gaps between extents the download may skip. It starts at 1, because the image's header is a gap. */
   #allowedGaps = 1;
   #ready: FileJob[] = [];
   #readyRows = 0;
@@ -60,7 +63,7 @@ export class FileSweep {
     (offset < this.#dataEnd - MAX_SHARED_TAIL ? this.#behind : this.#ahead).add(extent);
   }
 
-  /** Called after each table's extents are added. Plans or runs waiting extents if they use too much memory. */
+  /** Called after each table's extents are added. Turns waiting extents into jobs if they use too much memory. */
   async settle(): Promise<void> {
     const [length, latestStart] = [this.#ahead.byteLength + this.#behind.byteLength, this.#latestStart];
     this.#latestStart = Infinity;
@@ -70,9 +73,9 @@ export class FileSweep {
   }
 
   /**
-   * Plans the extents that lie before `table` in the file. Stops at a gap that may not be skipped, because a later
-   * table may refer to data in that gap.
-   * @param gaps how many more gaps may be skipped once the table is reached
+   * Plans jobs for the extents that lie before `table` in the file. A gap between extents may hold data that a later
+   * table refers to, so planning skips only a limited number of gaps, and then stops.
+   * @param gaps how much that limit is raised once the table is reached
    * @returns whether the planned extents reach the table
    */
   async planTowards(table: Span, gaps: number): Promise<boolean> {

@@ -1,6 +1,6 @@
 /**
- * Splits the job of a VHD block into smaller plain jobs, to whose data the download applies the block's bitmap.
- * Buffering whole blocks takes 27 MB more memory with 16 connections.
+ * Splits the job of a VHD block into smaller jobs of plain data. The downloader applies the block's sector bitmap to
+ * their data as it arrives. Buffering whole blocks instead takes 27 MB more memory with 16 connections.
  */
 import { vhdBitmapLength } from "../../../formats/sector-bitmap.ts";
 import { ENCODINGS, ITEM, ITEM_FIELDS, itemField } from "../jobs/job.ts";

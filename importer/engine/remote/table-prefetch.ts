@@ -1,7 +1,7 @@
 /**
- * Decides which tables of a remote image get their own requests, and when: before the download, or as the download
- * approaches them. The other tables arrive in the same response as the data, which saves requests and still works after
- * a link has expired.
+ * Decides which tables of a remote image are fetched with requests of their own, either before the download or as the
+ * download approaches them. The other tables are read from the response that carries the data, which saves requests and
+ * still works after a signed URL has expired.
  */
 import { MIB } from "../../../formats/bytes.ts";
 import type { DiskFormat, DiskImage, DiskTables, Extent } from "../../../formats/disk-format.ts";
@@ -27,18 +27,21 @@ const MAX_BATCH_LENGTH = 2 * MIB;
 const MAX_DISTANCE = 16 * 1024;
 
 /**
- * How many gaps between known extents may be skipped to reach the next table on the open response. Skipping saves a
- * request, but costs an extra request if the gap turns out to hold data. No gap is skipped if all tables are prefetched
- * anyway.
+ * For each table, how many gaps between known extents the download may skip in order to read that table from the HTTP
+ * response that is already open. This saves a request for the table, but costs a request if a gap turns out to hold
+ * data. No gap is skipped if all tables are prefetched anyway.
  */
 const GAPS_PER_TABLE = 3;
 
-/** Bounds the time spent reading tables in advance. Repeated tables come from the cache, so its size is no bound. */
+/**
+ * Reading tables in advance stops after this many extents, to bound its time. The cache's size is not a sufficient
+ * limit, because an image may refer to the same cached table again and again.
+ */
 const MAX_EXTENTS_AHEAD = 2 ** 20;
 
 const MAX_TABLES_LENGTH = 3 * MIB;
 
-/** Tables that the first GET delivers anyway are prefetched only if they make up at most this share of the file. */
+/** Tables that the download would pass anyway are prefetched only if they make up at most this share of the file. */
 const MAX_SHARE = 1 / 8;
 
 export interface Network {
@@ -54,8 +57,9 @@ interface RunningCopy extends Network {
 type CachedFile = RandomAccess & ReadCache;
 
 /**
- * Before the download: reads as many tables as the cache holds, so that the first GET can bring all the rest.
- * @throws SourceError; a damaged image is reported by the conversion itself
+ * Before the download, fetches as many of the image's tables as the cache holds. With the tables known, the GET that
+ * opened the source can go on to deliver all the data.
+ * @throws SourceError. A damaged image is ignored here, because the conversion will report it.
  */
 export async function cacheTables(cache: CachedFile, format: DiskFormat): Promise<void> {
   const { size, spec } = cache;
@@ -75,8 +79,9 @@ export async function cacheTables(cache: CachedFile, format: DiskFormat): Promis
 }
 
 /**
- * During the download: fetches the data before a table, or prefetches the table.
- * @returns whether the download has to read the table next
+ * Prepares the download for the table with this index: either downloads the data that lies before the table, or fetches
+ * the table into the cache with a separate request.
+ * @returns whether the table is to be read next from the HTTP response that carries the data
  */
 export async function approachTable(tables: DiskTables, index: number, copy: RunningCopy): Promise<boolean> {
   const { cache, downloader, sweep, ledger } = copy;
@@ -91,13 +96,13 @@ export async function approachTable(tables: DiskTables, index: number, copy: Run
     return false;
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
-    // Reading on to the table would change the job order. A resumed import therefore lets the caller request the table
-    // again, and fail if need be, which keeps its checkpoint.
+    // The prefetch has failed. The fallback below changes the order of the jobs, which would invalidate the checkpoint
+    // of a resumed import. Such an import returns instead, and the caller requests the table again or fails.
     const isResumed = ledger !== undefined && (ledger.isReadingBack || ledger.skippedBytes > 0);
     const keepsPlan = isResumed && (ledger.isReadingBack || error.context.transient === true);
     if (keepsPlan || (await cache.has(table))) return false;
   }
-  // The link may have expired, so keep the open response and read on until it reaches the table.
+  // The URL may have expired, so that no new request works. Read on in the open HTTP response up to the table.
   await sweep.planBefore(table.offset);
   await sweep.run();
   return true;
@@ -111,12 +116,12 @@ async function cacheListed(cache: CachedFile, image: DiskImage, tables: DiskTabl
     const some = { ...tables, count: fitting };
     for (let index = 0; index < fitting;) index = await prefetchTables(cache, some, index);
   };
-  // Tables that lie together at the start need no prefetch: the first GET delivers them before any data.
+  // Tables that lie together at the start need no prefetch: the download delivers them before any data.
   if (first.offset <= MAX_GAP && endOf(tables.at(tables.count - 1)) <= first.offset + tables.count * first.length)
     return;
   if (!(await beginsInOrder(cache, image, tables))) return await fetch();
-  // Prefetch in the background, since the import need not wait. Having the tables helps if a later table refers back to
-  // a reused cluster.
+  // Prefetch in the background, since the import need not wait. The tables help only if a later table points to data
+  // earlier in the file, as happens when a freed cluster was reused.
   if (fitting === tables.count && fitting * first.length <= cache.size * MAX_SHARE) fetch().catch(() => undefined);
 }
 

@@ -1,10 +1,10 @@
 /**
- * Copies a stream to a target. It runs the format's scan, writes each byte once its disk offset is known, and keeps the
- * other bytes in the `Hold` until then.
+ * Copies a stream to a target. It runs the format's scan and writes each byte once its disk offset is known. Bytes that
+ * arrive before their table are kept in a store, the `Hold`, until then.
  *
- * Extents that the scan reports before their data arrives wait in a heap, ordered by host offset. Extents reported
- * after their data are served from the slots in memory and from the hold. After the scan the stream is still read to
- * its end, so that a decoder upstream verifies its trailer.
+ * Extents that the scan reports before their data arrives wait in a heap, ordered by host offset. For an extent that is
+ * reported after its data, the data is taken from the most recent read buffers (slots) or from the `Hold`. After the
+ * scan the stream is still read to its end, so that a decompressor that feeds it verifies its final checksum.
  */
 import { aliasCheck } from "../../../formats/alias-check.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
@@ -31,12 +31,15 @@ import type { Slab } from "../jobs/slab.ts";
 const JOB_BYTES = 1024 * 1024;
 const JOB_ROWS = 4096;
 
-/** The longest stored cluster or grain that may wait for its last bytes: a 2 MiB qcow2 cluster that did not shrink. */
+/**
+ * The longest compressed cluster or grain that is buffered while its last bytes are still to arrive. It allows for a 2
+ * MiB qcow2 cluster that did not shrink.
+ */
 const MAX_ENCODED_LENGTH = 2 * 1024 * 1024 + 64 * 1024;
 
 /**
- * Per-extent steps return a promise only when they must wait. With small clusters, a promise for every extent would be
- * most of the garbage.
+ * The result of a method that runs once per extent: a promise only if it must wait. With small clusters, a promise for
+ * every extent would make up most of the garbage.
  */
 type Pending = Promise<void> | undefined;
 
@@ -56,7 +59,7 @@ export class StreamCopier {
   #rowCount = 0;
   #rowBytes = 0;
   #rowSlots: LiveSlot[] = [];
-  /** The slot that collects held bytes for the next job. */
+  /** The slot into which bytes from the hold are copied, so that the next job can read them from shared memory. */
   #staging: { readonly number: number; filled: number } | undefined;
   readonly #yielder = new EventLoopYielder();
   #closed = false;
@@ -88,7 +91,7 @@ export class StreamCopier {
     this.#hold.close();
   }
 
-  /** Runs a parser, such as a format's `open`, on the stream. The bytes that it reads stay available to the scan. */
+  /** Runs a parser, such as a format's `open`, on the stream. The bytes that it reads can be read again by `copy`. */
   async drive<T>(parsing: Parsing<T>): Promise<T> {
     let step = parsing.next();
     while (step.done !== true) step = parsing.next(await this.#fulfil(step.value));
@@ -111,10 +114,7 @@ export class StreamCopier {
     return "placed";
   }
 
-  /**
-   * Runs the scan to its end. Returns the virtual size once every byte of the stream was seen and every job has
-   * succeeded.
-   */
+  /** Runs the scan to its end. Returns the virtual size once the whole stream is read and every job has succeeded. */
   async finish(): Promise<number> {
     while (!(await this.#scanned()));
     this.#buffer.holding = false;
@@ -150,7 +150,8 @@ export class StreamCopier {
   async #fulfil(need: Need): Promise<Uint8Array> {
     checkNeed(need);
     const end = need.offset + need.length;
-    // Before the copy, read only what is asked for, so that a bad header is refused without waiting for a full slot.
+    // Until `copy` starts (and sets `#outlet`), read only the bytes that the parser asks for. A bad header is then
+    // refused without waiting for a full slot to arrive.
     const enough = (): number | undefined => (this.#outlet === undefined ? end - this.#buffer.position : undefined);
     while (this.#buffer.position < end && (await this.#advance(enough())));
     const available = Math.max(0, Math.min(need.length, this.#buffer.position - need.offset));
@@ -160,7 +161,10 @@ export class StreamCopier {
     return bytes;
   }
 
-  /** Reads the next slot, and places the waiting extents whose data is in it. Returns false at the stream's end. */
+  /**
+   * Reads the next slot, and starts writing the extents that were waiting for its data. Returns false at the stream's
+   * end.
+   */
   async #advance(enough?: number): Promise<boolean> {
     const came = await this.#buffer.advance(() => this.#waitForSlot(), enough);
     if (!came) return false;
@@ -277,7 +281,10 @@ export class StreamCopier {
     return this.#appendRow(extent, storedAt, storedLength);
   }
 
-  /** Copies held bytes into a spare slot, so that many small clusters share one job and allocate nothing. */
+  /**
+   * Copies an extent's bytes from the hold into a spare slot, so that many small clusters share one job and need no
+   * buffers of their own.
+   */
   #stage(extent: DataExtent, bytes: Uint8Array): Pending {
     if (this.#staging === undefined || this.#staging.filled + bytes.length > SLOT_LENGTH) {
       return this.#renewStaging().then(() => this.#stage(extent, bytes));
@@ -351,7 +358,10 @@ function isNeed(value: Need | readonly Extent[]): value is Need {
   return !Array.isArray(value);
 }
 
-/** Bounds the memory of an extent that waits for its last bytes. @throws FormatError FORMAT_OUT_OF_BOUNDS */
+/**
+ * Refuses an oversized compressed extent, which would have to stay in memory until its last bytes arrive.
+ * @throws FormatError FORMAT_OUT_OF_BOUNDS
+ */
 function checkEncodedLength(stored: DataExtent["stored"]): void {
   if (stored.length <= MAX_ENCODED_LENGTH) return;
   throw new FormatError(

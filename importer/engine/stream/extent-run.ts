@@ -10,7 +10,10 @@ import type { DataExtent } from "../jobs/planner.ts";
 
 const FIELDS = 6;
 
-/** A difference is a varint. Its first byte has these flags and the low five bits; each later byte has seven bits. */
+/**
+ * Each difference between two extents' fields is stored as a varint. Its first byte has these flags and the low five
+ * bits of the value; each later byte has seven more bits.
+ */
 const MORE = 0x80;
 const NEGATIVE = 0x40;
 const IN_SECTORS = 0x20;
@@ -19,8 +22,8 @@ const IN_SECTORS = 0x20;
 export const RUN_EXTENTS = 512;
 
 /**
- * A scratch buffer for all runs, since a growing array for each would leave a megabyte of garbage. A difference takes
- * at most eight bytes.
+ * A scratch buffer that all ExtentRuns share while packing, since a growing array for each would leave a megabyte of
+ * garbage. An extent takes a mask byte and at most eight bytes per field.
  */
 const packed = new Uint8Array(RUN_EXTENTS * (1 + 8 * FIELDS));
 

@@ -1,5 +1,6 @@
 /**
- * Extents whose bytes have not arrived yet, the lowest host offset first: a binary heap of sorted, packed runs.
+ * Extents whose bytes have not arrived yet, the lowest host offset first. They are packed into sorted groups
+ * (ExtentRun), which are kept in a binary heap.
  */
 import { MIB } from "../../../formats/bytes.ts";
 import { FormatError, REMEDY } from "../../../formats/errors.ts";

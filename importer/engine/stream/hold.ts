@@ -9,15 +9,17 @@ import type { Spill } from "../../io/spill.ts";
 /** The most bytes held in memory. Images written by qemu-img or a guest need well under a tenth of this. */
 export const MAX_HELD_BYTES = 24 * 1024 * 1024;
 
-/** Held ranges are cut into pieces of this length, because dropping part of a piece copies the rest of it. */
+/**
+ * Held ranges are cut into pieces of this length. Dropping part of a piece means copying the rest, so pieces are short.
+ */
 const HELD_PIECE = 64 * 1024;
 
 /** The memory that a held range uses in addition to its bytes. */
 const RANGE_OVERHEAD = 128;
 
 /**
- * The tail of a compressed cluster (its last 511 bytes) is dropped once the stream is this far past it. A tail is
- * either unused or belongs to the next cluster, whose L2 table follows within a cluster or two.
+ * The last 511 bytes of a compressed cluster (its tail) are kept, because they may be the start of the next cluster.
+ * They are dropped once the stream is this far past them: the next cluster's L2 table would have come much sooner.
  */
 const TAIL_WINDOW = 16 * 1024 * 1024;
 
@@ -30,7 +32,10 @@ interface Held {
 export class Hold {
   #held: Held[] = [];
   #tails: Held[] = [];
-  /** Start and end of each spilled range. `forget` leaves these alone, since it would split them at every cluster. */
+  /**
+   * Start and end of each range in the spill file. `forget` does not remove used bytes from these ranges, because that
+   * would split them at every cluster.
+   */
   readonly #spilled: number[] = [];
   #heldBytes = 0;
   #spilledBytes = 0;
@@ -47,7 +52,10 @@ export class Hold {
     return this.#spilledBytes;
   }
 
-  /** Keeps a copy of `bytes`. Ranges come in ascending order mostly, and never overlap what is held. */
+  /**
+   * Keeps a copy of `bytes`. Ranges mostly come in ascending order, and never overlap what is already held.
+   * @param isTail the bytes end a compressed cluster, and may also be the start of the next
+   */
   async put(start: number, bytes: Uint8Array, isTail: boolean): Promise<void> {
     const cost = bytes.length + Math.ceil(bytes.length / HELD_PIECE) * RANGE_OVERHEAD;
     const end = start + bytes.length;
@@ -104,7 +112,7 @@ export class Hold {
     return 2 * partitionPoint(this.#spilled.length / 2, (index) => (this.#spilled[2 * index + 1] ?? 0) <= offset);
   }
 
-  /** Drops [start, end): its bytes were used, or never will be. */
+  /** Drops the held bytes in [start, end). Called once they have been used, or are known not to be needed. */
   forget(start: number, end: number): void {
     this.#held = this.#without(this.#held, start, end, true);
     this.#tails = this.#without(this.#tails, start, end, false);
@@ -149,7 +157,10 @@ export class Hold {
 /** A spilled range is read back in pieces of at most this many bytes. */
 const MAX_SPILL_READ = 1024 * 1024;
 
-/** A full-length piece gets a resizable buffer, whose pages `release` returns to the OS; malloc would keep them. */
+/**
+ * Copies bytes for the hold. A copy of HELD_PIECE bytes gets a resizable buffer, because shrinking such a buffer
+ * returns its pages to the OS, whereas malloc would keep them.
+ */
 function copyOf(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   if (bytes.length < HELD_PIECE) return new Uint8Array(bytes);
   const copy = new Uint8Array(new ArrayBuffer(HELD_PIECE, { maxByteLength: HELD_PIECE }));

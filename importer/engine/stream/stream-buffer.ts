@@ -9,7 +9,10 @@ import type { Hold } from "./hold.ts";
 import { SLOT_LENGTH } from "../jobs/slab.ts";
 import type { Slab } from "../jobs/slab.ts";
 
-/** Unclaimed bytes stay in their slot until this many more slots are read; most formats claim them by then. */
+/**
+ * Bytes that no extent or table covers yet stay in their slot until this many more slots are read, and then move to the
+ * hold. In most formats their table has arrived by then.
+ */
 const RECENT_SLOTS = 4;
 
 /**
@@ -18,7 +21,10 @@ const RECENT_SLOTS = 4;
  */
 export const MAX_SHARED_TAIL = 511;
 
-/** Limits for merging runs of zeros that the stream reports by length: runs per `advance`, and bytes per run. */
+/**
+ * A sparse stream reports zeros by their length instead of delivering them. Consecutive reports are merged into one
+ * slot; these limit the reports per `advance` call, and the bytes per report.
+ */
 const MAX_MERGED_REPORTS = 256;
 const MAX_REPORTED_ZEROS = 1024 * SLOT_LENGTH;
 
@@ -32,9 +38,12 @@ export interface LiveSlot {
   end: number;
   /** Position of its first byte in the slab. */
   readonly slabAt: number;
-  /** Claimed ranges as [start, end, is encoded]. Keyed by start, since a shared cluster may be claimed repeatedly. */
+  /**
+   * The ranges that an extent or table uses, as [start, end, is encoded]. Keyed by start, since several extents may
+   * share a cluster.
+   */
   readonly claimed: Map<number, readonly [number, number, boolean]>;
-  /** The stream reported only zeros, which have not been written to the slab. */
+  /** True if the slot stands for zeros only, and its memory has not been filled with them. */
   isUnwritten: boolean;
   /** The number of jobs that still need the slot's bytes. */
   users: number;
@@ -45,9 +54,9 @@ export class StreamBuffer {
   /** Bytes of the stream read so far. */
   position = 0;
   ended = false;
-  /** False once the scan has ended: unclaimed bytes are then dropped. */
+  /** Whether bytes that no extent or table uses yet are moved to the hold. False after the scan: they are dropped. */
   holding = true;
-  /** Lets a long run of zeros share one slot. Set for a raw disk, whose zeros are all claimed and never read. */
+  /** Lets one slot stand for more zeros than fit in it. Set for a raw disk, where nothing reads those zeros again. */
   mergesZeros = false;
   readonly #stream: ByteStream;
   readonly #slab: Slab;
@@ -65,7 +74,7 @@ export class StreamBuffer {
    * Reads the next slot.
    * @param waitForSlot called while all slots are in use; resolves when a slot may have become free
    * @param enough return after this many bytes, so that a bad header fails early; default: a full slot
-   * @param recentSlots how many slots keep their unclaimed bytes in place
+   * @param recentSlots how many slots are kept before the oldest slot's unused bytes move to the hold
    * @returns false at the end of the stream
    */
   async advance(waitForSlot: () => Promise<void>, enough = SLOT_LENGTH, recentSlots = RECENT_SLOTS): Promise<boolean> {
@@ -139,8 +148,8 @@ export class StreamBuffer {
   }
 
   /**
-   * Reads until the slot has `wanted` bytes or the stream ends. If the stream reports only runs of zeros, the slot's
-   * memory is left unwritten.
+   * Reads until the slot has `wanted` bytes or the stream ends. If the stream only reports lengths of zeros instead of
+   * delivering bytes, the slot's memory is left unwritten.
    */
   async #fill(
     slot: number,
@@ -163,7 +172,7 @@ export class StreamBuffer {
     return { count, isUnwritten };
   }
 
-  /** Fills an unwritten slot with its zeros. Must be called before a slot's memory is read. */
+  /** Writes zeros into a slot that so far only stands for zeros. Must be called before a slot's memory is read. */
   materialize(slot: LiveSlot): void {
     if (!slot.isUnwritten) return;
     if (slot.end - slot.start > SLOT_LENGTH) throw new Error("merged zeros have no memory");

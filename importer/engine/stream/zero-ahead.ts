@@ -1,6 +1,6 @@
 /**
- * Zeroes a device ahead of a raw stream, so that many short holes share one request. The disk's end is unknown, and
- * nothing after it may be touched, so the stream is read ahead first.
+ * Zeroes a range of a device before a raw stream's data is written to it, so that one request covers many short holes.
+ * Nothing past the disk's end may be zeroed, and that end is unknown, so the range is read from the stream first.
  */
 import { alignDown } from "../../../formats/bytes.ts";
 import { TAIL_LENGTH } from "../../../formats/disk-format.ts";
@@ -12,8 +12,8 @@ import type { Slab } from "../jobs/slab.ts";
 import type { StreamBuffer } from "./stream-buffer.ts";
 
 /**
- * How many slots are read ahead; fewer than the slab has. The last slot is not zeroed: it only proves that the earlier
- * slots are part of the disk.
+ * How many slots are read before their range of the device is zeroed. It must be less than the total number of slots.
+ * The last slot's range is not zeroed, because it may hold a VHD footer instead of disk data.
  */
 const SLOTS_AHEAD = 10;
 

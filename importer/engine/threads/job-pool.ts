@@ -13,8 +13,8 @@ export interface JobPool {
   /** Starts the threads if they are not running yet. */
   expectDecoding(): void;
   /**
-   * Queues the job when a thread has room, and calls `done` once the job has succeeded. Rejects with the first error of
-   * any job.
+   * Queues the job as soon as a thread's queue has room, and calls `done` once the job has succeeded. Rejects with the
+   * first error of any job.
    */
   submit(job: Job, done?: (result: JobResult) => void): Promise<void>;
   /**
@@ -32,8 +32,8 @@ export interface JobPool {
 const JOBS_PER_THREAD = 2;
 
 /**
- * Deeper for a stream, whose decoder produces jobs in bursts while the slab bounds their memory. Eight jobs measured a
- * fifth faster than two.
+ * A stream gets a longer queue, because its decompressor produces jobs in bursts. That costs no memory, since the jobs
+ * point into a fixed set of slots. Eight jobs measured a fifth faster than two.
  */
 const STREAM_JOBS_PER_THREAD = 8;
 

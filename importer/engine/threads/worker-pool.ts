@@ -32,8 +32,8 @@ export class WorkerPool implements JobPool {
   readonly #slots: Slot[] = [];
   readonly #counters: Counters[] = [];
   /**
-   * Runs plain jobs on the main thread while the workers start, which takes 50 to 100 ms. Encoded jobs wait, because
-   * the portable zstd decoder adds 15 MB to each thread that uses it.
+   * Runs plain jobs on the main thread while the workers start, which takes 50 to 100 ms. Jobs that need decoding wait
+   * for the workers, because the portable zstd decoder adds 15 MB to each thread that uses it.
    */
   #startupThread: OwnThread | undefined;
   #submitted = 0;
@@ -67,7 +67,8 @@ export class WorkerPool implements JobPool {
   #startWorker(): void {
     const counters = new Counters();
     const workerData: ExecutorSpec = { ...this.#spec, counters: counters.shared, stopped: this.#stopped };
-    // The flags of a host program (--input-type, --import, --inspect) are not meant for these threads.
+    // Empty `execArgv`: the process's Node.js flags (--input-type, --import, --inspect) are not meant for these
+    // threads.
     const worker = new Worker(new URL(workerFile(), import.meta.url), {
       workerData,
       execArgv: [],

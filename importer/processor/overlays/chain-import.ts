@@ -31,7 +31,9 @@ export interface Chain {
   readonly reopenBase: () => Promise<Source>;
 }
 
-/** An overlay needs another attempt, but has already changed the disk. */
+/**
+ * Thrown if an overlay needs another attempt but has already changed the disk. The import restarts from the base image.
+ */
 class ChainRestart extends SourceError {}
 
 /** @param role used only if there are no overlays */
@@ -52,8 +54,8 @@ class ChainImport implements Import {
   readonly #options: RunOptions;
   readonly #signal: AbortSignal;
   /**
-   * The attempts of each overlay that restarted the chain, kept for their restart history. Other attempts are dropped,
-   * because each holds on to its buffers.
+   * The ImportAttempts of each overlay that forced a restart from the base image. They are kept because they record
+   * which restarts were already tried. Those of other overlays are dropped, to free their buffers.
    */
   readonly #restarted = new Map<Overlay, ImportAttempts>();
   #target: Target;
@@ -94,7 +96,8 @@ class ChainImport implements Import {
     let { source } = this.#endpoints;
     try {
       const { overlays } = this.#chain;
-      // The base's run reports the overlays' warnings, so that strict mode fails before the first write.
+      // Pass the overlays' warnings to the import of the base image, which comes first. In strict mode they then fail
+      // the import before anything is written.
       const warnings = [...checkOrder(source, overlays), ...overlays.flatMap((overlay) => overlay.warnings)];
       for (let restarts = 0; ; restarts++) {
         try {
@@ -126,7 +129,9 @@ class ChainImport implements Import {
     return report;
   }
 
-  /** The base grows the disk to its final size, so that an overlay changes nothing but its own extents. */
+  /**
+   * Imports the base image and grows the disk to its final size at once, so that each overlay writes only its extents.
+   */
   async #importBase(source: Source, ofOverlays: readonly Warning[]): Promise<Report> {
     const { overlays } = this.#chain;
     const [first] = overlays;
@@ -145,7 +150,7 @@ class ChainImport implements Import {
   async #apply(overlay: Overlay, source: Source, diskSize: number): Promise<Report> {
     const isLast = overlay === this.#chain.overlays.at(-1);
     const reopenTarget = (target: Target): Target => {
-      // The target can be reused if the overlay failed in the Info phase, which writes nothing.
+      // No finished phase means that the overlay failed in the first, Info, which writes nothing. Reuse the target.
       if (this.#attempts === undefined || this.#attempts.phases.length === 0) return target;
       this.#restarted.set(overlay, this.#attempts);
       const message = `the overlay ${overlay.name} changed or failed after a part of it was written`;
@@ -156,7 +161,7 @@ class ChainImport implements Import {
       finalSize: () => diskSize,
       checksum: overlay.checksum,
       digest: isLast && this.#options.digest,
-      // The user's values for these options apply only to the base image.
+      // Reset these options for an overlay, because the user's values describe only the base image.
       format: undefined,
       member: undefined,
       configuration: undefined,

@@ -13,7 +13,7 @@ export function addOverlayReport(below: Report, overlay: Report, name: string): 
   for (const counter of Object.keys(totals) as Counter[]) totals[counter] += overlay.totals[counter];
   const bytesWritten = below.bytesWritten + overlay.bytesWritten;
   const applied: Warning = { code: "OVERLAY_APPLIED", message: `applied the overlay ${name}` };
-  // Drop the lower layers' DISK_GROWN notes: each compares the final size with that layer's own size.
+  // Drop the DISK_GROWN notes of the images below this overlay: they quote those images' sizes, which it supersedes.
   const notes = below.notes.filter(({ code }) => code !== "DISK_GROWN");
   return {
     ...overlay,

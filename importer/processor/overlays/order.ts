@@ -32,12 +32,13 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
     const { name, parent } = overlay;
     if (parent === undefined) continue;
     const below = previous ?? base;
-    // Backups may all have the same file name, in different directories. So the backing file name must match another
-    // image in more path segments than it matches the overlay itself, or match that image in full.
+    // Check that the backing file name (`parent`) refers to one of the other images, by counting matching trailing path
+    // segments. Backups may all have the same file name in different directories, so the match must either cover the
+    // whole name, or be longer than the match with the overlay's own path.
     const best = Math.max(...[base, ...overlays].map((image) => (image === overlay ? 0 : sharedEnd(parent, image))));
     const named = parent.split("/").filter((segment) => !/^\.{0,2}$/.test(segment)).length;
     const isFound = best >= Math.max(1, Math.min(sharedEnd(parent, overlay) + 1, named));
-    // A pipe has no name to compare.
+    // A base image from a pipe has no file name to compare with the first overlay's backing file name.
     if (!isFound && index === 0 && !isRereadable(base)) continue;
     const shown = PROTOCOL.test(parent) ? "a remote backing file" : `the backing file ${quoted(parent)}`;
     const message = `the overlay ${name} names ${shown}, but follows ${below.name}`;
@@ -52,8 +53,9 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
 }
 
 /**
- * Whether the backing file name may refer to a file other than the image below. False if the name leads to that image's
- * directory, or is a stale absolute path that fits no other location better.
+ * Whether the overlay's backing file name (`parent`) may refer to a file other than `below`, the image that precedes
+ * the overlay. False if the name points into the directory of `below`, or is an absolute path that no longer exists and
+ * most likely meant `below`.
  */
 function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
   const folderOf = (image: Named): string =>
@@ -62,14 +64,15 @@ function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
   const isRelative = !path.isAbsolute(parent) && !PROTOCOL.test(parent);
   // Not normalised: `..` after a symlink leads to the parent of its target.
   const named = isRelative ? `${folder}/${parent}` : parent;
-  // Only a local overlay's name is looked up: for a remote one, a warning would reveal which files exist here.
+  // Look at the filesystem only if the overlay is local. A remote overlay's author could otherwise learn from the
+  // warning which files exist on this machine.
   const resolve = (name: string): string =>
     overlay.path !== undefined && fs.existsSync(osPath(name)) ? realPath(name) : path.normalize(name);
   if (resolve(path.dirname(named)) === resolve(folderBelow)) return false;
   if (overlay.path !== undefined && fs.existsSync(osPath(named))) return !isSameStorage(named, below.path ?? "");
   if (isRelative) return true;
-  // A stale absolute path is trusted if both images are in one directory, or if it matches the image below better than
-  // it would match a file of the same name next to the overlay.
+  // The backing file name is an absolute path or a URL that leads to no local file. Assume that it means `below` if
+  // both images are in one directory, or if it matches the path of `below` better than a path next to the overlay.
   const beside = { name: path.join(folder, path.basename(parent)), path: undefined };
   return folder !== folderBelow && sharedEnd(parent, beside) >= sharedEnd(parent, below);
 }

@@ -82,7 +82,10 @@ function openOverlay(format: DiskFormat, hostSize: number | undefined): Parsing<
   });
 }
 
-/** Opens an overlay for copying. @throws SourceError SOURCE_CHANGED unless it has the header that was checked */
+/**
+ * Opens an overlay for copying.
+ * @throws SourceError SOURCE_CHANGED if its header differs from `checked`, which was read before the import
+ */
 export function* reopenOverlay(
   format: DiskFormat,
   hostSize: number | undefined,

@@ -1,6 +1,6 @@
 /**
- * Complete: checks the source and the written disk, and then commits the disk. An import of several disks checks their
- * common source, and commits them, with the same functions.
+ * The Complete phase: checks the source and the written disk, and then commits the disk. An import of several disks
+ * calls this module's `checkSource` and `commit` itself, once for all of them.
  */
 import { performance } from "node:perf_hooks";
 import type { Warning } from "../../../formats/disk-format.ts";
@@ -24,7 +24,7 @@ import { givesSameDisk } from "../same-disk.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   const { source, options, role, target, signal } = context;
-  // A run that only decodes the source again, for comparison, skips the check for changes.
+  // `role.sums` marks a run that only computes checksums. It need not check whether the source changed meanwhile.
   const check = role.sums === undefined ? changeCheck(context, state) : undefined;
   if (state.outcome === "unpacked") {
     if (check !== undefined && options.checksum === undefined) await confirmUnchanged(source, check);
@@ -73,8 +73,9 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
 }
 
 /**
- * Confirms that the source was read whole: by the user's checksum, or else by looking for changes.
- * @returns the source's last warnings
+ * Confirms that the source was read intact: by the user's checksum, or else by checking that it did not change
+ * meanwhile.
+ * @returns warnings that the source can give only after it has been read
  * @throws SourceError
  */
 export async function checkSource(
@@ -88,7 +89,10 @@ export async function checkSource(
   return (await source.confirm?.()) ?? [];
 }
 
-/** Commits the targets. An interrupt up to this point still leaves no disk. @throws Interrupted, TargetError */
+/**
+ * Commits the targets. If the import has been interrupted, it throws and commits none.
+ * @throws Interrupted, TargetError
+ */
 export function commit(targets: readonly Target[], signal: AbortSignal, onCommit?: (target: Target) => void): void {
   throwIfInterrupted(signal);
   for (const target of targets) {
@@ -99,8 +103,8 @@ export function commit(targets: readonly Target[], signal: AbortSignal, onCommit
 
 function changeCheck(context: Context, state: Before<"Complete">): ChangeCheck {
   const { wrappers, warnings } = state.input.unwrapped;
-  // Other wrappers detect missing data by their checksums. A tar or an image's tables do not, if the file is still
-  // being copied by a program that sets its length first.
+  // `doubt` rates the risk that the source is incomplete, as when a program that is still copying it has set its length
+  // first. A compressed file or zip would then fail its own checksum, but a tar or a bare image would not.
   let doubt: ChangeCheck["doubt"] = wrappers.some((wrapper) => wrapper !== "tar") ? "none" : "usual";
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
   if (context.role.hasChanged === true) doubt = "changed";
@@ -115,7 +119,9 @@ function firmwareOn(target: Target, virtualSize: number): Firmware {
   );
 }
 
-/** Transfer has already verified the checksum and synced the tree. */
+/**
+ * Builds the result for an unpacked archive. The Transfer phase has already verified the checksum and synced the files.
+ */
 function unpackedCompletion({ input, unpacked }: StateOf<"unpacked">): Completion {
   const { bytesWritten } = unpacked;
   return {

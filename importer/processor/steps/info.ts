@@ -21,7 +21,7 @@ import { unwrapSource } from "../unwrap-source.ts";
 import { checkWarnings, imageWarnings } from "../warnings.ts";
 import { trace } from "../../system/trace.ts";
 
-/** A stream has 12 MiB in flight. More slots cost memory and were no faster. */
+/** A stream is buffered in 12 slots of 1 MiB. More slots cost memory and were no faster. */
 const SLOTS = 12;
 
 export async function info(context: Context): Promise<After<"Info">> {
@@ -71,8 +71,8 @@ export async function info(context: Context): Promise<After<"Info">> {
 }
 
 /**
- * Checks the disk's size against the capacity that the source announced. A raw stream has no size yet, so its source
- * checks the length instead.
+ * Checks the image's virtual size against the disk capacity that the source announced. A raw stream's size is not known
+ * yet, so for it the source itself checks the number of bytes that arrive.
  */
 function checkCapacity({ name, capacity }: Source, { virtualSize }: DiskImage): void {
   if (capacity === undefined || virtualSize === undefined || virtualSize === capacity) return;

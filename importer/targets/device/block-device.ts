@@ -37,13 +37,19 @@ export interface BlockDeviceOptions {
   readonly assumeZero: boolean;
   /** The storage keeps unwritten ranges zero. */
   readonly unwrittenIsZero: boolean;
-  /** Shown instead of the default advice, which tells the user to declare `unwrittenIsZero`. */
+  /** Advice for the user on keeping a thin volume thin. It replaces the default advice to set `unwrittenIsZero`. */
   readonly thinAdvice?: string;
-  /** The aborted target of the previous attempt. If it removed a backup GPT, this target can restore it. */
+  /**
+   * The target of the previous, aborted attempt. If that attempt erased the device's backup GPT header, this target
+   * takes over the saved header so that it can restore it.
+   */
   readonly aborted?: Target | undefined;
   /** Keep a checkpoint in this directory, and resume from a checkpoint found there. */
   readonly stateFolder?: string | undefined;
-  /** Have the kernel reread the partitions at commit. Off in a pod: a node must not parse a tenant's table. */
+  /**
+   * Have the kernel reread the partitions at commit. Off in a pod, because the node's kernel must not parse a tenant's
+   * partition table.
+   */
   readonly rereadsPartitions?: boolean;
   /** Undefined if native calls are unavailable. */
   readonly kernel: Kernel | undefined;
@@ -52,7 +58,10 @@ export interface BlockDeviceOptions {
 /** The ZEROS_WRITTEN note appears only if at least this many bytes of zeros were written. */
 const MANY_ZEROS = 16 * MIB;
 
-/** Until the commit a resumable disk starts with a random mark. It ties the checkpoint to this device. */
+/**
+ * Returns a random marker. A resumable import keeps it at the start of the device until commit, and in the checkpoint,
+ * which ties the checkpoint to this device.
+ */
 function newMark(): string {
   return `decant-partial ${randomBytes(16).toString("hex")}`;
 }
@@ -77,7 +86,7 @@ export class BlockDeviceTarget implements Target {
   readonly #zeroing: DeviceZeroing;
   /** The disk's end as far as it is known, in bytes rounded up to a whole sector; 0 before `begin`. */
   #end = 0;
-  /** The last sector, if it held a backup GPT that was zeroed. */
+  /** The old content of the device's last sector, if that was a backup GPT header and has been zeroed. */
   #oldBackup: Uint8Array | undefined;
   #isVerifying = false;
   #open = true;
@@ -249,7 +258,7 @@ export class BlockDeviceTarget implements Target {
     });
   }
 
-  /** Zeroes the ranges. Errors get advice on staying thin, since the zeros may have filled a thin pool. */
+  /** Zeroes the ranges. Writing zeros may fill up a thin pool, so errors get advice on how to avoid those writes. */
   async *#clear(ranges: readonly Range[]): AsyncGenerator<number> {
     try {
       yield* this.#zeroing.clear(ranges);
@@ -287,8 +296,9 @@ export class BlockDeviceTarget implements Target {
   }
 
   /**
-   * Restores the removed backup GPT header if it matches the primary GPT that the device will have, and otherwise adds
-   * a note. It matches if the image is a copy of this device cut after its last partition, or only its boot sector.
+   * Restores the backup GPT header that was erased from the device's end, if it matches the primary GPT that was just
+   * imported. That happens if the image is a truncated copy of this same device. Otherwise adds a note about the
+   * erasure.
    */
   #settleBackupGpt(head: Uint8Array): void {
     const sector = this.#oldBackup;
@@ -343,7 +353,7 @@ export class BlockDeviceTarget implements Target {
 
   #readDevice(into: Uint8Array, offset: number): number {
     if (!this.#options.direct) return readFully(this.#fd, into, offset);
-    // O_DIRECT cannot read into unaligned memory.
+    // Open the device again without O_DIRECT, which cannot read into unaligned memory.
     const fd = fs.openSync(`/proc/self/fd/${this.#fd}`, "r");
     try {
       return readFully(fd, into, offset);

@@ -1,9 +1,10 @@
 /**
- * Zeroes a device's holes, each with a zeroing command or by writing zeros. A hole that reads as zeros cannot be
- * skipped: a mirror's other leg may differ, and a thin pool may later map a chunk of a deleted volume there.
+ * Zeroes the disk's holes on a device, with a zeroing command or by writing zeros. A range cannot be skipped just
+ * because it reads as zeros now: a mirror's other copy may differ, and a thin pool may later map a chunk of a deleted
+ * volume there.
  *
- * The exception is storage that is known to keep unwritten ranges zero. Its holes are still read, because they may hold
- * data from an earlier attempt, or read as data because of encryption.
+ * The exception is storage that is known to keep unwritten ranges zero. There the ranges are only read, to check them:
+ * they may hold data from an earlier attempt, or read as non-zero because of encryption.
  */
 import { performance } from "node:perf_hooks";
 import { MIB } from "../../../formats/bytes.ts";
@@ -13,13 +14,14 @@ import { BOOT_AREA } from "../target.ts";
 import { MAX_COMMAND_LENGTH } from "../zero-commands.ts";
 
 /**
- * Shorter ranges are written instead: the kernel runs a device's zeroing commands one at a time, but overlaps writes.
+ * Shorter ranges are zeroed by writing: the kernel runs a device's zeroing commands one at a time, but writes in
+ * parallel.
  */
 const MIN_COMMAND_LENGTH = MIB;
 
 /**
- * Zeroing ahead stops below this speed. Such a slow device emulates the command by writing, so zeroing ranges that
- * later get data would double the work.
+ * Ranges are zeroed in advance of their data only while the zeroing command is at least this fast. A slower device
+ * emulates the command by writing, so ranges that later get data would be written twice.
  */
 const MIN_BYTES_PER_MS = MIB / 2;
 const SPEED_GRACE_MS = 2000;
@@ -39,7 +41,7 @@ export interface ZeroableDevice {
 export class DeviceZeroing {
   readonly #device: ZeroableDevice;
   #aheadBudgetMs = SPEED_GRACE_MS;
-  /** Bytes of zeros that take up space on thin storage. */
+  /** How many bytes were zeroed in a way that allocates space on thin storage. */
   allocatedBytes = 0;
 
   constructor(device: ZeroableDevice) {

@@ -19,15 +19,16 @@ export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Ra
   const buffers: Buffer[] = [];
   return async function* (ranges) {
     await using device = await fs.promises.open(`/proc/self/fd/${fd}`, O_RDONLY | O_DIRECT).catch(() => undefined);
-    // Sync first: a thin pool that was wrongly declared to keep zeros exposes old bytes only next to data that has
-    // reached it. Errors are ignored here, because the target's own flush reports them.
+    // Sync first. A thin pool that does not zero new chunks shows old bytes in a chunk only after a write has mapped
+    // it, so pending writes must land before the check. Errors are ignored, because the target's own flush reports
+    // them.
     await device?.datasync().catch(() => undefined);
     const hasData = async ([start, end]: Range): Promise<boolean> => {
       const buffer = buffers.pop() ?? alignedBuffer(READ_LENGTH + alignUp(sectorSize, PAGE), PAGE);
       const from = alignDown(start, sectorSize);
       const length = alignUp(end, sectorSize) - from;
-      // Some devices refuse to read what was never written, so a failed read counts as data. The write that follows
-      // either cures the error or reports it.
+      // Some devices refuse to read what was never written, so a failed read counts as data. The range is then
+      // overwritten with zeros, which either makes it readable or fails with a real error.
       const result = await device?.read(buffer, 0, length, from).catch(() => undefined);
       buffers.push(buffer);
       return result?.bytesRead !== length || !isZero(buffer, start - from, end - from);

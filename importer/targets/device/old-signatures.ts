@@ -9,7 +9,7 @@ import { alignDown, hasMagic, KIB, MIB, SECTOR } from "../../../formats/bytes.ts
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Target } from "../target.ts";
 
-/** Long enough for the signature that lies farthest from the device's end, that of Promise RAID. */
+/** How much of the device's end is searched. It reaches the signature farthest from the end, that of Promise RAID. */
 const TAIL_LENGTH = 2 * MIB;
 
 type Signature = readonly [name: string, magics: readonly string[], offsets: (capacity: number) => readonly number[]];
@@ -23,7 +23,7 @@ const SIGNATURES: readonly Signature[] = [
   [
     "Linux RAID",
     ["\xfc\x4e\x2b\xa9", "\xa9\x2b\x4e\xfc"],
-    // Metadata 0.90 and 1.0.
+    // The superblock positions of md metadata versions 0.90 and 1.0.
     (capacity) => [alignDown(capacity, 64 * KIB) - 64 * KIB, alignDown(capacity, 4 * KIB) - 8 * KIB],
   ],
   ["Intel RAID", ["Intel Raid ISM Cfg Sig. "], sectorsBeforeEnd(2, 16)],

@@ -41,7 +41,10 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
   }
 }
 
-/** The thin pool's own zeroing setting, if it can be read, overrides what the user has declared. */
+/**
+ * Sets `unwrittenIsZero` according to whether the device's thin pool zeroes new chunks, if that can be determined. This
+ * overrides what the user has declared.
+ */
 function withPoolSetting(
   name: string,
   rdev: number,

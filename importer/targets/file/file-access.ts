@@ -59,7 +59,7 @@ export function keepAccess(
     // Skip an NFSv4 ACL if the group has changed: its entries for the owning group would apply to the new group.
     if (value === undefined || (attribute === "system.nfs4_acl" && owner.gid !== old.gid)) continue;
     const errno = kernel?.writeAttribute(fd, attribute, value);
-    // An unsupported attribute does not count as lost, because the mount then decides its value.
+    // If the filesystem does not support the attribute, do not warn: its mount options then decide the access rights.
     if (errno !== undefined && errno !== "ENOTSUP" && errno !== "EOPNOTSUPP") lost.push(attribute);
   }
   if (lost.length === 0) return warnings;

@@ -117,7 +117,7 @@ class FileTarget implements Target {
   readonly #options: FileOptions;
   readonly #fd: number;
   readonly #writer: PositionedWriter;
-  /** Punches holes for an overlay, unless the file is preallocated. */
+  /** Punches holes where an overlay zeroes existing data. Undefined if the file is preallocated. */
   readonly #zeroing: ZeroCommands | undefined;
   #startsZeroed: boolean;
   #reserved = 0;
@@ -163,8 +163,8 @@ class FileTarget implements Target {
       });
     }
     if (virtualSize !== undefined) this.#setLength(virtualSize);
-    // A stream's size is known only at its end. Reserving one byte shows now whether fallocate works, or whether
-    // preallocation has to write the zeros.
+    // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
+    // whether the file has to be preallocated by writing zeros.
     this.#reserve(virtualSize ?? 1);
   }
 
@@ -176,13 +176,13 @@ class FileTarget implements Target {
     this.#writer.drain();
     try {
       if (!this.#options.direct) return readFully(this.#fd, into, offset);
-      // O_DIRECT cannot read into unaligned memory.
+      // Open the file again without O_DIRECT, which cannot read into unaligned memory.
       const fd = fs.openSync(osPath(this.#partial), "r");
       try {
         return readFully(fd, into, offset);
       } catch (error) {
-        // On SMB the file's lock is mandatory, so only the descriptor that holds it may read. That descriptor is only
-        // the fallback, because it has no readahead.
+        // On SMB the file's lock is mandatory, so the new descriptor gets EACCES. Fall back to the O_DIRECT descriptor
+        // that holds the lock, which is slower because it has no readahead.
         if (errnoName(error) !== "EACCES") throw error;
         return this.#writer.readDirect(into, offset);
       } finally {
@@ -242,12 +242,12 @@ class FileTarget implements Target {
       const isKept = this.#mayBeOnlyCopy || this.checkpoints?.exists === true;
       if (!isKept && leadsTo(this.#partial, this.#fd)) fs.unlinkSync(osPath(this.#partial));
     } catch {
-      // The next run removes the partial file.
+      // Ignored: the next import to this path removes the leftover partial file.
     }
     try {
       fs.closeSync(this.#fd);
     } catch {
-      // The data is being discarded anyway.
+      // A failed close is ignored, because the file is being discarded anyway.
     }
   }
 
@@ -256,7 +256,8 @@ class FileTarget implements Target {
     const length = end - start;
     if (targetCall(`zero ${length} bytes at ${start} of`, this.name, () => this.#zeroing?.zero(start, length)) === true)
       return [0];
-    // For a resumed or overlaid file, overwrite only the non-zero pieces, which keeps its holes and preallocation.
+    // The range may hold data from an earlier run or from the image below an overlay. Overwrite only its non-zero
+    // pieces, so that the file keeps its holes and preallocated space.
     for (const piece of readTarget(this, end, start)) {
       if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
     }

@@ -2,8 +2,8 @@
  * The hidden, locked file that a disk is written to until commit: `.<name>.decant-partial` in the target's directory.
  *
  * A locked partial file is in use; an unlocked one is a leftover and is removed. The lock ends with its process,
- * however that exits. A lock counts only while the name still refers to the locked file. Otherwise, if two processes
- * found the same leftover, the slower process would remove the faster one's new file.
+ * however that exits. After locking, a process checks that the name still refers to the file that it locked. Otherwise,
+ * if two processes found the same leftover, the slower process would remove the faster one's new file.
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
@@ -20,7 +20,10 @@ const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
 const PARTIAL_MODE = 0o600;
 
 const SUFFIX = ".decant-partial";
-/** Shorter than SUFFIX, which leaves room for the `~` in the name of the checkpoint's temporary file. */
+/**
+ * One character shorter than SUFFIX, so that the name is no longer than the partial file's when `~` is appended for a
+ * temporary copy of the checkpoint.
+ */
 const CHECKPOINT_SUFFIX = ".decant-resume";
 const NAME_MAX = 255; // linux/limits.h, bytes
 

@@ -37,7 +37,8 @@ export function aclForOwner(acl: Buffer, from: Owner, to: Owner): Buffer {
   if (from.uid !== to.uid) users.set(from.uid, bitsOf(TAG.owner));
   if (from.gid !== to.gid) {
     groups.set(from.gid, ownGroup | (groups.get(from.gid) ?? 0));
-    // The new group gets the rights of "other", limited to those of each named group that its members may be in.
+    // The new owning group gets only the rights that both "other" and every named group have, so that none of its
+    // members gains access.
     ownGroup = groups.values().reduce((all, bits) => all & bits, bitsOf(TAG.other));
   }
   const masked = [

@@ -20,20 +20,25 @@ import { PositionedWriter } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
 import { allocateLocks, withLock } from "../shared-locks.ts";
 
-/** The cache holds slices of L2 tables, each in the slot given by its number modulo SLOTS. A full cache maps 32 GiB. */
+/** The cache holds slices of L2 tables. Slice number n goes in cache entry n modulo SLOTS. A full cache maps 32 GiB. */
 const SLICE_LENGTH = 4 * KIB;
 const SLOTS = 1024;
 const SLICE_COVERAGE = (SLICE_LENGTH / ENTRY_SIZE) * CLUSTER_SIZE;
 
-/** Plain data that can be sent to a thread. The arrays use memory only for the pages that are touched. */
+/**
+ * The cluster map's shared state, as plain data that can be sent to a thread. The arrays use memory only for the pages
+ * that are touched.
+ */
 export interface ClusterMapSpec {
   /** The host offset of each L2 table, or 0. */
   readonly tables: Float64Array;
   readonly slices: Uint8Array;
-  /** The host offset of the slice in each slot, or 0. */
+  /** For each cache entry, the host offset of the L2 table slice that it holds, or 0 if it is empty. */
   readonly cached: Float64Array;
   readonly isDirty: Uint8Array;
-  /** Two values: the end of the allocated clusters, and the end of the last compressed data, or 0. */
+  /**
+   * Two host offsets: where the allocated clusters end, and where the last compressed data ends (0 if there is none).
+   */
   readonly end: Float64Array;
   readonly locks: SharedArrayBuffer;
 }
@@ -75,7 +80,7 @@ export class ClusterMap {
   constructor(shared: ClusterMapSpec, file: WriterSpec) {
     this.#shared = shared;
     this.#entries = new DataView(shared.slices.buffer);
-    // The map's writes bypass the queue, since a slice may be read back right after it is written.
+    // Write L2 tables synchronously, without the write queue, since they may be read back right after being written.
     this.#file = new PositionedWriter({ ...file, queue: undefined, writeBehind: undefined });
     this.#name = file.name;
   }
@@ -116,7 +121,7 @@ export class ClusterMap {
   }
 
   /**
-   * Allocates a cluster of a compressed image, which is never written again.
+   * Allocates space for one cluster of a compressed image. Each cluster may be allocated only once.
    * @param length the length of the compressed data, or CLUSTER_SIZE to store the cluster uncompressed
    * @returns the host offset
    * @throws TargetError
@@ -193,15 +198,18 @@ export class ClusterMap {
     return (this.end += CLUSTER_SIZE) - CLUSTER_SIZE;
   }
 
-  /** Appends an L2 table. Its data must follow it, so free space after the last compressed data is abandoned. */
+  /**
+   * Appends an L2 table. The data that it maps must come after it in the file, so the free space after the last
+   * compressed data is no longer used.
+   */
   #appendTable(): number {
     this.#shared.end[1] = 0;
     return this.#append();
   }
 
   /**
-   * Allocates space for compressed data. It follows the previous compressed data directly if it fits in that cluster or
-   * if that cluster is the file's last; otherwise it starts a new cluster.
+   * Allocates space for compressed data. The space starts right after the previous compressed data, if the rest of that
+   * host cluster is large enough or is at the file's end. Otherwise it starts in a new host cluster.
    */
   #appendBytes(length: number): number {
     let host = this.#shared.end[1] ?? 0;

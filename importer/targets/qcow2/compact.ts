@@ -27,7 +27,8 @@ export function compact(map: ClusterMap, tables: Float64Array, start: number, fi
     map.remap(index * TABLE_COVERAGE, (index + 1) * TABLE_COVERAGE, mark);
     tables[index] = end === before ? 0 : mark(table);
   }
-  // Evict now: written later, a dropped table's cached slice would overwrite the cluster moved into its place.
+  // Write out the cached L2 tables now. Later, a cached part of a dropped table would overwrite the cluster that has
+  // been moved into that table's place.
   map.evictAll();
 
   const cluster = new Uint8Array(CLUSTER_SIZE);

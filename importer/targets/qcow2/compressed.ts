@@ -29,11 +29,13 @@ import { writeMetadata } from "./metadata.ts";
 import { Qcow2Target } from "./qcow2.ts";
 
 export interface CompressionOptions extends Compression {
-  /** Where the staging file goes. */
+  /** The directory for the temporary file of data that waits to be compressed. */
   readonly folder: string;
-  /** Whether overlays follow. They may rewrite any cluster, so the whole disk is staged. */
+  /**
+   * Whether overlays follow. They may rewrite any cluster, so the whole disk waits uncompressed in a temporary file.
+   */
   readonly hasOverlays: boolean;
-  /** How many staged clusters are compressed at once. */
+  /** How many clusters from the temporary file are compressed in parallel. */
   readonly threads: number;
 }
 
@@ -44,7 +46,10 @@ export class CompressedQcow2Target implements Target {
   readonly capacity: number;
   readonly writer: DiskWriterSpec;
   readonly findings: Findings;
-  /** The staging file's zero ranges. Only an overlay has zeros to write, and with overlays all data is staged. */
+  /**
+   * The ranges to zero, which belong to the uncompressed temporary file. Only an overlay has to zero anything, and with
+   * overlays the whole disk is in that file.
+   */
   readonly zeros: ZeroRanges;
   readonly #file: Target;
   readonly #staging: Qcow2Target;
@@ -113,7 +118,8 @@ export class CompressedQcow2Target implements Target {
   async finish(signal: AbortSignal): Promise<void> {
     const file = { write: (bytes: Uint8Array, offset: number) => this.#file.writeAt(bytes, offset) };
     const staged = this.#stagedClusters();
-    // All `work` loops share one generator. If a loop throws, it closes the generator, which ends the other loops.
+    // Several `work` loops run at once, and share the generator `staged`. If a loop throws, it closes the generator,
+    // which ends the other loops.
     const work = async (): Promise<void> => {
       const cluster = new Uint8Array(CLUSTER_SIZE);
       for (const offset of staged) {
@@ -169,8 +175,8 @@ export class CompressedQcow2Target implements Target {
       for (let at = alignDown(hostOffset, CLUSTER_SIZE); at < hostOffset + length; at += CLUSTER_SIZE)
         references[at / CLUSTER_SIZE] = (references[at / CLUSTER_SIZE] ?? 0) + 1;
     }
-    // A stream may have outgrown the space reserved for the L1 table. The table then goes at the end of the file, and
-    // the reserved clusters stay free.
+    // A streamed disk, whose size was unknown at first, may have outgrown the space reserved for the L1 table. The
+    // table then goes at the end of the file, and the reserved clusters stay free.
     const l1Length = dataStart(this.#size) - CLUSTER_SIZE;
     const isMoved = dataStart(this.#size) !== this.#dataStart;
     const isFree = (index: number): boolean => isMoved && index > 0 && index < this.#dataStart / CLUSTER_SIZE;

@@ -1,8 +1,8 @@
 /**
  * Compresses clusters into a new qcow2, from any thread.
  *
- * A compressed cluster cannot be changed, so only a cluster that arrives whole is compressed at once. Pieces go to the
- * staging file, and wait there until all data has arrived.
+ * A compressed cluster cannot be changed, so only a cluster that arrives whole is compressed immediately. Partial
+ * clusters go to a temporary file, and wait there until all data has arrived.
  */
 import { alignDown, alignUp, isZero } from "../../../formats/bytes.ts";
 import type { EncodeCluster } from "../../../formats/codecs/cluster-encoder.ts";

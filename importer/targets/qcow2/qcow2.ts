@@ -29,7 +29,7 @@ export class Qcow2Target implements Target {
   readonly #map: ClusterMap;
   readonly #writer: DiskWriter;
   #size = 0;
-  /** Set if clusters were unmapped, or if a stream has outgrown the space reserved for the L1 table. */
+  /** Set if clusters were unmapped, or if a disk of unknown size has outgrown the space reserved for its L1 table. */
   #needsCompacting = false;
 
   /** @param file a new, sparse file */
