@@ -38,9 +38,9 @@ export interface CloneGrant {
 export const GRANT_REQUESTS = { renew: "renew", narrow: "narrow" } as const;
 
 /**
- * The clone-grant-used annotation normally holds the UID of the PVC that a grant covers. This value matches no PVC, so
- * the grant is then valid only while the DataVolume's service account has permission to clone. A tenant can append text
- * to the annotation, so the value is recognised at any position.
+ * A value for the clone-grant-used annotation, which normally holds the UID of the PVC that a grant covers. This value
+ * means that the grant covers no PVC, so the clone may proceed only while the DataVolume's service account has
+ * permission to clone. It is recognised anywhere in the annotation, since a tenant can append text.
  */
 const NO_TARGET = "none";
 

@@ -136,15 +136,20 @@ export const ANNOTATIONS = {
    * with `originalReclaimPolicy`.
    */
   meantFor: "decant.dev/meant-for",
-  /** On a PVC without a DataVolume: the latest warning, so that it is reported once. */
+  /**
+   * The latest warning about a PVC that has no DataVolume. It is stored on that PVC, so that it is reported only once.
+   */
   warned: "decant.dev/warned",
   /** Users give this a new value to retry a failing import. */
   retry: "decant.dev/retry",
-  /** On the PVC to fill: the value that the `retry` annotation had when the last worker was created. */
+  /**
+   * The value that the `retry` annotation had when the last worker was created, so that a new value can be detected. It
+   * is set on the PVC that the worker writes, and on the pod that measures an image.
+   */
   retried: "decant.dev/retried",
   /**
-   * On the PVC to fill: the code of an error that a restart cannot fix. It is kept until the user changes the `retry`
-   * annotation or the import's settings.
+   * The code of a worker's error that a restart cannot fix. It is set on the PVC that the worker writes, and kept until
+   * the user changes the `retry` annotation or the import's settings.
    */
   terminal: "decant.dev/terminal",
   /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
@@ -160,15 +165,18 @@ export const ANNOTATIONS = {
   writtenOn: "decant.dev/written-on",
   /** Marks a PVC that was unfinished when a DataVolume adopted it. */
   takenOver: "decant.dev/taken-over",
-  /** On the snapshot of a DataImportCron's import: the class of the PVC that it was taken of. */
+  /** The storage class of the PVC that a snapshot was taken of. It is set on the snapshots that decant creates. */
   storageClass: "decant.dev/storage-class",
-  /** On a snapshot: the storage class of the temporary PVC that is created from it, when pods copy it for a clone. */
+  /**
+   * Users set this on a snapshot to choose the storage class that it is restored in, when a clone has to copy it with
+   * pods.
+   */
   restoreClass: "decant.dev/restore-class",
   /** On a clone's temporary PVC or snapshot: `true` once the storage is known to have copied the right source. */
   copyAccepted: "decant.dev/copy-accepted",
   /**
-   * On a clone's target: its source, as `<pvc|snapshot>/<namespace>/<name>`. While this source exists, the clone keeps
-   * it even if its DataSource points to another.
+   * A clone's source as `<pvc|snapshot>/<namespace>/<name>`, recorded on the target PVC. While this source exists, the
+   * clone keeps using it, even if the DataSource now points to another source.
    */
   cloneSource: "decant.dev/clone-source",
   /** On a clone's temporary objects: the target's `<namespace>/<name>`. */
@@ -186,18 +194,20 @@ export const ANNOTATIONS = {
   requestHash: "decant.dev/request",
   /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
   sizedFor: "decant.dev/sized-for",
-  /** On a pending PVC: why its last temporary PVC got no volume on the selected node. */
+  /** Why provisioning of the last prime failed on the selected node. It is set on the pending target PVC. */
   provisioningError: "decant.dev/provisioning-error",
   /**
-   * On a DataImportCron's import: a hash of the settings, such as the archive member, that chose its disk among those
-   * in the source.
+   * A hash of the settings, such as the archive member, that select one disk from a source that holds several. It is
+   * set on the objects of a DataImportCron's import.
    */
   selection: "decant.dev/selection",
   /** On a PVC: the firmware that its disk seemed to need when it was filled. It is only a hint; nothing acts on it. */
   firmware: "decant.dev/firmware",
   /** On a StorageClass or StorageProfile: declares that unwritten ranges of its block volumes read as zeros. */
   unwrittenIsZero: "decant.dev/unwritten-is-zero",
-  /** On a pod: the node that the pod would have been pinned to, if the node had not been cordoned. */
+  /**
+   * The cordoned node that a pod has to run on. It is set on a pod that would otherwise have been pinned to that node.
+   */
   cordonedNode: "decant.dev/cordoned-node",
   /** On a DataImportCron: why the last poll failed. */
   pollError: "decant.dev/poll-error",
@@ -205,10 +215,13 @@ export const ANNOTATIONS = {
   pollSchedule: "decant.dev/poll-schedule",
   /** On CDIConfig: the installation's namespace. */
   namespace: "decant.dev/namespace",
-  /** Override the image format and the archive member that the worker would detect. */
+  /** Users set these two to override the image format and the archive member that the worker would detect. */
   format: "decant.dev/format",
   member: "decant.dev/member",
-  /** On the PVC to fill: source.registry.layer.matchAnnotations as JSON. */
+  /**
+   * The import's `source.registry.layer.matchAnnotations` as JSON, which selects a layer of the registry image. It is
+   * set on the PVC that the worker writes.
+   */
   importRegistryLayer: "decant.dev/layer",
   /** Paths of qcow2 overlays, relative to the source's URL. */
   overlays: "decant.dev/overlays",
@@ -231,7 +244,7 @@ export const LABELS = {
    * `kubectl apply --prune` deletes an object that has this label and is not in the manifests, even if it has an owner.
    */
   applySet: "applyset.kubernetes.io/part-of",
-  /** Its value is one of POD_ROLES. */
+  /** The label that gives a pod's role. Its value is one of POD_ROLES. */
   workerRole: GROUP,
   scrape: `prometheus.${GROUP}`,
   /** Asks CDI's webhook to fill in a PVC's missing fields from the StorageProfile. */

@@ -37,8 +37,8 @@ const ROWS = [
     affectsDisk: true,
     maxLength: PATH_MAX,
   },
-  // This limit is twice the worker's, so a list that is cut here is still too long, and the worker refuses it. If the
-  // worker accepted a list without its last overlays, it would import an older state of the disk.
+  // maxLength is twice the length that the worker accepts, so the worker refuses any list that was cut to maxLength. A
+  // cut list lacks its last overlays, and would import an older state of the disk.
   {
     key: "overlays",
     variable: "DECANT_OVERLAYS",

@@ -28,7 +28,10 @@ interface Observed {
 /** Velero's data mover puts this label in a PVC's selector, so that the PVC binds the volume that the mover fills. */
 const DATA_MOVER_LABEL = "velero.io/dynamic-pv-restore";
 
-/** How often a cron or clone checks the pod that gets its PVC bound. A change of that pod requeues only the PVC. */
+/**
+ * How often a DataImportCron or clone checks the pod that it created to get a PVC bound. It has to poll, because a
+ * change of that pod requeues the PVC, but not the cron or clone.
+ */
 const RETRY_MS = 30_000;
 
 /**
@@ -43,14 +46,15 @@ export function bindRestoredClaim(list: ActionList, claim: Claim, observed: Obse
   if (pod !== undefined) {
     const unstarted = podBlocker(list, pod, observed);
     const blocker = claimBlocker(claim, cluster) ?? unstarted;
-    // A pod that is merely Pending means that the scheduler is waiting for the provisioner.
+    // The reason Pending means that the pod has no problem of its own: the scheduler is waiting for the provisioner. So
+    // point the user to the PVC.
     const message = `PVC ${claim.metadata.namespace}/${claim.metadata.name} has no volume yet: see its events`;
     return blocker?.reason === "Pending" ? { reason: "ImportPVCNotReady", message } : blocker;
   }
   // Another pod, such as a starting VM's, already uses the PVC and should decide the node.
   if (lookup.podsUsing(claim).length > 0) return undefined;
-  // A plan sees only the latest write that the API server rejected. If that was for another object, do not create the
-  // pod: a rejection of the pod would replace it, and the other object would be retried too early.
+  // Do not create the pod while a write of another object is backing off after a rejection. Only the latest rejection
+  // is remembered, so a rejected pod would erase that backoff, and the other write would be retried too early.
   const mayCreate = observed.rejected === undefined || observed.rejected.name === podName(claim);
   return mayCreate ? createHelper(list, bindingPod(claim, cluster), observed) : undefined;
 }

@@ -64,14 +64,14 @@ export function annotatedState(claim: Claim): DiskState {
 }
 
 /**
- * True for a target that has not received its prime's volume yet. Its annotations are copies of the prime's, so they
- * may report success although the disk could still be lost with the prime. A target restored from a backup may name a
- * prime too, but that prime does not exist.
+ * True for a target that has not received its prime's volume yet. Its annotations are copied from the prime, so they
+ * may report success while deleting the prime would still lose the disk. An import or upload that was restored from a
+ * backup does not count: the prime that its annotation names no longer exists.
  */
 function awaitsHandover(claim: Claim): boolean {
   const { [ANNOTATIONS.prime]: prime, [ANNOTATIONS.createdForDataVolume]: madeFor } = annotationsOf(claim);
   const isOriginal = madeFor === undefined || madeFor === controllerOf(claim)?.uid;
-  // A clone that was restored from a backup counts too: if its handover had finished before the backup, it would be
+  // A clone counts even if it was restored from a backup. Had its handover finished before the backup, the PVC would be
   // annotated as cloned.
   return (
     prime !== undefined &&

@@ -21,16 +21,19 @@ export interface Evidence {
   /** The owner that the object must have been created for. "target" accepts a temporary object of any target PVC. */
   readonly madeFor: DataImportCron | DataVolume | "target";
   /**
-   * Why the object is deleted. Only the cause `retired` may delete an object that may have held a finished disk. With
-   * `replaced`, the object is created again under the same name, so references to it stay valid, and only a scheduled
-   * pod delays the deletion.
+   * Why the object is deleted. An object that may have held a finished disk is deleted only if the cause is `retired`.
+   * `replaced` means that the object will be recreated under the same name. References to it then stay valid, so only a
+   * scheduled pod that uses it delays the deletion.
    */
   readonly cause: "failed" | "replaced" | "retired";
   /** The permitted, unfinished clones that read the object. They delay its deletion. */
   readonly clones?: readonly KubeObject[];
 }
 
-/** The deletion of an object in use is retried at this interval, because no plan may run when its last user is gone. */
+/**
+ * The interval at which the deletion of an object in use is retried. Its last user may go away without triggering a
+ * plan.
+ */
 const HELD_RETRY_MS = 30_000;
 
 /**

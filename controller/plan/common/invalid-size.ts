@@ -1,6 +1,6 @@
 /**
- * The reason of the warning about a size that was edited to an invalid value. The size is validated only when a
- * DataVolume is created, because deployment tools react to a refused update by deleting the object.
+ * The warning about a DataVolume whose size was edited to an invalid value. Such an edit is not refused, because
+ * deployment tools react to a refused update by deleting the object. An invalid size is refused only on creation.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import type { DataVolume } from "../../api/cdi.ts";

@@ -14,9 +14,10 @@ const prefixed = (prefix: string, ...names: string[]): string[] => names.map((na
 
 const TRACKING_BY_TOOL = {
   kubectl: [LABELS.applySet, LAST_APPLIED],
-  // Helm also checks the label app.kubernetes.io/managed-by. That label is kept, because users select by it.
+  // Helm also checks the label app.kubernetes.io/managed-by. It is not listed here, because users select by it.
   Helm: [ANNOTATIONS.helmRelease, ANNOTATIONS.helmNamespace],
-  // Argo CD's older method tracks by app.kubernetes.io/instance. That label is kept, because users set it too.
+  // Argo CD's older method tracks by the label app.kubernetes.io/instance. It is not listed here, because users set it
+  // too.
   "Argo CD": [ANNOTATIONS.argoTrackingId, "argocd.argoproj.io/installation-id"],
   Flux: ["kustomize", "helm"].flatMap((part) => prefixed(`${part}.toolkit.fluxcd.io`, "name", "namespace")),
   kapp: prefixed("kapp.k14s.io", "app", "association", "identity", "original", "original-diff-md5"),

@@ -10,7 +10,8 @@ import type { ClusterFacts } from "./cluster-facts.ts";
 import { findClass, profileOf } from "./storage-class.ts";
 
 export function unwrittenIsZero(claim: Claim, facts: ClusterFacts): boolean {
-  // A PVC without a class may be bound to any PV without one, so the default class says nothing about it.
+  // Treat an absent class name as "" (no class), not as the default class: such a PVC may be bound to any PV that has
+  // no class.
   const name = annotationsOf(claim)[ANNOTATIONS.legacyStorageClass] ?? claim.spec.storageClassName ?? "";
   const storageClass = findClass(facts, name);
   if (claim.spec.volumeMode !== "Block" || storageClass === undefined) return false;

@@ -1,7 +1,7 @@
 /**
- * The imports of a DataImportCron. An import consists of a DataVolume, a PVC and a snapshot of the same name, any of
- * which may be missing. The first two are deleted once a snapshot is ready, a backup tool restores the three one by
- * one, and deleting the DataVolume with `--cascade=orphan` leaves only the PVC.
+ * The imports of a DataImportCron. An import consists of a DataVolume, a PVC and a snapshot of the same name. Any of
+ * these may be missing: the DataVolume and PVC are deleted once the snapshot is ready, a backup tool restores the
+ * objects one by one, and deleting the DataVolume with `--cascade=orphan` leaves only the PVC.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import { asSource } from "../../api/clone-source.ts";

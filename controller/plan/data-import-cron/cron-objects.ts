@@ -87,8 +87,8 @@ export function differsFromTemplate(observed: ObservedCron, one: CronImport): bo
   if (dataVolume === undefined) return false;
   const { [ANNOTATIONS.requestHash]: hash, [ANNOTATIONS.desiredDigest]: digest = "" } = annotationsOf(dataVolume);
   if (hash !== undefined) return hash !== templateHash(observed);
-  // Imports from CDI and earlier releases have no hash, so compare the specs. A mutating webhook may have caused a
-  // difference, so it counts only if the import has failed.
+  // Imports from CDI and earlier releases have no hash, so compare the import's spec with the template's. Do so only if
+  // the import has a problem, since a mutating webhook can make the specs differ even for the same template.
   const request = (object: DataVolume): string => fingerprint([object.spec, readOverrides(object)]);
   return importProblem(one) !== undefined && request(dataVolume) !== request(importDataVolume(observed, name, digest));
 }

@@ -22,7 +22,8 @@ export function importName(observed: ObservedCron, imports: readonly CronImport[
   const plain = nameOnClass(observed, imports, digest);
   const text = `${digest} ${selectionOf(observed.cron.spec.template)}`;
   const selected = nameOnClass(observed, imports, `sha256:${createHash("sha256").update(text).digest("hex")}`);
-  // The plain name is taken only if a finished import of another disk has it. An unfinished one is deleted instead.
+  // `plain`, the name derived without the selection, counts as taken only if a finished import of another disk has it.
+  // An unfinished import of another disk is deleted instead, which frees the name.
   const isTaken = (one: CronImport): boolean =>
     one.name === plain &&
     mayHoldOtherDisk(observed, one) &&
@@ -36,8 +37,9 @@ function nameOnClass(observed: ObservedCron, imports: readonly CronImport[], dig
   const find = (name: string): CronImport | undefined => imports.find((one) => one.name === name);
   const hash = digest.replace(/^.*:/, "");
   const own = named(hash.replaceAll("-", ""));
-  // If the digest is a UID, CDI kept its dash in the import's name, and decant does not. Use a finished import with
-  // CDI's name only if none has decant's name, so that the cron does not switch between the two.
+  // The digest of a source PVC is its UID. CDI kept the UID's dash in the import's name, while decant drops it. Use a
+  // finished import with CDI's name only if no import has decant's name, so that the cron does not switch between the
+  // two imports.
   const cdiImport = find(own) === undefined ? find(named(hash)) : undefined;
   const plain =
     cdiImport && objectsOf(cdiImport).some((object) => mayHaveFinished(object, observed.lookup)) ? cdiImport.name : own;

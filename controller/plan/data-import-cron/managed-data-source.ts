@@ -68,7 +68,8 @@ export function updateDataSource(
       message: `DataSource ${metadata.name} is not updated, because it lacks the label ${label}`,
     };
   }
-  // A clone must wait for the new import rather than get the disk that an earlier cron selected.
+  // If the DataSource points to a different disk, which a deleted cron of the same name imported, clear its source even
+  // if no new import is ready. Clones then wait instead of getting the wrong disk.
   const isWrong = published !== undefined && holdsOtherDisk(observed, published);
   if (source !== undefined || isWrong)
     list.patch(found, { spec: { source: replacingPatch(found.spec.source, wanted) ?? {} } });

@@ -40,8 +40,8 @@ const RETRY_MS = 60_000;
 const UNUSED_DIGEST_MS = 5 * 60_000;
 
 /**
- * A poll at most this old always counts as current. Its time comes from the controller's clock, so clock skew can make
- * it look older than the cron, whose creation time comes from the API server.
+ * A poll at most this old always counts as current, which allows for clock skew. The poll's time comes from the
+ * controller and the cron's creation time from the API server, so a new poll may seem to predate the cron.
  */
 const CLOCK_SKEW_MS = 2000;
 

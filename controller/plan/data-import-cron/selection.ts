@@ -44,9 +44,9 @@ export function holdsOtherDisk(observed: ObservedCron, one: CronImport): boolean
 }
 
 /**
- * Records the template's selection hash on an import that has neither that hash nor a DataVolume, as CDI and earlier
- * releases left them. This applies only to imports that this cron made: its selection cannot be edited, so it must be
- * the one that they were made with.
+ * Records the template's selection hash on an import that has neither that hash nor a DataVolume; CDI and earlier
+ * releases left such imports. Imports that predate this cron are skipped. The others were made with the template's
+ * current selection, because a cron's selection cannot be edited.
  */
 export function recordSelection(list: ActionList, observed: ObservedCron, one: CronImport): void {
   if (knownSelection(observed, one) !== undefined) return;

@@ -41,7 +41,8 @@ const STAGES: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void
   // recordGrantUse runs again, so that the grant is used up before the status reports the clone as finished.
   handover: [planHandover, planCloneEnd, recordGrantUse, markRecordedState, untrackTarget],
   status: [planStatus],
-  // These steps act on the new status. They also start and end the helper pods that measure or expand a disk.
+  // These steps come last because they act on the status that was just computed. Some of them also create or delete the
+  // helper pods that measure or expand a disk.
   cleanup: [
     removeTemporaryObjects,
     planSizeDetection,

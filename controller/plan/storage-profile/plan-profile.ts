@@ -152,7 +152,8 @@ function cloneStrategyOf(
   snapshotClass: string | undefined,
 ): CloneStrategy {
   const annotated = annotationsOf(storageClass)[CLONE_STRATEGY];
-  // An administrator's choice is kept even if it cannot work, so that each clone reports why it falls back.
+  // Keep an administrator's strategy even if it cannot work. Each clone then falls back to another strategy and reports
+  // why, instead of the choice being ignored silently.
   const chosen = spec.cloneStrategy ?? (isCloneStrategy(annotated) ? annotated : undefined);
   const fallback = capabilities?.cloneStrategy ?? "snapshot";
   return chosen ?? (fallback === "snapshot" && snapshotClass === undefined ? "copy" : fallback);

@@ -1,5 +1,6 @@
 /**
- * Only the kubelet's events say why a container does not start, for example because it waits for a volume or a Secret.
+ * Adds a Pending pod's warning event to its state. Only the kubelet's events say why a container does not start, for
+ * example because it waits for a volume or a Secret.
  */
 import type { Pod } from "../../../api/kube.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";

@@ -154,8 +154,8 @@ function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {
 
 /**
  * Adds CDI's phrase "DataVolume too small…" to an error about a full volume, because other programs search for it. The
- * phrase normally goes first. With TARGET_NO_SPACE, a full storage pool or quota may be the real cause, so the phrase
- * goes into the "(CDI: …)" remark that such a message has.
+ * phrase normally goes first. But a TARGET_NO_SPACE error may be caused by a full storage pool or quota, so starting
+ * with the phrase would mislead. It goes inside that error's "(CDI: …)" remark instead.
  */
 export function markTooSmall(text: string): string {
   if (!VOLUME_FULL.test(text)) return text;

@@ -1,6 +1,7 @@
 /**
- * Reads a worker's request (what to import, and how) from the annotations of the PVC that it fills. They are untrusted:
- * an unknown value means the default, as in CDI, and free text is only passed on.
+ * Reads a worker's request (what to import, and how) from the annotations of the PVC that it fills. Tenants can write
+ * these annotations. A setting with a fixed set of values gets its default if the value is unknown, as in CDI. Free
+ * text, such as the URL, is not validated here: the worker that receives it must treat it as untrusted.
  */
 import type { ContentType } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";

@@ -29,7 +29,7 @@ export interface CloneTarget {
   readonly source: FoundSource;
   readonly rendered: RenderedClaim;
   readonly annotations: StringMap;
-  /** Labels for the DataVolume. */
+  /** Labels that the DataVolume inherits: the disk's default instance type and preference. */
   readonly labels: StringMap;
 }
 
@@ -46,7 +46,7 @@ export function renderCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume
     storage !== undefined && "spec" in unrounded
       ? { spec: raiseToSource(source, unrounded.spec, requestedBytes(storage), draft.observed.cluster) }
       : unrounded;
-  // The request of a filesystem source includes overhead, so it overstates the disk's size. If the target is a block
+  // A filesystem source's storage request includes overhead, so it is larger than the disk. If the target is a block
   // volume, skip the size check and let the worker find out whether the disk fits.
   const dropsFilesystem =
     "spec" in rendered && rendered.spec.volumeMode === "Block" && volumeModeOf(source) === "Filesystem";
@@ -119,8 +119,9 @@ function raiseToSource(source: FoundSource, spec: ClaimSpec, diskSize: number, f
   const isSizeless = recordedSize(object) === 0;
   if (!(isSizeless || operationOf(object) === "upload") || bytes > roomOn(object.spec)) return spec;
   if (spec.volumeMode !== "Block") return raisedTo(bytes);
-  // If the source was uploaded, a user may have chosen its size, which then says little about the disk. Keep the
-  // target's request, and let the worker find out whether the disk fits.
+  // The target is a block volume. If the source's size was measured, raise the request to the source's usable space.
+  // Otherwise the source is an upload, whose PVC a user may have made much larger than the disk: keep the request, and
+  // let the worker find out whether the disk fits.
   return isSizeless ? raisedTo(usableSpace(Number(overheadOf(facts, object.spec)), bytes)) : spec;
 }
 

@@ -97,8 +97,8 @@ export function planCopy(clone: Clone): CloneProgress {
       : { phase, startPod: placement && receiver(clone, source, placement, undefined) };
   }
 
-  // A sender pod that is kept after completion exits as soon as the receiver disconnects. That is no failure: wait for
-  // the receiver, which is about to report its result.
+  // A sender pod with retainAfterCompletion exits as soon as the receiver disconnects. That is no failure: wait for the
+  // receiver, which is about to report its result.
   if (sender?.status?.phase === "Succeeded" && worker !== undefined && !workerStatus(worker)?.restartCount)
     return { phase };
 
@@ -266,9 +266,9 @@ function receiver(clone: Clone, source: ClaimSource, placement: Placement, addre
 }
 
 /**
- * The receiver's environment. Given the PVC's requested size, the receiver assumes that a disk of that size fits, since
- * it may be sparse. That is unsafe if a block device is copied to a filesystem whose usable space is smaller than the
- * device. The size is then left out, and the receiver demands free space for the whole disk.
+ * The receiver's environment. If IMPORTER_IMAGE_SIZE is set, the receiver assumes that a disk of that size fits, since
+ * the disk may be sparse. That is unsafe when a block device is copied to a filesystem with less usable space than the
+ * device's size. The variable is then left out, so the receiver demands free space for the whole disk.
  */
 function receiverEnvironment(claim: Claim, source: ClaimSource, cluster: ClusterFacts): readonly EnvironmentVariable[] {
   const variables = targetEnvironment(claim, readRequest(claim), cluster);

@@ -44,8 +44,8 @@ export function recordGrantUse(draft: DataVolumeDraft): void {
   // it, or setting it again would be no change, and would not renew the grant.
   if (text === GRANT_REQUESTS.renew) return draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: undefined });
   if (grant !== undefined && hasNoTarget(grant.usedFor)) {
-    // The grant is marked as covering no PVC. Store that in the annotation, since it may have been inferred from a
-    // label, which a tenant can remove.
+    // The grant covers no PVC. That may have been inferred from a label, which a tenant can remove, so store it in the
+    // clone-grant-used annotation, which can only be appended to.
     const annotations = { [ANNOTATIONS.cloneGrantUsed]: grant.usedFor };
     return draft.patch(dataVolume, { metadata: { annotations } }, { checked: true });
   }

@@ -30,8 +30,8 @@ export function checkOrigin(
       if (found !== undefined && !isOriginal && discardAll(draft, objects)) return { phase: "Pending" };
     } else if (isOriginal) draft.annotate(copy, { [ANNOTATIONS.copyAccepted]: "true" });
     else {
-      // The user may have to delete the copy, so delete the clone's pods: a PVC cannot be deleted while a pod mounts
-      // it.
+      // The message below may lead the user to delete the copy, which cannot finish while a pod mounts it. So delete
+      // the clone's pods now.
       discardAll(
         draft,
         objects.filter((object) => object.kind === "Pod"),

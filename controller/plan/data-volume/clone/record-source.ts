@@ -55,8 +55,8 @@ function replacementSource(
   const requested = requestedSource(dataVolume, observed);
   const next = "reason" in requested ? requested : findSource(requested, observed);
   if ("reason" in next || observed.target === undefined) return undefined;
-  // The target may have been sized for the old source, so check that the new one fits. A filesystem's size overstates
-  // its disk, so from a filesystem to a block volume that check may be left to the worker.
+  // The target may have been sized for the old source, so check that the new source fits. A filesystem source is larger
+  // than the disk on it, so if the target is a block volume, the size check may be left to the worker.
   const { spec } = observed.target;
   const dropsFilesystem = spec.volumeMode === "Block" && volumeModeOf(next) === "Filesystem";
   const isPermissive = dropsFilesystem && annotationsOf(observed.target)[ANNOTATIONS.permissiveClone] === "true";

@@ -22,8 +22,8 @@ export function restoredSource(clone: Clone, snapshot: SnapshotSource): ClaimSou
   const phase = "SnapshotClone";
   if (restored !== undefined) {
     const source = claimSource(restored, lookup);
-    // Recreate a PVC that fails to provision in another class only if the user has named that class. The provisioner's
-    // warning is not reason enough, since it also warns when it is merely slow.
+    // If provisioning fails, recreate the PVC in a different class only if the user's restoreClass annotation names
+    // that class. The provisioner's warning alone is not enough, since it also warns when it is merely slow.
     const isChosen = storageClassName === annotationsOf(snapshot.object)[ANNOTATIONS.restoreClass];
     const isOutdated =
       isChosen && restored.spec.storageClassName !== storageClassName && restoreError(clone, source) !== undefined;

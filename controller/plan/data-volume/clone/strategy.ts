@@ -70,8 +70,8 @@ function reconsiderStrategy(
   if (stored === "copy") return undefined;
   const claim = claimToFill(observed);
   if (claim?.status?.phase === "Bound") {
-    // A snapshot's restoreSize may be less than its volume's size, so the restored PVC may need an unforeseen
-    // expansion.
+    // The bound PVC may be smaller than the target, because a snapshot's restoreSize can be less than its volume's
+    // size. Fall back to another strategy if the class cannot expand the PVC.
     const isExpandable = findClass(cluster, claim.spec.storageClassName)?.allowVolumeExpansion === true;
     return isExpandable || volumeSizeOf(claim) >= requestedBytes(target.spec)
       ? undefined

@@ -29,7 +29,7 @@ export function waitsForCloneTurn({ draft, target }: Clone): boolean {
 
 /**
  * Whether the copy must wait because another copy has a sender pod but no receiver pod yet. Copies that have exceeded a
- * quota start one at a time, since their senders could use it all up and leave no room for a receiver.
+ * quota start one at a time. Otherwise their senders could use up the quota and leave no room for any receiver.
  */
 export function waitsForQuota(clone: Clone, claim: Claim): boolean {
   const { draft } = clone;
@@ -41,8 +41,8 @@ export function waitsForQuota(clone: Clone, claim: Claim): boolean {
 }
 
 /**
- * Whether to keep a sender pod although the quota leaves no room for its receiver. It is kept if another clone's sender
- * is still starting: that sender will be removed instead, which frees quota.
+ * Whether to keep this clone's sender pod although the quota leaves no room for its receiver. True if another clone's
+ * sender is still starting: that other sender will be removed instead, which frees quota.
  */
 export function keepsSender(clone: Clone, claim: Claim, sender: Pod | undefined): boolean {
   if (sender === undefined || claim.metadata.namespace !== sender.metadata.namespace) return false;

@@ -73,9 +73,9 @@ function withinLimit(text: string | undefined): string | undefined {
 }
 
 /**
- * Whether to put off copying the prime's annotations to the target until the worker has reported a state, which saves a
- * patch. A PVC without a DataVolume does not wait if an event says why its prime is pending, since only the copied
- * annotations can show that.
+ * Whether to put off copying the prime's annotations to the target. Waiting until the worker has reported a state saves
+ * a patch. The exception is a target without a DataVolume, once an event says why its prime is pending: the target's
+ * annotations are the only place to show that reason.
  */
 function isTooEarly({ worker, pending, dataVolume }: ObservedDataVolume, prime: StringMap, target: StringMap): boolean {
   const { podPhase, running } = ANNOTATIONS;

@@ -90,7 +90,8 @@ function waitForUser(draft: DataVolumeDraft, target: Claim, message: string): tr
 }
 
 function holdsDisk(prime: Claim): boolean {
-  // Check the pod phase alone, so that a multi-stage import that CDI began counts after any finished stage.
+  // Check the pod phase instead of calling isFilled, which requires the final stage. A multi-stage import that CDI
+  // began holds data worth keeping after any finished stage.
   return (
     annotationsOf(prime)[ANNOTATIONS.podPhase] === "Succeeded" ||
     (storageSource(prime) !== undefined && prime.status?.phase === "Bound")

@@ -127,8 +127,8 @@ export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: C
   const node = refusedNode(target, prime, draft.observed.cluster);
   // Without a selected node the worker is the first consumer, and the scheduler tries again by itself.
   if (node === undefined) return;
-  // A worker without a nodeName shows that the prime never had a selected node, so provisioning has not failed there.
-  // The target got its node later, from its own consumer.
+  // The prime may lack a selected node because it never had one: the target's consumer chose a node only later.
+  // Provisioning has not failed then. A worker that is not pinned to a node (no nodeName) identifies this case.
   const { worker } = draft.observed;
   if (worker !== undefined && worker.spec.nodeName === undefined) return;
   // Wait for the provisioner's event before deleting the prime: only the event has the cause, and it is found by the

@@ -60,8 +60,8 @@ export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolea
   const isRaised = raisedSize(observed) !== undefined;
   if (operationOf(target) === "upload" && (isRunning || isRaised)) {
     const lost = "it is created again at that size, without anything uploaded so far";
-    // If an uploaded image does not fit, the worker tells only the client and waits for another upload. The controller
-    // cannot see that failure, so the advice is conditional.
+    // The controller cannot tell whether an uploaded image was too large: the worker tells only the client, and waits
+    // for another upload. So both messages say "if".
     return isRaised
       ? `The larger size applies after the upload. If the image does not fit, delete PVC ${name}: ${lost}`
       : `If the uploaded image does not fit, raise the size and delete PVC ${name}: ${lost}`;

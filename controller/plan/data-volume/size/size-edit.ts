@@ -35,9 +35,9 @@ export function loweredSize(observed: ObservedDataVolume): SizeEdit | undefined 
   // At generation 1 the spec was never edited, so a larger PVC is the work of a user or an admission webhook.
   if (edit === undefined || edit.dataVolume.metadata.generation === 1) return undefined;
   const request = sizeRequest(edit.dataVolume);
-  // A PVC that CDI created does not record its DataVolume's size, and may be larger because of filesystem overhead or a
-  // clone source's size. For such a PVC, trust the comparison only if the DataVolume has a size and no overhead
-  // applies.
+  // A PVC that CDI created does not record its DataVolume's size, so `applied` is the PVC's own request. Filesystem
+  // overhead or a clone's source may have raised that request, which would look like a lowered size. So for such a PVC,
+  // report an edit only if the DataVolume has a size and no overhead applies.
   const isComparable = recordedSize(edit.target) !== undefined || (request > 0 && edit.wanted === request);
   return isComparable && request < edit.applied ? edit : undefined;
 }

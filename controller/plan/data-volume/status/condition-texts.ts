@@ -1,5 +1,6 @@
 /**
- * Builds a DataVolume's conditions: truncates their texts, and puts the problem that a step reported into one of them.
+ * Helpers for a DataVolume's Bound and Running conditions. They build a condition, choose which of the two shows a
+ * problem that a step reported, and word the message about waiting for a consumer.
  */
 import { ANNOTATIONS } from "../../../api/names.ts";
 import type { Reason } from "../../../api/reasons.ts";
@@ -8,7 +9,10 @@ import type { ConditionState } from "../../common/condition-times.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
 
-/** Builds a condition. Its type allows only the documented reasons, and those passed on from Kubernetes components. */
+/**
+ * Builds a condition like newCondition, but accepts only a Reason: a documented reason, or one that a Kubernetes
+ * component reported.
+ */
 export const reasonedCondition: (
   type: "Bound" | "Running",
   status: ConditionState["status"],

@@ -49,8 +49,8 @@ function checkAdoption(draft: DataVolumeDraft, dataVolume: DataVolume, target: C
 function adoptionRemedy({ metadata: { name, uid } }: DataVolume, target: Claim): string {
   const other = controllerOf(target);
   if (other !== undefined) return `It cannot be adopted while ${other.kind} ${other.name} controls it`;
-  // A PVC that was created for this DataVolume has lost its owner reference. Users remove that to keep a disk when its
-  // VM is deleted, so allowClaimAdoption does not put it back, and the advice differs.
+  // If the PVC was created for this DataVolume, its owner reference has been removed. Users do that to keep a disk when
+  // its VM is deleted, so allowClaimAdoption does not restore the reference. Give other advice in that case.
   return annotationsOf(target)[ANNOTATIONS.createdForDataVolume] === uid
     ? `Put its owner reference back, or annotate it with ${ANNOTATIONS.populatedFor}=${name} if it holds the whole disk`
     : `To adopt it with its content, annotate the DataVolume with ${ANNOTATIONS.allowClaimAdoption}=true`;

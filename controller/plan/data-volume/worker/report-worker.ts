@@ -51,7 +51,7 @@ export function reportWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): vo
   if (ending !== undefined) return reportEnding(draft, claim, pod, ending);
   const state = keepingPullError(stateWithWarning(pod, draft.observed.cluster), claim);
   if (isStarting(claim, pod, state)) {
-    // The pod cannot start before its PVC is bound, which the Bound condition reports.
+    // A pod cannot start before its PVC is bound. The Bound condition reports that wait, so report nothing here.
     if (claim.status?.phase !== "Bound") return;
     const { volume, now } = draft.observed;
     const ageMs = sinceMs(pod.metadata.creationTimestamp, now);

@@ -37,7 +37,8 @@ import { pinnedNode, workerPlacement } from "./worker-placement.ts";
 import { workerPod } from "./worker-pod.ts";
 
 /**
- * The retry interval of a waiting import. The end of another import, or of a pod that uses the PVC, may not requeue it.
+ * How often a waiting import is checked again. It has to poll, because nothing may requeue it when another import, or a
+ * pod that uses its PVC, ends.
  */
 export const WAIT_POLL_MS = 5000;
 

@@ -51,8 +51,8 @@ export function onlyHost(volume: Volume | undefined): string | undefined {
 }
 
 /**
- * Whether the placement has changed since the pod was created. Scheduling the pod may have tied its volume to one node,
- * after which a new pod would get a toleration for every taint. That difference alone does not count.
+ * Whether the placement has changed since the pod was created. One difference is ignored: once the pod is scheduled,
+ * its volume may be tied to that node, and workerPlacement then adds a toleration for every taint.
  */
 export function hasOutdatedPlacement(observed: ObservedDataVolume, claim: Claim, pod: Pod): boolean {
   const { placementHash } = ANNOTATIONS;
