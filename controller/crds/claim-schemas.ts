@@ -80,7 +80,7 @@ const resources = object({
   requests: map(quantity, "Resource requests; storage is the size.", { maxProperties: MAX_RESOURCES }),
 });
 
-/** Omits `claims`, which worker pods do not use. */
+/** Kubernetes' ResourceRequirements without the `claims` field, which worker pods do not use. */
 export const podResources = { ...resources, description: "The compute resources of worker pods." };
 
 const selector = object(

@@ -38,7 +38,7 @@ const isSameStage = [
 ].join(" && ");
 const isStaged = `(${present("self.source.vddk")} || ${present("self.source.imageio")}) && ${nonEmptyList("self.checkpoints")}`;
 
-/** Only the checkpoints of a multi-stage import may change. */
+/** Allows `checkpoints` and `finalCheckpoint` to change only in a multi-stage import. */
 export const checkpointRule: Rule = changeRule(`(${isSameStage}) || (${isStaged})`);
 
 const isArchive = "has(self.contentType) && self.contentType == 'archive'";

@@ -34,8 +34,8 @@ export function unchangedRule(properties: Readonly<Record<string, Schema>>): Rul
 }
 
 /**
- * Rejects a change for which `rule` is false. Every status patch runs every rule, and each field access is expensive,
- * so one comparison first handles the usual case that nothing changed.
+ * Rejects a change for which `rule` is false. `self == oldSelf` comes first, to skip `rule` in the usual case that
+ * nothing changed: the API server runs every rule even on a status patch, and each field access is expensive.
  */
 export function changeRule(rule: string): Rule {
   return { rule: `self == oldSelf || (${rule})`, message: UNCHANGED_MESSAGE };

@@ -23,7 +23,8 @@ export class ApiError extends Error {
   }
 
   get isConflict(): boolean {
-    // A patch with another object's UID is refused as an attempt to change that field.
+    // If a patch's UID precondition fails, the API server answers 422 instead of 409, because it sees the patch as an
+    // attempt to change the UID.
     if (this.status === 422) return this.message.includes("metadata.uid: Invalid value");
     return this.status === 409 && this.reason !== "AlreadyExists";
   }

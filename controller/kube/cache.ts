@@ -69,7 +69,7 @@ const SNAPSHOT_INDEXES = {
 
 const DATA_VOLUME_INDEXES = {
   cron: byCron,
-  /** Unfinished clones only. */
+  /** DataVolumes of unfinished clones, by the source that they name. */
   cloneSource: (dataVolume: DataVolume) => (dataVolume.status?.phase === "Succeeded" ? [] : bySource(dataVolume)),
 };
 

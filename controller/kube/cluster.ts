@@ -35,7 +35,9 @@ export interface ConnectionOptions {
   readonly kubeconfig: string | undefined;
   /** The kubeconfig context; by default the current one. */
   readonly context?: string | undefined;
-  /** Replaces the server address in the kubeconfig. Without a kubeconfig, this server gets no credentials. */
+  /**
+   * The API server's address, which overrides the kubeconfig's. Without a kubeconfig, requests carry no credentials.
+   */
   readonly server?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
 }

@@ -100,7 +100,10 @@ const READ_VARIABLES: readonly string[] = [
   ...WORKER_ANNOTATIONS.map(({ variable }) => variable),
 ];
 
-/** A pod is an import's largest object: 8 kB in memory, of which planners need 3 kB. */
+/**
+ * Keeps only the fields of a worker pod that planners read, which cuts it from 8 kB to 3 kB in memory. The pod is the
+ * largest object that an import adds to the cache.
+ */
 function trimWorker(pod: Pod, spec: Partial<Pod["spec"]>): Pod {
   const { containers, initContainers, volumes, nodeName } = spec;
   const { phase, reason, message, podIP, conditions, containerStatuses, initContainerStatuses } = pod.status ?? {};

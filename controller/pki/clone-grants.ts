@@ -13,8 +13,8 @@ import { mayBeOverprivileged } from "./grant-migration.ts";
 import { signToken, verifyToken } from "./tokens.ts";
 
 /**
- * A DataVolume has no UID yet when its creation is admitted, so its grant is tied to its creation time instead. That
- * time may differ from the grant's by this much, to allow for clock skew.
+ * A DataVolume has no UID yet when the webhook admits its creation, so its grant is tied to its creation time instead.
+ * To allow for clock skew, the creation time may differ by this much from the time that the grant was issued.
  */
 const CREATION_WINDOW_MS = 5 * 60 * 1000;
 

@@ -184,7 +184,8 @@ function claimKeys(claim: Claim, cache: ClusterCache): readonly string[] {
   const owner = controllerOf(claim);
   if (cloneTargetUid(claim) !== undefined) return cloneObjectKeys(claim, cache);
   if (owner?.kind === "PersistentVolumeClaim") return [importKey(namespace, owner.name)];
-  // A PVC that a pod owns is a scratch PVC, unless it asks decant to fill it, as a generic ephemeral volume may.
+  // A PVC that a pod owns is a scratch PVC, unless decant is asked to fill it. Such a PVC comes from a pod's generic
+  // ephemeral volume, for example.
   if (owner?.kind === "Pod" && fillPath(claim) === "none") {
     const pod = cache.pods.get(namespace, owner.name);
     if (pod !== undefined) return podKeys(pod, cache, (one) => controllerOf(one)?.kind !== "Pod");

@@ -41,7 +41,7 @@ export function observeCron(
   return { ...rest, cron, labelled: labelledFor(cache, cron), clonesOf, lookup: cache };
 }
 
-/** The DataVolumes whose grants the plan may ask about. */
+/** The DataVolumes that may be cloning one of the cron's imports. The cron's plan may need their grants. */
 export function cloningDataVolumes(cache: ClusterCache, cron: DataImportCron): readonly DataVolume[] {
   const places = possibleClones(cache, cron, labelledFor(cache, cron).map(asSource));
   return places.flatMap(({ namespace, name }) => cache.dataVolumes.get(namespace, name) ?? []);
@@ -53,8 +53,9 @@ function labelledFor(cache: ClusterCache, { metadata }: DataImportCron): Observe
 }
 
 /**
- * The DataVolumes and PVCs that may be cloning one of `sources`. They include all clones of the cron's DataSource: a
- * DataVolume without a PVC names only the DataSource, but its grant may be for an earlier import.
+ * The DataVolumes and PVCs that may be cloning one of `sources`. All clones of the cron's DataSource are included.
+ * Until such a DataVolume has a PVC, only its grant says which import it clones, and that may be an earlier import than
+ * the one that the DataSource now points to.
  */
 function possibleClones(
   cache: ClusterCache,

@@ -1,6 +1,6 @@
 /**
- * Builds a planner's input from the cache alone. Without API calls it is cheap, and concurrent plans see the same
- * state.
+ * Builds a planner's input from the cache alone. It makes no API calls, so it is cheap, and concurrent plans see the
+ * same state.
  */
 import type { DataVolume } from "../api/cdi.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
@@ -100,7 +100,8 @@ function orphansOf(
   const own = target === undefined ? [] : [target, ...primes.filter((prime) => isControlledBy(prime, target))];
   return [...new Set([...own, ...primes.filter(isTerminating)])].flatMap((claim) => {
     const writers = cache.pods.by("owner", claim.metadata.uid ?? "").filter((pod) => pod !== worker && isWriter(pod));
-    // A pod that has ended may be retained for its log, so it counts as an orphan only if its PVC is being deleted.
+    // These other writer pods count as orphans while they run. One that has ended may have been retained for its log,
+    // so it counts only if its PVC is being deleted.
     return writers.filter(
       (pod) => pod.metadata.namespace === claim.metadata.namespace && (isTerminating(claim) || !hasEnded(pod)),
     );

@@ -17,7 +17,7 @@ export type OmittedAnnotations = ReadonlyMap<string | undefined, StringMap>;
 
 const RETRY_MS = 2000;
 
-/** Makes no call unless annotations are omitted and the plan needs them. */
+/** Fetches the annotations that the cache omits. It calls the API only if some are omitted and the plan needs them. */
 export async function readOmitted(
   observed: ObservedDataVolume,
   { client, log }: { readonly client: Pick<ApiClient, "find">; readonly log: Log },
@@ -29,8 +29,8 @@ export async function readOmitted(
     const { name, namespace } = object.metadata;
     try {
       const whole = await client.find(kindOf(object), name, namespace);
-      // Only unknown annotations are taken. The known ones hold state, and must come from the same version as the rest
-      // of the cached object.
+      // Take only the annotations that decant does not know. Those that it knows hold the import's state, so they must
+      // come from the cached version of the object, like its other fields.
       const others = filterKeys(annotationsOf(whole), (key) => !isNamedAnnotation(key));
       omitted.set(whole?.metadata.uid, others);
     } catch (error) {

@@ -60,7 +60,10 @@ const BURST = 10;
 const MIN_INTERVAL_MS = 200;
 const LATENCY_FACTOR = 20;
 const MAX_INTERVAL_MS = 5_000;
-/** The delay of a rate-limited lookup while responses are slow. */
+/**
+ * How long an object waits to try again if the rate limit refuses to list its events. This longer delay replaces
+ * BACKOFF.minMs while the API server is slow to answer event lists.
+ */
 const SLOW_RETRY_MS = 15_000;
 
 export class PendingEvents {
@@ -133,8 +136,8 @@ export class PendingEvents {
   }
 
   /**
-   * The events of a prime that no earlier call returned. Once the prime is bound, its events are listed one last time,
-   * unless the work queue is deep.
+   * Returns a prime's events that no earlier call has returned, for copying to its target PVC. Once the prime is bound,
+   * its events are listed one last time, unless many keys are waiting in the work queue.
    */
   async takeNew(prime: Claim): Promise<readonly EventSummary[]> {
     const { uid = "" } = prime.metadata;

@@ -20,8 +20,8 @@ export interface PermissionsOptions {
 }
 
 /**
- * The DataVolume's verified grant. If it was already used for another target PVC, it covers the current one only if its
- * user still has the permission.
+ * Returns the DataVolume's verified grant. A grant that was already used for an earlier target PVC is valid for the
+ * current PVC only if the grant's user may still clone the source.
  */
 export async function grantOf(
   dataVolume: DataVolume,

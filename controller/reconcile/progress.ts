@@ -74,8 +74,8 @@ export interface ProgressOptions {
 const CONCURRENT_SCRAPES = 16;
 
 /**
- * Each new value costs two writes, to the PVC and the DataVolume, so scrapes back off: none for an instant import, four
- * in the first minute, then two per minute.
+ * The pause between scrapes grows, because each new progress value costs two API writes (PVC and DataVolume). A very
+ * short import is never scraped; a longer one is scraped four times in its first minute, then twice a minute.
  */
 const BACKOFF = { minMs: 2_000, maxMs: 30_000 };
 

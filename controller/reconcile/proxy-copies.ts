@@ -27,7 +27,8 @@ export class ProxyCopies {
   }
 
   /**
-   * @param certificates must be the same object for as long as its content is unchanged
+   * Fetches the copy of the proxy's CA ConfigMap that this PVC's import uses.
+   * @param certificates compared by identity, so pass the same object for as long as its content is unchanged
    * @returns undefined if the copy need not be fetched
    */
   async fetch(claim: Claim, certificates: FoundCertificates | undefined): Promise<ObservedDataVolume["proxyCopy"]> {

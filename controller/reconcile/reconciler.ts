@@ -216,7 +216,8 @@ export class Reconciler {
     // A PVC that is not ours to fill needs only the cache.
     if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) return { plan: plan({}) };
 
-    // A clone that copies from a snapshot first waits for the temporary PVC that the snapshot is restored to.
+    // In a clone from a snapshot, the snapshot is first restored to a temporary PVC. That PVC may be the one that is
+    // stuck Pending, so its events are looked up too.
     const restored = cloneObjects.find(
       ({ metadata }) => metadata.name === cloneObjectNames(target.metadata.uid ?? "").restored,
     ) as Claim | undefined;

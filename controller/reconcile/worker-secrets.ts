@@ -1,6 +1,6 @@
 /**
- * Creates the TLS Secrets of workers. The controller may not read them, so it remembers for a while which ones it has
- * made.
+ * Creates the TLS Secrets of workers. The controller has no permission to read them back, so it remembers for a while
+ * which ones it has created, to avoid creating them again.
  */
 import type { Secret } from "../api/kube.ts";
 import type { ApiClient } from "../kube/api-client.ts";

@@ -75,8 +75,9 @@ async function sourceSize(
       : undefined;
   const bytes = source && (source.kind === "VolumeSnapshot" ? restoreSizeOf(source) : capacityOf(source));
   if (!bytes) return undefined;
-  // `isFilesystem` means that the size already includes the filesystem overhead. A CSI driver copies the volume as it
-  // is, so nothing is added. Only decant's own clone can turn a Block volume into a file, which needs extra space.
+  // `isFilesystem` means that the size already includes the filesystem overhead, so none is added. It is set whenever a
+  // CSI driver makes the copy, because the driver copies the volume as it is. Only decant's own clone can turn a Block
+  // volume into a file, and then needs the overhead added.
   if (!isOurs) return { bytes, isFilesystem: true };
   if (source.kind !== "VolumeSnapshot") return { bytes, isFilesystem: source.spec.volumeMode !== "Block" };
   const content = await find("VolumeSnapshotContent", source.status?.boundVolumeSnapshotContentName);

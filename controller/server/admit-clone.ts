@@ -139,9 +139,9 @@ function newGrant(needed: SignedGrant, dataVolume: DataVolume, requester: UserIn
  * the DataVolume's service account may clone the source.
  */
 function restoredGrant(needed: SignedGrant, dataVolume: DataVolume, backedUp: GrantState | undefined): GrantState {
-  // Velero drops owner references, so a DataVolume with an owner may have copied its grant from the owner's template
-  // instead of a backup. If it clones a DataSource, ignore that grant, which could name another source than the
-  // DataSource does.
+  // Velero drops owner references when it restores. So if this DataVolume has an owner, its grant may come from the
+  // owner's template instead of a backup. Ignore such a grant if the DataVolume clones a DataSource, because the grant
+  // could name a different source than the DataSource does.
   const isKept = controllerOf(dataVolume) === undefined || directSource(dataVolume) !== undefined;
   return (isKept ? backedUp : undefined) ?? { grant: needed, used: withNoTarget() };
 }

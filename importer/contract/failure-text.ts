@@ -79,8 +79,8 @@ const MESSAGE_RULES: readonly MessageRule[] = [
     text: (own, { algorithm, expected, actual, of }) => {
       const both = `expected ${text(algorithm)}:${text(expected)}, calculated ${text(algorithm)}:${text(actual)}`;
       const words = `checksum validation failed: checksum mismatch: ${both}`;
-      // `of` is set if the checksum is not the user's but that of a part, such as an image layer. decant's own message
-      // is then appended, because it names that part.
+      // `of` is set if the failed checksum covers one part of the source, such as an image layer, and was not given by
+      // the user. decant's own message is then appended, because it names that part.
       return of === undefined ? words : `${words}: ${own}`;
     },
   },
@@ -200,7 +200,10 @@ function connectPrefix(code: ErrorCode, { source }: FailureSite): string {
   return isOfSource(code) ? `${REGISTRY}failed to pull image: ` : REGISTRY;
 }
 
-/** CDI reports errors in the first bytes at different stages, depending on their kind. */
+/**
+ * The message prefix for an error that decant finds in an image's first bytes. CDI would find it at one of several
+ * stages, depending on the kind of error, so this returns the prefix of that stage.
+ */
 function infoPrefix(code: ErrorCode, site: FailureSite): string {
   if (REQUEST_FAILURES.includes(code) || (site.source === "registry" && isOfSource(code)))
     return connectPrefix(code, site);

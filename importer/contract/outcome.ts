@@ -57,16 +57,19 @@ export const exitMeanings: readonly (readonly [exit: number, meaning: string])[]
   [130, "interrupted; cleaned up"],
 ];
 
-/** The worker's status for retryable failures, and for terminal ones under a controller that cannot tell them apart. */
+/**
+ * The worker's exit status for a retryable failure. Terminal failures use it too if the controller cannot distinguish
+ * them from retryable ones.
+ */
 const WORKER_FAILED = 1;
 
 /** 128 + SIGTERM. The worker cleans up before it exits. */
 const WORKER_TERMINATED = 143;
 
 /**
- * The worker's exit status. Pods restart on failure, so 0 means "do not retry" and the termination message has the
- * result. A checksum mismatch exits with 0 if the controller knows checksums. Other terminal errors exit with 0 only
- * under decant's controller.
+ * The worker's exit status for an error. A non-zero status restarts the container, so an error that must not be retried
+ * exits with 0 and is reported in the termination message. Only decant's controller understands that for every terminal
+ * error. A CDI controller understands it only for a checksum mismatch, and only if `knowsChecksums`.
  */
 export function workerExit(code: ErrorCode, ownController: boolean, knowsChecksums = true): number {
   if (code === "INTERRUPTED") return WORKER_TERMINATED;

@@ -35,9 +35,9 @@ export function requiredSpace(overhead: number, requested: number): number {
 }
 
 /**
- * The size of a filesystem volume that surely holds a disk, for when the user has given no size. The configured
- * overhead is too little for that: ext4 by default takes 7 % and its journal, XFS takes its log, and mkfs.xfs refuses
- * less than 300 MiB.
+ * The size of a filesystem volume that is sure to hold the disk, for when the user has given no size. The configured
+ * overhead would not be enough: by default ext4 uses 7 % of the volume plus its journal, XFS needs room for its log,
+ * and mkfs.xfs refuses volumes below 300 MiB.
  */
 export function filesystemFor(diskSize: number): number {
   return Math.max(Math.ceil((diskSize * 1.1 + 128 * MIB) / MIB), 300) * MIB;
@@ -151,7 +151,10 @@ function claimFor(virtualSize: number, volume: Volume): number {
   return Math.ceil(Math.max(requiredSpace(overhead, virtualSize) + (isFull ? requested : 0), asSeen) / MIB);
 }
 
-/** A PVC size, in bytes, at which the guest can fill a sparse disk; undefined if the volume is already large enough. */
+/**
+ * The PVC size, in bytes, that a sparse disk needs so that the filesystem does not run out of space when the guest
+ * writes the whole disk. Undefined for a block volume, or if the disk already fits the free space.
+ */
 export function claimToFill(diskSize: number, volume: Volume): number | undefined {
   return volume.kind === "block" || diskSize <= volume.free ? undefined : claimFor(withMargin(diskSize), volume) * MIB;
 }

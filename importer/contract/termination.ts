@@ -25,16 +25,19 @@ export interface Ending {
 export interface DiskFit {
   /** The disk's size in bytes. Set only if the filesystem had too little space for the requested size. */
   readonly diskSize?: number | undefined;
-  /** A PVC size that works, in bytes; only if a sparse clone is larger than the room on its filesystem. */
+  /**
+   * The PVC size, in bytes, that would hold the fully written disk. Set only if a sparse copy of a disk could outgrow
+   * its filesystem.
+   */
   readonly requiredSize?: number | undefined;
   /**
-   * Set together with `diskSize` or `requiredSize` if the filesystem is shared, so that other files have taken the
-   * space.
+   * Set with `diskSize` or `requiredSize` if the filesystem is shared, as an NFS export is. The lack of space is then
+   * caused by other files, and not by the PVC's size.
    */
   readonly sharedFilesystem?: true | undefined;
   /**
-   * Set if the worker wrote zeros for many of the disk's holes on a block volume. It has to unless the storage class is
-   * declared to read unwritten blocks as zeros.
+   * Set if the worker wrote zeros for many of the disk's holes on a block volume. The worker can skip holes only if the
+   * storage class declares that unwritten blocks read as zeros.
    */
   readonly zerosWritten?: true | undefined;
 }

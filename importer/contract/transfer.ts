@@ -32,7 +32,10 @@ export function isPeer(socket: TLSSocket, identity: string): boolean {
   return socket.authorized && socket.getPeerX509Certificate()?.checkHost(identity, exact) !== undefined;
 }
 
-/** What a clone takes from a filesystem volume: disk.img, the tree as plain files, or disk.img and the other files. */
+/**
+ * What a clone copies from a filesystem volume. `disk`: only disk.img. `files`: all files, with disk.img treated like
+ * any other. `all`: disk.img as a disk, and the other files too.
+ */
 export const CLONE_CONTENTS = ["disk", "files", "all"] as const;
 
 export type CloneContent = (typeof CLONE_CONTENTS)[number];

@@ -95,7 +95,7 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
 
 /**
  * For a file that was split into pieces, returns the name to look up in the list: the name before the split if the list
- * has it, or else `first`.
+ * has it, or else `first`, the name of the first piece.
  * @throws UsageError if the list has only checksums of the single pieces
  */
 export function joinedName(
@@ -126,7 +126,10 @@ function signedText(text: string): string | undefined {
   return rest.slice(Math.max(0, headersEnd), end < 0 ? undefined : end).replaceAll(/^- /gm, "");
 }
 
-/** @param isForeign a heading has named an unsupported algorithm, so a line that names no algorithm is skipped */
+/**
+ * @param isForeign true under a heading that names an unsupported algorithm. A line is then skipped unless it names its
+ *   own algorithm.
+ */
 function entryOf(line: string, isForeign: boolean): ChecksumEntry | undefined {
   // coreutils starts a line with a backslash if it has escaped the name.
   const isEscaped = line.startsWith("\\");

@@ -14,7 +14,7 @@ const WINDOWS = 8;
 /** The window length until the density of extents is known: the range of one default qcow2 L2 table. */
 const FIRST_LENGTH = 512 * 1024 * 1024;
 
-/** The target number of extents per window. At 150 bytes each, all windows take 5 MB. */
+/** The target number of extents per window. An extent takes 150 bytes of memory, so all windows together take 5 MB. */
 const EXTENTS_PER_WINDOW = 4096;
 
 const MIN_LENGTH = 16 * 1024 * 1024;
@@ -71,7 +71,10 @@ export async function* extentsAhead(
   }
 }
 
-/** Like `image.extents`, for a caller that goes on to read the data. */
+/**
+ * Like `image.extents`, for a caller that goes on to read the data. For a remote file it returns whole blocks if the
+ * format allows that, which saves one request per block for the block's metadata.
+ */
 export function extentsToRead(
   image: DiskImage,
   file: Pick<RandomAccess, "spec" | "readAt">,
@@ -96,8 +99,8 @@ export async function* extentsOf(
 }
 
 /**
- * Halves or doubles the window length to approach EXTENTS_PER_WINDOW. Lengths stay powers of two, so that windows begin
- * where tables do.
+ * Halves or doubles the window length, so that a window holds about EXTENTS_PER_WINDOW extents. Lengths stay powers of
+ * two, so that windows line up with the ranges that the image's tables cover.
  */
 function nextLength(length: number, count: number, least: number): number {
   if (count > EXTENTS_PER_WINDOW) return Math.max(least, length / 2);

@@ -1,5 +1,5 @@
 /**
- * Hands the last bytes and the length of a stream to a check before reporting its end.
+ * Wraps a stream. When it ends, `check` is called with its last bytes and total length before the reader sees the end.
  */
 import { asRead, readSparse } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";

@@ -1,5 +1,6 @@
 /**
- * Finds 4 KiB blocks of zeros, which need not be written. Comparing 64 KiB at a time first is several times faster.
+ * Finds 4 KiB blocks of zeros, which need not be written. It tests 64 KiB at once, and tests single blocks only if that
+ * range is not all zeros. On long runs of zeros this is several times faster than testing each block.
  */
 import { isZero } from "../../formats/bytes.ts";
 

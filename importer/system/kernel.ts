@@ -152,7 +152,7 @@ export function deviceGeometry(fd: number, rdev: number, kernel: Kernel | undefi
   const known = kernel?.deviceGeometry(fd);
   if (typeof known === "object") return known;
   const folder = deviceFolder(rdev);
-  // A partition has no queue of its own.
+  // In sysfs a partition has no `queue` directory, so the sector sizes come from its parent disk.
   const queue = fs.existsSync(`${folder}/queue`) ? `${folder}/queue` : `${folder}/../queue`;
   return {
     size: readNumber(`${folder}/size`) * SECTOR,

@@ -1,5 +1,6 @@
 /**
- * An AsyncDisposableStack for cancellable work, which may still acquire a resource after the cleanup has started.
+ * An AsyncDisposableStack for cancellable work. Cancelled work may still acquire a resource after the cleanup has
+ * started; that resource is then closed at once.
  */
 import { Interrupted } from "../errors.ts";
 

@@ -8,7 +8,10 @@ import { toTargetError } from "../errors.ts";
 import { clearFolder } from "../extract/clear-folder.ts";
 import { storageFolders } from "../extract/storage-folders.ts";
 
-/** Marks a directory that started empty, so that everything in it belongs to an unfinished attempt. */
+/**
+ * A file that is created in an empty directory before it is filled. While this file exists, everything in the directory
+ * comes from an unfinished attempt and may be deleted.
+ */
 const MARKER = ".decant-incomplete";
 
 export async function fillDirectory<T>(directory: string, fill: () => Promise<T>): Promise<T> {

@@ -106,7 +106,8 @@ export function readingOptions(
     format: namedFormat(config),
     member: config.member,
     // Under CDI's controller, a tar that contains no disk image is imported as a raw disk, since a raw disk may happen
-    // to begin with a tar. Under decant's controller, the user says so with the format annotation instead.
+    // to begin with a tar. Under decant's controller, the user must ask for that by setting the format annotation to
+    // `raw`.
     keepsTar: !config.ownController && config.member === undefined,
     archives: config.ownController || config.member !== undefined || config.format !== "raw",
     verify: false,

@@ -17,7 +17,7 @@ const MAX_POLLS = 60;
 /** Linux's limit for a file name, in bytes. */
 const MAX_NAME_LENGTH = 255;
 
-/** The endpoint's last segment, which stands in for the real file name. */
+/** The last segment of the endpoint's URL. `endpointOfDisk` replaces it with the file name that the sidecar reports. */
 const PLACEHOLDER = "disk.img";
 
 /**

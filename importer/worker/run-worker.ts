@@ -79,7 +79,8 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
     ending = attempt.failed(error);
   }
   const exit = attempt.reportEnding(ending);
-  // Always wait: Node.js aborts if it exits while the certificate thread is generating its key.
+  // Wait for the metrics server even if it is still starting: Node.js aborts if it exits while the server's certificate
+  // thread is generating the key.
   await (await metrics)?.close();
   return { exit, phases: attempt.phases };
 }

@@ -19,7 +19,7 @@ const REFUSALS: readonly number[] = [400, 500];
  * Like the controller's events, this event is recorded on the PVC's DataVolume if there is one, and else on the PVC.
  */
 export function refusalEvent(claim: KubeObject, { status, text }: WorkerResponse): EventAction | undefined {
-  // The response to a HEAD request has no text.
+  // A response without text, as to a HEAD request, gives no cause to report.
   if (!REFUSALS.includes(status) || text === "") return undefined;
   const { namespace, name } = claim.metadata;
   const owner = controllerOf(claim);
