@@ -14,8 +14,8 @@ export interface TunedDownload {
   /** Rejects once the download is closed. */
   sample(ms: number): Promise<RateSample>;
   /**
-   * Measures the total rate with one trial connection added, whose bytes are discarded. If it fetched needed bytes, the
-   * response that is streaming the whole file would have to be abandoned, which cannot be undone.
+   * Measures the total rate with one trial connection added. The trial's bytes are discarded, because using them would
+   * mean abandoning the response that is streaming the whole file, which cannot be undone.
    */
   probe(ms: number): Promise<number>;
 }

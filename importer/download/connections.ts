@@ -20,15 +20,15 @@ import type { NextRead } from "./response-cursor.ts";
 import { ResumingReader } from "./resuming-reader.ts";
 
 /**
- * How long fewer connections are allowed after an extra connection has failed. The time doubles whenever the limit has
- * to be lowered anew.
+ * How long the connection limit stays lowered after an extra connection has failed. The time doubles whenever the limit
+ * has to be lowered again.
  */
 const FIRST_BACKOFF_MS = 4000;
 const MAX_BACKOFF_MS = 64_000;
 
 /**
- * An idle main connection is replaced after this time. Servers eventually close a response that is not being read. A
- * signed URL may have expired by then, so that no new request could be made.
+ * An idle main connection is replaced with a new request after this time, because servers eventually close a response
+ * that is not being read. Reconnecting only after that could be too late: a signed URL may have expired.
  */
 const MAX_RESERVE_MS = 15_000;
 
@@ -252,12 +252,13 @@ export class Connections {
 
   /**
    * Moves the main connection towards `piece`, by skipping bytes or with a new request. A new request extends to the
-   * end of the file, because the server is refusing extra connections.
+   * end of the file, so that it can serve later pieces too while the server refuses extra connections.
    */
   async #moveMain(piece: Span): Promise<void> {
     const { reader, cursor } = this.#main;
-    // A server that temporarily refuses extra connections may allow only one at a time. If the main connection has been
-    // reopened before, reopening is known to work, and is faster than discarding the bytes of a long gap.
+    // If the server refuses extra connections with a transient error, it may just allow one connection at a time.
+    // Closing the main connection and requesting a later offset is then faster than discarding a long gap. This is done
+    // only if the main connection has been reopened before, which shows that reopening works.
     const isReplaceable = this.#hasClosedFirstGet && this.#refusal?.error.context.transient === true;
     if (reader.isConnected && cursor.covers(piece, isReplaceable ? MAX_GAP_IF_REFUSED : Infinity))
       return await cursor.skip(piece.offset, SKIP_LENGTH);

@@ -44,9 +44,9 @@ export function isWholeFile({ status, headers }: Head): boolean {
 }
 
 /**
- * Whether a response shows that the file was modified after `startedMs`, when the download began. Two cases do not
- * count as a change: an error page that is sent with status 200, and a file of the same size with an earlier date,
- * because servers behind a load balancer may each give their copy a different validator.
+ * Whether a response shows that the file was modified after `startedMs`, when the download began. An error page that is
+ * sent with status 200 does not count as a change. Nor does a file of the same size that is dated before `startedMs`:
+ * servers behind a load balancer may each give their copy of one file a different date or ETag.
  */
 export function showsChange(response: Head, whole: Representation, startedMs = 0, isBySize = false): boolean {
   const now = representationOf(response.headers, 0);

@@ -1,7 +1,8 @@
 /**
  * Verifies that a new response continues the data that a reader has received. If the server sends no validator (ETag or
  * date), or a redirect now leads elsewhere, the new request starts a little early, and the repeated bytes must match.
- * Zeros would match in any disk, so in that case an earlier non-zero block is fetched and compared too.
+ * If the repeated bytes are all zeros, which would match in any disk, an earlier non-zero block is fetched and compared
+ * too.
  */
 import { isZero } from "../../formats/bytes.ts";
 import type { SourceError } from "../errors.ts";
@@ -18,8 +19,8 @@ export interface Requests {
   /** Reads exactly `length` bytes of the reader's current response. */
   take(length: number): Promise<Uint8Array>;
   /**
-   * Closes the current response, because some servers allow only one connection. A reader that is itself an additional
-   * connection of the download keeps its response open.
+   * Closes the current response before `fetch` is called, because some servers allow only one connection. Does nothing
+   * if the reader is one of the download's extra connections.
    * @returns whether the response was closed
    */
   release(): boolean;

@@ -105,7 +105,8 @@ export class Download {
   /**
    * Tries to open the file for random access, while the first GET, which requests the whole file, stays open as a
    * fallback.
-   * @param head the first bytes of `body`, which is the whole body of the first GET
+   * @param head the first bytes of the file, which have already been read
+   * @param body the whole body of the first GET, including `head`
    * @param use reads from the file; while `isOnTrial` is true, its reads use only extra connections
    * @param waitsForRanges retry transient failures, even if that closes the first GET
    * @returns undefined if range requests fail; `body` is then untouched
@@ -130,10 +131,10 @@ export class Download {
         if (!(error instanceof SourceError) || !connections.keepsFirstGet) throw error;
         if (this.file.change !== undefined) throw this.file.change;
         if (error.context.transient !== true) return undefined;
-        // The cause may be the request for the whole file, which is still open: a server that allows only one
+        // The range request may have failed because the first GET is still open: a server that allows only one
         // connection answers other requests with 503, or not at all.
         if (attempt > 1 || error.context.stalled === true) {
-          // Servers without range support often answer every range request with 500.
+          // A 500 does not suggest range support: servers without it often answer every range request with 500.
           this.mayHaveRanges = !waitsForRanges && error.context.status !== 500;
           if (!waitsForRanges) return undefined;
           [connections.keepsFirstGet, this.usesRanges] = [false, true];
@@ -175,7 +176,8 @@ export class Download {
     if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
     if (need === "optional" && !this.hasRanges) return undefined;
     // Unless `need` is `optional`, ETags and dates are ignored, because servers behind a load balancer may disagree on
-    // them. These reads fetch an archive's index, and the archive's checksums reveal an index of another version.
+    // them. That is safe because these reads fetch only an archive's index: if it belongs to another version of the
+    // file, the archive's checksums do not match.
     const { location, representation } = this.file;
     const unvalidated = { ...representation, validator: undefined, etag: undefined, lastModified: undefined };
     const connections = this.#connect(

@@ -20,16 +20,17 @@ import { ChangeSignal } from "../system/change-signal.ts";
 const MAX_PLANNED = 1024;
 
 /**
- * One request for several ranges also downloads the gaps between them. Gaps that may have been downloaded before are
- * limited to this fraction of the wanted bytes. Otherwise a fragmented image could be fetched many times over.
+ * One request for several ranges also downloads the gaps between them. In a part of the file that the download has
+ * already passed, the gaps may add up to at most this fraction of the wanted bytes. Otherwise a fragmented image could
+ * be fetched many times over.
  */
 const MAX_WASTE = 1 / 4;
 
 const MIN_SEGMENT = 2 * MIB;
 
 /**
- * The most bytes that a trial connection downloads and discards to measure the rate. No trial starts if the download is
- * within this distance of those bytes, which are the last of the file.
+ * A trial connection measures the rate by downloading and discarding the end of the file, at most this many bytes. No
+ * trial starts once the download has less than twice this length left.
  */
 const PROBE_LENGTH = 4 * MIB;
 
@@ -103,8 +104,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
       const reading = this.#discard(body, () => (hasData = true));
       rate = (await this.#server.meter.during(Promise.race([reading, this.#sleep(ms)]))).bytesPerMs;
     });
-    // Stop probing if the probe got no data. A caching proxy that lacks the file sends nothing while it fetches the
-    // file up to that range, and would do so again for every probe.
+    // Stop probing if the probe got no data. The likely cause is a caching proxy that does not have the file yet. It
+    // sends nothing while it fetches the file up to the probed range, and would repeat that fetch for every probe.
     this.#mayProbe = refusal === undefined ? hasData : refusal.context.stalled !== true;
     return rate;
   }

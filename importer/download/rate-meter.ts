@@ -29,7 +29,8 @@ export class RateMeter {
     const [started, loop] = [performance.now(), performance.eventLoopUtilization()];
     await period;
     const ms = performance.now() - started;
-    // A read also stays pending while this thread is decoding, so busy time does not count as waiting.
+    // Subtract the time in which this thread was busy, for example with decoding. Reads stay pending during that time,
+    // but are not waiting for the network.
     const busyMs = performance.eventLoopUtilization(loop).active;
     return { bytesPerMs: (this.bytes - bytes) / ms, starved: (this.readingMs - readingMs - busyMs) / ms };
   }

@@ -28,9 +28,9 @@ export interface ChangePolicy {
    */
   readonly refusesMoves?: boolean;
   /**
-   * If set, all readers fail once any response shows a different version, because a response that is still open may be
-   * reading the file while it is overwritten. With `of-size` only a different size counts, since the content has its
-   * own checksums.
+   * If set, all readers fail as soon as any response shows a different version. Even a response that began before the
+   * change is unsafe, because the server may be reading a file that is being overwritten. With `of-size`, which is for
+   * content that has its own checksums, only a different size counts as a different version.
    */
   readonly refusesChanges?: boolean | "of-size";
   /**
@@ -66,8 +66,8 @@ export class RemoteFile {
   /** True if a response on an extra connection showed a different version, even if the download continued. */
   wasSeenChanged = false;
   /**
-   * True if the download was resumed without a validator. Matching bytes at the resume point do not rule out a
-   * different version.
+   * True if the download was resumed without a validator (ETag or date). It may then mix two versions of the file, even
+   * though the bytes that were compared at the resume point matched.
    */
   wasJoinedUnvalidated = false;
   #change: SourceError | undefined;
@@ -137,10 +137,12 @@ export class RemoteFile {
   }
 
   /**
-   * Runs a request and, under `refusesMoves`, fails if its redirects now lead to a different path. That path may be
-   * another release even if the validator matches: a validator holds for one resource only (RFC 9110, 8.8.1), and nginx
-   * gives two files of equal size and date the same ETag. The request is repeated first, because some servers redirect
-   * every request to a new path, which is allowed.
+   * Runs a request. With `refusesMoves`, fails if the request is now redirected to a different path than before. The
+   * new path may hold another release even if its ETag matches: an ETag is valid for one resource only (RFC 9110,
+   * 8.8.1), and nginx gives two files of equal size and date the same ETag.
+   *
+   * Some servers redirect every request to a new path, which is not a move. To tell the cases apart, the request is
+   * repeated, and fails only if it reaches the same new path again.
    * @param request may be run twice, and must then close its first response
    */
   async withoutMove<T>(location: SourceLocation, request: () => Promise<T>): Promise<T> {
@@ -162,7 +164,8 @@ export class RemoteFile {
   }
 
   /**
-   * The size and validators expected of a response that is also checked by comparing bytes that were already received.
+   * The version that a response must match if its bytes are also compared with bytes received earlier. With
+   * `allowsOtherDates`, the date may be ignored.
    */
   get #expectedIfCompared(): Representation {
     return this.#ignoresDates ? { ...this.representation, lastModified: undefined } : this.representation;

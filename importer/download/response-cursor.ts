@@ -13,7 +13,7 @@ import type { RateMeter } from "./rate-meter.ts";
  */
 const MIN_KEPT = 512;
 
-/** The offset of the next read, or `earlier` if the next read may begin in the gap before the current read. */
+/** The offset of the next read, or `earlier` if the next read may go back to bytes that the current read skips. */
 export type NextRead = number | "earlier";
 
 export class ResponseCursor {

@@ -199,8 +199,9 @@ export class HttpClient {
       const outcome = await this.#follow(location, start, request, signal);
       if (!("error" in outcome) || outcome.error.context.transient === true) return outcome;
       const { mirror, status } = outcome.error.context;
-      // This failure is not a mirror's. If a mirror failed earlier, report that failure instead: the original URL may
-      // have failed only because it is single-use.
+      // The error came from the original URL, not from a mirror that it redirects to. If a mirror failed in an earlier
+      // attempt, report the mirror's error: the original URL may be single-use, and have failed only because it was
+      // requested again.
       if (mirror === undefined) return ofMirror ?? outcome;
       // Repeating a wrong password can lock an account.
       if (attempt === MAX_ATTEMPTS || request.policy === "optional" || status === 401 || status === 407) return outcome;

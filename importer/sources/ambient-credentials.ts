@@ -12,7 +12,7 @@ import type { Source } from "./source.ts";
 const MAX_LOOKUPS = 3;
 
 /**
- * @param open is given undefined for anonymous access
+ * @param open opens the source with the credentials from `find`, or anonymously if it is given undefined
  * @throws the failure of `find` if anonymous access is refused
  */
 export async function withAmbientCredentials<C, S extends Source>(

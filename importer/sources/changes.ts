@@ -31,7 +31,8 @@ export function expectChanges(
     // A redirect to a new path may lead to another version of the file, so a first attempt without a checksum refuses
     // it. A retry compares a sample of bytes instead, so that a server whose paths keep changing can still be read.
     refusesMoves: !isRetry && !hasChecksum,
-    // With a checksum or digest there is no need to fail early, because it detects bytes from two versions of the file.
+    // Fail at the first sign of a change only if there is no checksum or digest. Either would later detect a mix of
+    // bytes from two versions of the file.
     refusesChanges: !hasChecksum && integrity === undefined && canRestart,
     allowsOtherDates: isRetry,
   };
@@ -80,14 +81,16 @@ export async function confirmUnchanged(
   if (doubt !== "usual") return await confirmStill(download, doubt === "changed" ? RECENT_MS : STABLE_MS, signal);
   if (download.ageMs === undefined) return;
   const isSame = async (): Promise<boolean> => {
-    // If the file's date or ETag has changed, decoding it again shows whether the disk has. That saves time only with
-    // `strict`, where a restarted import must wait for the file to settle. Otherwise a restart is just as cheap.
+    // The file's date or ETag has changed, but the disk in it may be the same. Decoding the file again shows whether it
+    // is. This is faster than restarting the import only with `strict`, where a restart must also wait for the file to
+    // stop changing.
     if (!strict || source.reopen === undefined || givesSameDisk === undefined) return false;
     const again = await reopenWhenStable(source.reopen.bind(source), source, signal);
     return await givesSameDisk(again).finally(() => again.close());
   };
-  // A changed ETag or date counts as a change if range requests were used. An import of all disks of an archive (no
-  // `givesSameDisk`) uses none, so there it counts if an import of one disk would have used them.
+  // A changed ETag or date counts as a change only if range requests were used. An import of all disks of an archive
+  // (no `givesSameDisk`) never uses range requests. To treat it like an import of one disk, check whether that import
+  // would have used them.
   const trustsValidator = download.usesRanges || (givesSameDisk === undefined && download.prefersRanges);
   await confirmStill(download, QUIET_MS, signal, { isSame, trustsValidator });
 }

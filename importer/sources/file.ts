@@ -31,7 +31,8 @@ export function openFile(path: string, locks?: SourceLocks): Source {
 export async function openPath(path: string, signal: AbortSignal, locks?: SourceLocks): Promise<Source> {
   if (!isFifo(path)) return openFile(path, locks);
   using stack = new DisposableStack();
-  // A blocked open of a FIFO returns only when a writer appears, so on abort this process opens it as a writer.
+  // Opening a FIFO for reading blocks until a writer opens it too. To end that wait on abort, this process opens the
+  // FIFO as a writer itself.
   stack.use(addAbortListener(signal, () => stack.use(openAsWriter(path))));
   const fd = await promisify(fs.open)(osPath(path), "r").catch((error: unknown) => {
     throw openFailure(path, error);

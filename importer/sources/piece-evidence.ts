@@ -57,23 +57,25 @@ const VERDICTS = {
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
   // A complete raw disk is followed by a file of unknown data, which may be what lies after the last partition.
   completeRawBesideData: row(WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE, WHOLE),
-  // The files' sizes add up to the disk size that the first file states. Separate disks have round sizes, which may add
-  // up to it by chance.
+  // The files' sizes add up to the disk size that the first file states. This suggests pieces but is no proof: separate
+  // disks have round sizes, which may give the same sum by chance.
   totalIsStated: row(JOIN, JOIN, JOIN, JOIN_WARN, WHOLE_WARN),
-  // The first file is shorter than the disk that it describes. The next looks like a disk but may be the rest: a piece
-  // may happen to begin with a partition, or with an image file that the guest stores.
+  // The first file is shorter than the disk that it describes. The next file looks like a separate disk, but may be the
+  // rest of the first: a piece may happen to begin with a partition, or with an image file that the guest stores.
   shortRawBesideItsRest: row(JOIN_WARN, JOIN_WARN, JOIN_WARN, WHOLE_WARN, WHOLE_WARN),
   // The first file is shorter than the disk that it describes, and the next looks like another disk or is larger. They
   // may still be pieces, because pieces that were cut by hand can have any length.
   shortRawBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   mayBeCutBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE),
   besideDisk: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
-  // The next file is compressed or an archive. Joined, the files would end mid-sector, which is rare for a raw disk.
+  // The next file is compressed or an archive. It is probably unrelated, because the joined files would end mid-sector,
+  // which is rare for a raw disk.
   rawBesideWrapped: row(WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   // The first file is shorter than the disk that it describes. It may be a truncated download rather than a piece, and
   // joining would then append an unrelated file.
   short: row(JOIN, JOIN_WARN, JOIN_WARN, REFUSE, REFUSE),
-  // The first file is compressed or an archive, whose decoder detects truncation or trailing data by itself.
+  // The first file is compressed or an archive. A wrong verdict needs no warning, because the decoder detects missing
+  // or trailing data by itself.
   wrapped: row(JOIN, JOIN, JOIN, WHOLE, WHOLE),
   partialSector: row(JOIN, JOIN, JOIN, REFUSE, WHOLE_WARN),
   dataAcrossCut: row(JOIN_WARN, JOIN_WARN, REFUSE, REFUSE, WHOLE_WARN),
@@ -105,8 +107,8 @@ interface NextFile extends MemberClass {
   readonly head: Uint8Array;
   readonly beginsWithData: boolean;
   /**
-   * The file begins with a filesystem that is larger than the file, as happens if a disk was split just where its
-   * filesystem keeps a backup superblock.
+   * The file begins with the header of a filesystem that is larger than the file. That header may be a backup
+   * superblock at which a disk happened to be split, rather than the start of a separate disk.
    */
   readonly isShortVolume: boolean;
 }
@@ -144,8 +146,8 @@ function evidenceOf(
   // and a guest's filesystem is full of compressed files.
   const beginsDisk =
     next?.kind === "image" || next?.minSize !== undefined || (next?.kind === "wrapped" && kind === "wrapped");
-  // A partition table at the start of the next file may be a nested or extended table of the first disk, but only if
-  // the files together are large enough for that disk.
+  // A partition table at the start of the next file does not prove a separate disk, since it may be a nested or
+  // extended table of the first disk. It counts as proof only if all files together are too small for the first disk.
   const isOtherDisk = next?.kind === "image" || (next?.isCertain === true && total < (first.minSize ?? 0));
   const beginsPartition = !isOtherDisk && (next?.minSize ?? 0) <= (first.roomAtCut ?? -1);
   const isTotalStated = length === "short" && first.minSize === total;

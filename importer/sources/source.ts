@@ -67,8 +67,8 @@ interface HttpCapability {
   /** Offers other ways to read the file, such as range requests. `stream()` reads the response to its initial GET. */
   readonly download?: Download;
   /**
-   * For a source with its own checksum, whose data may arrive partly by range requests: `unchecked` is the stream
-   * without verification, and `check` adds the verification to any stream of the whole file.
+   * Present if the source supplies its own checksum. `unchecked` is the source's stream without verification. `check`
+   * wraps any stream of the whole file to verify it, such as a stream that is assembled from range requests.
    */
   readonly integrity?: { readonly unchecked: ByteStream; readonly check: (bytes: ByteStream) => ByteStream };
 }

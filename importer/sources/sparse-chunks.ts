@@ -46,7 +46,7 @@ export async function* sparseChunks(source: Source): AsyncGenerator<SparseChunk>
 
 function* extentsOf(file: RandomAccess): Generator<Extent> {
   const ranges = dataRanges(file);
-  // The file is split in steps, which bounds the list of extents for a fragmented file.
+  // List the extents for 256 MiB at a time, so that the list stays small even if the file is fragmented.
   const step = 256 * MIB;
   for (let offset = 0; offset < file.size; offset += step) {
     const length = Math.min(step, file.size - offset);

@@ -64,7 +64,8 @@ export class BufferedSocket implements ByteStream {
         start,
         start + Math.min(maxLength - line.length, this.#received - this.#taken),
       );
-      // If the buffer is empty, a read of one byte waits for more data.
+      // Read up to the line feed, or else all unread bytes. If there are none, ask for one byte, so that `read` waits
+      // for more data.
       const part = Buffer.allocUnsafe(unread.indexOf(LINE_FEED) + 1 || unread.length || 1);
       if ((await this.read(part)) === 0) throw prematureClose();
       line += part.toString("latin1");

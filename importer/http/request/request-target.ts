@@ -9,7 +9,10 @@ const spellings = new WeakMap<URL, string>();
 /** Captures a URL's path and query, skipping any scheme and authority. */
 const PARTS = /^(?:(?:[a-z][a-z\d+.-]*:)?\/\/[^/?#\\]+)?([^?#]*)(\?[^#]*)?/i;
 
-/** Matches an absolute path without backslashes or dot segments, which the URL parser escapes but does not rewrite. */
+/**
+ * Matches an absolute path without backslashes or `.` and `..` segments. The URL parser changes such a path only by
+ * escaping characters, so it is safe to send as written.
+ */
 const PLAIN_PATH = /^(?:\/(?!\.\.?(?:\/|$))[^/\\]*)+$/;
 
 /**

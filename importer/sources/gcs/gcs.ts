@@ -64,7 +64,8 @@ async function openExplained(
   try {
     return await openAs(token, object, options);
   } catch (error) {
-    // A token with the wrong scope is denied even a public object, so retry anonymously.
+    // GCS refuses a token with the wrong scope even for a public object. So if a token from this machine's ambient
+    // credentials is refused, retry anonymously.
     if (token === undefined || token.credentialsFile !== undefined || !isDenied(error))
       throw explained(error, object, remedy);
     return await openAs(undefined, object, options).catch(() => {

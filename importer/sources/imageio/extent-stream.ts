@@ -11,7 +11,7 @@ import { ResumingReader } from "../../download/resuming-reader.ts";
 import { PieceQueue } from "../../io/piece-queue.ts";
 import type { DataRun, DiskExtents } from "./extents.ts";
 
-/** At 20 ms per request, four connections reach 400 MB/s with this size. */
+/** The most bytes that one request fetches. At 20 ms per request, four connections then reach 400 MB/s. */
 const PIECE_LENGTH = 2 * 1024 * 1024;
 
 /** The limit on concurrent requests. More do not help, because a single reader consumes all their data. */

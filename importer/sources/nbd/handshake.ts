@@ -27,7 +27,10 @@ const MAX_REPLY_LENGTH = 64 * 1024;
 /** The limit on replies to one option. Real servers send four replies, or one for each export. */
 const MAX_REPLIES = 256;
 
-/** The request length that every server accepts unless it states a limit, and the lowest limit that it may state. */
+/**
+ * A server that states no limit accepts requests of up to `DEFAULT_MAX_PAYLOAD` bytes. A stated limit must be at least
+ * `LOWEST_MAX_PAYLOAD`.
+ */
 const DEFAULT_MAX_PAYLOAD = 32 * 1024 * 1024;
 const LOWEST_MAX_PAYLOAD = 512;
 

@@ -142,7 +142,8 @@ function givenLogin(reference: RegistryReference, options: ContainerImageOptions
 interface ChosenManifest {
   readonly manifest: ImageManifest;
   /**
-   * The user's name for the file to import. Undefined if that name selected this manifest, and so names no file in it.
+   * The `member` option, which names the file to import. Undefined if the option was already used to select this
+   * manifest from an index, so that it does not name a file.
    */
   readonly member: string | undefined;
   readonly warnings: readonly Warning[];

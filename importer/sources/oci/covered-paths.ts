@@ -24,8 +24,8 @@ export class CoveredPaths {
   #length = 0;
 
   /**
-   * Returns whether the entry is a whiteout, and records it if it is relevant.
-   * @param isOfInterest called with the hidden path
+   * Returns whether the entry at `path` is a whiteout.
+   * @param isOfInterest is given the path that the whiteout hides; the whiteout is recorded only if this returns true
    */
   takeWhiteout(path: string, isOfInterest: (path: string) => boolean): boolean {
     const base = baseOf(path);

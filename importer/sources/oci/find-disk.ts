@@ -36,12 +36,16 @@ export interface FoundDisk {
   readonly rest: number;
   /** Ends only after the whole layer is read, and fails if the layer is corrupt or has a second disk. */
   readonly stream: ByteStream;
-  /** Paths of other disks at the start of lower layers. Call it after the stream has ended. */
+  /**
+   * Searches the first bytes of each lower layer for other disks, and returns their paths. Call it after `stream` has
+   * ended.
+   */
   disksBelow(): Promise<string[]>;
 }
 
 /**
- * How far a lower layer is read in search of another disk. In a layer that adds a disk, little data precedes that disk.
+ * How far a lower layer is read in search of another disk. This is enough because a layer that adds a disk usually has
+ * it near the start.
  */
 const MAX_LOWER_LAYER_LENGTH = 4 * MIB;
 
@@ -180,7 +184,7 @@ class LayerSearch {
   readonly #index: number;
   readonly #search: Search;
   readonly #covered: CoveredPaths;
-  /** The links in this layer that may lead to the disk, by path, each with the search for its target. */
+  /** Maps the path of each link in this layer that may lead to the disk to what must be searched for to follow it. */
   readonly #links = new Map<string, Wanted>();
   #detour: Wanted | undefined;
   #namesLength = 0;
@@ -261,8 +265,8 @@ class LayerSearch {
   }
 
   /**
-   * The one path that this layer's links to a possible disk lead to; throws if they lead to several. A chain of links
-   * counts as its final target.
+   * Returns the common target of this layer's links that may lead to the disk, after following chains of links. Throws
+   * if the links have different targets.
    */
   #onlyLink(): Wanted | undefined {
     if (this.#links.size === 0) return undefined;

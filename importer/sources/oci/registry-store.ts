@@ -190,8 +190,8 @@ async function detectScheme(client: HttpClient, host: string): Promise<"https" |
     probe("https", repeats).catch(async (error: unknown) => {
       if (!(error instanceof SourceError)) throw error;
       if (NO_TLS.includes(String(error.context["reason"]))) return "http" as const;
-      // If `host` has a port, http would connect to the same port that has just failed with https. In that case http is
-      // tried only if the failure came from a proxy.
+      // Do not fall back to http if `host` names a port, because http would connect to the port that has just failed.
+      // The exception is a proxy's failure, which says nothing about that port.
       if ((/:\d+$/.test(host) && error.context["proxy"] !== true) || error.code === "SOURCE_TLS") throw error;
       return await probe("http", false).catch(() => Promise.reject(error));
     });

@@ -92,8 +92,9 @@ export class TokenAuth implements Authorizer {
       try {
         return await this.#fetchToken(url, query, { ...network, clientCertificate: undefined });
       } catch (error) {
-        // The token service may require the client certificate, so retry with it unless the status is 5xx. That
-        // includes failures without a status, because some servers just close the connection if it is missing.
+        // The token service may require the client certificate, so retry with it after any failure except a 5xx.
+        // Failures without a status are retried too, because some servers just close the connection if the certificate
+        // is missing.
         if (!(error instanceof SourceError) || (error.context.status ?? 0) >= 500) throw error;
         trace(`the token service ${url.host} gave no token without the client certificate, so that is presented`);
       }

@@ -121,7 +121,8 @@ function fromUrl(text: string, region: string | undefined, settings: S3Settings)
   const { bucket, key } = inHost === undefined ? splitPath(path) : { bucket: inHost, key: path };
   const name = `${origin.origin}/${path}`;
   const common = { name, query: versionQuery(text, "versionId"), ...endpointOf(origin, region, settings.region) };
-  // If the path is only a file name, the bucket is in the host name, as Alibaba OSS and Huawei OBS require.
+  // A path that is only a file name contains no bucket, so assume that the bucket is part of the host name. Alibaba OSS
+  // and Huawei OBS require URLs of that form.
   if (common.service.kind === "other" && /^[^/]+\.\w+$/.test(path)) return { ...common, bucket: "", key: path };
   checkObject(name, bucket, key);
   return { ...common, bucket, key };

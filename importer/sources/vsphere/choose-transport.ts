@@ -96,8 +96,9 @@ async function openFromDatastore(chosen: ChosenDisk, why: string, obstacle: Obst
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
     const { message, advice: remedy, context, cause } = error;
-    // Both the export and the datastore have failed. Report the export's error code, unless the export was merely not
-    // permitted. If the datastore's error is a rejected login, report that, so that the password is not tried again.
+    // Both the export and the read from the datastore have failed. The export's error code is used, with two exceptions
+    // that use the datastore's: the export only lacked a permission, or the datastore read failed at login. A login
+    // failure must be reported as such, so that the password is not tried again.
     const code = obstacle.code === "SOURCE_DENIED" || error.code === "SOURCE_LOGIN" ? error.code : obstacle.code;
     const remedies =
       remedy === undefined ? obstacle.remedy : advise`${obstacle.remedy} As for the datastore: ${remedy}`;

@@ -143,7 +143,8 @@ export class ExportStream {
       if (outage !== undefined) outage.waitingFor = "the ESXi host to send data";
       if (isChecking) return;
       isChecking = true;
-      // `isHeld` keeps retrying while vCenter is down, because the ESXi host continues the export without vCenter.
+      // A vCenter outage does not fail this check at once: `isHeld` retries, because the ESXi host continues the export
+      // without vCenter.
       const failure = await this.#export
         .isHeld()
         .then((isHeld) => (isHeld ? undefined : leaseLost(this.#export.name)), asError);

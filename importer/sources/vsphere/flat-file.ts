@@ -103,9 +103,10 @@ export async function openFlatFile(
 }
 
 /**
- * Returns two encodings of the query, in the order to try them. vSphere is reported to percent-decode the values twice,
- * while its simulator decodes them once. The encoding that cannot select the wrong datastore comes first: if decoded
- * once too often, `a+b` becomes `a b` and `a&b` becomes `a`.
+ * Returns the query with its values percent-encoded once and twice, in the order to try them. Both are needed because
+ * vSphere is reported to decode the values twice, while its simulator decodes them once. If a name contains `+` or `&`,
+ * the double encoding comes first: decoding once too often turns `a+b` into `a b` and `a&b` into `a`, which could
+ * select the wrong datastore.
  */
 function queriesOf(dcPath: string, dsName: string): readonly [string, string] {
   const queryOf = (escape: (name: string) => string): string =>

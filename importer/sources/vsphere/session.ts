@@ -79,8 +79,8 @@ export class Session {
   get authorizer(): Authorizer {
     return {
       headers: ({ url }) => Promise.resolve(url.origin === this.url.origin ? Object.entries(this.#cookie()) : []),
-      // A 401 may also mean a missing privilege. So make a harmless API call, which logs in again only if the session
-      // has expired.
+      // A 401 may mean an expired session or a missing privilege. To avoid a needless login, make a harmless API call:
+      // `call` logs in again only if the session has expired.
       refused: () => this.call("CurrentTime", SERVICE_INSTANCE).then(() => true),
     };
   }

@@ -19,9 +19,9 @@ const MAX_LISTED_ENTRIES = 20;
 
 interface Search {
   readonly found: readonly Reference[];
-  /** What was searched for, to follow "no VM has" in the error message. */
+  /** What was searched for. It completes the phrase "no VM has …" in the error message. */
   readonly what: string;
-  /** What the user should verify, to follow "Check" in the remedy. */
+  /** What the user should verify. It completes the sentence "Check …" in the remedy. */
   readonly check: string;
 }
 
