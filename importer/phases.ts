@@ -40,7 +40,7 @@ export interface Progress {
   readonly total: number | undefined;
   /** Present while the server is unavailable and requests are being retried. */
   readonly reconnecting?: true;
-  /** What the source is waiting for. Present while the server is reachable but sends nothing. */
+  /** What the import is waiting for while progress stands still, such as "the source to stop changing". */
   readonly waitingFor?: string;
   /** The number of the disk that this progress describes, from 1. Present only if several disks are converted. */
   readonly disk?: number;

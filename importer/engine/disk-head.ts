@@ -67,9 +67,9 @@ function* mapHead(image: DiskImage, length: number): Parsing<Extent[]> {
 }
 
 /**
- * Finds the extents of the disk's first `length` bytes in a stream. A scan does not report holes, so the extents may
- * never cover that whole range. The search therefore stops once it has found an extent in the range, and an extent that
- * reaches or passes the range's end.
+ * Finds the extents of the disk's first `length` bytes in a stream. It cannot wait until extents cover that whole
+ * range, because a scan does not report holes. Instead it stops once it has seen an extent that starts in the range,
+ * and an extent (possibly the same) that reaches or passes the range's end.
  */
 function* scanHead(image: DiskImage, length: number): Parsing<Extent[]> {
   const found: Extent[] = [];

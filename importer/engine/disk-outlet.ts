@@ -36,8 +36,8 @@ export interface DiskOutlet {
   /** Called between batches of extents. Zeroes some of the collected zero ranges if there are too many to keep. */
   settle(): Promise<void>;
   /**
-   * Zeroes a part of the target before its data is written, so that its holes need no requests of their own. Set only
-   * for a raw stream, whose size is unknown.
+   * Lets a range of the target be zeroed with one request before its data is written, instead of with one request per
+   * hole afterwards. Set only for a raw stream, whose size is unknown.
    */
   readonly zeros?: Pick<Target["zeros"], "wantsAhead" | "ahead">;
   /** Receives an estimate of the disk's total bytes of data, used to show progress until all tables are read. */

@@ -9,7 +9,10 @@ import { crc32 } from "node:zlib";
 import { alignDown, isZero, MIB } from "../../formats/bytes.ts";
 
 const BLOCK = MIB;
-/** The number of checksums. Each block of the disk is added to one, and blocks a multiple of 64 GiB apart share it. */
+/**
+ * The number of checksums. Block n of the disk is added to checksum n modulo SUMS, so blocks that are a multiple of 64
+ * GiB apart share a checksum.
+ */
 const SUMS = 65_536;
 export const SUMS_PERIOD = SUMS * BLOCK;
 

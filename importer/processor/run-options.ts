@@ -46,12 +46,12 @@ export interface RunOptions {
   readonly spillFolder: SpillLocation;
   /**
    * Called with a lower bound of the disk size, for a stream whose size is unknown until its end.
-   * @param known `so far` if `leastSize` counts the bytes read so far, rather than a length that the source announced
+   * @param known `"so far"` if `leastSize` is the number of bytes read so far; absent if the source announced it
    * @throws TargetError TARGET_TOO_SMALL as soon as the disk cannot fit
    */
   readonly checkRoom?: (leastSize: number, known?: "so far") => void;
   /**
-   * An existing directory to unpack the source into, which must be a plain or compressed tar. The target is unused
+   * An existing directory to unpack the source into. The source must be a plain or compressed tar. The target is unused
    * (pass `null:`), and format, member, size, verification and digest are ignored. A checksum mismatch empties the
    * directory. After other failures the unpacked files remain, and the next run replaces them.
    */

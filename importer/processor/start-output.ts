@@ -20,8 +20,8 @@ import { canReadBack } from "./same-disk.ts";
 const SMALL_IMAGE = 8 * MIB;
 
 /**
- * Smaller local files stay on the main thread until something needs decoding. That is 5 % slower, but uses a third less
- * CPU.
+ * Smaller local files are converted on the main thread until a job needs decoding. That is 5 % slower than using worker
+ * threads, but takes a third less CPU.
  */
 const SMALL_PLAIN_IMAGE = GIB;
 
@@ -94,7 +94,8 @@ function startPool(
     spec,
     file !== undefined && file.size < SMALL_IMAGE ? 1 : options.threads,
     isSmallOverlay || (local === undefined ? state.input.unwrapped.isSlow === true : local.size < SMALL_PLAIN_IMAGE),
-    // For a raw stream the main thread counts as busy: it receives and decodes the data, and the workers only write.
+    // Start one worker fewer for a raw stream, because the main thread is busy receiving and decoding the data. The
+    // workers only write.
     state.input.image.virtualSize === undefined,
   );
 }

@@ -32,8 +32,8 @@ export interface Context {
   /** The files and streams that a step may still be reading. They are closed last. */
   readonly inputs: Resources;
   /**
-   * Decodes a source with this import's options only to compute its checksums in `sums`; nothing is written. Returns
-   * the source's virtual size.
+   * Decodes `source` with this import's options, and adds its data to the checksums in `sums`. Nothing is written.
+   * Returns the source's virtual size.
    */
   readonly decodeInto: (sums: DiskSums, source: Source) => Promise<number>;
   /** Fails the import with an error from background work, such as a flush, that no step is awaiting. */
@@ -96,7 +96,7 @@ export type StateOf<O> = Extract<State, { readonly outcome: O }>;
 /** The states that the transition table lets phase P produce. */
 export type After<P extends Phase> = StateOf<Outcome<P>>;
 
-/** The states that the transition table leads into phase P. */
+/** The states in which phase P can start, according to the transition table. */
 export type Before<P extends Phase> = StateOf<{ [From in Phase]: OutcomesTo<(typeof transitions)[From], P> }[Phase]>;
 
 type OutcomesTo<Row, P> = { [O in keyof Row]: Row[O] extends P ? O : never }[keyof Row];

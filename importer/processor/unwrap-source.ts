@@ -23,8 +23,8 @@ import { cacheTables } from "../engine/remote/table-prefetch.ts";
 const REMOTE_HEAD_LENGTH = MIB / 2;
 
 /**
- * These wrappers have checksums, which fail if a download mixes two versions of the file. They do not reveal that the
- * file is still growing.
+ * These wrappers have checksums, which fail if a download mixes two versions of the file. The checksums do not detect a
+ * file that is still being written.
  */
 const CHECKSUMMED: readonly Wrapper["name"][] = ["gzip", "xz", "bzip2", "zip", "7z"];
 

@@ -78,7 +78,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
 
 function openRaw(name: string, options: TargetOptions): Target {
   if (name === "-") {
-    // qemu-img would create a file named "-", which is never intended.
+    // Refuse "-". qemu-img would create a file of that name, which is never what the user intends.
     throw new UsageError("cannot write a disk to standard output: the target must be seekable", {
       remedy: "Specify a file or a block device.",
     });

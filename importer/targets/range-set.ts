@@ -47,8 +47,8 @@ export class RangeSet {
   #set(start: number, end: number, isMember: boolean): void {
     if (start >= end) return;
     const [from, to] = [this.#countBelow(start), this.#countBelow(end + 1)];
-    // An offset is in the set if an odd number of bounds precedes it. A new bound is needed at each end of the range
-    // where membership differs from `isMember`.
+    // `from` and `to` count the bounds up to each end of the range. An odd count means that the bytes just outside that
+    // end are in the set. An end needs a bound only if the range's new state (`isMember`) differs from theirs.
     const isEdge = (count: number): boolean => (count % 2 === 1) !== isMember;
     this.#bounds.splice(from, to - from, ...(isEdge(from) ? [start] : []), ...(isEdge(to) ? [end] : []));
   }

@@ -44,7 +44,7 @@ export interface Target {
    * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's
    * first and last MiB.
    * @param virtualSize the final disk size; undefined if unknown until the stream ends
-   * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE with both sizes; TARGET_IO
+   * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE, stating the needed and the available size; TARGET_IO
    */
   begin(virtualSize: number | undefined): void;
   /**

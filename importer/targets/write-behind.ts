@@ -20,7 +20,7 @@ export interface WriteBehindSpec {
   readonly fd: number;
   /** Whether native system calls are available. If not, fdatasync is used instead of sync_file_range. */
   readonly kernelCalls: boolean;
-  /** Bytes written by all threads, and how many of them were sent to the disk. */
+  /** Two counters: the bytes that all threads have written, and how many of those have been handed to writeback. */
   readonly progress: SharedArrayBuffer;
   readonly locks: SharedArrayBuffer;
 }

@@ -53,8 +53,9 @@ const WRITE_COUNT = 3;
 const EVENT = 4;
 const REQUESTS = Array.from({ length: SLOTS }, (_, slot) => (slot + 1) * (IOCB.words + 1));
 /**
- * Index of an extra word after each request's iocb. While the request is unsubmitted, the word holds the queue's write
- * count at its latest append, which shows which request is stalest. Otherwise it is 0.
+ * Index of an extra word after each request's iocb. All appends to the queue are numbered, and this word holds the
+ * number of the request's latest append, so the request with the lowest number has been idle longest. It is 0 if the
+ * request is free or submitted.
  */
 const LAST_WRITE = IOCB.words;
 

@@ -63,8 +63,9 @@ export class ZeroRanges {
    */
   add(offset: number, length: number, isDue = false): void {
     if (this.startsZeroed) return;
-    // Skip the parts that are already zeroed or due to be. An overlay's zeros may have to overwrite data, so they go to
-    // `#due`. The base image's holes stay in `#deferred`, and may then be left unwritten on thin storage.
+    // Skip the parts in `known`: for a base image, those already zeroed; for an overlay, the holes of the base image,
+    // which `finish` clears and may leave unwritten on thin storage. An overlay's other zeros may have to overwrite
+    // data, so they go to `#due`.
     const known = this.#isOverlay ? this.#deferred : this.#zeroed;
     const ranges = this.#isOverlay || isDue ? this.#due : this.#deferred;
     for (const gap of known.gaps(offset, offset + length)) ranges.add(...gap);
@@ -86,8 +87,8 @@ export class ZeroRanges {
   }
 
   /**
-   * Clears the ranges that were added as due, and waits for all writes. Called before a checkpoint is saved or an
-   * overlay is applied.
+   * Clears the ranges in `#due`, which cannot wait for `finish`, and waits for all writes. Called before a checkpoint
+   * is saved or an overlay is applied.
    */
   sync(signal?: AbortSignal): Promise<void> {
     return this.#run(this.#zeroing.clear(this.#due.take()), signal);
@@ -99,7 +100,10 @@ export class ZeroRanges {
     await this.#run(this.#zeroing.clear(this.#deferred.take()), signal);
   }
 
-  /** Zeroes a still unwritten range in advance if that is cheap, so that its holes need no requests of their own. */
+  /**
+   * Zeroes a whole range before its data is written, if that is cheap. The holes in it then need not be zeroed one by
+   * one.
+   */
   async ahead(range: Range, signal?: AbortSignal): Promise<void> {
     const zero = this.wantsAhead ? this.#zeroing.ahead?.() : undefined;
     const steps = zero?.(range).map((zeroed) => {
@@ -120,7 +124,10 @@ export class ZeroRanges {
     this.#isClosed = true;
   }
 
-  /** Runs the steps after those of earlier calls, so that a checkpoint also waits for ranges still being cleared. */
+  /**
+   * Queues `steps` behind the zeroing of earlier calls. The `sync` before a checkpoint thus also waits for ranges that
+   * an earlier call is still clearing.
+   */
   #run(steps: Steps, signal: AbortSignal | undefined): Promise<void> {
     const pause = async (): Promise<void> => {
       await nextTurn();

@@ -27,8 +27,8 @@ export interface MemberStreamOptions
   /** The user declared the disk to be raw, so a member is accepted even if it starts like a known document type. */
   readonly isRaw?: boolean;
   /**
-   * Set if this archive is nested in another, where `--member` chose it by this name. A member of this archive with the
-   * same name is chosen too.
+   * The value of `--member`, if an outer archive has already matched it to choose this nested archive. If this archive
+   * also has a member of that name, that member is chosen.
    */
   readonly usedMember?: string | undefined;
   /** Called with the name of the member whose content is returned. */

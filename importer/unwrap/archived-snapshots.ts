@@ -23,8 +23,9 @@ const SNAPSHOT_SUFFIX = /(?:-\d{6}\.(vmdk)|_[\da-f-]{36}\.a(vhdx?))$/i;
 export class ArchivedSnapshots {
   readonly #wanted: string;
   /**
-   * Maps each snapshot's name to the IDs that it records for its parent. The value is undefined if the snapshot refers
-   * to the user's chosen member by file name.
+   * The snapshots in the archive, by member name. For a snapshot that identifies its parent only by IDs, the value
+   * holds those IDs. The value is undefined if the snapshot's parent has the file name of `#wanted`, so no IDs need
+   * comparing.
    */
   readonly #parents = new Map<string, Identity | undefined>();
   readonly #identities = new Map<string, Identity | undefined>();
@@ -49,8 +50,8 @@ export class ArchivedSnapshots {
       if (error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED") return new Uint8Array(0);
       throw error;
     });
-    // If the member's first bytes do not name its parent (a VHDX does so megabytes in), derive the parent's name from
-    // the snapshot's name.
+    // `byName` is the fallback if the parent's name is not in the member's first bytes; a VHDX stores it megabytes into
+    // the file. It derives the parent's name from the snapshot's name.
     const byName = { parent: { name: name.replace(SNAPSHOT_SUFFIX, ".$1$2"), format: undefined } };
     const parent = parseHead<{ parent: ParentLink | undefined } | undefined>(
       format.links(size ?? sizeOf(head)),
@@ -79,8 +80,9 @@ function sizeOf(head: Uint8Array): number {
 }
 
 /**
- * Runs a parser on a member's first bytes.
- * @returns the argument `unknown` if `head` is too short to tell, or undefined if the member has another format
+ * Runs a parser on `head`, a member's first bytes.
+ * @param unknown the value to return if the parser needs more bytes than `head` has
+ * @returns the parser's result, or undefined if the member is not in the parser's format
  */
 function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | undefined {
   if (head.length === 0) return unknown;

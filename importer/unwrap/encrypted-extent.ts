@@ -22,7 +22,8 @@ export async function refuseEncryptedExtent(image: string): Promise<void> {
       async (file) => await identify(file, await detectInFile(file, await readHead(file), { format: undefined })),
     );
   } catch (error) {
-    // Ignore any other problem with the descriptor, since it does not affect the extent.
+    // Rethrow the refusal of an encrypted disk, and unexpected errors. A descriptor that is damaged or unreadable is
+    // ignored, since that does not affect the extent.
     if (error instanceof FormatError ? error.context["encrypted"] === true : !(error instanceof SourceError))
       throw error;
   }

@@ -20,8 +20,8 @@ import type { ImageDirectory, ImageFilePart } from "./image-directory.ts";
 export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
   const recorded = pathOf(name, child.path);
   const exists = fs.existsSync(recorded);
-  // Trust a relative path, or an absolute path into the image's own directory. If the images had been copied here from
-  // elsewhere, an absolute path would point to the old directory.
+  // Trust a relative path, or an absolute path into the image's own directory. Any other absolute path is doubtful: if
+  // the images were copied here, it still points to the original backing file instead of the copy.
   if (exists && (!path.isAbsolute(name) || directory.isOwn(recorded)))
     return { parent: directory.open(name, child.path), warnings: [] };
   const known = [recorded, ...directory.parts.map((part) => part.path)];
@@ -45,15 +45,17 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   if (exists) throw outside(name, child, nearby ?? given[0]);
   if (nearby === undefined) return { parent: directory.open(name, child.path), warnings: [] };
   const message = `the parent of ${nameOf(child)} is not at ${quoted(name)}, but may be ${quoted(path.normalize(nearby))}`;
-  // Use the same error codes as `directory.open` does for a path inside and outside the allowed directories.
+  // Use the error codes of `directory.open`: SOURCE_NOT_FOUND for a path inside the allowed directories, and
+  // FORMAT_UNSUPPORTED for a path outside them.
   throw directory.covers(recorded)
     ? new SourceError("SOURCE_NOT_FOUND", message, allowing(folderOf(nearby)))
     : new FormatError("FORMAT_UNSUPPORTED", message, allowing(folderOf(nearby)));
 }
 
 /**
- * Picks the parent among `files`. `beside` is a file with the parent's name in the child's directory. It wins if it is
- * in `files`. If it is not, and `files` has another candidate, either could be the parent, so this throws.
+ * Picks the parent among the candidates in `files`, and throws if the choice is ambiguous.
+ * @param beside a file with the parent's name in the child's directory. If it is among the candidates, it is picked.
+ *   Otherwise any candidate is ambiguous, because `beside` could be the parent too.
  */
 function choose(files: readonly string[], beside: string | undefined, child: ImageFilePart): string | undefined {
   if (beside === undefined || files.length === 0) return onlyOne(files, child);

@@ -51,7 +51,8 @@ export async function findParent(
     const namesakes = directory.list().filter((file) => isNamedBy(names, file) && isOther(file));
     found = onlyOne(await matching(namesakes, true), child);
   }
-  // Search by ID, ignoring file names: VirtualBox finds a parent by UUID, and Xen records a device name, not a file's.
+  // Search by ID, ignoring file names. VirtualBox identifies a parent by its UUID, and Xen records the parent's device
+  // name instead of a file name.
   if (found === undefined && (names.length === 0 || identity.ids.some((id) => id.startsWith("UUID")))) {
     const images = directory
       .list()
@@ -106,8 +107,9 @@ function machineFolder(file: string): string {
 }
 
 /**
- * Returns the existing files that a snapshot's recorded parent paths (`names`) probably mean. It tries each path
- * itself, then its file name in a directory of the recorded name next to the VM's directory, and in the VM's directory.
+ * Returns the existing files that a snapshot's recorded parent paths (`names`) probably mean. For a path such as
+ * `/old/base/disk.vmdk`, it tries the path itself, `<vm>/../base/disk.vmdk` and `<vm>/disk.vmdk`, where `<vm>` is the
+ * directory of the snapshot's VM.
  */
 export function likelyPaths(names: readonly string[], child: ImageFilePart): string[] {
   const machine = machineFolder(child.path);

@@ -86,8 +86,8 @@ async function choose(
   { member: wanted, joinsExtents }: SelectOptions,
   splitDisks: Map<number, SplitDisk>,
 ): Promise<ChosenMember | undefined> {
-  // Whether a single streaming pass would find a whole disk, rather than part of a split VMDK. Undefined until a likely
-  // disk is found.
+  // Whether the disk could be read by streaming the archive once. False if it may be part of a split VMDK, or is not
+  // certain to be the disk. Undefined until a likely disk is found.
   let isPassEnough: boolean | undefined;
   let room = joinsExtents ? MAX_DESCRIPTORS_LENGTH : 0;
   for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) {
@@ -95,8 +95,8 @@ async function choose(
     // A member without a size is a disk that an OVA splits into chunks. Only streaming can join them, so fall back to
     // it.
     if (size === undefined) return undefined;
-    // This entry follows the disk in a solid 7z block, so opening it means decompressing the disk an extra time. Fall
-    // back to streaming, which is twice as fast.
+    // This entry follows the disk in a solid 7z block, so opening it would decompress the disk once now and again for
+    // the import. Fall back to streaming, which decompresses it only once and takes half the time.
     if (entry.isDeep === true && isPassEnough === true) return undefined;
     const { verdict, head } = await walker.consider(entry);
     const mayBeDescriptor = SplitDisk.mayBeDescriptor(size);

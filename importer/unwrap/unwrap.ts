@@ -54,8 +54,8 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions
 }
 
 /**
- * Opens the source of a stream for random access, to read an archive's index. Returns undefined if that is not
- * possible. Only if `need` is `required` may the stream's running download be closed to make the range requests.
+ * Gives random access to a streamed source, to read an archive's index. Returns undefined if that is not possible. If
+ * `need` is `required`, the running download may be closed to make way for range requests; otherwise it stays open.
  */
 export type OpenIndex = (need: "required" | "preferred" | "optional") => Promise<RandomAccess | undefined>;
 
@@ -246,8 +246,8 @@ function noFindings(): Findings {
 
 /**
  * Returns the options for detecting the disk format once all wrappers are removed.
- * @throws FormatError FORMAT_UNRECOGNISED if the requested member was not found, and the file that might have contained
- *   it is not an archive
+ * @throws FormatError FORMAT_UNRECOGNISED if the archive lacks the requested `member`, and `outerMember`, which was
+ *   opened to look for it there, is not a nested archive
  */
 function innermost(
   { member, outerMember, format, verbatim, isTree, unwrap, mayBeCut, name = "the source" }: UnwrapOptions,

@@ -42,7 +42,7 @@ export interface ExecutorSpec {
   readonly stopped?: SharedArrayBuffer;
 }
 
-/** A job's input bytes. `base` is the position of the first byte, on the same scale as each extent's `storedAt`. */
+/** A job's input bytes. An extent's data starts at index `storedAt - base` of `bytes`. */
 interface LoadedInput {
   readonly bytes: Uint8Array;
   readonly base: number;

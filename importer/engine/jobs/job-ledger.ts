@@ -61,7 +61,10 @@ export class JobLedger {
   readonly #buffer = Buffer.allocUnsafeSlow(MIB);
   #planned: Position = { jobs: 0, plan: "", bytes: 0 };
   #done = this.#planned;
-  /** `#readBack` hashes the data of the jobs that were read back, and `#data` that of all finished jobs. */
+  /**
+   * Two hashes, chained over the CRC of each job's data. `#readBack` covers the jobs that were read back from the
+   * target on resuming, and `#data` covers all finished jobs.
+   */
   #readBack = "";
   #data: string;
   #keptZeros = { start: 0, end: 0 };
@@ -97,8 +100,8 @@ export class JobLedger {
     const jobs = this.#planned.jobs + 1;
     const plan = chained(this.#planned.plan, job.items);
     const { length, touchesEnds } = coverage(job, virtualSize);
-    // Download a sample of the already finished jobs again, and compare them with the target. Since the earlier run, a
-    // redirect or symlink may have come to lead to another file with the same ETag or date.
+    // Download a sample of the already finished jobs again, and compare them with the target. A redirect or symlink may
+    // now lead to a different file than in the earlier run, even though the ETag or date is the same.
     const isSample = Number.isInteger(Math.log2(jobs)) || jobs === restored?.jobs;
     const sums = isSample ? undefined : this.#options.sums;
     // Jobs at either end of the disk are not read back but redone: on a device, the disk's first and last MiB are

@@ -127,8 +127,8 @@ class Run {
     if (this.isEmpty) return true;
     const start = item[ITEM.storedAt] ?? 0;
     const end = start + (item[ITEM.storedLength] ?? 0);
-    // Despite the sorting, an item can start before this read does: two extents may share bytes of the file, and all
-    // pieces of a long extent are planned before the next extent.
+    // Extents are sorted by host offset, but `item` can still start before this run. That happens if its extent
+    // overlaps a long extent in the file: the long extent was cut into pieces, and this run starts at a later piece.
     if (start < this.#start) return false;
     const longest = item[ITEM.encoding] === PLAIN ? this.#runLength : ENCODED_RUN_LENGTH;
     return start - this.#end <= MAX_GAP && Math.max(end, this.#end) - this.#start <= longest;

@@ -36,8 +36,8 @@ export class FileSweep {
   /** The lowest host offset among the extents that were added since the last `settle`. */
   #latestStart = Infinity;
   /**
-   * Two host offsets. `#dataEnd` is where the planned extents end. `#position` is where the planned extents or the
-   * tables reached so far end, whichever is later.
+   * `#dataEnd` is the host offset at which the extents planned so far end. `#position` is the same offset, or the end
+   * of the last table that planning has reached, if that is later.
    */
   #dataEnd = 0;
   #position = 0;
@@ -68,7 +68,8 @@ export class FileSweep {
     const [length, latestStart] = [this.#ahead.byteLength + this.#behind.byteLength, this.#latestStart];
     this.#latestStart = Infinity;
     if (length > MAX_FUTURE_LENGTH / 2) await this.finish();
-    // Plan only what lies before the latest table's data, because later tables mostly refer to later bytes.
+    // Plan only the extents that lie before the latest table's data. Tables still to come mostly refer to later bytes,
+    // so they will rarely add extents to this part of the file.
     else if (length > EARLY_START_LENGTH && latestStart !== Infinity) await this.planBefore(latestStart);
   }
 

@@ -27,9 +27,9 @@ const MAX_BATCH_LENGTH = 2 * MIB;
 const MAX_DISTANCE = 16 * 1024;
 
 /**
- * For each table, how many gaps between known extents the download may skip in order to read that table from the HTTP
- * response that is already open. This saves a request for the table, but costs a request if a gap turns out to hold
- * data. No gap is skipped if all tables are prefetched anyway.
+ * To read a table from the HTTP response that is already open, the download may have to skip gaps between the known
+ * extents. Each table that it reaches allows this many more gaps. Skipping saves a request for the table, but costs a
+ * request if a gap turns out to hold data. The allowance does not grow if all tables are prefetched anyway.
  */
 const GAPS_PER_TABLE = 3;
 
@@ -96,8 +96,9 @@ export async function approachTable(tables: DiskTables, index: number, copy: Run
     return false;
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
-    // The prefetch has failed. The fallback below changes the order of the jobs, which would invalidate the checkpoint
-    // of a resumed import. Such an import returns instead, and the caller requests the table again or fails.
+    // The prefetch has failed. The fallback below reorders the jobs, and a checkpoint is valid only for the original
+    // order. So a resumed import skips the fallback while it is still reading back finished jobs, or if the error is
+    // temporary. The caller then requests the table again, or fails.
     const isResumed = ledger !== undefined && (ledger.isReadingBack || ledger.skippedBytes > 0);
     const keepsPlan = isResumed && (ledger.isReadingBack || error.context.transient === true);
     if (keepsPlan || (await cache.has(table))) return false;
@@ -120,12 +121,15 @@ async function cacheListed(cache: CachedFile, image: DiskImage, tables: DiskTabl
   if (first.offset <= MAX_GAP && endOf(tables.at(tables.count - 1)) <= first.offset + tables.count * first.length)
     return;
   if (!(await beginsInOrder(cache, image, tables))) return await fetch();
-  // Prefetch in the background, since the import need not wait. The tables help only if a later table points to data
-  // earlier in the file, as happens when a freed cluster was reused.
+  // The file seems to have each table before its data, so the import need not wait for a prefetch. Prefetch in the
+  // background anyway, in case a later table points back to earlier data, as happens when a freed cluster was reused.
   if (fitting === tables.count && fitting * first.length <= cache.size * MAX_SHARE) fetch().catch(() => undefined);
 }
 
-/** Whether the file starts with a table, its data, then the next table, like a converted image that was never used. */
+/**
+ * Whether the file starts with a table, then that table's data, then the next table. An image has this layout after
+ * conversion, until a guest writes to it.
+ */
 async function beginsInOrder(cache: CachedFile, image: DiskImage, tables: DiskTables): Promise<boolean> {
   const { offset, maps } = tables.at(0);
   if (offset > MAX_GAP) return false;

@@ -38,8 +38,8 @@ const JOB_ROWS = 4096;
 const MAX_ENCODED_LENGTH = 2 * 1024 * 1024 + 64 * 1024;
 
 /**
- * The result of a method that runs once per extent: a promise only if it must wait. With small clusters, a promise for
- * every extent would make up most of the garbage.
+ * The return type of methods that run once per extent. They return a promise only if they must wait: with small
+ * clusters, a promise for every extent would make up most of the garbage to collect.
  */
 type Pending = Promise<void> | undefined;
 

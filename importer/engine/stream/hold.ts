@@ -19,7 +19,8 @@ const RANGE_OVERHEAD = 128;
 
 /**
  * The last 511 bytes of a compressed cluster (its tail) are kept, because they may be the start of the next cluster.
- * They are dropped once the stream is this far past them: the next cluster's L2 table would have come much sooner.
+ * They are dropped once the stream is this far past them, because an L2 table that refers to them would have arrived
+ * long before.
  */
 const TAIL_WINDOW = 16 * 1024 * 1024;
 
@@ -69,7 +70,8 @@ export class Hold {
       }
     } else {
       this.#spill ??= await this.#openSpill();
-      // Move the held bytes to the spill file too, because the memory is better spent on the tables still to come.
+      // The memory limit has been reached. Also move the bytes that are already in memory to the spill file, which
+      // frees that memory for the tables still to come.
       for (const range of this.#held.splice(0)) {
         this.#writeTo(this.#spill, range.start, range.bytes);
         release(range);

@@ -23,7 +23,7 @@ export const MAX_SHARED_TAIL = 511;
 
 /**
  * A sparse stream reports zeros by their length instead of delivering them. Consecutive reports are merged into one
- * slot; these limit the reports per `advance` call, and the bytes per report.
+ * slot. These two constants limit the reports per `advance` call, and the bytes per report.
  */
 const MAX_MERGED_REPORTS = 256;
 const MAX_REPORTED_ZEROS = 1024 * SLOT_LENGTH;

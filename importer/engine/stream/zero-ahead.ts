@@ -12,8 +12,8 @@ import type { Slab } from "../jobs/slab.ts";
 import type { StreamBuffer } from "./stream-buffer.ts";
 
 /**
- * How many slots are read before their range of the device is zeroed. It must be less than the total number of slots.
- * The last slot's range is not zeroed, because it may hold a VHD footer instead of disk data.
+ * How many slots are read ahead before the device range that they cover is zeroed. It must be less than the total
+ * number of slots. The last slot read is left out of that range, because it may hold a VHD footer instead of disk data.
  */
 const SLOTS_AHEAD = 10;
 

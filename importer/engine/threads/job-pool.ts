@@ -10,7 +10,7 @@ export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped">;
 export interface JobPool {
   /** True while no worker thread is running, so that `submit` runs each job on the calling thread. */
   readonly isInline: boolean;
-  /** Starts the threads if they are not running yet. */
+  /** Announces that jobs will need decoding, which starts the worker threads if they are not running yet. */
   expectDecoding(): void;
   /**
    * Queues the job as soon as a thread's queue has room, and calls `done` once the job has succeeded. Rejects with the

@@ -19,7 +19,7 @@ import { checkCovers, checkOrder } from "./order.ts";
 import { inOverlay, isRereadable } from "./overlay.ts";
 import type { Overlay } from "./overlay.ts";
 
-/** Limited because each restart of the chain downloads the base image again. */
+/** Restarts of the chain are limited, because each restart downloads the base image again. */
 const MAX_CHAIN_RESTARTS = 4;
 
 /** An import with or without overlays. */
@@ -130,7 +130,8 @@ class ChainImport implements Import {
   }
 
   /**
-   * Imports the base image and grows the disk to its final size at once, so that each overlay writes only its extents.
+   * Imports the base image, and already grows the disk to the size that it has after the last overlay. An overlay then
+   * only has to write its extents.
    */
   async #importBase(source: Source, ofOverlays: readonly Warning[]): Promise<Report> {
     const { overlays } = this.#chain;
@@ -150,7 +151,8 @@ class ChainImport implements Import {
   async #apply(overlay: Overlay, source: Source, diskSize: number): Promise<Report> {
     const isLast = overlay === this.#chain.overlays.at(-1);
     const reopenTarget = (target: Target): Target => {
-      // No finished phase means that the overlay failed in the first, Info, which writes nothing. Reuse the target.
+      // If no phase has finished, the overlay failed in Info, the first phase. Info writes nothing, so the target can
+      // be reused.
       if (this.#attempts === undefined || this.#attempts.phases.length === 0) return target;
       this.#restarted.set(overlay, this.#attempts);
       const message = `the overlay ${overlay.name} changed or failed after a part of it was written`;

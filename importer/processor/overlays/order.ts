@@ -32,9 +32,10 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
     const { name, parent } = overlay;
     if (parent === undefined) continue;
     const below = previous ?? base;
-    // Check that the backing file name (`parent`) refers to one of the other images, by counting matching trailing path
-    // segments. Backups may all have the same file name in different directories, so the match must either cover the
-    // whole name, or be longer than the match with the overlay's own path.
+    // Check that the backing file name (`parent`) refers to one of the other images, by counting the trailing path
+    // segments that they share. The file name alone is not enough, because backups in different directories may all
+    // have the same file name. So an image must match all segments of `parent`, or more of them than the overlay's own
+    // path does.
     const best = Math.max(...[base, ...overlays].map((image) => (image === overlay ? 0 : sharedEnd(parent, image))));
     const named = parent.split("/").filter((segment) => !/^\.{0,2}$/.test(segment)).length;
     const isFound = best >= Math.max(1, Math.min(sharedEnd(parent, overlay) + 1, named));
@@ -71,8 +72,9 @@ function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
   if (resolve(path.dirname(named)) === resolve(folderBelow)) return false;
   if (overlay.path !== undefined && fs.existsSync(osPath(named))) return !isSameStorage(named, below.path ?? "");
   if (isRelative) return true;
-  // The backing file name is an absolute path or a URL that leads to no local file. Assume that it means `below` if
-  // both images are in one directory, or if it matches the path of `below` better than a path next to the overlay.
+  // The backing file name is an absolute path or a URL that leads to no local file. Assume that it means `below` if the
+  // overlay and `below` are in one directory. Also assume so if it has more trailing path segments in common with
+  // `below` than with `beside`, the file of that name in the overlay's directory.
   const beside = { name: path.join(folder, path.basename(parent)), path: undefined };
   return folder !== folderBelow && sharedEnd(parent, beside) >= sharedEnd(parent, below);
 }

@@ -103,8 +103,9 @@ export function commit(targets: readonly Target[], signal: AbortSignal, onCommit
 
 function changeCheck(context: Context, state: Before<"Complete">): ChangeCheck {
   const { wrappers, warnings } = state.input.unwrapped;
-  // `doubt` rates the risk that the source is incomplete, as when a program that is still copying it has set its length
-  // first. A compressed file or zip would then fail its own checksum, but a tar or a bare image would not.
+  // `doubt` rates the risk that the source is incomplete. For example, a program may set a file's full length first,
+  // and still be copying data into it. There is no doubt about a compressed file or zip, which would fail its own
+  // checksum. A tar or a bare image has no such checksum.
   let doubt: ChangeCheck["doubt"] = wrappers.some((wrapper) => wrapper !== "tar") ? "none" : "usual";
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
   if (context.role.hasChanged === true) doubt = "changed";

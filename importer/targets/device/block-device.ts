@@ -59,8 +59,8 @@ export interface BlockDeviceOptions {
 const MANY_ZEROS = 16 * MIB;
 
 /**
- * Returns a random marker. A resumable import keeps it at the start of the device until commit, and in the checkpoint,
- * which ties the checkpoint to this device.
+ * Returns a random marker that ties a checkpoint to this device. A resumable import stores the marker in the checkpoint
+ * and, until commit, at the start of the device.
  */
 function newMark(): string {
   return `decant-partial ${randomBytes(16).toString("hex")}`;

@@ -45,7 +45,8 @@ export function keepAccess(
     kernel === undefined ||
     kernel.writeAttribute(fd, POSIX_ACL, keepsOwner ? acl : aclForOwner(acl, old, owner)) !== undefined
   ) {
-    // If the old file has an ACL, the group bits of its mode are only the ACL's mask, not the group's rights.
+    // Keep the mode's group bits only for the same group, and only if the old file has no ACL. With an ACL, those bits
+    // are the ACL's mask, and may grant more than the group had.
     const keepsGroup = owner.gid === old.gid && stored === undefined;
     warnings.push(...setMode(file, keepsGroup ? old.mode : old.mode & (~GROUP_BITS | (old.mode << 3))));
     if (!keepsOwner) lost.push(`owner ${old.uid}:${old.gid}`);

@@ -41,7 +41,7 @@ export interface FileOptions {
   readonly resume?: boolean;
   /** The mode of the finished file. */
   readonly mode: number;
-  /** The owner of a replaced file whose access rights are to be kept. */
+  /** The owner of the file that the disk replaces. Set only if the disk is to keep that file's access rights. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined;
   /** Undefined if native calls are unavailable. */
   readonly kernel: Kernel | undefined;
@@ -313,8 +313,8 @@ class FileTarget implements Target {
   }
 
   /**
-   * Renames the partial file over the old file, which is unlocked and closed first. SMB cannot rename over an open
-   * file: Linux then deletes that file, and the rename still fails.
+   * Renames the partial file over the old file. The old file is unlocked and closed first, because SMB cannot rename
+   * over an open file: Linux would delete the old file, and the rename would still fail.
    */
   #replace(): void {
     this.#unlockReplaced();

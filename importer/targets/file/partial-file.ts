@@ -21,8 +21,8 @@ const PARTIAL_MODE = 0o600;
 
 const SUFFIX = ".decant-partial";
 /**
- * One character shorter than SUFFIX, so that the name is no longer than the partial file's when `~` is appended for a
- * temporary copy of the checkpoint.
+ * One character shorter than SUFFIX, to leave room for the `~` that a temporary copy of the checkpoint appends. If the
+ * partial file's name fits the filesystem's limit, that copy's name then fits too.
  */
 const CHECKPOINT_SUFFIX = ".decant-resume";
 const NAME_MAX = 255; // linux/limits.h, bytes

@@ -47,8 +47,8 @@ export class CompressedQcow2Target implements Target {
   readonly writer: DiskWriterSpec;
   readonly findings: Findings;
   /**
-   * The ranges to zero, which belong to the uncompressed temporary file. Only an overlay has to zero anything, and with
-   * overlays the whole disk is in that file.
+   * Zeroes ranges in the uncompressed temporary file, not in the final qcow2. That is enough: only an overlay has to
+   * zero anything, and with overlays the whole disk is in the temporary file.
    */
   readonly zeros: ZeroRanges;
   readonly #file: Target;
@@ -169,7 +169,7 @@ export class CompressedQcow2Target implements Target {
   }
 
   #layout(): ImageLayout {
-    // Count references for the refcounts: each compressed cluster refers to the one or two host clusters that hold it.
+    // Compute the refcounts. Each stored cluster adds a reference to the one or two host clusters that hold its bytes.
     const references = new Uint16Array(this.#map.end / CLUSTER_SIZE);
     for (const { hostOffset, length } of this.#map.clusters(0, this.#size)) {
       for (let at = alignDown(hostOffset, CLUSTER_SIZE); at < hostOffset + length; at += CLUSTER_SIZE)
