@@ -113,7 +113,7 @@ describe(
       t.mock.method(loadKernel(), "blockZeroOut", () => "ENOSPC");
       await assert.rejects(withoutCommand("zeros", "qcow2"), {
         code: "TARGET_NO_SPACE",
-        remedy: /--unwritten-is-zero/,
+        remedy: /the option unwrittenIsZero/,
       });
     });
 
