@@ -14,8 +14,8 @@ const NAMED: ReadonlySet<string> = new Set(Object.values(ANNOTATIONS));
 const NUMBERED: readonly string[] = [...NAMED].filter((name) => name.endsWith("."));
 
 /**
- * The kinds that stay cached with annotations that decant does not know, because the PVCs and pods created for them
- * inherit those annotations.
+ * The kinds whose unknown annotations are kept in the cache, because the PVCs and pods created for them inherit those
+ * annotations.
  */
 const COPIED_FROM: readonly CachedKind[] = ["DataVolume", "PersistentVolumeClaim"];
 

@@ -171,8 +171,8 @@ function consumerKeys(key: string, cache: ClusterCache): readonly string[] {
 }
 
 /**
- * The keys that depend on the PVCs that a pod writes. PVCs that it only reads are left out, or each sender would
- * requeue every other clone of its source.
+ * The keys that depend on the PVCs that a pod writes. PVCs that it only reads are left out. Otherwise each pod
+ * that reads a clone's source would requeue every other clone of that source.
  */
 function writerKeys(pod: Pod, cache: ClusterCache): readonly string[] {
   return writtenClaims(pod).flatMap((name) => dependantKeys("pvc", pod.metadata.namespace, name, cache));

@@ -52,7 +52,8 @@ export function recordGrantUse(draft: DataVolumeDraft): void {
   const uid = target?.metadata.uid;
   if (grant === undefined || target === undefined || uid === undefined || !isControlledBy(target, dataVolume)) return;
   if (used !== undefined && used !== uid) return;
-  // End the grant for a finished in-place PVC, or its owner could reset the PVC's annotations to clone again.
+  // End the grant once an in-place clone has finished. Otherwise a user could reset the PVC's annotations and clone
+  // again.
   const isFinished = fillPath(target) !== "populator" && hasFinishedTarget(draft.observed);
   draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrantUsed]: isFinished ? `${uid}${FINISHED}` : uid });
 }

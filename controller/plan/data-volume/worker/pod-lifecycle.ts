@@ -22,7 +22,8 @@ interface Corrections {
 }
 
 /**
- * Whether to replace a pod because of a user's correction or changed cluster settings. Only a failing pod is replaced.
+ * Whether to replace a pod because the user has asked for a retry, or because its placement or settings have changed.
+ * Only a failing pod is replaced.
  */
 export function isCorrected(draft: DataVolumeDraft, pod: Pod, corrections: () => Corrections): boolean {
   if (!isFailing(pod, stateWithWarning(pod, draft.observed.cluster))) return false;
