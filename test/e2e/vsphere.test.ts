@@ -252,7 +252,7 @@ for (const kind of ["vCenter", "ESXi"] as const) {
 }
 
 describe("decant convert vi://", { skip }, () => {
-  it("takes netrc's login, works through a proxy, and ends the lease if the target exists", async () => {
+  it("takes netrc's login, works through a proxy, and ends the lease if the disk does not fit", async () => {
     await withVsphere(simulator.path, { kind: "ESXi", vms: VMS }, async (vsphere) => {
       await withTemporaryFolder(async (folder) => {
         await withProxy({ leadsTo: vsphere.port }, async (proxy) => {
@@ -269,8 +269,11 @@ describe("decant convert vi://", { skip }, () => {
           assert.ok(fs.readFileSync(target).equals(FIRST));
           const again = await runDecant(args, { env });
           assert.equal(again.status, 2, again.stderr);
+          assert.equal(countOf(vsphere, "HttpNfcLeaseAbort"), 0, "an existing target is refused before the export");
+          const small = await runDecant([...args, "--force", "--size", "512"], { env });
+          assert.match(small.stderr, /smaller than the disk/);
           assert.equal(countOf(vsphere, "HttpNfcLeaseAbort"), 1);
-          await assertTidy(vsphere, first.stderr + again.stderr);
+          await assertTidy(vsphere, first.stderr + again.stderr + small.stderr);
         });
       });
     });

@@ -355,7 +355,8 @@ function checkOutcome(row: Row, own: boolean, { status, message, log }: WorkerRe
   const isTerminal = code === "SOURCE_CHECKSUM" || (own && terminal === true);
   assert.equal(status, isTerminal ? 0 : 1, log);
   const fields = isTerminal ? (JSON.parse(message ?? "") as Record<string, unknown>) : { message };
-  assert.deepEqual({ ...fields, message: "" }, { message: "", ...(own && isTerminal ? { code, terminal: true } : {}) });
+  const marks = { code, terminal: true, scratchSpaceRequired: true, deadlinePassed: true };
+  assert.deepEqual({ ...fields, message: "" }, { message: "", ...(own && isTerminal ? marks : {}) });
   const shown = String(fields["message"]);
   assert.ok(shown.endsWith(` [${code}]`), shown);
   const sentence = shown.slice(0, -` [${code}]`.length);
