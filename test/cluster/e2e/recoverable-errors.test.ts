@@ -99,7 +99,11 @@ describe("an import with a recoverable error", { skip, concurrency: 4 }, () => {
         const pod = { url: `${forPod}/guests/disk:late`, certConfigMap: "authority" };
         await imports.start("node", { registry: node });
         await imports.start("pod", { registry: pod });
-        await imports.untilStopped("node", "ImagePullFailed", /^failed to pull image: .*\/guests\/disk:late$/);
+        await imports.untilStopped(
+          "node",
+          "ImagePullFailed",
+          /^failed to pull image: \S+\/guests\/disk:late: .*not found/,
+        );
         await imports.untilStopped(
           "pod",
           "ImagePullFailed",
