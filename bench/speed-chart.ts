@@ -32,9 +32,11 @@ const LONGEST_BAR = 310;
 export function speedChart(): string {
   const { verdicts, works, machine } = newestResults();
   const rows = Object.entries(TITLES).map(([name, title]) => {
-    const index = verdicts.findIndex(({ row, troubles }) => row === name && troubles.length === 0);
-    const entries = works[index]?.entries ?? [];
-    if (entries.length < 2) throw new Error(`the results have no comparison for ${name}`);
+    const index = verdicts.findIndex(({ row }) => row === name);
+    // A peer that could not run is left out.
+    const entries = works[index]?.entries.filter(({ figures, peer }) => figures !== null || peer === "decant") ?? [];
+    const isSound = entries.every(({ verdict, failure }) => verdict === "same" && failure === null);
+    if (entries.length < 2 || !isSound) throw new Error(`the results have no comparison for ${name}`);
     return { title, entries };
   });
   const secondsOf = ({ figures }: Entry): number => figures?.seconds.median ?? 0;
