@@ -1,11 +1,13 @@
 /**
  * decant poll-cron, alias `cdi-source-update-poller`: CDI's CronJobs run it to record a registry's digest on a DataImportCron.
  */
+import { keyOf } from "../controller/api/action.ts";
 import type { KubeObject } from "../controller/api/kube.ts";
 import { CACHED_KINDS } from "../controller/api/kinds.ts";
 import { ANNOTATIONS } from "../controller/api/names.ts";
 import { formatTime } from "../controller/api/time.ts";
 import { ApiClient } from "../controller/kube/api-client.ts";
+import { ApiError } from "../controller/kube/api-error.ts";
 import { connect } from "../controller/kube/cluster.ts";
 import { secretsOf } from "../importer/contract/config.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
@@ -55,15 +57,18 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       const read = (): Promise<KubeObject> => client.get(CACHED_KINDS.DataImportCron, name, namespace).catch(inCluster);
       // The UID is read first, so that a cron which is recreated during the poll does not get its predecessor's digest.
       const { uid = "" } = (await read()).metadata;
-      const digest = await pollDigest(worker);
-      const cron = await read();
       const annotations = {
-        ...cron.metadata.annotations,
-        [ANNOTATIONS.desiredDigest]: digest,
+        [ANNOTATIONS.desiredDigest]: await pollDigest(worker),
         [ANNOTATIONS.lastCronTime]: formatTime(new Date()),
       };
-      // CDI before 1.66 does not let its CronJobs patch. After a conflict, the Job runs the poll again.
-      await client.update({ ...cron, metadata: { ...cron.metadata, uid, annotations } }).catch(inCluster);
+      const key = keyOf({ ...CACHED_KINDS.DataImportCron, metadata: { namespace, name } });
+      await client.patch(key, { metadata: { annotations } }, { uid }).catch(async (error: unknown) => {
+        if (!(error instanceof ApiError && error.status === 403)) inCluster(error);
+        // CDI before 1.66 lets its CronJobs only update. That can conflict, and the Job then runs the poll again.
+        const cron = await read();
+        const metadata = { ...cron.metadata, uid, annotations: { ...cron.metadata.annotations, ...annotations } };
+        await client.update({ ...cron, metadata }).catch(inCluster);
+      });
     } finally {
       connection.close();
     }

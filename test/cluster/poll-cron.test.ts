@@ -27,10 +27,11 @@ const IMAGES = Object.fromEntries(["1", "2"].map((tag) => [tag, buildImage([buil
 describe("cdi-source-update-poller", { skip }, () => {
   let api;
   let kubeconfig;
+  let kubectl;
   provideApiServer(async (server) => {
     ({ api } = server);
     await createCrds(api);
-    const kubectl = (line) => runKubectl(server.controlPlane, line.split(" "));
+    kubectl = (line) => runKubectl(server.controlPlane, line.split(" "));
     // The verbs that CDI 1.60 to 1.65 grant their CronJobs.
     kubectl("create serviceaccount cronjob");
     kubectl("create clusterrole cronjob --verb=get,list,update --resource=dataimportcrons.cdi.kubevirt.io");
@@ -72,9 +73,11 @@ describe("cdi-source-update-poller", { skip }, () => {
     });
   }
 
-  it("records each new digest, and the time of the poll", async () => {
+  it("records each new digest and the time of the poll, whether it may update or patch", async () => {
     await withPoller("follows", async (poll, annotations) => {
       for (const [tag, { digest }] of Object.entries(IMAGES)) {
+        const rules = '[{"op":"replace","path":"/rules/0/verbs","value":["get","patch"]}]';
+        if (tag === "2") kubectl(`patch clusterrole cronjob --type=json -p ${rules}`);
         const { code, stderr } = await poll(tag);
         assert.equal(code, undefined, stderr);
         const { [TIME]: time, ...others } = await annotations();
