@@ -5,6 +5,7 @@ import os from "node:os";
 import { DEFAULT_MEMORY_LIMIT } from "../../formats/codecs/codec.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { Environment } from "../contract/config.ts";
+import { cpuQuota } from "../system/cpu-quota.ts";
 
 const MAX_THREADS = 8;
 
@@ -12,7 +13,7 @@ const MAX_THREADS = 8;
 export const MAX_THREADS_ASKED = 64;
 
 export function defaultThreads(): number {
-  return Math.min(MAX_THREADS, os.availableParallelism());
+  return Math.min(MAX_THREADS, os.availableParallelism(), Math.ceil(cpuQuota() ?? Infinity));
 }
 
 /** With `DECANT_DECODERS=portable`, the system's decoder libraries are not used. */

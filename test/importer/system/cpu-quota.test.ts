@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+import { cpuQuota } from "../../../importer/system/cpu-quota.ts";
+
+const v1 = (group, quota, period = 100_000) => ({
+  [`cpu/${group}/cpu.cfs_quota_us`]: quota,
+  [`cpu/${group}/cpu.cfs_period_us`]: period,
+});
+
+const CASES = [
+  ["a v2 container", "0::/", { "cpu.max": "75000 100000" }, 0.75],
+  ["v2 without a limit", "0::/a", { "a/cpu.max": "max 100000" }, undefined],
+  ["v2 with a stricter parent", "0::/a/b", { "a/cpu.max": "75000 50000", "a/b/cpu.max": "400000 100000" }, 1.5],
+  ["a v1 container, which is told its path on the host", "4:cpu,cpuacct:/kubepods/pod1/c1", v1("", 75_000), 0.75],
+  ["v1 beside v2", "0::/\n3:cpuset:/b\n1:cpu:/a", { ...v1("", -1), ...v1("a", 200_000), ...v1("b", 1000) }, 2],
+  ["v1 with a limit on the parent only", "1:cpu:/a/b", { ...v1("a", 5000, 10_000), ...v1("a/b", -1) }, 0.5],
+  ["a group with colons in its name", "1:cpu:/pod.slice:cri:c1", v1("pod.slice:cri:c1", 300_000), 3],
+  ["v1 without a limit", "1:cpu:/", v1("", -1), undefined],
+  ["a missing period", "1:cpu:/", { "cpu/cpu.cfs_quota_us": 1000 }, undefined],
+  ["no mounted groups", "0::/", {}, undefined],
+  ["no groups", "", {}, undefined],
+];
+
+for (const [name, groups, files, expected] of CASES) {
+  test(`the CPU quota is ${expected} for ${name}`, () => {
+    using root = fs.mkdtempDisposableSync(path.join(os.tmpdir(), "decant-cgroup-"));
+    const write = (file, text) => {
+      fs.mkdirSync(path.dirname(path.join(root.path, file)), { recursive: true });
+      fs.writeFileSync(path.join(root.path, file), `${text}\n`);
+    };
+    write("proc/self/cgroup", groups);
+    for (const [file, text] of Object.entries(files)) write(`sys/fs/cgroup/${file}`, text);
+    assert.equal(cpuQuota(root.path), expected);
+  });
+}
