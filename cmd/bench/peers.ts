@@ -43,6 +43,9 @@ const NBDKIT = { nbdkit: "nbdkit" } as const;
 /** Disables URL globbing, and restricts protocols so that a redirect cannot reach a local file. */
 const CURL = `curl -sSfgL --proto =http,https --url "$SOURCE"`;
 
+/** Without `-U -`, which makes a private socket, nbdkit serves the image to anyone on port 10809 of every address. */
+const NBDKIT_CURL = `nbdkit -r -U - curl url="$SOURCE"`;
+
 const PEERS: Readonly<Record<string, Peer>> = {
   "qemu-img": { tools: QEMU_IMG, lines: qemuImgLines },
   curl: { tools: { curl: "curl", ...QEMU_IMG }, lines: curlLines },
@@ -148,7 +151,7 @@ function nbdkitLines(subject: Subject, sink: SinkKind): readonly Line[] | string
   if (subject.place !== "http") return "HTTP sources only";
   if (subject.wrappers.length > 0) return "cannot decompress or unpack";
   const convert = qemuConvert(subject, sink, `"$uri"`);
-  return qemuImgTwice("nbdkit", "nbdkit + qemu-img", (line) => `nbdkit curl url="$SOURCE" --run '${line}'`, convert);
+  return qemuImgTwice("nbdkit", "nbdkit + qemu-img", (line) => `${NBDKIT_CURL} --run '${line}'`, convert);
 }
 
 function nbdcopyLines({ place, wrappers, format }: Subject, sink: SinkKind): readonly Line[] | string {
@@ -156,7 +159,7 @@ function nbdcopyLines({ place, wrappers, format }: Subject, sink: SinkKind): rea
   if (format !== "raw" || wrappers.length > 0) return "raw disks only";
   const target = sink === "null" ? "null:" : `--flush "$TARGET"`;
   if (place === "file") return [contender("nbdcopy", "nbdcopy", `nbdcopy "$SOURCE" ${target}${synced(sink)}`)];
-  const line = `nbdkit curl url="$SOURCE" --run 'nbdcopy "$uri" ${target}${synced(sink)}'`;
+  const line = `${NBDKIT_CURL} --run 'nbdcopy "$uri" ${target}${synced(sink)}'`;
   return [contender("nbdcopy", "nbdkit + nbdcopy", line)];
 }
 

@@ -223,7 +223,7 @@ describe("decant bench", { skip }, () => {
     "reads from a URL and keeps its password and query out of the report",
     { skip: requireTools("nginx") },
     async () => {
-      const fake = withProgram("nbdkit", 'echo "cannot open $2" >&2; exit 1');
+      const fake = withProgram("nbdkit", 'echo "cannot open $5" >&2; exit 1');
       try {
         await withNginx(folder, {}, async ({ port }) => {
           const url = `http://me:hunter2@127.0.0.1:${port}/disk.qcow2?token=hunter2`;

@@ -203,6 +203,19 @@ describe("peer commands", { skip }, () => {
     }
   });
 
+  it("start nbdkit read-only, on a socket that no other user can reach", async () => {
+    const lines = contendersFor("disk.raw", "http", "null").filter(({ line }) => line.includes("nbdkit"));
+    assert.equal(lines.length, 3);
+    const probe = `stat -c %a "$(dirname "\${unixsocket:?}")" && nbdinfo --is read-only "$uri"`;
+    await withNginx(web, {}, async ({ port }) => {
+      for (const { line } of lines) {
+        const probing = line.replace(/--run .*/, () => `--run '${probe}'`);
+        const { stdout } = await measure(probing, { SOURCE: `http://127.0.0.1:${port}/disk.raw` }, web);
+        assert.equal(stdout, "700\n");
+      }
+    });
+  });
+
   it("fail on HTTP 404", async () => {
     await withNginx(web, {}, async ({ port }) => {
       for (const image of ["zlib.qcow2", "disk.raw"]) {
