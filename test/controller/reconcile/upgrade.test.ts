@@ -314,3 +314,34 @@ describe("an upgrade from 0.5.0", () => {
     assert.match(JSON.stringify(cluster.find("DataVolume", GOLDEN, name).spec.source), /"data"/);
   });
 });
+
+describe("an upgrade from 0.6.0", () => {
+  const upgraded = async () => await upgradedFrom("bcd5940");
+  const published = (cluster) => cluster.find("DataSource", GOLDEN, "os").spec.source.pvc.name;
+
+  it("accepts the selections that crons recorded, so it imports nothing again, and restarts no pod", async () => {
+    const cluster = await upgraded();
+    const uids = ["DataVolume", PVC].map((kind) => cluster.find(kind, TEAM, "full-pool").metadata.uid);
+    assert.deepEqual(
+      cluster.writes.filter((one) => !new RegExp(`CDI|full-pool|${uids.join("|")}|PersistentVolume `).test(one)),
+      [],
+    );
+  });
+
+  it("returns to the earlier import for a cron that is created again with the earlier selection", async () => {
+    const cluster = await upgraded();
+    assert.notEqual(published(cluster), importOf(1));
+    await recreateCron(cluster, { spec: { source: { registry: { layer: null } } } });
+    await cluster.settle();
+    assert.equal(published(cluster), importOf(1));
+    assert.ok(!cluster.writes.some((one) => one.startsWith("create DataVolume")));
+  });
+
+  it("finishes a waiting clone with its grant, and an import whose pool was full", async () => {
+    const cluster = await upgraded();
+    await consume(cluster, "waiting");
+    assert.deepEqual(outcome(cluster, "waiting"), ["Succeeded", BASE]);
+    assert.deepEqual(outcome(cluster, "full-pool"), ["Succeeded", `${TEAM} http://images.example.org/os`]);
+    assert.doesNotMatch(JSON.stringify(cluster.find(PVC, TEAM, "full-pool")), /the pool is full/);
+  });
+});
