@@ -25,24 +25,21 @@ const READ_IN = 24;
 const AVAIL_IN = 32;
 const READ_IN_LENGTH = 36; // bits that were read ahead of what is decoded
 const BLOCK_STATE = 21160;
-const CRC_FLAG = 21172;
-const CRC = 21176;
 const STATE_LENGTH = 128 * 1024;
 
-/** The whole state, except for the arguments of a call, and the count and CRC of earlier output. */
+/** The whole state, except for the arguments of a call, and the count of earlier output. */
 const DECODING_STATE = [
   [READ_IN, AVAIL_IN],
-  [READ_IN_LENGTH, CRC],
-  [CRC + 4, STATE_LENGTH],
+  [READ_IN_LENGTH, STATE_LENGTH],
 ] as const;
 
-const ISAL_GZIP_NO_HDR = 2; // raw deflate, computing the CRC-32 of the output
 const ISAL_BLOCK_FINISH = 5;
 
 interface Isal {
   readonly library: SystemLibrary;
   readonly init: (state: Uint8Array) => void;
   readonly inflate: (state: Uint8Array) => number;
+  readonly crc32: Crc32;
 }
 
 /** Bound once, since an archive may have thousands of members and koffi never frees a binding. */
@@ -56,9 +53,11 @@ export function openIsalInflater(): InspectableInflater | undefined {
 
 function bindIsal(): Isal | undefined {
   const library = openLibrary(ISAL_SONAMES);
-  if (library === undefined) return undefined;
+  const crc32 = openIsalCrc32();
+  if (library === undefined || crc32 === undefined) return undefined;
   return bindOr<Isal>(() => ({
     library,
+    crc32,
     init: library.handle.func("isal_inflate_init", "void", ["void *"]),
     inflate: library.handle.func("isal_inflate", "int", ["void *"]),
   }));
@@ -76,6 +75,11 @@ export function openIsalCrc32(): Crc32 | undefined {
 
 class IsalInflater implements InspectableInflater {
   done = false;
+  /**
+   * Computed here, because the state's `crc_flag` must stay 0: on arm64, ISA-L before 2.32 reads that field together
+   * with `bfinal`, and may then take any block for the last (intel/isa-l#316).
+   */
+  crc = 0;
   readonly #isal: Isal;
   readonly #state = new Uint8Array(new ArrayBuffer(STATE_LENGTH));
   readonly #fields = viewOf(this.#state);
@@ -83,14 +87,6 @@ class IsalInflater implements InspectableInflater {
 
   constructor(isal: Isal) {
     this.#isal = isal;
-  }
-
-  get crc(): number {
-    return this.#fields.getUint32(CRC, true);
-  }
-
-  set crc(value: number) {
-    this.#fields.setUint32(CRC, value, true);
   }
 
   mark(): void {
@@ -103,7 +99,7 @@ class IsalInflater implements InspectableInflater {
 
   begin(): void {
     this.#isal.init(this.#state);
-    this.#fields.setUint32(CRC_FLAG, ISAL_GZIP_NO_HDR, true);
+    this.crc = 0;
     this.done = false;
   }
 
@@ -126,7 +122,9 @@ class IsalInflater implements InspectableInflater {
       this.done = true;
       window.consume(-Math.floor(fields.getInt32(READ_IN_LENGTH, true) / 8));
     }
-    return into.length - fields.getUint32(AVAIL_OUT, true);
+    const produced = into.length - fields.getUint32(AVAIL_OUT, true);
+    this.crc = this.#isal.crc32(into.subarray(0, produced), this.crc);
+    return produced;
   }
 
   close(): void {

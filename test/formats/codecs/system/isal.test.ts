@@ -4,6 +4,7 @@ import zlib from "node:zlib";
 import { InputWindow } from "../../../../formats/codecs/input-window.ts";
 import { openIsalInflater } from "../../../../formats/codecs/system/isal.ts";
 import { CountedInput, samplePlain } from "../../../suites/codec.ts";
+import { noise } from "../../../support/builders/noise.ts";
 import { requireLibraries } from "../../../support/tools.ts";
 
 const inflater = openIsalInflater();
@@ -33,6 +34,19 @@ describe("ISA-L", { skip: requireLibraries("libisal2") }, () => {
         assert.equal(inflater.crc, zlib.crc32(plain));
       }
     }
+  });
+
+  it("continues after a block that ends one literal past the output, which fails on arm64 with crc_flag set", () => {
+    const plain = Buffer.from(noise(1, 1 << 20).map((byte) => 97 + (byte & 1)));
+    const options = { strategy: zlib.constants.Z_HUFFMAN_ONLY, finishFlush: zlib.constants.Z_SYNC_FLUSH };
+    const blocks = [zlib.deflateRawSync(plain.subarray(0, 1), options)];
+    for (let at = 1; at < plain.length; at += 1024)
+      blocks.push(zlib.deflateRawSync(plain.subarray(at, at + 1024), options));
+    const window = new InputWindow(new CountedInput(Buffer.concat([...blocks, zlib.deflateRawSync("")])));
+    const into = new Uint8Array(128 << 10);
+    for (inflater.begin(); !inflater.done;)
+      if (inflater.run(window, into) === 0 && !inflater.done) assert.ok((window.refill() as number) > 0);
+    assert.equal(inflater.crc, zlib.crc32(plain));
   });
 
   it("rejects corrupt data", () => {
