@@ -28,3 +28,17 @@ export function withoutPadding(text: string): string {
   while (text[end - 1] === "\0") end--;
   return text.slice(0, end);
 }
+
+/** The percent-escapes of one UTF-8 character. */
+const ESCAPED_CHARACTER = /%[0-7][\da-f]|%[c-f][\da-f](?:%[89ab][\da-f]){1,3}/gi;
+
+/** Decodes percent-escapes. A `%` that does not begin an escaped UTF-8 character stays as it is. */
+export function decodePercents(text: string): string {
+  return text.replaceAll(ESCAPED_CHARACTER, (escaped) => {
+    try {
+      return decodeURIComponent(escaped);
+    } catch {
+      return escaped;
+    }
+  });
+}

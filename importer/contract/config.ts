@@ -14,6 +14,7 @@ import { OVERLAYS_SUFFIX } from "./overlay-list.ts";
 import { quantityInBytes } from "./quantity.ts";
 import { settings } from "./settings.ts";
 import type { SettingName } from "./settings.ts";
+import { decodePercents } from "../../formats/text.ts";
 
 export const SOURCE_KINDS = ["http", "s3", "gcs", "registry", "imageio", "vddk", "none"] as const;
 
@@ -357,13 +358,4 @@ function urlSecrets(text: string): string[] {
   if (!URL.canParse(text)) return [];
   const { password, search } = new URL(text);
   return [password, decodePercents(password), search.slice(1)];
-}
-
-/** Returns an empty string for malformed input. */
-function decodePercents(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return "";
-  }
 }

@@ -1,6 +1,7 @@
 /**
  * Basic authentication (RFC 7617, UTF-8), from a URL's user info to an Authorization header.
  */
+import { decodePercents } from "../../../formats/text.ts";
 
 export interface BasicAuth {
   readonly user: string;
@@ -10,7 +11,7 @@ export interface BasicAuth {
 /** The credentials in the URL's user info, if any. */
 export function authOf(url: URL): BasicAuth | undefined {
   if (url.username === "" && url.password === "") return undefined;
-  return { user: decoded(url.username), password: decoded(url.password) };
+  return { user: decodePercents(url.username), password: decodePercents(url.password) };
 }
 
 /** A copy without user info and fragment, which is safe to request and to pass to other packages. */
@@ -24,13 +25,4 @@ export function withoutAuth(url: URL): URL {
 
 export function basicHeader(auth: BasicAuth): string {
   return `Basic ${Buffer.from(`${auth.user}:${auth.password}`).toString("base64")}`;
-}
-
-/** Decodes percent-escapes. Text with an invalid escape is returned unchanged, so its percent signs are literal. */
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }

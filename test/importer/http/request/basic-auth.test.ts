@@ -10,6 +10,14 @@ describe("basic authentication", () => {
     assert.equal(authOf(new URL("http://host/")), undefined);
   });
 
+  it("keeps a stray percent sign, and decodes the escapes around it", () => {
+    const passwords = ["50%^up", "a%z=b", "50%off%40home", "9%ab^", "%ü%E2%82%AC%2541"];
+    assert.deepEqual(
+      passwords.map((password) => authOf(new URL(`http://me:${password}@host/`)).password),
+      ["50%^up", "a%z=b", "50%off@home", "9%ab^", "%ü€%41"],
+    );
+  });
+
   it("strips user info and fragment from a copy of the URL", () => {
     const url = new URL("http://me:pw@host/a?b#c");
     assert.equal(withoutAuth(url).href, "http://host/a?b");
