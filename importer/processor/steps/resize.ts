@@ -25,6 +25,7 @@ export async function resize(context: Context, before: Before<"Resize">): Promis
 
 async function startBlank(context: Context, { input, file }: StateOf<"blank">): Promise<Written> {
   const output = await startOutput(context, { outcome: "random-access", input, file });
-  context.meter.countDisk(output.outlet, file.size).hole(0, file.size);
-  return { input, output, virtualSize: file.size, spilledBytes: 0 };
+  const { virtualSize = file.size } = input.image;
+  context.meter.countDisk(output.outlet, virtualSize).hole(0, virtualSize);
+  return { input, output, virtualSize, spilledBytes: 0 };
 }
