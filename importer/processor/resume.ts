@@ -2,6 +2,7 @@
  * Decides whether an import can be resumed, and computes the key that ties a checkpoint to its source.
  */
 import { createHash } from "node:crypto";
+import { FormatError } from "../../formats/errors.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
 import type { Context, StateOf } from "./state.ts";
@@ -37,6 +38,8 @@ export function resumeKey({ source }: Context, state: StateOf<"stream" | "random
 export function settleCheckpoint({ checkpoints }: Target, error: unknown): void {
   checkpoints?.close();
   if (error instanceof Interrupted || (error instanceof SourceError && error.context.restart === undefined)) return;
+  // A source that was refused before any write, such as the error page of a mistyped URL, has not touched the disk.
+  if (error instanceof FormatError && checkpoints?.isInUse === false) return;
   try {
     checkpoints?.discard();
   } catch {

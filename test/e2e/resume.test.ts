@@ -108,6 +108,36 @@ describe("--resume", () => {
     ),
   );
 
+  it("keeps the download if a mistyped URL gives an error or a web page, whatever the options", () =>
+    withFixture(async (fixture) => {
+      const target = path.join(fixture.folder, "disk.raw");
+      await interrupt(fixture, target);
+      fixture.serve({ status: 404 });
+      await withServer({ bytes: Buffer.from("<!DOCTYPE html><html>Not here</html>") }, async ({ origin }) => {
+        for (const options of [
+          {},
+          { resume: false },
+          { preallocate: "falloc" },
+          { resume: false, outputFormat: "qcow2" },
+        ]) {
+          await assert.rejects(run(fixture, target, options), { code: "SOURCE_NOT_FOUND" });
+          await assert.rejects(run(fixture, target, options, origin), { code: /^FORMAT_/ });
+        }
+      });
+      fixture.serve({});
+      assert.deepEqual(codesOf(await run(fixture, target)), ["RESUMED"]);
+      assert.ok(fs.readFileSync(target).equals(DISK));
+    }));
+
+  it("leaves nothing of the download in a disk that is then written without resuming", () =>
+    withFixture(async (fixture) => {
+      const target = path.join(fixture.folder, "disk.raw");
+      await interrupt(fixture, target);
+      await convert("blank:1000", target);
+      assert.deepEqual(fs.readdirSync(fixture.folder), ["disk.raw"]);
+      assert.deepEqual(fs.readFileSync(target), Buffer.alloc(1024));
+    }));
+
   it("continues after an interrupt and a failing source, and leaves only the disk", () =>
     withFixture(async (fixture) => {
       const target = path.join(fixture.folder, "disk.raw");

@@ -64,7 +64,8 @@ export function openFileTarget(name: string, finalPath: string, options: FileOpt
   try {
     refuseIrreplaceable(name, finalPath);
     const flags = direct ? fs.constants.O_DIRECT : 0;
-    const kept = options.resume === true ? reopenPartial(partial, options.kernel, flags) : undefined;
+    // A resumable download is kept until `begin`, even without `resume`, so that a mistyped source does not cost it.
+    const kept = hasCheckpoint(finalPath) ? reopenPartial(partial, options.kernel, flags) : undefined;
     const { fd, isDirect } =
       kept === undefined ? openPartial(partial, direct, options.kernel) : { fd: kept, isDirect: direct };
     if (kept === undefined) removeCheckpoint(checkpointPath(finalPath));
@@ -77,6 +78,10 @@ export function openFileTarget(name: string, finalPath: string, options: FileOpt
     target?.abort();
     throw toTargetError(error, "create", name);
   }
+}
+
+function hasCheckpoint(finalPath: string): boolean {
+  return fs.existsSync(osPath(checkpointPath(finalPath)));
 }
 
 function openPartial(partial: string, direct: boolean, kernel: Kernel | undefined): { fd: number; isDirect: boolean } {
@@ -156,10 +161,11 @@ class FileTarget implements Target {
   }
 
   begin(virtualSize: number | undefined): void {
-    if (this.checkpoints?.isRestored === false) {
+    if (this.checkpoints?.isRestored !== true) {
       targetCall("empty", this.name, () => {
         this.checkpoints?.discard();
-        fs.ftruncateSync(this.#fd, 0);
+        removeCheckpoint(checkpointPath(this.#finalPath));
+        if (fs.fstatSync(this.#fd).size > 0) fs.ftruncateSync(this.#fd, 0);
       });
     }
     if (virtualSize !== undefined) this.#setLength(virtualSize);
@@ -239,7 +245,7 @@ class FileTarget implements Target {
     this.#writer.close();
     try {
       this.#unlockReplaced();
-      const isKept = this.#mayBeOnlyCopy || this.checkpoints?.exists === true;
+      const isKept = this.#mayBeOnlyCopy || hasCheckpoint(this.#finalPath);
       if (!isKept && leadsTo(this.#partial, this.#fd)) fs.unlinkSync(osPath(this.#partial));
     } catch {
       // Ignored: the next import to this path removes the leftover partial file.
