@@ -44,7 +44,7 @@ export class OvaDisks {
   /** Takes a descriptor or a manifest. @throws FormatError if a disk cannot be converted */
   learn(name: string, bytes: Uint8Array): void {
     if (isManifest(name)) return this.#ova.addManifest(name, bytes);
-    if (this.#ova.hasDescriptor) throw unsupported("the archive has several OVF descriptors");
+    if (this.#ova.hasDescriptor) return this.#ova.checkAlternative(name, bytes);
     this.#ova.addDescriptor(name, bytes);
     if (this.#drives.length === 0) throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor lists no disk");
     for (const disk of this.disks) {

@@ -62,6 +62,20 @@ export class OvaPackage {
     this.#descriptor = { name, bytes: Uint8Array.from(bytes), machines: readMachines(bytes, this.#configuration) };
   }
 
+  /**
+   * Accepts a further descriptor if it has the same drives, as when an appliance has one for each hardware version.
+   * @throws FormatError as `readMachines`, FORMAT_UNSUPPORTED if the drives differ
+   */
+  checkAlternative(name: string, bytes: Uint8Array): void {
+    const first = this.#descriptor?.name ?? "";
+    const isSame = mediaOf(readMachines(bytes, this.#configuration)) === mediaOf(this.machines);
+    if (isSame && folderOf(name) === folderOf(first)) return;
+    const message = `the archive has several OVF descriptors with different drives: ${listed([first, name])}`;
+    throw new FormatError("FORMAT_UNSUPPORTED", message, {
+      remedy: "Extract the archive, and give one of its .ovf files as the source.",
+    });
+  }
+
   addManifest(name: string, bytes: Uint8Array): void {
     if (this.#manifests.size < MAX_MANIFESTS) this.#manifests.set(name, Uint8Array.from(bytes));
     else this.#hasDroppedManifest = true;
@@ -206,6 +220,13 @@ export function missingDisk(href: string): FormatError {
 
 export function hasFile<Disk extends OvfDisk>(disk: Disk): disk is Disk & { readonly href: string } {
   return disk.href !== undefined;
+}
+
+/** What decides the content of each drive, as text that can be compared. */
+function mediaOf({ disks, cdroms }: OvfMachines): string {
+  return JSON.stringify(
+    [disks, cdroms].map((drives) => drives.map(({ href, capacity, parent }) => [href ?? capacity, parent])),
+  );
 }
 
 function folderOf(name: string): string {

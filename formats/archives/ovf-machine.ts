@@ -5,6 +5,7 @@
 import type { Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
 import { advise, OPTION } from "../remedy.ts";
+import { isCalled, spellingsOf } from "./member-names.ts";
 import { bytesOf, parseEnvelope, readDisks } from "./ova.ts";
 import type { OvfDisk } from "./ova.ts";
 import { listed, quoted } from "./shown-names.ts";
@@ -37,13 +38,19 @@ export interface OvfMachines {
   readonly cdroms: readonly OvfDrive[];
   /** All Disk elements, whether or not a drive has them. */
   readonly declared: readonly OvfDisk[];
-  /** The media of the other configurations, if the user has chosen one. Leaving them out needs no warning. */
+  /** The media that depend on the configuration, if the user has chosen one. Those in no drive need no warning. */
   readonly declined: readonly OvfDisk[];
 }
 
 export const NO_MACHINES: OvfMachines = { disks: [], cdroms: [], declared: [], declined: [] };
 
 const HOW_TO_GET = advise`; ${OPTION.member} converts such a file alone`;
+
+const HOW_TO_GET_CD = {
+  local: advise`; ${OPTION.allDisks} writes it too`,
+  pod: advise`; import it into another volume with ${OPTION.member}`,
+  worker: "; extract it, and import it into another volume",
+};
 
 /** The children of a hardware item, by name. */
 type Item = (name: string) => string | undefined;
@@ -86,7 +93,7 @@ export function readMachines(xml: Uint8Array, configuration?: string): OvfMachin
   }
   if (disks.length + cdroms.size > MAX_DRIVES)
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVF descriptor has more than ${MAX_DRIVES} drives`);
-  const ofOthers = configuration === undefined ? [] : descendants(envelope, ITEMS).filter((node) => !applies(node));
+  const ofOthers = configuration === undefined ? [] : varyingItems(envelope);
   const declined = ofOthers.flatMap((node) => orUndefined(() => mediumOf((name) => childText(node, name))) ?? []);
   return { disks, cdroms: [...cdroms.values()], declared, declined };
 }
@@ -101,10 +108,22 @@ export function listedConfigurations(xml: Uint8Array | undefined): OvfConfigurat
 }
 
 /** Says that converting one disk leaves out those without a file. */
-export function blankDiskNotes(xml: Uint8Array | undefined, configuration?: string): Warning[] {
-  const ids = listedMachines(xml, configuration).disks.flatMap(({ id, href }) => (href === undefined ? id : []));
+export function blankDiskNotes({ disks }: OvfMachines): Warning[] {
+  const ids = disks.flatMap(({ id, href }) => (href === undefined ? id : []));
   const message = `the OVF descriptor also declares blank disks, which were not created: ${listed(ids)}`;
   return ids.length === 0 ? [] : [{ code: "OVF_BLANK_DISKS", message }];
+}
+
+/**
+ * Says that converting one disk leaves out the CDs. Some appliances install themselves from a CD onto an empty disk.
+ * @param member the file that the user asked for, which may itself be a CD
+ */
+export function cdromNotes({ cdroms }: OvfMachines, member: string | undefined, isEmpty: boolean): Warning[] {
+  const isConverted = (href: string): boolean =>
+    member !== undefined && spellingsOf(href).some((name) => isCalled(name, member) || isCalled(member, name));
+  const names = cdroms.flatMap(({ href }) => (href === undefined || isConverted(href) ? [] : href));
+  const message = `${isEmpty ? "the disk is empty, and " : ""}the appliance's CD was left out: ${listed(names)}`;
+  return names.length === 0 ? [] : [{ code: "OVF_CD_LEFT_OUT", message, advice: HOW_TO_GET_CD }];
 }
 
 /** @param converted the drives that are written @param others members that look like disks, but have no Disk element */
@@ -172,6 +191,14 @@ function itemsOf(machine: XmlNode, applies: (node: XmlNode) => boolean): Item[] 
     else byInstance.set(id, items[items.push([node]) - 1] ?? []);
   }
   return items.map((parts) => (name) => parts.map((part) => childText(part, name)).find((text) => text !== undefined));
+}
+
+/** The items that depend on the configuration: those that name one, and the common items that they override. */
+function varyingItems(envelope: XmlNode): XmlNode[] {
+  const nodes = descendants(envelope, ITEMS);
+  const keyOf = (node: XmlNode): string | XmlNode => childText(node, "InstanceID") || node;
+  const varying = new Set(nodes.filter((node) => attribute(node, "configuration")).map(keyOf));
+  return nodes.filter((node) => varying.has(keyOf(node)));
 }
 
 /** Since OVF 2 a drive may state a size instead of naming a Disk. */

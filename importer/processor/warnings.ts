@@ -1,5 +1,5 @@
 /** Collects the warnings and notes of an import. Strict mode turns warnings into errors, but not notes. */
-import { blankDiskNotes } from "../../formats/archives/ovf-machine.ts";
+import { blankDiskNotes, cdromNotes, listedMachines } from "../../formats/archives/ovf-machine.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
@@ -74,10 +74,16 @@ export function notesOf(
   { unwrapped, image, descriptor }: ImageInput,
   virtualSize: number,
   finalSize: number,
-  configuration: string | undefined,
+  { configuration, member }: RunOptions,
+  isEmpty: boolean,
 ): readonly Warning[] {
   const notes = [...unwrapped.notes, ...(image.notes ?? [])];
-  notes.push(...capacityNotes(unwrapped.capacities, virtualSize), ...blankDiskNotes(descriptor(), configuration));
+  const machines = listedMachines(descriptor(), configuration);
+  notes.push(
+    ...capacityNotes(unwrapped.capacities, virtualSize),
+    ...blankDiskNotes(machines),
+    ...cdromNotes(machines, member, isEmpty),
+  );
   if (finalSize > virtualSize) {
     notes.push({
       code: "DISK_GROWN",

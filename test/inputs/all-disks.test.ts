@@ -270,3 +270,47 @@ describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () =>
       assert.deepEqual([error.code, complete], ["USAGE", []]);
     }));
 });
+
+describe("appliances as vendors pack them", () => {
+  const withItems = (items: string, files = disks) =>
+    buildOvf({ disks: files }).replace(
+      "</VirtualSystem>",
+      `<VirtualHardwareSection>${items}</VirtualHardwareSection>$&`,
+    );
+
+  it("name the CD that a single conversion leaves out, and say if the disk is empty", async () => {
+    for (const [content, start] of [
+      [BLANK, "the disk is empty, and "],
+      [A, ""],
+    ]) {
+      const files = [
+        { name: "hd.img", content, capacity: content.length },
+        { ...disks[1], name: "setup.iso" },
+      ];
+      const items = drive("disk/disk1") + drive("file/file2").replace("17", "15");
+      const ova = packed(withItems(items, files).replace(/<Disk .*"disk2".*/, ""), files);
+      const { notes } = await convert(streamOf(ova), "null:", { strict: true, threads: 1 });
+      const message = `${start}the appliance's CD was left out: "setup.iso"; --all-disks writes it too`;
+      assert.deepEqual(notes, [{ code: "OVF_CD_LEFT_OUT", message }]);
+      assert.equal((await convertAllDisks(streamOf(ova), "null:", { threads: 1 })).cdroms[0].size, B.length);
+      const cd = await convert(streamOf(ova), "null:", { member: "setup.iso", threads: 1 });
+      assert.deepEqual([cd.size, cd.notes], [B.length, []]);
+    }
+  });
+
+  it("pass strict mode if the named configuration overrides the common drive", async () => {
+    const items = drive("disk/disk2") + drive("disk/disk1").replace("<Item", '$& ovf:configuration="small"');
+    const ovf = withItems(items.replaceAll("</Item>", "<InstanceID>5</InstanceID>$&")).replace(
+      "</DiskSection>",
+      '$&<DeploymentOptionSection><Configuration ovf:id="large"/><Configuration ovf:id="small"/></DeploymentOptionSection>',
+    );
+    await assertGives(streamOf(packed(ovf)), [A], { configuration: "small" });
+    await assertGives(streamOf(packed(ovf)), [B], { configuration: "large" });
+  });
+
+  it("may have several descriptors that list the same drives", async () => {
+    const withSecond = (name: string) => streamOf(packed(OVF, [{ name, content: Buffer.from(`${OVF}\n`) }, ...disks]));
+    await assertGives(withSecond("vm.hw13.ovf"), [B, BLANK, A]);
+    await assert.rejects(assertGives(withSecond("other/vm.ovf"), []), /different drives/);
+  });
+});

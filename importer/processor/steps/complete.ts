@@ -61,7 +61,10 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     virtualSize,
     size: finalSize,
     firmware,
-    notes: [...notesOf(input, virtualSize, finalSize, options.configuration), ...target.findings.of("note")],
+    notes: [
+      ...notesOf(input, virtualSize, finalSize, options, totals.bytesWritten === 0),
+      ...target.findings.of("note"),
+    ],
     bytesWritten: totals.bytesWritten + target.zeros.writtenBytes,
     spilledBytes: spilledBytes + (input.unwrapped.spilledBytes ?? 0),
     resumedBytes: output.outlet.ledger?.skippedBytes ?? 0,
