@@ -2,6 +2,7 @@
  * Holds bytes of a stream that arrive before their table: in memory up to a limit, then in a spill file at their host
  * offsets.
  */
+import { isZero, SECTOR } from "../../../formats/bytes.ts";
 import { partitionPoint } from "../../../formats/partition-point.ts";
 import { SourceError } from "../../errors.ts";
 import type { Spill } from "../../io/spill.ts";
@@ -27,6 +28,7 @@ const TAIL_WINDOW = 16 * 1024 * 1024;
 interface Held {
   readonly start: number;
   readonly end: number;
+  /** If it is shorter than the range, the rest is zeros. */
   readonly bytes: Uint8Array<ArrayBuffer>;
 }
 
@@ -63,17 +65,17 @@ export class Hold {
     if (isTail) {
       insert(this.#tails, { start, end, bytes: Uint8Array.from(bytes) });
     } else if (this.#spill === undefined && this.#heldBytes + cost <= MAX_HELD_BYTES) {
-      this.#heldBytes += cost;
       for (let at = 0; at < bytes.length; at += HELD_PIECE) {
         const piece = copyOf(bytes.subarray(at, at + HELD_PIECE));
-        insert(this.#held, { start: start + at, end: start + at + piece.length, bytes: piece });
+        this.#heldBytes += piece.length + RANGE_OVERHEAD;
+        insert(this.#held, { start: start + at, end: Math.min(end, start + at + HELD_PIECE), bytes: piece });
       }
     } else {
       this.#spill ??= await this.#openSpill();
       // The memory limit has been reached. Also move the bytes that are already in memory to the spill file, which
       // frees that memory for the tables still to come.
       for (const range of this.#held.splice(0)) {
-        this.#writeTo(this.#spill, range.start, range.bytes);
+        this.#writeTo(this.#spill, range.start, contentOf(range));
         release(range);
       }
       this.#writeTo(this.#spill, start, bytes);
@@ -97,7 +99,7 @@ export class Hold {
       const range = list[firstEndingAfter(list, offset)];
       if (range === undefined || range.start > offset) continue;
       const end = Math.min(offset + length, range.end);
-      return range.bytes.subarray(offset - range.start, end - range.start);
+      return contentOf(range).subarray(offset - range.start, end - range.start);
     }
     const at = this.#spilledAfter(offset);
     const end = this.#spilled[at + 1] ?? 0;
@@ -139,7 +141,7 @@ export class Hold {
     for (; last < list.length; last++) {
       const range = list[last];
       if (range === undefined || range.start >= end) break;
-      if (counted) this.#heldBytes -= range.end - range.start + RANGE_OVERHEAD;
+      if (counted) this.#heldBytes -= range.bytes.length + RANGE_OVERHEAD;
       for (const [from, to] of [
         [range.start, Math.min(start, range.end)],
         [Math.max(end, range.start), range.end],
@@ -164,10 +166,17 @@ const MAX_SPILL_READ = 1024 * 1024;
  * returns its pages to the OS, whereas malloc would keep them.
  */
 function copyOf(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  if (bytes.length < HELD_PIECE) return new Uint8Array(bytes);
+  // Zeros pad a qcow2's compressed data wherever an uncompressed cluster follows. No table ever refers to them, so they
+  // would fill the hold. Such a range begins with the last sector of the compressed data.
+  if (bytes.length < HELD_PIECE)
+    return new Uint8Array(isZero(bytes.subarray(SECTOR)) ? bytes.subarray(0, SECTOR) : bytes);
   const copy = new Uint8Array(new ArrayBuffer(HELD_PIECE, { maxByteLength: HELD_PIECE }));
   copy.set(bytes);
   return copy;
+}
+
+function contentOf({ start, end, bytes }: Held): Uint8Array {
+  return bytes.length === end - start ? bytes : Buffer.concat([bytes], end - start);
 }
 
 function release({ bytes }: Held): void {

@@ -25,6 +25,9 @@ const SLICE_LENGTH = 4 * KIB;
 const SLOTS = 1024;
 const SLICE_COVERAGE = (SLICE_LENGTH / ENTRY_SIZE) * CLUSTER_SIZE;
 
+const TABLE_LOCK = 0;
+const BATCH_LOCK = 1;
+
 /**
  * The cluster map's shared state, as plain data that can be sent to a thread. The arrays use memory only for the pages
  * that are touched.
@@ -137,6 +140,11 @@ export class ClusterMap {
     return host;
   }
 
+  /** Runs `action` while no other thread is in this method. */
+  exclusively(action: () => void): void {
+    withLock(this.#shared.locks, BATCH_LOCK, action);
+  }
+
   /** The allocated clusters of a compressed image that overlap a range, ascending. @throws TargetError */
   *clusters(start: number, end: number): Generator<StoredCluster> {
     for (const [from, to] of this.#slicesOf(start, end, false)) {
@@ -182,7 +190,7 @@ export class ClusterMap {
    */
   #visit(from: number, to: number, visit: (at: number, cluster: number) => boolean): void {
     const { tables, cached, isDirty, locks } = this.#shared;
-    withLock(locks, 0, () => {
+    withLock(locks, TABLE_LOCK, () => {
       const table = (tables[Math.floor(from / TABLE_COVERAGE)] ||= this.#appendTable());
       const slice = table + Math.floor((from % TABLE_COVERAGE) / SLICE_COVERAGE) * SLICE_LENGTH;
       const slot = Math.floor(from / SLICE_COVERAGE) % SLOTS;

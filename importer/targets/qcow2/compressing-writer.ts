@@ -12,6 +12,12 @@ import type { ClusterMap } from "./cluster-map.ts";
 
 type Writer = Pick<PositionedWriter, "write">;
 
+/**
+ * A thread stores this much of the disk without interruption. An uncompressed cluster must be aligned, so each one that
+ * another thread put between compressed clusters would cost up to a cluster of padding.
+ */
+const BATCH_LENGTH = 32 * CLUSTER_SIZE;
+
 /** @param encoded the compressed cluster; if it is not shorter than `cluster`, the cluster is stored uncompressed */
 export function storeCluster(
   map: ClusterMap,
@@ -25,6 +31,20 @@ export function storeCluster(
 }
 
 export function compressingWriter(map: ClusterMap, file: Writer, staging: Writer, encode: EncodeCluster): Writer {
+  const batch = Buffer.allocUnsafeSlow(BATCH_LENGTH);
+  const storeBatch = (bytes: Uint8Array, start: number): void => {
+    const stores: (() => void)[] = [];
+    for (let at = 0; at < bytes.length; at += CLUSTER_SIZE) {
+      const cluster = bytes.subarray(at, at + CLUSTER_SIZE);
+      if (isZero(cluster)) continue;
+      // The encoder reuses its output buffer.
+      const encoded = encode(cluster).subarray(0, CLUSTER_SIZE);
+      const copy = batch.subarray(at, at + encoded.length);
+      copy.set(encoded);
+      stores.push(() => storeCluster(map, file, start + at, cluster, copy));
+    }
+    map.exclusively(() => stores.forEach((store) => store()));
+  };
   return {
     write(bytes, start) {
       const end = start + bytes.length;
@@ -32,10 +52,8 @@ export function compressingWriter(map: ClusterMap, file: Writer, staging: Writer
       const to = Math.max(from, alignDown(end, CLUSTER_SIZE));
       staging.write(bytes.subarray(0, from - start), start);
       staging.write(bytes.subarray(to - start), to);
-      for (let offset = from; offset < to; offset += CLUSTER_SIZE) {
-        const cluster = bytes.subarray(offset - start, offset - start + CLUSTER_SIZE);
-        if (!isZero(cluster)) storeCluster(map, file, offset, cluster, encode(cluster));
-      }
+      for (let offset = from; offset < to; offset += BATCH_LENGTH)
+        storeBatch(bytes.subarray(offset - start, Math.min(to, offset + BATCH_LENGTH) - start), offset);
     },
   };
 }

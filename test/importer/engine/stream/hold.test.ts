@@ -150,3 +150,24 @@ describe("Hold", () => {
     assert.equal(hold.read(6000, 1)?.[0], 9, "what is no tail stays");
   });
 });
+
+describe("padding after compressed clusters", () => {
+  const padding = Buffer.alloc(40_000).fill(7, 0, 300);
+
+  it("needs no spill file, and reads back", async () => {
+    const hold = new Hold(noSpill);
+    for (let at = 0; at < 4 * MAX_HELD_BYTES; at += 65_536) await hold.put(at, padding, false);
+    assert.deepEqual(Buffer.from(hold.read(65_536, MIB)), padding);
+    hold.forget(100, 200);
+    hold.forget(1000, 2000);
+    assert.deepEqual(Buffer.from(hold.read(200, MIB)), padding.subarray(200, 1000));
+    assert.deepEqual(Buffer.from(hold.read(2000, MIB)), padding.subarray(2000));
+  });
+
+  it("moves to the spill file whole", async () => {
+    const hold = new Hold(() => new MemorySpill());
+    await hold.put(0, padding, false);
+    await hold.put(MIB, Buffer.alloc(MAX_HELD_BYTES, 1), false);
+    assert.deepEqual(Buffer.from(hold.read(0, MIB)), padding);
+  });
+});
