@@ -10,7 +10,7 @@ import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { UsageError } from "../importer/errors.ts";
 import { parseProxy, proxySettings } from "../importer/http/connection/proxies.ts";
 import { systemBundle } from "../importer/http/connection/tls-trust.ts";
-import { openUnnamed } from "../importer/io/temporary-file.ts";
+import { openUnnamed } from "../importer/targets/temporary-file.ts";
 import { canAlignBuffers } from "../importer/system/direct-io.ts";
 import { deviceGeometry, loadKernel } from "../importer/system/kernel.ts";
 import type { Kernel } from "../importer/system/kernel.ts";

@@ -171,21 +171,22 @@ const TRANSLATIONS: Readonly<Record<string, Translation>> = {
  * Wraps a system error in a TargetError. A TargetError is returned unchanged.
  * @param doing completes "cannot …": `write at 1048576`, `create`
  * @param path appears in the message, so it must contain no secret
+ * @param remedy replaces the usual remedy of the system error
  */
-export function toTargetError(error: unknown, doing: string, path: string): TargetError {
+export function toTargetError(error: unknown, doing: string, path: string, remedy?: Remedy): TargetError {
   if (error instanceof TargetError) return error;
   const errno = errnoName(error);
   const context = { path, errno };
   const known = errno === undefined ? undefined : TRANSLATIONS[errno];
   if (known === undefined) {
     return new TargetError("TARGET_IO", `cannot ${doing} ${path}${errno === undefined ? "" : ` (${errno})`}`, {
-      ...(errno === "EIO" && { remedy: IO_ERROR }),
+      remedy: remedy ?? (errno === "EIO" ? IO_ERROR : undefined),
       context,
       cause: error,
     });
   }
   return new TargetError(known.code, `cannot ${doing} ${path}: ${known.because}`, {
-    remedy: known.remedy,
+    remedy: remedy ?? known.remedy,
     context,
     cause: error,
   });

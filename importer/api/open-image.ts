@@ -1,14 +1,13 @@
 /**
  * Opens an image for the functions that only read it.
  */
-import fs from "node:fs";
 import os from "node:os";
 import { wantedWithin } from "../../formats/archives/member-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
-import { copyToTemporary } from "../io/temporary-file.ts";
+import { copyToTemporary, TemporaryFile } from "../targets/temporary-file.ts";
 import type { ImageFile } from "../processor/state.ts";
 import { unwrapSource } from "../processor/unwrap-source.ts";
 import type { Source } from "../sources/source.ts";
@@ -67,9 +66,7 @@ export async function openImage(call: Call, pending: PendingSource, isFirst = tr
 }
 
 async function temporaryCopy({ resources }: Call, stream: ByteStream): Promise<RandomAccess> {
-  const file = await copyToTemporary(stream, os.tmpdir());
-  resources.use({ close: () => fs.closeSync(file.spec.fd) });
-  return file;
+  return await copyToTemporary(stream, resources.use(new TemporaryFile(os.tmpdir(), "TMPDIR")));
 }
 
 /** Lets a long synchronous iteration be cancelled and share the event loop. @throws Interrupted */

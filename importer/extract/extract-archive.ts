@@ -25,6 +25,8 @@ import { refusalOf } from "../targets/file/refused-attributes.ts";
 import { WRITE_BEHIND_WINDOW } from "../targets/write-behind.ts";
 import { bytesOf, namesOf } from "./entry-path.ts";
 import { FileWriter } from "./file-writer.ts";
+import { openFilesystemSync } from "./filesystem-sync.ts";
+import type { FilesystemSync } from "./filesystem-sync.ts";
 import { FolderWalk } from "./folder-walk.ts";
 import type { HeldFolder } from "./held-folder.ts";
 import { ReadAhead } from "./read-ahead.ts";
@@ -59,7 +61,8 @@ const HEAD_LENGTH = 512;
  * @throws FormatError; TargetError; Interrupted; what the stream throws
  */
 export async function unpackArchive(stream: ByteStream, options: UnpackOptions): Promise<Unpacked> {
-  const unpacker = new Unpacker(new StreamWindow(new ReadAhead(stream)), options);
+  using filesystem = openFilesystemSync(options.folder, options.kernel);
+  const unpacker = new Unpacker(new StreamWindow(new ReadAhead(stream)), options, filesystem);
   try {
     return await unpacker.run();
   } finally {
@@ -70,6 +73,7 @@ export async function unpackArchive(stream: ByteStream, options: UnpackOptions):
 class Unpacker {
   readonly #window: StreamWindow;
   readonly #options: UnpackOptions;
+  readonly #filesystem: FilesystemSync | undefined;
   readonly #walk: FolderWalk;
   readonly #writer: FileWriter;
   readonly #warnings: Warning[] = [];
@@ -81,10 +85,11 @@ class Unpacker {
    */
   #dirty = 0;
 
-  constructor(window: StreamWindow, options: UnpackOptions) {
+  constructor(window: StreamWindow, options: UnpackOptions, filesystem: FilesystemSync | undefined) {
+    this.#filesystem = filesystem;
     this.#window = window;
     this.#options = options;
-    this.#walk = new FolderWalk({ root: options.folder, syncs: options.kernel === undefined });
+    this.#walk = new FolderWalk({ root: options.folder, syncs: filesystem === undefined });
     this.#writer = new FileWriter(window, options.kernel !== undefined);
   }
 
@@ -172,15 +177,14 @@ class Unpacker {
 
   /** Syncs periodically, or thousands of small files would fill the page cache. */
   #settle(fd: number, written: number): void {
-    const { kernel } = this.#options;
-    if (kernel === undefined) {
+    if (this.#filesystem === undefined) {
       fs.fsyncSync(fd);
       return;
     }
     if (written < WRITE_BEHIND_WINDOW) this.#dirty += written;
     if (this.#dirty < WRITE_BEHIND_WINDOW) return;
     this.#dirty = 0;
-    this.#walk.root.syncFilesystem(kernel);
+    this.#filesystem.sync();
   }
 
   #makeSymbolicLink(entry: TarEntry): void {
@@ -240,13 +244,13 @@ class Unpacker {
   }
 
   #finish(): void {
-    const { folder, kernel } = this.#options;
+    const { folder } = this.#options;
     try {
       this.#walk.leaveAll();
       for (const name of this.#walk.keptFolders) {
         this.#warn(`cannot set the mode and time of the directory ${quoted(name)}: it is owned by another user`);
       }
-      if (kernel !== undefined) this.#walk.root.syncFilesystem(kernel);
+      this.#filesystem?.sync();
     } catch (error) {
       throw toTargetError(error, "finish", folder);
     }

@@ -10,11 +10,12 @@ import fs from "node:fs";
 import { errnoName } from "../errors.ts";
 import { kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
+import { syncFolder } from "../targets/sync-folder.ts";
 
 // From asm-generic/fcntl.h, the same on x86-64 and arm64. O_PATH needs no read permission.
 const O_PATH = 0o10000000;
 
-const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_RDONLY, O_WRONLY } = fs.constants;
+const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_WRONLY } = fs.constants;
 
 const SLASH = 0x2f;
 
@@ -112,17 +113,9 @@ export class HeldFolder {
     return fs.readdirSync(this.#self, { encoding: "buffer" });
   }
 
-  /** Syncs the directory's entries. */
+  /** Syncs the directory's entries. An O_PATH descriptor cannot be synced, so this opens a readable one. */
   sync(): void {
-    this.#withDescriptor((fd) => fs.fsyncSync(fd));
-  }
-
-  /** Syncs the whole filesystem. */
-  syncFilesystem(kernel: Kernel): void {
-    this.#withDescriptor((fd) => {
-      const errno = kernel.syncFilesystem(fd);
-      if (errno !== undefined) throw kernelError(errno, "syncfs");
-    });
+    syncFolder(this.#self);
   }
 
   close(): void {
@@ -131,16 +124,6 @@ export class HeldFolder {
 
   get #self(): string {
     return `/proc/self/fd/${this.#fd}`;
-  }
-
-  /** An O_PATH descriptor cannot be synced, so this opens a readable one. */
-  #withDescriptor(use: (fd: number) => void): void {
-    const fd = fs.openSync(this.#self, O_RDONLY | O_DIRECTORY);
-    try {
-      use(fd);
-    } finally {
-      fs.closeSync(fd);
-    }
   }
 
   #entryPath(name: Uint8Array): Buffer {

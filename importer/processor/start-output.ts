@@ -40,9 +40,10 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   if (options.strict && finalSize !== undefined) checkWarnings(context, oldSignatureWarnings(target, finalSize));
   if (isOverlay) target.zeros.beginOverlay();
   else target.begin(finalSize);
-  // No background flushing if there is a checkpoint store. Saving a checkpoint flushes too, and the kernel reports a
-  // write error to only one of two flushes, so the checkpoint could miss the error.
-  const earlyFlush = store !== undefined ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
+  // The kernel reports a write error to only one of two flushes. So there is no background flushing beside a checkpoint
+  // store or a temporary file, which flush for themselves and must not miss an error.
+  const flushesItself = store !== undefined || target.writer?.temporary !== undefined;
+  const earlyFlush = flushesItself ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
   // Do not wait for a flush in progress, since it would delay an interrupt. Its errors still go to `context.fail`.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
   const needsSums = options.verify ? state.input.secondReading === undefined : options.strict && !canReadBack(context);

@@ -69,7 +69,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
   if (compression === undefined) return new Qcow2Target(file);
   try {
     const folder = compression.folder ?? path.dirname(statTarget(name) ? realPath(name) : absolutePath(name));
-    return new CompressedQcow2Target(file, { ...compression, folder }, loadKernel());
+    return new CompressedQcow2Target(file, { ...compression, folder });
   } catch (error) {
     file.abort();
     throw error;

@@ -3,7 +3,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { openUnnamed } from "../io/temporary-file.ts";
+import { openUnnamed } from "./temporary-file.ts";
 
 export function isOwnFile(file: string, { uid }: fs.Stats): boolean {
   return uid === process.geteuid?.() || uid === ownerOfNewFiles(path.dirname(file));

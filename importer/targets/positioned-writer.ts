@@ -7,6 +7,7 @@
  */
 import fs from "node:fs";
 import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { TargetError, toTargetError } from "../errors.ts";
@@ -37,13 +38,15 @@ export interface WriterSpec {
   readonly locks: SharedArrayBuffer;
   /** Limits the target's dirty pages. If undefined, they are not limited. */
   readonly writeBehind: WriteBehindSpec | undefined;
+  /** Set for a temporary file, with the remedy for its errors. */
+  readonly temporary?: { readonly remedy: Remedy };
 }
 
 /** Completes a spec with the state that all writers of a descriptor share: locks, and a queue or write-behind. */
 export function writerSpec(place: Omit<WriterSpec, "locks" | "writeBehind">, kernel: Kernel | undefined): WriterSpec {
-  const { fd, direct } = place;
+  const { fd, direct, temporary } = place;
   const queue = direct ? WriteQueue.open(fd, kernel)?.spec : undefined;
-  const writeBehind = direct ? undefined : writeBehindSpec(fd, kernel !== undefined);
+  const writeBehind = direct ? undefined : writeBehindSpec(fd, kernel !== undefined, temporary !== undefined);
   return { ...place, queue, writeBehind, locks: allocateLocks() };
 }
 
@@ -73,7 +76,7 @@ export class PositionedWriter {
    * @throws TargetError TARGET_TOO_SMALL past the capacity, else by errno
    */
   write(bytes: Uint8Array, offset: number): void {
-    const { capacity, name } = this.#spec;
+    const { capacity, name, temporary } = this.#spec;
     if (capacity !== undefined && offset + bytes.length > capacity) {
       throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${name} (${capacity} bytes)`, {
         context: { capacity, offset, length: bytes.length },
@@ -86,7 +89,7 @@ export class PositionedWriter {
       this.#writeSectors(bytes.subarray(held), offset + held);
       this.#writeBehind?.wrote(bytes.length - held);
     } catch (error) {
-      throw toTargetError(error, `write ${bytes.length} bytes at ${offset} to`, name);
+      throw toTargetError(error, `write ${bytes.length} bytes at ${offset} to`, name, temporary?.remedy);
     }
   }
 

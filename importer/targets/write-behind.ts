@@ -20,6 +20,8 @@ export interface WriteBehindSpec {
   readonly fd: number;
   /** Whether native system calls are available. If not, fdatasync is used instead of sync_file_range. */
   readonly kernelCalls: boolean;
+  /** Leave clean pages in the cache, for a file that will be read back. */
+  readonly keepsCache: boolean;
   /** Two counters: the bytes that all threads have written, and how many of those have been handed to writeback. */
   readonly progress: SharedArrayBuffer;
   readonly locks: SharedArrayBuffer;
@@ -31,10 +33,11 @@ const WRITTEN = 0;
 const SENT = 1;
 const LOCK_KEY = 0;
 
-export function writeBehindSpec(fd: number, kernelCalls: boolean): WriteBehindSpec {
+export function writeBehindSpec(fd: number, kernelCalls: boolean, keepsCache = false): WriteBehindSpec {
   return {
     fd,
     kernelCalls,
+    keepsCache,
     progress: new SharedArrayBuffer(2 * BigInt64Array.BYTES_PER_ELEMENT),
     locks: allocateLocks(),
   };
@@ -87,6 +90,6 @@ export class WriteBehind {
       this.#kernel = undefined;
     }
     if (this.#kernel === undefined) fs.fdatasyncSync(fd);
-    this.#kernel?.dropCleanPages(fd);
+    if (!this.#spec.keepsCache) this.#kernel?.dropCleanPages(fd);
   }
 }

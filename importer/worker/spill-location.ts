@@ -46,18 +46,18 @@ function hasRoomForBoth({ paths, diskSize, storedSize }: SpillSite): boolean {
   return disk !== undefined && disk + (storedSize ?? disk) <= freeSpace(paths.data);
 }
 
+/** A read may find the volume full too, because it first flushes the writes. */
 function requestScratchWhenFull(spill: Spill): Spill {
-  return {
-    read: (into, offset) => spill.read(into, offset),
-    close: () => spill.close(),
-    write(bytes, offset) {
+  const guarded =
+    (method: "read" | "write") =>
+    (bytes: Uint8Array, offset: number): void => {
       try {
-        spill.write(bytes, offset);
+        spill[method](bytes, offset);
       } catch (error) {
         throw error instanceof TargetError && error.code === "TARGET_NO_SPACE" ? needed(error) : error;
       }
-    },
-  };
+    };
+  return { read: guarded("read"), write: guarded("write"), close: () => spill.close() };
 }
 
 function needed(cause?: Error): ScratchNeeded {

@@ -13,7 +13,7 @@ import { deviceSize, loadKernel } from "../system/kernel.ts";
 import type { Volume } from "../contract/target-size.ts";
 import { removeCheckpoint } from "../targets/checkpoint-store.ts";
 import { checkpointPath, partialPath, removeLeftover } from "../targets/file/partial-file.ts";
-import { TEMPORARY_NAME } from "../io/temporary-file.ts";
+import { TEMPORARY_NAME } from "../targets/temporary-file.ts";
 import { commitRemovals, filesystemSpace, freeSpace, waitForSpace } from "./free-space.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";

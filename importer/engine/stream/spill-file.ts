@@ -2,12 +2,10 @@
  * The spill file holds stream bytes that can be neither written yet nor kept in memory. It is unlinked once open, so it
  * never outlives the process.
  */
-import fs from "node:fs";
 import type { Spill } from "../../io/spill.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
-import { toTargetError } from "../../errors.ts";
-import { openUnnamed } from "../../io/temporary-file.ts";
+import { TemporaryFile } from "../../targets/temporary-file.ts";
 
 /** The spill file's directory, or a function that opens the file on demand. Undefined forbids spilling. */
 export type SpillLocation = string | (() => Spill) | undefined;
@@ -32,22 +30,5 @@ export function spillInto(folder: SpillLocation): Spill {
       },
     );
   }
-  const fd = openUnnamed(folder);
-  return {
-    write(bytes, offset) {
-      try {
-        for (let done = 0; done < bytes.length;) {
-          done += fs.writeSync(fd, bytes, done, bytes.length - done, offset + done);
-        }
-      } catch (error) {
-        throw toTargetError(error, "write to the spill file in", folder);
-      }
-    },
-    read(into, offset) {
-      if (fs.readSync(fd, into, 0, into.length, offset) < into.length) throw new Error("the spill file is too short");
-    },
-    close() {
-      fs.closeSync(fd);
-    },
-  };
+  return new TemporaryFile(folder);
 }

@@ -5,22 +5,19 @@
  * in a temporary file: clusters that arrive in pieces, and the whole disk if overlays follow. `finish` compresses the
  * staged data.
  */
-import fs from "node:fs";
 import { alignDown, isZero } from "../../../formats/bytes.ts";
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import { encodeInBackground, freeEncoded } from "../../../formats/codecs/cluster-encoder.ts";
 import type { Compression } from "../../../formats/codecs/cluster-encoder.ts";
 import { CLUSTER_SIZE, dataStart, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import type { ImageLayout } from "../../../formats/qcow2/new-image.ts";
-import { targetCall, TargetError } from "../../errors.ts";
-import { openUnnamed } from "../../io/temporary-file.ts";
-import type { Kernel } from "../../system/kernel.ts";
+import { TargetError } from "../../errors.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { Findings } from "../findings.ts";
 import { openNullTarget } from "../null.ts";
-import { readFully, writerSpec } from "../positioned-writer.ts";
 import type { Target } from "../target.ts";
+import { TemporaryFile } from "../temporary-file.ts";
 import type { ZeroRanges } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import type { StoredCluster } from "./cluster-map.ts";
@@ -52,6 +49,7 @@ export class CompressedQcow2Target implements Target {
    */
   readonly zeros: ZeroRanges;
   readonly #file: Target;
+  readonly #temporary: TemporaryFile;
   readonly #staging: Qcow2Target;
   readonly #options: CompressionOptions;
   readonly #clusters = clusterMapSpec();
@@ -63,12 +61,13 @@ export class CompressedQcow2Target implements Target {
   #dataStart = 0;
 
   /** @param file a new, sparse file @throws TargetError */
-  constructor(file: Target, options: CompressionOptions, kernel: Kernel | undefined) {
+  constructor(file: Target, options: CompressionOptions) {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     const { type, level, folder, hasOverlays } = options;
     this.#file = file;
     this.#options = options;
-    this.#staging = new Qcow2Target(temporaryFile(folder, kernel));
+    this.#temporary = new TemporaryFile(folder);
+    this.#staging = new Qcow2Target(asTarget(this.#temporary));
     this.#map = new ClusterMap(this.#clusters, file.writer);
     this.name = file.name;
     this.findings = file.findings;
@@ -117,6 +116,8 @@ export class CompressedQcow2Target implements Target {
 
   async finish(signal: AbortSignal): Promise<void> {
     const file = { write: (bytes: Uint8Array, offset: number) => this.#file.writeAt(bytes, offset) };
+    this.#staging.writeTables();
+    this.#temporary.sync();
     const staged = this.#stagedClusters();
     // Several `work` loops run at once, and share the generator `staged`. If a loop throws, it closes the generator,
     // which ends the other loops.
@@ -191,20 +192,12 @@ export class CompressedQcow2Target implements Target {
   }
 }
 
-/** Opens an unnamed file, so that nothing is left behind however the run ends. */
-function temporaryFile(folder: string, kernel: Kernel | undefined): Target {
-  const [fd, name] = [openUnnamed(folder), `a temporary file in ${folder}`];
-  const writer = writerSpec(
-    { fd, name, sectorSize: 1, capacity: undefined, direct: false, heldHead: undefined },
-    kernel,
-  );
-  const closing = new DisposableStack();
-  closing.defer(() => fs.close(fd, () => undefined));
+function asTarget(file: TemporaryFile): Target {
   return {
     ...openNullTarget(),
-    name,
-    writer,
-    readAt: (into, offset) => targetCall("read", name, () => readFully(fd, into, offset)),
-    abort: () => closing.dispose(),
+    name: file.writer.name,
+    writer: file.writer,
+    readAt: (into, offset) => file.readAt(into, offset),
+    abort: () => file.close(),
   };
 }

@@ -76,9 +76,14 @@ export class Qcow2Target implements Target {
     this.#setSize(size);
   }
 
+  /** Writes the cached L2 tables to the file. Reading the disk then causes no further write. */
+  writeTables(): void {
+    this.#map.evictAll();
+  }
+
   flush(verifies = false): void {
     if (this.#needsCompacting) compact(this.#map, this.#tables, dataStart(this.#size), this.#file);
-    this.#map.evictAll();
+    this.writeTables();
     writeMetadata(this.#file, { virtualSize: this.#size, tables: this.#tables, end: this.#map.end }, verifies);
   }
 

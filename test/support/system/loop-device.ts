@@ -57,7 +57,7 @@ export async function withRamfs<T>(body: (folder: string) => T | Promise<T>): Pr
   return await withMount(["-t", "ramfs", "ramfs"], body);
 }
 
-async function withMount<T>(what: readonly string[], body: (folder: string) => T | Promise<T>): Promise<T> {
+export async function withMount<T>(what: readonly string[], body: (folder: string) => T | Promise<T>): Promise<T> {
   return await withFolder(async (folder) => {
     execFileSync("mount", [...what, folder]);
     return await withCleanup(

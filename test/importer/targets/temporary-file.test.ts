@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { TargetError } from "../../../importer/errors.ts";
-import { copyToTemporary, openUnnamed } from "../../../importer/io/temporary-file.ts";
+import { copyToTemporary, openUnnamed, TemporaryFile } from "../../../importer/targets/temporary-file.ts";
 import { failingStream, streamOf } from "../../support/fakes/streams.ts";
 import { withFolder, withTmpfs } from "../../support/system/loop-device.ts";
 import { requireRoot, requireTools } from "../../support/tools.ts";
@@ -17,7 +17,7 @@ describe("copyToTemporary", () => {
       bytes.fill(2, 12 * MIB, 13 * MIB + 1);
       const file = await copyToTemporary(
         streamOf(bytes, (i) => 1 + ((i * 7919) % 400_000)),
-        folder,
+        new TemporaryFile(folder),
       );
       assert.deepEqual(fs.readdirSync(folder), []);
       const copy = Buffer.alloc(bytes.length + 10);
@@ -30,17 +30,19 @@ describe("copyToTemporary", () => {
 
   it("copies an empty stream", async () => {
     await withFolder(async (folder) => {
-      const file = await copyToTemporary(streamOf(new Uint8Array(0)), folder);
+      const file = await copyToTemporary(streamOf(new Uint8Array(0)), new TemporaryFile(folder));
       assert.equal(file.size, 0);
       fs.closeSync(file.spec.fd);
     });
   });
 
-  it("closes its file and rethrows if the stream fails", async () => {
+  it("rethrows if the stream fails", async () => {
     await withFolder(async (folder) => {
       const before = fs.readdirSync("/proc/self/fd").length;
       const failure = new Error("cut");
-      await assert.rejects(copyToTemporary(failingStream(Buffer.alloc(100), 50, failure), folder), failure);
+      const file = new TemporaryFile(folder);
+      await assert.rejects(copyToTemporary(failingStream(Buffer.alloc(100), 50, failure), file), failure);
+      file.close();
       assert.equal(fs.readdirSync("/proc/self/fd").length, before);
     });
   });
@@ -50,13 +52,40 @@ describe("copyToTemporary", () => {
     { skip: requireRoot() || requireTools("mount", "umount") },
     async () => {
       await withTmpfs(MIB, async (folder) => {
+        const file = new TemporaryFile(folder);
         await assert.rejects(
-          copyToTemporary(streamOf(Buffer.alloc(3 * MIB, 1)), folder),
+          copyToTemporary(streamOf(Buffer.alloc(3 * MIB, 1)), file),
           (error) => error instanceof TargetError && error.code === "TARGET_NO_SPACE" && error.message.includes(folder),
         );
+        file.close();
       });
     },
   );
+});
+
+describe("TemporaryFile", () => {
+  it("syncs once between a write and the reads that follow", async (context) => {
+    await withFolder((folder) => {
+      const sync = context.mock.method(fs, "fdatasyncSync");
+      const file = new TemporaryFile(folder);
+      for (const method of ["write", "write", "read", "read", "write", "read"]) file[method](Buffer.alloc(8), 0);
+      file.close();
+      assert.equal(sync.mock.callCount(), 2);
+    });
+  });
+
+  it("repeats an error that the kernel reports only once", async (context) => {
+    await withFolder((folder) => {
+      context.mock.method(fs, "fdatasyncSync").mock.mockImplementationOnce(() => {
+        throw Object.assign(new Error("lost"), { code: "EIO" });
+      });
+      const file = new TemporaryFile(folder);
+      file.write(Buffer.alloc(8), 0);
+      for (const attempt of ["first", "second"])
+        assert.throws(() => file.read(Buffer.alloc(8), 0), { code: "TARGET_IO", remedy: /option scratch/ }, attempt);
+      file.close();
+    });
+  });
 });
 
 describe("openUnnamed", () => {

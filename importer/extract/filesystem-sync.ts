@@ -1,0 +1,32 @@
+/**
+ * Syncs many new files at once with syncfs(2), which is much faster than syncing each.
+ */
+import fs from "node:fs";
+import os from "node:os";
+import { targetCall } from "../errors.ts";
+import { kernelError } from "../system/kernel.ts";
+import type { Kernel } from "../system/kernel.ts";
+
+export interface FilesystemSync extends Disposable {
+  /** @throws a system error if any write to the filesystem has failed since this was opened */
+  sync(): void;
+}
+
+/**
+ * Call it before the first write: a descriptor that is opened later misses the errors that another process has seen.
+ * @returns undefined if each file must be synced separately
+ * @throws TargetError
+ */
+export function openFilesystemSync(folder: string, kernel: Kernel | undefined): FilesystemSync | undefined {
+  const [major = 0, minor = 0] = os.release().split(/\D/, 2).map(Number);
+  // Before Linux 5.8, syncfs succeeds even if writes were lost.
+  if (kernel === undefined || major < 5 || (major === 5 && minor < 8)) return undefined;
+  const fd = targetCall("open the directory", folder, () => fs.openSync(folder, fs.constants.O_DIRECTORY));
+  return {
+    sync() {
+      const errno = kernel.syncFilesystem(fd);
+      if (errno !== undefined) throw kernelError(errno, "syncfs");
+    },
+    [Symbol.dispose]: () => fs.closeSync(fd),
+  };
+}

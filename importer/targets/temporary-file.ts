@@ -1,0 +1,137 @@
+/**
+ * Files without a name, for data that decant reads back: spilled streams, clusters that wait for compression, and the
+ * copies that `map` and `compare` read.
+ *
+ * A buffered write succeeds even if the storage later refuses it, as a full thin pool does. The kernel then drops the
+ * page, the range reads as zeros, and only the next sync reports the error. So nothing is read before it is synced.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { randomUUID } from "node:crypto";
+import { isZero } from "../../formats/bytes.ts";
+import { asRead, readFully, readSparse } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
+import type { Remedy } from "../../formats/remedy.ts";
+import { toTargetError } from "../errors.ts";
+import type { TargetError } from "../errors.ts";
+import { openLocalAccess } from "../io/random-access.ts";
+import type { LocalAccess } from "../io/random-access.ts";
+import type { Spill } from "../io/spill.ts";
+import { loadKernel } from "../system/kernel.ts";
+import { osPath } from "../system/os-path.ts";
+import { PositionedWriter, readFully as readAt, writerSpec } from "./positioned-writer.ts";
+import type { WriterSpec } from "./positioned-writer.ts";
+
+const CHECK_SCRATCH = "Check that this scratch space is writable, and that its filesystem and pool have room";
+
+const BLOCK = 1024 * 1024;
+
+/** Matches a file that `openUnnamed` left behind, because its process was killed between creating and unlinking it. */
+export const TEMPORARY_NAME = /^\.decant-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+/** Every method but `close` throws TargetError. */
+export class TemporaryFile implements Spill {
+  /** For other threads. The file does not see their writes, so call `sync` once they have finished. */
+  readonly writer: WriterSpec;
+  readonly #writer: PositionedWriter;
+  #isDirty = false;
+  #isOpen = true;
+  /** The kernel reports a lost write only once, so the first failure is repeated for every later call. */
+  #failure: TargetError | undefined;
+
+  /** @param setting what the user sets to choose another directory */
+  constructor(folder: string, setting: Remedy = OPTION.scratch) {
+    const remedy = {
+      local: advise`${CHECK_SCRATCH}, or choose another directory with ${setting}.`,
+      pod: `${CHECK_SCRATCH}.`,
+    };
+    const file = { fd: openUnnamed(folder, remedy), name: `a temporary file in ${folder}`, temporary: { remedy } };
+    this.writer = writerSpec(
+      { ...file, sectorSize: 1, capacity: undefined, direct: false, heldHead: undefined },
+      loadKernel(),
+    );
+    this.#writer = new PositionedWriter(this.writer);
+  }
+
+  write(bytes: Uint8Array, offset: number): void {
+    this.#isDirty = true;
+    this.#call("write", () => this.#writer.write(bytes, offset));
+  }
+
+  /** @returns the number of bytes, which is short only at the file's end */
+  readAt(into: Uint8Array, offset: number): number {
+    if (this.#isDirty) this.sync();
+    return this.#call("read", (fd) => readAt(fd, into, offset));
+  }
+
+  read(into: Uint8Array, offset: number): void {
+    if (this.readAt(into, offset) < into.length) throw new Error(`${this.writer.name} is too short`);
+  }
+
+  sync(): void {
+    this.#call("flush", (fd) => fs.fdatasyncSync(fd));
+    this.#isDirty = false;
+  }
+
+  /** Sets the file's length once it is written, and returns access to it. */
+  finish(size: number, name: string): LocalAccess {
+    this.#call("resize", (fd) => fs.ftruncateSync(fd, size));
+    this.sync();
+    return openLocalAccess({ fd: this.writer.fd, name, size });
+  }
+
+  close(): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    try {
+      fs.closeSync(this.writer.fd);
+    } catch {
+      // NFS reports failed writes here, but only of data that was never read.
+    }
+  }
+
+  #call<T>(doing: string, action: (fd: number) => T): T {
+    const { fd, name, temporary } = this.writer;
+    if (!this.#isOpen) throw new Error(`${name} is closed`);
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      return action(fd);
+    } catch (error) {
+      throw (this.#failure = toTargetError(error, doing, name, temporary?.remedy));
+    }
+  }
+}
+
+/** Copies the stream to its end, sparsely. The result is valid until `file` is closed. */
+export async function copyToTemporary(stream: ByteStream, file: TemporaryFile): Promise<LocalAccess> {
+  const block = Buffer.allocUnsafe(BLOCK);
+  let size = 0;
+  for (;;) {
+    const first = await readSparse(stream, block, Infinity);
+    if (first === 0) break;
+    if (-first >= BLOCK) {
+      size -= first;
+      continue;
+    }
+    const count = (await asRead(first, block)) + (await readFully(stream, block.subarray(Math.abs(first))));
+    if (!isZero(block, 0, count)) file.write(block.subarray(0, count), size);
+    size += count;
+  }
+  return file.finish(size, "the unwrapped image");
+}
+
+/**
+ * Opens a file for reading and writing that has no name: its space is free again when it is closed, whatever happens.
+ */
+export function openUnnamed(folder: string, remedy?: Remedy): number {
+  const name = path.join(folder, `.decant-${randomUUID()}`);
+  const { O_RDWR, O_CREAT, O_EXCL, O_NOFOLLOW } = fs.constants;
+  try {
+    const fd = fs.openSync(osPath(name), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW, 0o600);
+    fs.unlinkSync(osPath(name));
+    return fd;
+  } catch (error) {
+    throw toTargetError(error, "create a temporary file in", folder, remedy);
+  }
+}
