@@ -7,6 +7,7 @@ import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
 import { addFileOptions, forceShareOption, memoryLimitOption } from "./options/image-options.ts";
 import { adviceFor } from "./options/other-tools.ts";
+import { isDirectMode, sourceCacheOption } from "./options/qemu-img-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, printWarnings } from "./options/connection-options.ts";
@@ -33,6 +34,7 @@ export function define(io: CommandIo): Command {
   addFileOptions(command)
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
+    .addOption(sourceCacheOption())
     .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")
     .option("--ignore-excess", "ignore what <b> holds after the end of <a>")
     .option("-q, --quiet", "print only warnings and errors; the exit code has the result");
@@ -44,8 +46,12 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     const command = define(io);
     if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return SAME;
     const [a = "", b = ""] = command.args;
-    const { quiet, ...flags } = command.opts<CompareOptions & ConnectionFlags & { quiet?: true }>();
-    const result = await compare(a, b, libraryOptions(flags, io));
+    const {
+      quiet,
+      T: cache,
+      ...flags
+    } = command.opts<CompareOptions & ConnectionFlags & { quiet?: true; T?: string }>();
+    const result = await compare(a, b, { ...libraryOptions(flags, io), directSource: isDirectMode(cache) });
     printWarnings(result.warnings, io);
     if (quiet) return result.equal ? SAME : DIFFERENT;
     io.stdout.write(`${describe(result, flags)}\n`);

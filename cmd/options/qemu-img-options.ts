@@ -42,6 +42,15 @@ export function outputFormatOption(): Option {
     });
 }
 
+export function sourceCacheOption(): Option {
+  const help = "the first three modes read local images with O_DIRECT, for storage that another host may have written";
+  return new Option("-T <cache>", help).choices(CACHE_MODES);
+}
+
+export function isDirectMode(cache = ""): boolean {
+  return DIRECT_MODES.includes(cache);
+}
+
 export function addQemuImgOptions(command: Command): Command {
   return command
     .optionsGroup("Options of qemu-img convert:")
@@ -57,7 +66,7 @@ export function addQemuImgOptions(command: Command): Command {
       new Option("-t <cache>", "the first three modes mean --direct; the disk is always flushed").choices(CACHE_MODES),
     )
     .option("-n", "require the target to be an existing block device")
-    .addOption(new Option("-T <cache>", "no effect: the source is read through the page cache").choices(CACHE_MODES))
+    .addOption(sourceCacheOption())
     .option("-W", "no effect: writes are always out of order")
     .option("-m <count>", "no effect: see --threads", (count: string) => {
       if (/^[1-9]\d*$/.test(count)) return count;
@@ -72,9 +81,9 @@ export function fromQemuImg<Flags extends ConvertOptions>(
     c: compresses,
     o: creation = [],
     S: sparse,
-    t: cache = "",
+    t: cache,
     n,
-    T: _T,
+    T: sourceCache,
     W: _W,
     m: _m,
     ...flags
@@ -104,7 +113,8 @@ export function fromQemuImg<Flags extends ConvertOptions>(
     outputFormat: format === "qcow2" ? "qcow2" : "raw",
     compression: compresses === true ? compression : undefined,
     preallocate: sparse === 0 ? "full" : preallocate,
-    direct: flags.direct === true || DIRECT_MODES.includes(cache),
+    direct: flags.direct === true || isDirectMode(cache),
+    directSource: isDirectMode(sourceCache),
   };
 }
 

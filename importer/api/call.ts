@@ -10,6 +10,7 @@ import type { Environment } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { isReconnecting } from "../http/timing/outage.ts";
+import { DirectReads } from "../io/direct-reads.ts";
 import { openReadable } from "../sources/readable.ts";
 import { listDisks, openSource, sourceTypeOf } from "../sources/registry.ts";
 import type { SourceOptions, SourceTypeName } from "../sources/registry.ts";
@@ -22,7 +23,7 @@ import type { Rules } from "./check-options.ts";
 import { checkOptions } from "./check-options.ts";
 import { checkCertificates, httpOptionsOf, netrcCredentials } from "./connection.ts";
 import { decoderChoice, memoryLimit } from "./defaults.ts";
-import type { CommonOptions, ImageOptions, ImageSource } from "./types.ts";
+import type { CommonOptions, ConvertOptions, ImageOptions, ImageSource } from "./types.ts";
 
 /** A path or URL that has yet to be opened, or a stream from the caller. */
 export type PendingSource = string | Source;
@@ -66,12 +67,18 @@ export class Call {
   readonly follows: boolean;
   readonly followDirs: readonly string[];
   readonly env: Environment;
+  readonly #directReads: DirectReads | undefined;
   readonly #http: HttpOptions;
   readonly #target: string | undefined;
   readonly #cancel = new AbortController();
 
   /** @throws UsageError, Interrupted */
-  constructor(options: ImageOptions, rules: Rules<CommonOptions>, resources: Resources, target?: string) {
+  constructor(
+    options: ImageOptions & Pick<ConvertOptions, "directSource">,
+    rules: Rules<CommonOptions>,
+    resources: Resources,
+    target?: string,
+  ) {
     checkOptions(options, rules);
     throwIfInterrupted(options.signal);
     this.options = options;
@@ -81,12 +88,18 @@ export class Call {
     if (invalid !== undefined) throw new UsageError(advise`${OPTION.followDir} ${invalid} is not a directory`);
     this.resources = resources;
     this.#target = target;
+    this.#directReads = options.directSource === true ? new DirectReads() : undefined;
     // Unlike an abort listener, AbortSignal.any adds no listener to the caller's signal, which many calls may share.
     this.signal = AbortSignal.any([this.#cancel.signal, ...(options.signal === undefined ? [] : [options.signal])]);
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
     this.env = options.env ?? process.env;
     this.#http = httpOptionsOf(options, this.env);
     this.decoding = { decoders: decoderChoice(this.env), memoryLimit: options.memoryLimit ?? memoryLimit() };
+  }
+
+  /** Notes about how the sources were opened. */
+  get notes(): readonly Warning[] {
+    return this.#directReads?.notes ?? [];
   }
 
   get clientCertificate(): HttpOptions["clientCertificate"] {
@@ -154,6 +167,7 @@ export class Call {
       http: { ...this.#http, auth },
       signal,
       resources,
+      directReads: this.#directReads,
       nbd: { format },
       s3: { region },
       registry: { architecture, member, decoding },
@@ -165,14 +179,14 @@ export class Call {
    * If the source is an OVF descriptor or the first of several numbered pieces, opens the files that belong with it.
    */
   async #withSiblings(source: Source, join: boolean | undefined, allDisks = false): Promise<Source> {
-    const { path, file } = source;
+    const { path, file, directReads } = source;
     if (path?.isWellFormed() !== true || file === undefined) {
       if (join === true) throw new UsageError(advise`${OPTION.join} needs local files, which ${source.name} is not`);
       return source;
     }
     const { resources, follows, followDirs: folders } = this;
     const { member, configuration } = this.options;
-    const options = { resources, target: this.#target, folders, member, configuration, join, allDisks };
+    const options = { resources, target: this.#target, directReads, folders, member, configuration, join, allDisks };
     const described =
       follows || (allDisks && this.options.follow !== false)
         ? await (await import("../sources/ovf-files.ts")).openOvfFiles(source, path, file, options)

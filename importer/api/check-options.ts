@@ -57,7 +57,12 @@ export const IMAGE_RULES: Rules<ImageOptions> = {
   snapshot: TEXT,
 };
 
-export const COMPARE_RULES: Rules<CompareOptions> = { ...COMMON_RULES, strict: FLAG, ignoreExcess: FLAG };
+export const COMPARE_RULES: Rules<CompareOptions> = {
+  ...COMMON_RULES,
+  strict: FLAG,
+  ignoreExcess: FLAG,
+  directSource: FLAG,
+};
 
 export const CONVERT_RULES: Rules<ConvertOptions> = {
   ...IMAGE_RULES,
@@ -83,6 +88,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
     (value) => Number.isInteger(value) && isBetween(value, 1, MAX_THREADS_ASKED),
   ],
   direct: FLAG,
+  directSource: FLAG,
   reflink: FLAG,
   assumeZero: FLAG,
   unwrittenIsZero: FLAG,

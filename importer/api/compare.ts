@@ -36,7 +36,7 @@ async function compareImages(
   const a = await openImage(call, first);
   const b = await openImage(call, second, false);
   const sizes = [a.virtualSize, b.virtualSize] as const;
-  const warnings = wordWarnings([...call.warnings, ...a.warnings, ...b.warnings]);
+  const warnings = wordWarnings([...call.warnings, ...call.notes, ...a.warnings, ...b.warnings]);
   if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };
   // `await using` frees the decoders even if the comparison stops early, at the first difference.
   await using left = interruptible(readPieces(a.image, a.file, call.decoding.decoders), call.signal);

@@ -129,7 +129,7 @@ export async function convertOne(
     phases: report.phases,
     stages: stagesOf(report, opened.path !== undefined),
     warnings: wordWarnings(report.warnings),
-    notes: wordWarnings([...(listed?.notes ?? []), ...report.notes]),
+    notes: wordWarnings([...(listed?.notes ?? []), ...call.notes, ...report.notes]),
     target: endpoints.target.name,
     ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" }),
     ...(options.compression !== undefined && { compression: options.compression }),

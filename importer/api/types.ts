@@ -118,6 +118,8 @@ export type ConvertOptions = ImageOptions &
     threads: number;
     /** Writes with O_DIRECT. */
     direct: boolean;
+    /** Reads local files and devices with O_DIRECT, for storage that another host may have written. */
+    directSource: boolean;
     /** Reflinks data from a local image instead of copying it. Works on XFS and Btrfs. */
     reflink: boolean;
     /** Trusts that a target device already reads as zeros. */
@@ -153,6 +155,8 @@ export type CompareOptions = CommonOptions &
     strict: boolean;
     /** Ignores what the second disk, such as a larger device, holds after the end of the first. */
     ignoreExcess: boolean;
+    /** Reads local files and devices with O_DIRECT. */
+    directSource: boolean;
   }>;
 
 export interface ConvertResult {

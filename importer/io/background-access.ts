@@ -1,13 +1,10 @@
 /**
  * Reads a local file on libuv's threads.
  */
-import fs from "node:fs";
-import { promisify } from "node:util";
 import { JoinedFiles, partAt } from "./joined-files.ts";
 import { cannotRead, FileSegments, openLocalAccess, truncatedWhileRead } from "./random-access.ts";
 import type { FilePart, RandomAccess, ReadSpec } from "./random-access.ts";
-
-const read = promisify(fs.read);
+import { readSomeInBackground } from "./read-descriptor.ts";
 
 /** Shorter reads are made synchronously, because that costs less than handing them to a libuv thread. */
 const MIN_BACKGROUND_READ = 64 * 1024;
@@ -15,7 +12,9 @@ const MIN_BACKGROUND_READ = 64 * 1024;
 export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
   if (spec.remote !== undefined) throw new Error("a remote file has no descriptor");
   const { segments, size } = spec;
-  const parts = spec.parts ?? [{ fd: spec.fd, start: 0, size: segments === undefined ? size : Infinity }];
+  const parts = spec.parts ?? [
+    { fd: spec.fd, direct: spec.direct, start: 0, size: segments === undefined ? size : Infinity },
+  ];
   const name = spec.parts === undefined ? spec.name : `a file of ${spec.name}`;
   const readAt = async (into: Uint8Array, offset: number): Promise<number> => {
     let done = 0;
@@ -24,9 +23,11 @@ export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
       if (part === undefined) break;
       const position = offset + done - part.start;
       const length = Math.min(into.length - done, part.size - position);
-      const { bytesRead } = await read(part.fd, into, done, length, position).catch((error: unknown) => {
-        throw cannotRead(name, position, error);
-      });
+      const bytesRead = await readSomeInBackground(part, into.subarray(done, done + length), position).catch(
+        (error: unknown) => {
+          throw cannotRead(name, position, error);
+        },
+      );
       if (bytesRead === 0) throw truncatedWhileRead(name);
       done += bytesRead;
     }

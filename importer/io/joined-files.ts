@@ -21,7 +21,7 @@ export class JoinedFiles implements RandomAccess {
     while (done < into.length) {
       const part = partAt(this.#parts, offset + done);
       if (part === undefined) break;
-      const file = openLocalAccess({ fd: part.fd, size: part.size, name: `a file of ${this.spec.name}` });
+      const file = openLocalAccess({ ...part, name: `a file of ${this.spec.name}` });
       done += file.readAt(into.subarray(done), offset + done - part.start);
     }
     return done;

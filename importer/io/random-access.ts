@@ -6,11 +6,12 @@
  * descriptors and read with positions, so none of them seeks and none opens a path a second time. A remote file stays
  * in the main thread.
  */
-import fs from "node:fs";
 import type { FileSpan } from "../../formats/linked-image.ts";
 import { partitionPoint } from "../../formats/partition-point.ts";
 import { SourceError } from "../errors.ts";
 import type { PieceDownloader, ReadCache } from "./pieces.ts";
+import { readSome } from "./read-descriptor.ts";
+import type { Descriptor } from "./read-descriptor.ts";
 
 export interface RandomAccess {
   readonly size: number;
@@ -43,14 +44,12 @@ export type ReadSpec = ReadLocation & {
 };
 
 type ReadLocation =
-  | { readonly fd: number; readonly remote?: undefined; readonly parts?: undefined }
+  | (Descriptor & { readonly remote?: undefined; readonly parts?: undefined })
   | { readonly fd?: undefined; readonly remote?: undefined; readonly parts: readonly FilePart[] }
   | { readonly fd?: undefined; readonly remote: true; readonly parts?: undefined };
 
 /** One of several files that are read as if they were concatenated. */
-export interface FilePart extends FileSpan {
-  readonly fd: number;
-}
+export type FilePart = FileSpan & Descriptor;
 
 export type LocalSpec = Extract<ReadSpec, { readonly fd: number }>;
 
@@ -65,7 +64,7 @@ export interface LocalAccess extends SyncAccess {
 
 export function openLocalAccess(spec: LocalSpec): LocalAccess {
   if (spec.segments === undefined) return new LocalFile(spec);
-  const whole = new LocalFile({ fd: spec.fd, name: spec.name, size: Number.MAX_SAFE_INTEGER });
+  const whole = new LocalFile({ ...spec, size: Number.MAX_SAFE_INTEGER });
   // The cast is safe: FileSegments reads synchronously if the underlying file does.
   return new FileSegments(spec, whole, spec.segments) as LocalAccess;
 }
@@ -73,12 +72,10 @@ export function openLocalAccess(spec: LocalSpec): LocalAccess {
 class LocalFile implements LocalAccess {
   readonly spec: LocalSpec;
   readonly size: number;
-  readonly #fd: number;
 
   constructor(spec: LocalSpec) {
     this.spec = spec;
     this.size = spec.size;
-    this.#fd = spec.fd;
   }
 
   readAt(into: Uint8Array, offset: number): number {
@@ -98,7 +95,7 @@ class LocalFile implements LocalAccess {
 
   #readSome(into: Uint8Array, position: number): number {
     try {
-      return fs.readSync(this.#fd, into, 0, into.length, position);
+      return readSome(this.spec, into, position);
     } catch (error) {
       throw cannotRead(this.spec.name, position, error);
     }

@@ -69,7 +69,7 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
         remedy: "Copy the files to such a path.",
       });
     }
-    const followed = await followReferences(unwrapped, source.path, follow);
+    const followed = await followReferences(unwrapped, source.path, { ...follow, directReads: source.directReads });
     for (const { fd } of followed.file?.spec.parts ?? []) {
       source.locks?.add(fd, quoted(path.basename(fs.readlinkSync(`/proc/self/fd/${fd}`))));
     }

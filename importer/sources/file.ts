@@ -12,6 +12,8 @@ import { osPath } from "../system/os-path.ts";
 import { DescriptorStream } from "./descriptor-stream.ts";
 import type { SourceLocks } from "./source-locks.ts";
 import type { Source } from "./source.ts";
+import type { DirectReads } from "../io/direct-reads.ts";
+import type { Descriptor } from "../io/read-descriptor.ts";
 
 /**
  * Opens `path` for reading only.
@@ -19,8 +21,8 @@ import type { Source } from "./source.ts";
  * @throws SourceError SOURCE_NOT_FOUND, SOURCE_DENIED, SOURCE_UNAVAILABLE (a directory, a failing device, an image in
  *   use)
  */
-export function openFile(path: string, locks?: SourceLocks): Source {
-  return sourceOf(path, openDescriptor(path), locks);
+export function openFile(path: string, locks?: SourceLocks, directReads?: DirectReads): Source {
+  return { ...sourceOf(path, openDescriptor(path, directReads), locks), directReads };
 }
 
 /**
@@ -28,8 +30,13 @@ export function openFile(path: string, locks?: SourceLocks): Source {
  * signals.
  * @param signal ends the wait; the source is then empty
  */
-export async function openPath(path: string, signal: AbortSignal, locks?: SourceLocks): Promise<Source> {
-  if (!isFifo(path)) return openFile(path, locks);
+export async function openPath(
+  path: string,
+  signal: AbortSignal,
+  locks?: SourceLocks,
+  directReads?: DirectReads,
+): Promise<Source> {
+  if (!isFifo(path)) return openFile(path, locks, directReads);
   using stack = new DisposableStack();
   // Opening a FIFO for reading blocks until a writer opens it too. To end that wait on abort, this process opens the
   // FIFO as a writer itself.
@@ -37,7 +44,7 @@ export async function openPath(path: string, signal: AbortSignal, locks?: Source
   const fd = await promisify(fs.open)(osPath(path), "r").catch((error: unknown) => {
     throw openFailure(path, error);
   });
-  return sourceOf(path, fd, locks);
+  return sourceOf(path, { fd }, locks);
 }
 
 export function isFifo(path: string): boolean {
@@ -58,18 +65,18 @@ function openAsWriter(path: string): Disposable | undefined {
   }
 }
 
-function sourceOf(path: string, fd: number, locks: SourceLocks | undefined): Source {
+function sourceOf(path: string, opened: Descriptor, locks: SourceLocks | undefined): Source {
   try {
-    return describe(path, fd, locks);
+    return describe(path, opened, locks);
   } catch (error) {
-    fs.closeSync(fd);
+    fs.closeSync(opened.fd);
     throw error;
   }
 }
 
-function openDescriptor(path: string): number {
+function openDescriptor(path: string, directReads: DirectReads | undefined): Descriptor {
   try {
-    return fs.openSync(osPath(path), "r");
+    return directReads?.open(osPath(path), fs.constants.O_RDONLY, path) ?? { fd: fs.openSync(osPath(path), "r") };
   } catch (error) {
     throw openFailure(path, error);
   }
@@ -86,13 +93,14 @@ function openFailure(path: string, error: unknown): SourceError {
   return new SourceError("SOURCE_UNAVAILABLE", `cannot open ${path}`, { cause: error });
 }
 
-function describe(path: string, fd: number, locks: SourceLocks | undefined): Source {
+function describe(path: string, opened: Descriptor, locks: SourceLocks | undefined): Source {
+  const { fd } = opened;
   const stat = fs.fstatSync(fd);
   if (stat.isDirectory()) throw new SourceError("SOURCE_UNAVAILABLE", `${path} is a directory, not an image`);
   if (!stat.isFile() && !stat.isBlockDevice()) return streamSource(path, fd);
   locks?.add(fd, path);
   const size = stat.isFile() ? stat.size : deviceSize(fd, stat.rdev);
-  const file = openLocalAccess({ fd, name: path, size });
+  const file = openLocalAccess({ ...opened, name: path, size });
   return {
     name: path,
     path,

@@ -117,8 +117,8 @@ function diskFiles({ href, chunkSize }: OvfDisk, exists: (name: string) => boole
   return names;
 }
 
-function* chunksOf(name: string, { fd, size }: ImageFilePart): Generator<Buffer> {
-  const file = openLocalAccess({ fd, size, name });
+function* chunksOf(name: string, { fd, direct, size }: ImageFilePart): Generator<Buffer> {
+  const file = openLocalAccess({ fd, direct, size, name });
   for (let offset = 0; offset < size; offset += CHUNK_LENGTH) {
     const chunk = Buffer.allocUnsafe(Math.min(CHUNK_LENGTH, size - offset));
     file.readAt(chunk, offset);

@@ -21,6 +21,7 @@ import type { VddkOptions } from "./vsphere/vddk.ts";
 import type { VsphereOptions } from "./vsphere/vsphere.ts";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
+import type { DirectReads } from "../io/direct-reads.ts";
 
 /** Matches a URL scheme of at least two characters. A file whose name looks like a URL can be given as `./name`. */
 const SCHEME = /^([a-z][a-z0-9+.-]+):\/\//i;
@@ -39,6 +40,8 @@ interface CommonOptions {
    * A source registers here what it must release on its server, so that this happens even if opening is interrupted.
    */
   readonly resources?: Resources | undefined;
+  /** Set if local files are to bypass the page cache. */
+  readonly directReads?: DirectReads | undefined;
 }
 
 type Own<Options> = Omit<Options, keyof CommonOptions | "endpoint">;
@@ -67,8 +70,8 @@ interface SourceType {
 }
 
 const sourceTypes = {
-  file: { open: (name, { signal, locks }) => openPath(name, signal, locks) },
-  stdin: { pattern: /^-$/, open: (_, { locks }) => openStandardInput(locks) },
+  file: { open: (name, { signal, locks, directReads }) => openPath(name, signal, locks, directReads) },
+  stdin: { pattern: /^-$/, open: (_, { locks, directReads }) => openStandardInput(locks, directReads) },
   blank: { pattern: new RegExp(`^${BLANK}`), open: (name) => openBlank(name) },
   http: {
     pattern: /^https?:\/\//i,

@@ -7,6 +7,7 @@ import type { Download } from "../download/download.ts";
 import type { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { SourceLocks } from "./source-locks.ts";
+import type { DirectReads } from "../io/direct-reads.ts";
 
 export interface Source extends LocalCapability, HttpCapability, ContainerCapability, HypervisorCapability {
   /** Safe to show: no credentials, no query string. */
@@ -60,6 +61,8 @@ interface LocalCapability {
    * too.
    */
   readonly locks?: SourceLocks | undefined;
+  /** Set if the file bypasses the page cache. Files that the image refers to are opened through it too. */
+  readonly directReads?: DirectReads | undefined;
 }
 
 /** A file on a web server or in an object store. */

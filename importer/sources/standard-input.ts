@@ -5,16 +5,18 @@ import fs from "node:fs";
 import { DescriptorStream } from "./descriptor-stream.ts";
 import type { SourceLocks } from "./source-locks.ts";
 import type { Source } from "./source.ts";
+import type { DirectReads } from "../io/direct-reads.ts";
 
 const STDIN = 0;
 const STDIN_PATH = "/proc/self/fd/0";
 
 /** @throws SourceError SOURCE_UNAVAILABLE if it is redirected from an image in use */
-export function openStandardInput(locks?: SourceLocks): Source {
+export function openStandardInput(locks?: SourceLocks, directReads?: DirectReads): Source {
   const name = "standard input";
   using opening = new DisposableStack();
   const fd = locks && reopenRedirected();
   if (fd !== undefined) locks?.add(opening.adopt(fd, fs.closeSync), name);
+  directReads?.dropCache(STDIN, name);
   const held = opening.move();
   const stream = new DescriptorStream(STDIN, name);
   return {

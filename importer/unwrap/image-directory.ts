@@ -13,6 +13,8 @@ import { Resources } from "../system/resources.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import type { ErrorDetails } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
+import type { DirectReads } from "../io/direct-reads.ts";
+import type { Descriptor } from "../io/read-descriptor.ts";
 
 /** Enough for the extent files of a split VMDK of 8 TiB. */
 const MAX_FILES = 4096;
@@ -30,6 +32,8 @@ export interface FollowOptions {
   readonly folders?: readonly string[] | undefined;
   /** The path of the target, which must not share storage with any of the files. */
   readonly target?: string | undefined;
+  /** Set if the files are to bypass the page cache. */
+  readonly directReads?: DirectReads | undefined;
 }
 
 export interface ImageFilePart extends FilePart {
@@ -50,18 +54,20 @@ export class ImageDirectory {
   readonly #roots: readonly string[];
   readonly #resources: Resources;
   readonly #target: string | undefined;
+  readonly #directReads: DirectReads | undefined;
   readonly #byInode = new Map<string, ImageFilePart>();
   #opened = 0;
   #givenListing: readonly string[] | undefined;
   #listing: readonly string[] | undefined;
 
-  constructor(image: string, { resources, target, folders = [] }: FollowOptions) {
+  constructor(image: string, { resources, target, directReads, folders = [] }: FollowOptions) {
     this.#image = image;
     this.#root = fs.realpathSync.native(path.dirname(image));
     this.#folders = folders;
     this.#roots = [this.#root, ...folders.map((folder) => fs.realpathSync.native(folder))];
     this.#resources = resources;
     this.#target = target;
+    this.#directReads = directReads;
   }
 
   /**
@@ -71,14 +77,20 @@ export class ImageDirectory {
    */
   open(name: string, referrer: string): ImageFilePart {
     const named = pathOf(name, referrer);
-    const { fd, stat } = this.#openInside(named, quoted(name));
+    const { fd, direct, stat } = this.#openInside(named, quoted(name));
     const inode = `${stat.dev}:${stat.ino}`;
     if (this.#target !== undefined && isSameStorage(`/proc/self/fd/${fd}`, this.#target))
       throw new UsageError(`the target is ${quoted(name)}, one of the image's own files`);
     const known = this.#byInode.get(inode);
     if (known !== undefined) return { ...known, path: named };
     const last = this.parts.at(-1);
-    const part = { fd, path: named, size: Number(stat.size), start: last === undefined ? 0 : last.start + last.size };
+    const part = {
+      fd,
+      direct,
+      path: named,
+      size: Number(stat.size),
+      start: last === undefined ? 0 : last.start + last.size,
+    };
     this.parts.push(part);
     this.#byInode.set(inode, part);
     return part;
@@ -120,7 +132,10 @@ export class ImageDirectory {
     await using resources = new Resources();
     return await read(
       accessTo(
-        new ImageDirectory(this.#image, { resources, folders: this.#folders }).open(`./${path.basename(file)}`, file),
+        new ImageDirectory(this.#image, { resources, folders: this.#folders, directReads: this.#directReads }).open(
+          `./${path.basename(file)}`,
+          file,
+        ),
       ),
     );
   }
@@ -135,7 +150,7 @@ export class ImageDirectory {
     return (this.#givenListing ??= this.#folders.flatMap(filesBelow));
   }
 
-  #openInside(named: string, shown: string): { fd: number; stat: fs.BigIntStats } {
+  #openInside(named: string, shown: string): Descriptor & { stat: fs.BigIntStats } {
     if (++this.#opened > MAX_FILES)
       throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image names more than ${MAX_FILES} files`);
     const outside = (): Error =>
@@ -145,12 +160,13 @@ export class ImageDirectory {
       if (!this.#contains(real)) throw outside();
       // Check the type before opening, because merely opening a device can have side effects.
       if (!fs.lstatSync(real).isFile()) throw notAllowed(`${shown} is not a regular file`);
-      const fd = fs.openSync(real, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK);
+      const flags = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
+      const { fd, direct } = this.#directReads?.open(real, flags, shown) ?? { fd: fs.openSync(real, flags) };
       this.#resources.use({ close: () => fs.closeSync(fd) });
       // Check the opened file again, in case a symlink was swapped in since the first check.
       const stat = fs.fstatSync(fd, { bigint: true });
       if (!stat.isFile() || !this.#contains(fs.readlinkSync(`/proc/self/fd/${fd}`))) throw outside();
-      return { fd, stat };
+      return { fd, direct, stat };
     } catch (error) {
       const errno = errnoName(error);
       if (errno === undefined) throw error;
@@ -219,7 +235,7 @@ export function entriesOf(folder: string): fs.Dirent[] {
 }
 
 export function accessTo(part: ImageFilePart): RandomAccess {
-  return openLocalAccess({ fd: part.fd, name: nameOf(part), size: part.size });
+  return openLocalAccess({ ...part, name: nameOf(part) });
 }
 
 export function nameOf(part: ImageFilePart): string {

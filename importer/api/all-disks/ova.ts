@@ -122,7 +122,7 @@ export async function convertOva(
     disks: resultsOf(disks),
     ...(isos.length > 0 && { cdroms: isos }),
     warnings: wordWarnings(warnings),
-    notes: list?.notes ?? [],
+    notes: [...(list?.notes ?? []), ...call.notes],
   };
 }
 

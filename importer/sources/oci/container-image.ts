@@ -38,10 +38,13 @@ import { VerifiedStream } from "./verified-stream.ts";
 import { ignoredVolumes, isVolume, matchLayer } from "./vm-artifact.ts";
 import type { Source } from "../source.ts";
 import { withAmbientCredentials } from "../ambient-credentials.ts";
+import type { DirectReads } from "../../io/direct-reads.ts";
 
 export interface ContainerImageOptions {
   /** Network settings. Basic credentials in them are used for the registry. */
   readonly http: HttpOptions;
+  /** Set if a local archive is to bypass the page cache. */
+  readonly directReads?: DirectReads | undefined;
   /** Default: the credentials in `http`, else those in the auth files that `env` points to. */
   readonly login?: RegistryLogin | undefined;
   /** If this is a pull secret (`.dockerconfigjson`), its credentials are used. */
@@ -77,7 +80,7 @@ const MAX_INDEXES = 4;
  */
 export async function openContainerImage(text: string, options: ContainerImageOptions): Promise<ContainerImage> {
   const reference = parseImageReference(text);
-  if (reference.kind === "archive") return await openIn(OciArchive.open(reference), text, options);
+  if (reference.kind === "archive") return await openIn(OciArchive.open(reference, options.directReads), text, options);
   const given = givenLogin(reference, options);
   return await withAmbientCredentials(
     async () => given ?? (await storedLogin(reference, options.env)),

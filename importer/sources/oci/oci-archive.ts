@@ -27,6 +27,7 @@ import type { ImageStore, StoredBlob } from "./image-store.ts";
 import { MAX_MANIFEST_LENGTH, parseManifest } from "./manifest.ts";
 import type { Descriptor, ImageIndex, ImageManifest } from "./manifest.ts";
 import type { ArchiveReference } from "./reference.ts";
+import type { DirectReads } from "../../io/direct-reads.ts";
 
 const INDEX = "index.json";
 const BLOB = /^blobs\/sha(?:256|512)\/[0-9a-f]{64,128}$/;
@@ -54,8 +55,11 @@ export class OciArchive implements ImageStore {
   }
 
   /** @throws SourceError; FormatError FORMAT_UNRECOGNISED if it is not a tar with an image layout */
-  static open(reference: ArchiveReference): OciArchive {
-    return new OciArchive(reference, (reference.isDirectory === true ? directoryFiles : tarFiles)(reference.path));
+  static open(reference: ArchiveReference, directReads?: DirectReads): OciArchive {
+    return new OciArchive(
+      reference,
+      (reference.isDirectory === true ? directoryFiles : tarFiles)(reference.path, directReads),
+    );
   }
 
   async root(): Promise<ImageIndex | ImageManifest> {
@@ -132,8 +136,8 @@ export class OciArchive implements ImageStore {
   }
 }
 
-function tarFiles(path: string): LayoutFiles {
-  const source = openFile(path);
+function tarFiles(path: string, directReads: DirectReads | undefined): LayoutFiles {
+  const source = openFile(path, undefined, directReads);
   try {
     const file = localFile(source);
     const members = readMembers(file);
@@ -156,13 +160,13 @@ function tarFiles(path: string): LayoutFiles {
  * Opens the files of an OCI image layout in a directory. A name cannot escape the directory, since it is either
  * `index.json` or built from a digest. A blob's content is verified by its digest.
  */
-function directoryFiles(path: string): LayoutFiles {
+function directoryFiles(path: string, directReads: DirectReads | undefined): LayoutFiles {
   const opened = new Map<string, Source>();
   return {
     open(name) {
       const file = `${path}/${name}`;
       if (!fs.existsSync(file) || !fs.statSync(file).isFile()) return undefined;
-      const source = opened.get(name) ?? openFile(file);
+      const source = opened.get(name) ?? openFile(file, undefined, directReads);
       opened.set(name, source);
       return localFile(source);
     },
@@ -194,10 +198,7 @@ function severalImages(manifests: readonly Descriptor[]): FormatError {
 }
 
 function localFile({ path, file }: Source): LocalAccess {
-  const { fd } = file?.spec ?? {};
-  if (path !== undefined && file !== undefined && fd !== undefined) {
-    return openLocalAccess({ fd, name: file.spec.name, size: file.size });
-  }
+  if (path !== undefined && file?.spec.fd !== undefined) return openLocalAccess(file.spec);
   throw new SourceError("SOURCE_UNAVAILABLE", "an OCI archive must be a seekable file, not a stream");
 }
 

@@ -1,0 +1,67 @@
+/**
+ * One positioned read from a local file. With O_DIRECT the memory, offset and length must be aligned, so the bytes pass
+ * through an aligned buffer.
+ */
+import fs from "node:fs";
+import { promisify } from "node:util";
+import { alignUp, MIB } from "../../formats/bytes.ts";
+import { alignedBuffer } from "../system/direct-io.ts";
+import { PAGE } from "../system/page-aligned.ts";
+
+export interface Descriptor {
+  readonly fd: number;
+  /** The file was opened with O_DIRECT. */
+  readonly direct?: boolean | undefined;
+}
+
+const read = promisify(fs.read);
+
+/** Holds the input of one job, whatever its alignment. */
+const BUFFER_LENGTH = 2 * MIB + PAGE;
+/** Further direct reads are synchronous, which bounds the buffers. libuv has no more threads anyway. */
+const MAX_PENDING = 4;
+
+const spareBuffers: Buffer[] = [];
+let pending = 0;
+
+/** @returns the count, which may be short, and is 0 only at the file's end @throws errors of node:fs */
+export function readSome({ fd, direct }: Descriptor, into: Uint8Array, position: number): number {
+  if (direct !== true) return fs.readSync(fd, into, 0, into.length, position);
+  using aligned = new AlignedRead(into, position);
+  return aligned.deliver(fs.readSync(fd, aligned.buffer, 0, aligned.length, aligned.position));
+}
+
+/** As `readSome`, on one of libuv's threads. */
+export async function readSomeInBackground(file: Descriptor, into: Uint8Array, position: number): Promise<number> {
+  if (file.direct !== true) return (await read(file.fd, into, 0, into.length, position)).bytesRead;
+  if (pending >= MAX_PENDING) return readSome(file, into, position);
+  using aligned = new AlignedRead(into, position);
+  return aligned.deliver((await read(file.fd, aligned.buffer, 0, aligned.length, aligned.position)).bytesRead);
+}
+
+/** A read that is widened to whole pages. */
+class AlignedRead implements Disposable {
+  readonly buffer = spareBuffers.pop() ?? alignedBuffer(BUFFER_LENGTH, PAGE);
+  readonly position: number;
+  readonly length: number;
+  readonly #into: Uint8Array;
+  readonly #skip: number;
+
+  constructor(into: Uint8Array, position: number) {
+    pending += 1;
+    this.#into = into;
+    this.#skip = position % PAGE;
+    this.position = position - this.#skip;
+    this.length = Math.min(BUFFER_LENGTH, alignUp(this.#skip + into.length, PAGE));
+  }
+
+  /** Copies the wanted bytes out of the `count` that were read, and returns their number. */
+  deliver(count: number): number {
+    return this.buffer.copy(this.#into, 0, this.#skip, count);
+  }
+
+  [Symbol.dispose](): void {
+    pending -= 1;
+    spareBuffers.push(this.buffer);
+  }
+}
