@@ -116,3 +116,33 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
     });
   }
 });
+
+describe("-c on mixed data", { skip: requireTools("qemu-img") }, () => {
+  it("pads little more on several threads than on one", () =>
+    withTemporaryFolder(async (folder) => {
+      const packed = noise(1, 2 * MIB);
+      const pair = Buffer.concat([packed.map((byte) => byte & 0x8f), packed]);
+      fs.writeFileSync(`${folder}/disk`, Buffer.alloc(48 * MIB, pair));
+      for (const threads of [1, 4])
+        await convert(`${folder}/disk`, `${folder}/${threads}`, {
+          outputFormat: "qcow2",
+          compression: "zlib",
+          threads,
+        });
+      const excess = fs.statSync(`${folder}/4`).size - fs.statSync(`${folder}/1`).size;
+      assert.ok(excess < MIB, `${excess} bytes`);
+    }));
+
+  it("does not flush the temporary file in the background, where it may be closed by then", (context) =>
+    withTemporaryFolder(async (folder) => {
+      fs.writeFileSync(`${folder}/base`, Buffer.alloc(70 * MIB, 1));
+      qemuImg("create", "-f", "qcow2", "-F", "raw", "-b", "base", `${folder}/top`);
+      const flush = context.mock.method(fs, "fdatasync");
+      await convert(`${folder}/base`, `${folder}/out`, {
+        outputFormat: "qcow2",
+        compression: "zstd",
+        overlays: [`${folder}/top`],
+      });
+      assert.equal(flush.mock.callCount(), 0);
+    }));
+});
