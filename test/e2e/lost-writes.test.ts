@@ -35,7 +35,7 @@ const withThinVolume = (use) =>
     return withMount([device], (thin) =>
       withFolder((sound) => {
         fs.writeFileSync(`${sound}/disk.raw`, DISK);
-        fs.utimesSync(`${sound}/disk.raw`, 0, 0);
+        fs.utimesSync(`${sound}/disk.raw`, 1e9, 1e9);
         return use(thin, sound);
       }),
     );
