@@ -58,3 +58,22 @@ export function explainPhases(path: readonly PhaseRecord[] = []): string {
   }
   return lines.join("\n");
 }
+
+/** Milliseconds per stage, summed over threads, in pipeline order. */
+export interface Stages {
+  /** Idle time spent waiting for the network or a pipe. */
+  readonly sourceWaitMs: number;
+  /** Reading local files. */
+  readonly readMs: number;
+  /** Decompressing and unpacking wrappers such as gzip, xz and tar. */
+  readonly unwrapMs: number;
+  /** Decoding clusters and grains. */
+  readonly decodeMs: number;
+  readonly zeroSearchMs: number;
+  /** Compressing the clusters of a qcow2 target; absent if there was none. */
+  readonly compressMs?: number;
+  /** Writing data and zeros. */
+  readonly writeMs: number;
+  /** The final sync to stable storage. */
+  readonly flushMs: number;
+}

@@ -64,7 +64,7 @@ export function ratioChart(drawn: readonly ChartEntry[]): string {
 export function stageChart(drawn: readonly ChartEntry[]): string {
   const own = drawn.flatMap(({ entry }) => {
     const stages = middleRun(entry.runs)?.own?.stages;
-    return stages === undefined ? [] : [{ name: entry.name, stages }];
+    return stages === undefined ? [] : [{ name: entry.name, stages: { compressMs: 0, ...stages } }];
   });
   const sum = (stages: Record<string, number>): number => Object.values(stages).reduce((a, b) => a + b, 0);
   const most = Math.max(1, ...own.map(({ stages }) => sum({ ...stages })));

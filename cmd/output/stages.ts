@@ -14,15 +14,17 @@ export const STAGES: readonly {
   { key: "unwrapMs", name: "unwrap", kind: "work" },
   { key: "decodeMs", name: "decode", kind: "work" },
   { key: "zeroSearchMs", name: "zero search", kind: "work" },
+  { key: "compressMs", name: "compress", kind: "work" },
   { key: "writeMs", name: "write", kind: "work" },
   { key: "flushMs", name: "flush", kind: "wait" },
 ];
 
 /** For example `worked: read 0.10 s, write 0.50 s; waited: flush 0.20 s`. Stages under 5 ms are omitted. */
 export function stagesText(stages: Stages): string {
+  const ms = { compressMs: 0, ...stages };
   const parts = (["work", "wait"] as const).map((kind) => {
-    const rows = STAGES.filter((stage) => stage.kind === kind && stages[stage.key] >= 5);
-    const list = rows.map(({ name, key }) => `${name} ${(stages[key] / 1000).toFixed(2)} s`).join(", ");
+    const rows = STAGES.filter((stage) => stage.kind === kind && ms[stage.key] >= 5);
+    const list = rows.map(({ name, key }) => `${name} ${(ms[key] / 1000).toFixed(2)} s`).join(", ");
     return list === "" ? "" : `${kind}ed: ${list}`;
   });
   return parts.filter((part) => part !== "").join("; ");

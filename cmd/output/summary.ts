@@ -1,6 +1,7 @@
 /**
  * The summary that convert prints after a run.
  */
+import { MIN_REPORTED_SECONDS, throughputText } from "../../importer/contract/throughput.ts";
 import type { ConvertedDisk, ConvertResult } from "../../importer/index.ts";
 import { showBytes } from "./units.ts";
 import { stagesText } from "./stages.ts";
@@ -18,6 +19,7 @@ export function summaryText(
   ];
   const { label, file = "" } = result;
   if (label !== undefined) lines.splice(1, 0, `  ${driveText({ ...result, label, file })}`);
+  if (result.seconds >= MIN_REPORTED_SECONDS) lines.push(`  ${throughputText(result, "command")}`);
   if (isVerbose) {
     lines.push(`  ${result.phases.map(({ phase, seconds }) => `${phase} ${seconds.toFixed(2)} s`).join(" · ")}`);
     const stages = stagesText(result.stages);

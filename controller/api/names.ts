@@ -203,6 +203,8 @@ export const ANNOTATIONS = {
   selection: "decant.dev/selection",
   /** On a PVC: the firmware that its disk seemed to need when it was filled. It is only a hint; nothing acts on it. */
   firmware: "decant.dev/firmware",
+  /** On a PVC: the bytes, seconds and bottleneck of its import, as JSON. It outlives the pod for the success event. */
+  throughput: "decant.dev/throughput",
   /** On a StorageClass or StorageProfile: declares that unwritten ranges of its block volumes read as zeros. */
   unwrittenIsZero: "decant.dev/unwritten-is-zero",
   /**

@@ -16,6 +16,7 @@ import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import type { Role } from "../processor/role.ts";
 import type { RunOptions } from "../processor/run-options.ts";
+import { stagesOf, throughputOf } from "../processor/usage.ts";
 import { piecesAround } from "../sources/pieces-around.ts";
 import { sourceTypeOf } from "../sources/registry.ts";
 import type { Source } from "../sources/source.ts";
@@ -33,7 +34,6 @@ import { defaultThreads } from "./defaults.ts";
 import { checkExclusive } from "./exclusive-options.ts";
 import { probeOverlays } from "./overlays.ts";
 import { growthTo } from "./size.ts";
-import { stagesOf } from "./stages.ts";
 import type { ConvertOptions, ConvertResult } from "./types.ts";
 import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
 
@@ -112,6 +112,7 @@ export async function convertOne(
       cause: error.cause,
     });
   });
+  const { seconds, bottleneck } = throughputOf(report.usage, performance.now() - started);
   return {
     source: opened.name,
     wrappers: report.wrappers,
@@ -125,9 +126,10 @@ export async function convertOne(
     bytesZeroed: report.bytesZeroed,
     spilledBytes: report.spilledBytes,
     resumes: report.resumes,
-    seconds: Math.round(performance.now() - started) / 1000,
+    seconds,
     phases: report.phases,
-    stages: stagesOf(report, opened.path !== undefined),
+    stages: stagesOf(report.usage),
+    ...(bottleneck !== undefined && { bottleneck }),
     warnings: wordWarnings(report.warnings),
     notes: wordWarnings([...(listed?.notes ?? []), ...call.notes, ...report.notes]),
     target: endpoints.target.name,

@@ -5,9 +5,10 @@
 import type { DiskFormat } from "../../formats/disk-format.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
 import type { Firmware } from "../../formats/firmware.ts";
-import type { Phase, PhaseRecord, Progress } from "../phases.ts";
+import type { Bottleneck } from "../contract/throughput.ts";
+import type { Phase, PhaseRecord, Progress, Stages } from "../phases.ts";
 
-export type { Firmware, Phase, PhaseRecord, Progress };
+export type { Bottleneck, Firmware, Phase, PhaseRecord, Progress, Stages };
 
 export interface Warning {
   /** A stable identifier, such as `QCOW2_DIRTY`. Later releases may add codes. */
@@ -188,6 +189,11 @@ export interface ConvertResult {
   readonly seconds: number;
   readonly phases: readonly PhaseRecord[];
   readonly stages: Stages;
+  /**
+   * What limited the speed. Absent if the run was too short or no cause dominated. CPU time is that of the whole
+   * process, so other work in it counts too.
+   */
+  readonly bottleneck?: Bottleneck;
   readonly warnings: readonly Warning[];
   /**
    * Remarks on parts of the source that were not converted, or settings that were overridden. Notes are not errors,
@@ -217,22 +223,6 @@ export interface AllDisksResult extends Pick<ConvertResult, "source" | "warnings
   readonly disks: readonly ConvertedDisk[];
   /** The ISO files of the CD drives. Absent if there is none. */
   readonly cdroms?: readonly ConvertedDisk[];
-}
-
-/** Milliseconds per stage, summed over threads, in pipeline order. */
-export interface Stages {
-  /** Idle time spent waiting for the network or a pipe. */
-  readonly sourceWaitMs: number;
-  /** Reading local files. */
-  readonly readMs: number;
-  /** Decompressing and unpacking wrappers such as gzip, xz and tar. */
-  readonly unwrapMs: number;
-  /** Decoding clusters and grains. */
-  readonly decodeMs: number;
-  readonly zeroSearchMs: number;
-  readonly writeMs: number;
-  /** The final sync to stable storage. */
-  readonly flushMs: number;
 }
 
 /** Unknown values are null. */

@@ -12,6 +12,7 @@ import { failureText } from "./failure-text.ts";
 import type { FailureSite } from "./failure-text.ts";
 import { consequences, errorCode, EXIT_OK, workerExit } from "./outcome.ts";
 import type { ErrorCode } from "./outcome.ts";
+import type { Throughput } from "./throughput.ts";
 import { withoutSecrets } from "./without-secrets.ts";
 
 export interface Ending {
@@ -49,6 +50,7 @@ export interface TerminationMessage extends DiskFit {
   readonly deadlinePassed?: boolean | undefined;
   readonly vddkInfo?: { readonly Version: string; readonly Host: string } | undefined;
   readonly firmware?: Firmware | undefined;
+  readonly throughput?: Throughput | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly message?: string | undefined;
   readonly code?: ErrorCode | undefined;
@@ -61,6 +63,7 @@ export interface ImportResult extends DiskFit {
   readonly preallocationApplied: boolean;
   readonly labels?: Readonly<Record<string, string>>;
   readonly firmware?: Firmware | undefined;
+  readonly throughput?: Throughput | undefined;
   readonly vddkInfo?: TerminationMessage["vddkInfo"];
 }
 
@@ -159,6 +162,7 @@ function serialise(fields: TerminationMessage, message: string): string {
     sharedFilesystem: fields.sharedFilesystem,
     zerosWritten: fields.zerosWritten,
     firmware: fields.firmware,
+    throughput: fields.throughput,
     labels,
     message: message === "" ? undefined : message,
     code,

@@ -7,12 +7,17 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 
 export class CountedStream implements ByteStream {
   bytes = 0;
-  /** Time spent waiting for bytes. */
-  waitedMs = 0;
+  #waitedMs = 0;
+  #pendingSince: number | undefined;
   readonly #stream: ByteStream;
 
   constructor(stream: ByteStream) {
     this.#stream = stream;
+  }
+
+  /** Time spent waiting for bytes. It includes a pending read, so that a stalled source shows. */
+  get waitedMs(): number {
+    return this.#waitedMs + (this.#pendingSince === undefined ? 0 : performance.now() - this.#pendingSince);
   }
 
   read(into: Uint8Array): number | Promise<number> {
@@ -20,7 +25,7 @@ export class CountedStream implements ByteStream {
   }
 
   readSparse(into: Uint8Array, maxZeros?: number): number | Promise<number> {
-    const started = performance.now();
+    const started = (this.#pendingSince = performance.now());
     const result = readSparse(this.#stream, into, maxZeros);
     return typeof result === "number" ? this.#counted(result, started) : result.then((n) => this.#counted(n, started));
   }
@@ -31,7 +36,8 @@ export class CountedStream implements ByteStream {
 
   #counted(count: number, started: number): number {
     this.bytes += Math.abs(count);
-    this.waitedMs += performance.now() - started;
+    this.#pendingSince = undefined;
+    this.#waitedMs += performance.now() - started;
     return count;
   }
 }

@@ -14,6 +14,7 @@ import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
 import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
+import type { Usage } from "./usage.ts";
 import { checkStrict } from "./warnings.ts";
 import type { Source } from "../sources/source.ts";
 import type { Target } from "../targets/target.ts";
@@ -53,6 +54,11 @@ export class ImportAttempts {
   /** The current attempt's phases. */
   get phases(): readonly PhaseRecord[] {
     return this.#processor.phases;
+  }
+
+  /** The current attempt's usage. */
+  usage(): Usage | undefined {
+    return this.#processor.usage();
   }
 
   /** See DataProcessor.run. @throws the last attempt's error */

@@ -21,6 +21,7 @@ import { convert } from "./steps/convert.ts";
 import { info } from "./steps/info.ts";
 import { resize } from "./steps/resize.ts";
 import { transfer } from "./steps/transfer.ts";
+import type { Usage } from "./usage.ts";
 import type { Target } from "../targets/target.ts";
 import { confirmDamaged } from "../sources/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
@@ -55,6 +56,10 @@ export class DataProcessor {
 
   get progress(): Progress {
     return this.#context.meter.progress(this.#phase);
+  }
+
+  usage(): Usage {
+    return this.#context.meter.usage();
   }
 
   get target(): Target {

@@ -1,11 +1,17 @@
 /**
  * Live measurements of a run. Steps attach their counters; progress displays and the report sample them.
  */
+import { performance } from "node:perf_hooks";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
+import { sumTotals } from "../engine/threads/counters.ts";
+import type { JobPool } from "../engine/threads/job-pool.ts";
 import { CountedStream } from "../io/counted-stream.ts";
 import type { Phase, Progress } from "../phases.ts";
 import type { Source } from "../sources/source.ts";
+import { STDIN_PATH } from "../sources/standard-input.ts";
+import { startProcessClock } from "../system/process-clock.ts";
+import type { Usage } from "./usage.ts";
 
 export class Meter {
   readonly #source: Source;
@@ -13,6 +19,9 @@ export class Meter {
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
   #disk: { readonly outlet: DiskOutlet; dataBytes: number; expected: number; share: number } | undefined;
   #reached = 0;
+  #pool: JobPool | undefined;
+  readonly #targetMs = { zero: 0, flush: 0 };
+  readonly #clock = startProcessClock();
 
   constructor(source: Source) {
     this.#source = source;
@@ -52,6 +61,17 @@ export class Meter {
     };
   }
 
+  countJobs(pool: JobPool): JobPool {
+    return (this.#pool = pool);
+  }
+
+  /** Times work on the target that no job does. `zero` includes allocating. */
+  async timeTarget(kind: "zero" | "flush", work: () => Promise<void> | void): Promise<void> {
+    const started = performance.now();
+    await work();
+    this.#targetMs[kind] += performance.now() - started;
+  }
+
   /** Records the highest disk offset that a streamed image has reached. */
   reach(offset: number): void {
     this.#reached = Math.max(this.#reached, offset);
@@ -84,6 +104,44 @@ export class Meter {
 
   get resumes(): number {
     return this.#source.resumes?.() ?? 0;
+  }
+
+  /** Read it while the run's threads are alive, because the kernel forgets the times of a thread that has ended. */
+  usage(): Usage {
+    const { idleMs, ...clock } = this.#clock();
+    const totals = this.#pool?.totals() ?? sumTotals([]);
+    const threads = this.#pool?.threads ?? 1;
+    const { zero: zeroMs, flush: flushMs } = this.#targetMs;
+    const { unwrapMs } = this;
+    const { path } = this.#source;
+    const isLocal = path !== undefined && path !== STDIN_PATH;
+    const streamReadMs = isLocal ? this.sourceWaitMs : 0;
+    // A read also stays pending while this thread decrypts, decodes or writes, which is no fault of the source.
+    const sourceWaitMs = isLocal ? 0 : Math.min(this.sourceWaitMs, idleMs);
+    const { readMs, decodeMs, zeroSearchMs, compressMs } = totals;
+    const writeMs = Math.max(0, totals.writeMs - compressMs);
+    return {
+      bytesRead: this.streamedBytes ?? totals.bytesRead,
+      bytesWritten: totals.bytesWritten,
+      stages: {
+        sourceWaitMs,
+        readMs: readMs + streamReadMs,
+        unwrapMs,
+        decodeMs,
+        zeroSearchMs,
+        compressMs,
+        writeMs: writeMs + zeroMs,
+        flushMs,
+      },
+      times: {
+        ...clock,
+        unwrapMs,
+        // What the jobs of a remote source read is a temporary file.
+        sourceMs: isLocal ? streamReadMs + readMs / threads : sourceWaitMs,
+        targetMs: writeMs / threads + zeroMs + flushMs,
+        flushMs,
+      },
+    };
   }
 
   get sourceWaitMs(): number {

@@ -6,6 +6,7 @@ import type { Firmware } from "../../formats/firmware.ts";
 import type { Totals } from "../engine/threads/counters.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Context } from "./state.ts";
+import type { Usage } from "./usage.ts";
 import { allWarnings } from "./warnings.ts";
 
 /** Sizes are in bytes. */
@@ -34,35 +35,29 @@ export interface Report {
   readonly phases: readonly PhaseRecord[];
   /** Byte counts and time per stage, summed over threads. */
   readonly totals: Totals;
-  readonly waitedForSourceMs: number;
-  /** Time spent decompressing and unpacking a stream. */
-  readonly unwrapMs: number;
-  /** Time spent in the final sync and commit. */
-  readonly flushMs: number;
+  readonly usage: Usage;
   readonly digest: string | undefined;
 }
 
 /** The part of the report that the Complete step produces. */
-export type Completion = Omit<
-  Report,
-  "bytesRead" | "bytesZeroed" | "resumes" | "phases" | "waitedForSourceMs" | "unwrapMs"
->;
+export type Completion = Omit<Report, "bytesRead" | "bytesZeroed" | "resumes" | "phases" | "usage">;
 
 export function reportOf(context: Context, completion: Completion, phases: readonly PhaseRecord[]): Report {
   const { source, meter } = context;
-  const { totals, virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
+  const { virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
+  // An archive is unpacked without jobs, so the meter does not see its writes.
+  const usage = { ...meter.usage(), bytesWritten };
   const resumed: Warning = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };
   const transport: Warning[] =
     source.transport === undefined ? [] : [{ code: "TRANSPORT", message: `transport: ${source.transport}` }];
   return {
     ...completion,
-    bytesRead: meter.streamedBytes ?? totals.bytesRead,
+    bytesRead: usage.bytesRead,
     bytesZeroed: Math.max(0, virtualSize - bytesWritten - resumedBytes),
     resumes: meter.resumes,
     warnings: allWarnings(context, warnings),
     notes: [...transport, ...(resumedBytes === 0 ? [] : [resumed]), ...notes],
     phases,
-    waitedForSourceMs: meter.sourceWaitMs,
-    unwrapMs: meter.unwrapMs,
+    usage,
   };
 }

@@ -26,7 +26,7 @@ const SMALL_IMAGE = 8 * MIB;
 const SMALL_PLAIN_IMAGE = GIB;
 
 export async function startOutput(context: Context, state: StateOf<"stream" | "random-access">): Promise<Output> {
-  const { target, options, role, activities } = context;
+  const { target, options, role, activities, meter } = context;
   const isOverlay = role.overlay !== undefined;
   const stop = new AbortController();
   const signal = AbortSignal.any([context.signal, stop.signal]);
@@ -39,7 +39,7 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   // Check for old RAID or similar signatures now, so that strict mode fails before the device is overwritten.
   if (options.strict && finalSize !== undefined) checkWarnings(context, oldSignatureWarnings(target, finalSize));
   if (isOverlay) target.zeros.beginOverlay();
-  else target.begin(finalSize);
+  else await meter.timeTarget("zero", () => target.begin(finalSize));
   // The kernel reports a write error to only one of two flushes. So there is no background flushing beside a checkpoint
   // store or a temporary file, which flush for themselves and must not miss an error.
   const flushesItself = store !== undefined || target.writer?.temporary !== undefined;
@@ -59,12 +59,12 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
       signal,
       fail: context.fail,
     });
-  if (finalSize !== undefined) await target.zeros.ahead([0, finalSize], signal);
+  if (finalSize !== undefined) await meter.timeTarget("zero", () => target.zeros.ahead([0, finalSize], signal));
   // A scan does not report holes, so treat the whole disk as a hole until its data is reported. Raw streams have
   // neither holes nor a known size.
   if (!isOverlay && state.outcome === "stream") target.zeros.add(0, virtualSize ?? 0);
   throwIfInterrupted(signal);
-  const pool = startPool(context, state, sums);
+  const pool = meter.countJobs(startPool(context, state, sums));
   const outlet = { ...diskOutlet(target, activities.use(pool), signal, sums), ledger };
   // Stop zeroing before the threads are terminated: a terminated thread may leave a lock held that zeroing needs.
   activities.use({ close: () => stop.abort() });

@@ -8,7 +8,7 @@ import type { Source } from "./source.ts";
 import type { DirectReads } from "../io/direct-reads.ts";
 
 const STDIN = 0;
-const STDIN_PATH = "/proc/self/fd/0";
+export const STDIN_PATH = "/proc/self/fd/0";
 
 /** @throws SourceError SOURCE_UNAVAILABLE if it is redirected from an image in use */
 export function openStandardInput(locks?: SourceLocks, directReads?: DirectReads): Source {

@@ -1,9 +1,10 @@
 /**
  * Writes at a disk's offsets from any thread, whether the target stores the disk as it is or maps its clusters.
  */
+import { performance } from "node:perf_hooks";
 import { isZero } from "../../formats/bytes.ts";
 import { openClusterEncoder } from "../../formats/codecs/cluster-encoder.ts";
-import type { Compression } from "../../formats/codecs/cluster-encoder.ts";
+import type { Compression, EncodeCluster } from "../../formats/codecs/cluster-encoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { CLUSTER_SIZE } from "../../formats/qcow2/new-image.ts";
 import { PositionedWriter } from "./positioned-writer.ts";
@@ -27,7 +28,12 @@ export function grainOf(spec: DiskWriterSpec | undefined): number | undefined {
 
 export type DiskWriter = Pick<PositionedWriter, "write">;
 
-export function openDiskWriter(spec: DiskWriterSpec, libraries: DecoderChoice = "portable"): DiskWriter {
+/** @param onCompressed receives the milliseconds that each cluster took to compress */
+export function openDiskWriter(
+  spec: DiskWriterSpec,
+  libraries: DecoderChoice = "portable",
+  onCompressed?: (ms: number) => void,
+): DiskWriter {
   const file = new PositionedWriter(spec);
   if (spec.clusters === undefined) return file;
   const map = new ClusterMap(spec.clusters, spec);
@@ -37,12 +43,21 @@ export function openDiskWriter(spec: DiskWriterSpec, libraries: DecoderChoice = 
       map,
       file,
       openDiskWriter(compression.staging),
-      openClusterEncoder(compression, libraries),
+      timed(openClusterEncoder(compression, libraries), onCompressed),
     );
   return {
     write(bytes, start) {
       for (const { offset, hostOffset, length } of map.runs(start, start + bytes.length, !isZero(bytes)))
         file.write(bytes.subarray(offset - start, offset - start + length), hostOffset);
     },
+  };
+}
+
+function timed(encode: EncodeCluster, report: ((ms: number) => void) | undefined): EncodeCluster {
+  return (cluster) => {
+    const started = performance.now();
+    const encoded = encode(cluster);
+    report?.(performance.now() - started);
+    return encoded;
   };
 }

@@ -13,7 +13,9 @@ import { Worker } from "node:worker_threads";
 import type { Registry } from "prom-client";
 import { tlsProfileOptions } from "../contract/tls-profile.ts";
 import { CLONE_PROGRESS_METRIC, PROGRESS_METRIC, ProgressScale } from "../contract/progress-metric.ts";
+import type { Usage } from "../processor/usage.ts";
 import type { Certificate } from "./certificate-thread.ts";
+import { registerUsage } from "./usage-metrics.ts";
 
 export interface MetricsServerOptions {
   /** 0 picks a free port. */
@@ -24,6 +26,8 @@ export interface MetricsServerOptions {
   readonly tlsProfile?: string | undefined;
   /** Called on each scrape. Both values are in bytes, and the total may be unknown. */
   readonly progress: () => { readonly done: number; readonly total: number | undefined };
+  /** Called on each scrape. A clone has none. */
+  readonly usage?: (() => Usage | undefined) | undefined;
 }
 
 export interface MetricsServer {
@@ -98,10 +102,11 @@ function openSockets(server: https.Server): ReadonlySet<Socket> {
   return sockets;
 }
 
-async function makeRegistry({ ownerUid, progress, isClone = false }: MetricsServerOptions): Promise<Registry> {
+async function makeRegistry({ ownerUid, progress, usage, isClone = false }: MetricsServerOptions): Promise<Registry> {
   const { Counter, Registry, collectDefaultMetrics } = await import("prom-client");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
+  if (usage !== undefined) await registerUsage(registry, usage);
   if (ownerUid === undefined) return registry;
   const scale = new ProgressScale();
   for (const { name, help } of isClone ? [PROGRESS_METRIC, CLONE_PROGRESS_METRIC] : [PROGRESS_METRIC]) {

@@ -22,11 +22,12 @@ import { blankDiskSize, requireRoom, sizeWarning } from "../contract/target-size
 import type { Volume } from "../contract/target-size.ts";
 import { blankEnding, failureEnding, scratchEnding, successEnding } from "../contract/termination.ts";
 import type { Ending } from "../contract/termination.ts";
+import { reportableThroughput } from "../contract/throughput.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
 import { systemClock } from "../http/timing/clock.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Chain, Import } from "../processor/overlays/chain-import.ts";
-import type { Report } from "../processor/report.ts";
+import type { Usage } from "../processor/usage.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
@@ -47,6 +48,8 @@ import { makeDoneFile, waitForReadyFile } from "./ready-file.ts";
 import { readSourceConfig } from "./source-secret.ts";
 import { syncDisk } from "./sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
+import { runMeasured } from "./throughput-log.ts";
+import type { MeasuredReport } from "./throughput-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume.ts";
 import { diskPath, openWorkerTarget } from "./worker-target.ts";
 
@@ -90,7 +93,7 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
  */
 export async function serveMetrics(
   { env, paths, log }: Worker,
-  attempt: Pick<Attempt, "progress">,
+  attempt: Pick<Attempt, "progress"> & Partial<Pick<Attempt, "usage">>,
   { isClone = false } = {},
 ): Promise<MetricsServer | undefined> {
   try {
@@ -100,6 +103,7 @@ export async function serveMetrics(
       isClone,
       tlsProfile: tlsProfileOf(env),
       progress: () => attempt.progress,
+      usage: attempt.usage,
     });
   } catch (error) {
     log.error("cannot start the metrics server", error, { port: paths.metricsPort });
@@ -132,6 +136,8 @@ class Attempt {
   get progress(): { readonly done: number; readonly total: number | undefined } {
     return this.#attempts?.progress ?? { done: 0, total: undefined };
   }
+
+  readonly usage = (): Usage | undefined => this.#attempts?.usage();
 
   async run(): Promise<Ending> {
     const { paths, log } = this.#worker;
@@ -223,19 +229,24 @@ class Attempt {
     const open = (): Promise<WorkerSource> =>
       orInterrupted(openWorkerSource(kind, options), signal, ({ source }) => source.close());
     const opened = await open();
-    const transfer = (): Promise<Report> =>
+    const transfer = (): Promise<MeasuredReport> =>
       this.#transfer(opened.source, { overlays, reopenBase: async () => (await open()).source }, volume, config);
     // If unpacking an archive fails, fillDirectory removes its files. Otherwise they would mix with those of the next
     // archive, which decant's controller unpacks onto the same volume once the user has corrected the source.
     const fillsDirectory = ownController && unpacksArchive(config) && volume.kind === "filesystem";
-    const { notes } = await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
+    const { notes, throughput } = await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
     this.#sync(volume, config);
     const labels = await fetchLabels(opened.labels, log, signal);
     const disk = { ...diskFit(paths, config, "grown", notes), firmware: diskFirmware(paths, config) };
-    return successEnding({ preallocationApplied: config.preallocation && !unpacksArchive(config), labels, ...disk });
+    return successEnding({
+      preallocationApplied: config.preallocation && !unpacksArchive(config),
+      labels,
+      ...disk,
+      throughput: ownController ? reportableThroughput(throughput) : undefined,
+    });
   }
 
-  async #transfer(source: Source, chain: Chain, volume: Volume, config: WorkerConfig): Promise<Report> {
+  async #transfer(source: Source, chain: Chain, volume: Volume, config: WorkerConfig): Promise<MeasuredReport> {
     const { paths, engine, log, signal } = this.#worker;
     this.#stage = "Transfer";
     const settings = { config, volume, paths, engine, log };
@@ -247,7 +258,7 @@ class Attempt {
       chain,
     );
     try {
-      const report = await this.#attempts.run();
+      const report = await runMeasured(this.#attempts, config, log);
       logReport(report, source, config, log);
       return report;
     } finally {

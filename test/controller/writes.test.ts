@@ -70,6 +70,17 @@ describe("the writes of an import", () => {
     );
   });
 
+  it("include the worker's throughput in a DataVolume's success event", () => {
+    const events = Object.values(costs)
+      .flatMap(({ writes }) => writes.map(({ body }) => body))
+      .filter((body) => body?.["reason"] === "ImportSucceeded" && body["involvedObject"].kind === "DataVolume");
+    const text = `Successfully imported into PVC ${NAME} in 20 s: read 10.0 MB/s, wrote 25.0 MB/s; limited by the target: use a faster storage class`;
+    assert.deepEqual(
+      events.map(({ message }) => message),
+      [text, text],
+    );
+  });
+
   for (const [name, { writes, untilEnd, untilSuccess, reads }] of Object.entries(costs)) {
     it(`stay within the budget and include no no-op patch: ${name}`, () => {
       assert.ok(writes.length <= MAX_WRITES, `${writes.length} writes`);
@@ -89,7 +100,8 @@ async function costsOf(objects: readonly KubeObject[]): Promise<Costs> {
   const result = Promise.withResolvers<Costs>();
   const endOf = () => {
     untilEnd = writesSoFar();
-    return { exitCode: 0, message: JSON.stringify({ message: "Import Complete" }) };
+    const throughput = { bytesRead: 200e6, bytesWritten: 500e6, seconds: 20, bottleneck: "target" };
+    return { exitCode: 0, message: JSON.stringify({ throughput, message: "Import Complete" }) };
   };
   await withFakeCluster(
     async ({ server, nodes }) => {

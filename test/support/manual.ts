@@ -44,7 +44,7 @@ export function missingFromRelease(root: string): string[] {
   return named.filter((file) => !onlyInSource.includes(file) && !existsSync(path.join(root, file)));
 }
 
-/** Removes times and memory from a command's output. */
+/** Removes times, rates and memory from a command's output. */
 export function withoutMeasurements(output: string): string {
-  return output.replaceAll(/[\d.]+ s\b|peak memory .*/g, "");
+  return output.replaceAll(/[\d.]+ s\b|peak memory .*|  read \S+ MB\/s.*\n/g, "");
 }

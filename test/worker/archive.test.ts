@@ -56,7 +56,7 @@ describe("importing an archive", { concurrency: 2 }, () => {
       const env = { DECANT_CONTROLLER: "1" };
       const other = Buffer.from(buildTar(["a", "b"].map((name) => ({ name, content: Buffer.alloc(1 << 20, 1) }))));
       assert.notEqual((await importArchive(place, other.subarray(0, 3 << 19), env)).message, COMPLETE);
-      assert.equal((await importArchive(place, archive, env)).message, COMPLETE);
+      assert.match((await importArchive(place, archive, env)).message, /"Import Complete"/);
       assert.deepEqual(volumeFiles(place), ["disk.img", "folder"]);
     });
   });

@@ -184,6 +184,30 @@ describe("SIGKILL to the worker", () => {
   });
 });
 
+describe("the throughput of a slow import", { concurrency: 2 }, () => {
+  // The pause is a lower bound, so a slow machine does not change the result.
+  const fault = (number) => ({ ignoresRange: true, ...(number === 1 ? { cutAfter: MIB } : { after: sleep(3100) }) });
+
+  it("is in the termination message under decant's controller", () =>
+    importFrom(
+      { bytes: disk, fault },
+      () => ({ DECANT_CONTROLLER: "1" }),
+      ({ message, log }) => {
+        assert.equal(JSON.parse(message).throughput?.bytesRead, disk.length, log);
+      },
+    ));
+
+  it("is only in the log under CDI's controller", () =>
+    importFrom(
+      { bytes: disk, fault },
+      () => ({}),
+      ({ message, log }) => {
+        assert.equal(message, COMPLETE);
+        assert.match(log, /"text":"read \S+ MB\/s.*"sourceWaitMs".*"msg":"throughput"/);
+      },
+    ));
+});
+
 describe("the worker's metrics endpoint", () => {
   it("reports progress labelled with the owner's UID during the transfer", async () => {
     await withPlace(async (place) => {
@@ -203,6 +227,9 @@ describe("the worker's metrics endpoint", () => {
           const page = await getPage(port);
           const percent = /^kubevirt_cdi_import_progress_total\{ownerUID="uid-1"\} (\d{1,3}\.?\d*)$/m.exec(page)?.[1];
           assert.ok(Number(percent) > 0 && Number(percent) <= 50, page);
+          assert.match(page, /^decant_worker_read_bytes_total [1-9]/m);
+          assert.match(page, /^decant_worker_written_bytes_total \d/m);
+          assert.match(page, /^decant_worker_stage_seconds_total\{stage="source_wait"\} \d/m);
           child.kill("SIGTERM");
           assert.equal((await ended).status, 143);
         },

@@ -79,7 +79,8 @@ export class JobExecutor {
     this.counters = new Counters(spec.counters);
     this.#file = spec.read === undefined ? undefined : openRandomAccess(spec.read);
     this.#slab = spec.slab === undefined ? undefined : new Uint8Array(spec.slab);
-    this.#writer = spec.writer === undefined ? undefined : openDiskWriter(spec.writer, spec.decoders);
+    this.#writer =
+      spec.writer && openDiskWriter(spec.writer, spec.decoders, (ms) => this.counters.add("compressMs", ms));
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
     this.#sums = spec.sums && new DiskSums(spec.sums);
     this.#decoder = createBlockDecoder(spec.decoders);

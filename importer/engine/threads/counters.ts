@@ -16,6 +16,8 @@ const COUNTERS = [
   "decodeMs",
   "zeroSearchMs",
   "writeMs",
+  /** The part of `writeMs` that was spent compressing. */
+  "compressMs",
 ] as const;
 
 export type Counter = (typeof COUNTERS)[number];

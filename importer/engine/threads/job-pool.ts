@@ -10,6 +10,8 @@ export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped">;
 export interface JobPool {
   /** True while no worker thread is running, so that `submit` runs each job on the calling thread. */
   readonly isInline: boolean;
+  /** How many threads run jobs now. */
+  readonly threads: number;
   /** Announces that jobs will need decoding, which starts the worker threads if they are not running yet. */
   expectDecoding(): void;
   /**

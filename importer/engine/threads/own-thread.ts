@@ -11,6 +11,7 @@ import type { Job, JobResult } from "../jobs/job.ts";
 
 export class OwnThread implements JobPool {
   readonly isInline = true;
+  readonly threads = 1;
   readonly #executor: JobExecutor;
   readonly #yielder = new EventLoopYielder();
   #error: Error | undefined;

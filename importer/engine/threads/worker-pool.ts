@@ -60,6 +60,10 @@ export class WorkerPool implements JobPool {
     return this.#slots.length === 0;
   }
 
+  get threads(): number {
+    return Math.max(1, this.#slots.length);
+  }
+
   expectDecoding(): void {
     while (this.#slots.length < this.#threads && this.#error === undefined) this.#startWorker();
   }

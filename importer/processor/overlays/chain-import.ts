@@ -14,6 +14,8 @@ import type { ImportEndpoints } from "../attempts.ts";
 import type { Report } from "../report.ts";
 import type { Role } from "../role.ts";
 import type { RunOptions } from "../run-options.ts";
+import { addUsage } from "../usage.ts";
+import type { Usage } from "../usage.ts";
 import { addOverlayReport } from "./chain-report.ts";
 import { checkCovers, checkOrder } from "./order.ts";
 import { inOverlay, isRereadable } from "./overlay.ts";
@@ -23,7 +25,7 @@ import type { Overlay } from "./overlay.ts";
 const MAX_CHAIN_RESTARTS = 4;
 
 /** An import with or without overlays. */
-export type Import = Pick<ImportAttempts, "progress" | "phases" | "run">;
+export type Import = Pick<ImportAttempts, "progress" | "phases" | "usage" | "run">;
 
 export interface Chain {
   /** Oldest first. */
@@ -62,6 +64,8 @@ class ChainImport implements Import {
   #attempts: ImportAttempts | undefined;
   /** The index of the image being imported: 0 for the base, then 1 for the first overlay. */
   #layer = 0;
+  /** The usage of the layers below that of `#attempts`. */
+  #usageBelow: Usage | undefined;
   /** Each layer's weight in the overall progress, which is its stored size. */
   readonly #weights: (number | undefined)[];
 
@@ -91,6 +95,12 @@ class ChainImport implements Import {
     return this.#attempts?.phases ?? [];
   }
 
+  /** Of all layers so far; undefined before `run`. */
+  usage(): Usage | undefined {
+    const current = this.#attempts?.usage();
+    return current && this.#usageBelow ? addUsage(this.#usageBelow, current) : current;
+  }
+
   /** See DataProcessor.run. */
   async run(): Promise<Report> {
     let { source } = this.#endpoints;
@@ -117,11 +127,13 @@ class ChainImport implements Import {
 
   async #runLayers(base: Source, warnings: readonly Warning[]): Promise<Report> {
     this.#layer = 0;
+    this.#usageBelow = undefined;
     let report = await this.#importBase(base, warnings);
     this.#weights[0] ??= report.bytesRead;
     for (const [index, overlay] of this.#chain.overlays.entries()) {
       const source = await overlay.open();
       this.#layer = index + 1;
+      this.#usageBelow = report.usage;
       const applied = await this.#apply(overlay, source, report.size);
       this.#weights[this.#layer] ??= applied.bytesRead;
       report = addOverlayReport(report, applied, overlay.name);

@@ -6,6 +6,7 @@ import type { Warning } from "../../../formats/disk-format.ts";
 import type { Counter } from "../../engine/threads/counters.ts";
 import type { PhaseRecord } from "../../phases.ts";
 import type { Report } from "../report.ts";
+import { addUsage } from "../usage.ts";
 
 /** @param name the overlay's name */
 export function addOverlayReport(below: Report, overlay: Report, name: string): Report {
@@ -28,9 +29,7 @@ export function addOverlayReport(below: Report, overlay: Report, name: string): 
     notes: union([...notes, applied], overlay.notes),
     phases: addPhases(below.phases, overlay.phases),
     totals,
-    waitedForSourceMs: below.waitedForSourceMs + overlay.waitedForSourceMs,
-    unwrapMs: below.unwrapMs + overlay.unwrapMs,
-    flushMs: below.flushMs + overlay.flushMs,
+    usage: addUsage(below.usage, overlay.usage),
   };
 }
 

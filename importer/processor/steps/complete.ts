@@ -2,7 +2,6 @@
  * The Complete phase: checks the source and the written disk, and then commits the disk. An import of several disks
  * calls this module's `checkSource` and `commit` itself, once for all of them.
  */
-import { performance } from "node:perf_hooks";
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Firmware } from "../../../formats/firmware.ts";
 import { readFirmware } from "../../../formats/firmware.ts";
@@ -23,7 +22,7 @@ import { checkWarnings, imageWarnings, notesOf, reflinkWarnings, uncertainEndWar
 import { givesSameDisk } from "../same-disk.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
-  const { source, options, role, target, signal } = context;
+  const { source, options, role, target, signal, meter } = context;
   // `role.sums` marks a run that only computes checksums. It need not check whether the source changed meanwhile.
   const check = role.sums === undefined ? changeCheck(context, state) : undefined;
   if (state.outcome === "unpacked") {
@@ -43,18 +42,17 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     ...reflinkWarnings(options, totals),
   ];
   checkWarnings(context, warnings);
-  let started = performance.now();
-  await output.earlyFlush?.close();
-  throwIfInterrupted(signal);
-  if (role.followedBy !== "overlay") target.flush(options.verify);
-  const flushMs = performance.now() - started;
+  await meter.timeTarget("flush", async () => {
+    await output.earlyFlush?.close();
+    throwIfInterrupted(signal);
+    if (role.followedBy !== "overlay") target.flush(options.verify);
+  });
   if (options.verify) await verifyTarget(context, state);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
   // Check again, because flushing and verifying may have added warnings.
   checkWarnings(context, warnings);
-  started = performance.now();
-  commit(role.followedBy === undefined ? [target] : [], signal);
+  await meter.timeTarget("flush", () => commit(role.followedBy === undefined ? [target] : [], signal));
   return {
     wrappers: input.unwrapped.wrappers,
     format: input.image.format,
@@ -70,7 +68,6 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     resumedBytes: output.outlet.ledger?.skippedBytes ?? 0,
     warnings,
     totals,
-    flushMs: flushMs + performance.now() - started,
     digest,
   };
 }
@@ -140,7 +137,6 @@ function unpackedCompletion({ input, unpacked }: StateOf<"unpacked">): Completio
     resumedBytes: 0,
     warnings: [...input.unwrapped.warnings, ...unpacked.warnings],
     totals: { ...new Counters().totals(), bytesWritten },
-    flushMs: 0,
     digest: undefined,
   };
 }

@@ -7,7 +7,7 @@ import type { After, Before, Context, StateOf, Written } from "../state.ts";
 import { trace } from "../../system/trace.ts";
 
 export async function resize(context: Context, before: Before<"Resize">): Promise<After<"Resize">> {
-  const { options, target, role } = context;
+  const { options, target, role, meter } = context;
   const state = before.outcome === "blank" ? await startBlank(context, before) : before;
   const { virtualSize } = state;
   const { signal } = state.output;
@@ -16,9 +16,11 @@ export async function resize(context: Context, before: Before<"Resize">): Promis
   // Pads the disk to the device's sector size.
   const end = alignUp(finalSize, target.sectorSize);
   if (end > virtualSize && role.overlay === undefined) zeros.add(virtualSize, end - virtualSize);
-  await (role.followedBy === "overlay" ? zeros.sync(signal) : zeros.finish(signal));
-  if (zeros.startsZeroed) trace("zeros: skipped, since the target is new or is known to read as zeros");
-  target.resize(finalSize);
+  await meter.timeTarget("zero", async () => {
+    await (role.followedBy === "overlay" ? zeros.sync(signal) : zeros.finish(signal));
+    if (zeros.startsZeroed) trace("zeros: skipped, since the target is new or is known to read as zeros");
+    target.resize(finalSize);
+  });
   if (role.followedBy !== "overlay") await target.finish?.(signal);
   return { ...state, outcome: "resized", finalSize };
 }

@@ -11,6 +11,7 @@ import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
 import { diskPath, openWorkerTarget } from "../worker-target.ts";
 import { fillDirectory } from "../fill-directory.ts";
 import { syncDisk } from "../sync-disk.ts";
+import { runMeasured } from "../throughput-log.ts";
 import type { Report } from "../../processor/report.ts";
 import type { Source } from "../../sources/source.ts";
 import { SourceError, UsageError } from "../../errors.ts";
@@ -41,7 +42,7 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
     removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
     const settings = { config, volume: probeVolume(kind, paths, config), paths, engine, log };
     const attempts = importInto(() => openWorkerTarget(kind, paths, config), source, settings, signal);
-    const written = await attempts.run().catch(explainScratch);
+    const written = await runMeasured(attempts, config, log).catch(explainScratch);
     logReport(written, source, config, log);
     return written;
   };

@@ -71,7 +71,7 @@ describe("an HTTP import", { skip }, () => {
           assert.equal(history.conditions("disk", "Ready").at(-1), "True");
           assert.equal(history.conditions("disk", "Bound").at(-1), "True Bound");
           assert.equal(history.conditions("disk", "Running").at(-1), "False Completed");
-          const events = history.events("DataVolume", "disk");
+          const events = history.events("DataVolume", "disk").map((text) => text.replace(/ in \d+ s: read .*/, ""));
           const expectedEvents = [
             "Normal Pending: PVC disk Pending",
             "Normal ImportScheduled: Import into disk scheduled",

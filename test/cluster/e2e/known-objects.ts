@@ -126,6 +126,7 @@ export function assertControlledBy({ metadata }: KubeObject, { apiVersion, kind,
 
 /** A PVC's annotations without those of Kubernetes. */
 export function ownAnnotations({ metadata }: Claim): StringMap {
-  const all = Object.entries(metadata.annotations ?? {});
+  // Only an import that happens to be slow records its throughput.
+  const all = Object.entries(metadata.annotations ?? {}).filter(([name]) => name !== ANNOTATIONS.throughput);
   return Object.fromEntries(all.filter(([name]) => !/^(?:pv|volume)(?:\.beta)?\.kubernetes\.io\//.test(name)));
 }

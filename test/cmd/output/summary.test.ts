@@ -1,15 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { summaryText } from "../../../cmd/output/summary.ts";
-import { stagesOf } from "../../../importer/api/stages.ts";
-import { Counters } from "../../../importer/engine/threads/counters.ts";
 import type { Report } from "../../../importer/processor/report.ts";
 import { golden } from "../../support/golden.ts";
 
 function summary(report: Partial<Report>, target = "disk.raw"): string {
-  const counters = new Counters();
-  for (const [i, name] of (["readMs", "decodeMs", "zeroSearchMs", "writeMs"] as const).entries())
-    counters.add(name, 1110 * (i + 1));
   const whole: Report = {
     wrappers: [],
     format: "raw",
@@ -24,20 +19,24 @@ function summary(report: Partial<Report>, target = "disk.raw"): string {
     resumes: 0,
     warnings: [],
     phases: [],
-    totals: counters.totals(),
-    waitedForSourceMs: 500,
-    unwrapMs: 5550,
-    flushMs: 6660,
     digest: undefined,
     ...report,
   };
-  const stages = stagesOf(whole, false);
+  const stages = {
+    sourceWaitMs: 500,
+    readMs: 1110,
+    unwrapMs: 5550,
+    decodeMs: 2220,
+    zeroSearchMs: 3330,
+    writeMs: 4440,
+    flushMs: 6660,
+  };
   const result = {
     ...whole,
     stages,
     source: "image.xz",
     target,
-    seconds: 3.004,
+    seconds: report.seconds ?? 2.004,
   };
   return summaryText({ ...result, digest: "" }, 99 << 20, true);
 }
@@ -56,6 +55,8 @@ describe("summaryText", () => {
           bytesZeroed: 7 * 2 ** 30,
           spilledBytes: 30 * 2 ** 20,
           resumes: 3,
+          seconds: 3.004,
+          bottleneck: "cpu",
           warnings: [{ code: "QCOW2_DIRTY", message: "the image was not closed properly" }],
           phases: [
             { phase: "Info", outcome: "stream", seconds: 0.2 },

@@ -6,6 +6,7 @@ import { consequences } from "../../../../importer/contract/outcome.ts";
 import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
 import { MAX_MESSAGE_LENGTH, knownFirmware } from "../../../../importer/contract/termination.ts";
 import type { TerminationMessage } from "../../../../importer/contract/termination.ts";
+import { reportableThroughput } from "../../../../importer/contract/throughput.ts";
 import { defined } from "../../../api/defined.ts";
 import { isMap } from "../../../api/merge-patch.ts";
 import { GROUP } from "../../../api/names.ts";
@@ -34,7 +35,7 @@ export function parseTermination(text: string | undefined): TerminationMessage |
     ...(isSize(requiredSize) ? { requiredSize } : {}),
     ...(sharedFilesystem === true ? { sharedFilesystem } : {}),
     ...(zerosWritten === true ? { zerosWritten } : {}),
-    ...defined({ firmware }),
+    ...defined({ firmware, throughput: reportableThroughput(parsed["throughput"]) }),
     ...(terminal === true ? { terminal } : {}),
   };
 }
@@ -56,7 +57,8 @@ export function errorCodeIn(text: string): ErrorCode | undefined {
   return isCode(code) ? code : undefined;
 }
 
-function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
+/** Returns undefined unless the text is a JSON object. */
+export function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(text);
     return isMap(value) ? value : undefined;

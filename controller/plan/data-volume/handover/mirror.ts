@@ -32,6 +32,7 @@ const MIRRORED = [
   ANNOTATIONS.runningReason,
   ANNOTATIONS.importFatalError,
   ANNOTATIONS.terminal,
+  ANNOTATIONS.throughput,
 ];
 
 const DONE = "100.0%";

@@ -4,10 +4,12 @@
  * Bound condition get one only if the phase change has none. Unlike CDI, decant sends no warning for a completed
  * import.
  */
+import { reportableThroughput, throughputText } from "../../../../importer/contract/throughput.ts";
 import type { Condition } from "../../../api/cdi.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { findCondition, isSameState } from "../../common/condition-times.ts";
 import { SIZE_NOT_VALID, invalidSizeText } from "../../common/invalid-size.ts";
+import { parseObject } from "../../common/pod/termination-message.ts";
 import { SIZE_KEPT } from "../size/expand.ts";
 import { WORDING } from "../wording.ts";
 import type { DataVolumePhase } from "./phase.ts";
@@ -77,12 +79,20 @@ function lostText({ claim, observed: { name } }: StatusView): string {
 }
 
 /** The event for the phase Succeeded. A pre-populated PVC gets none, since nothing was imported. */
-function successEvent({ observed, operation, isPrePopulated, isExternal }: StatusView): StatusEvent | undefined {
+function successEvent(view: StatusView): StatusEvent | undefined {
+  const { observed, operation, isPrePopulated, isExternal } = view;
   const { name } = observed;
   if (isPrePopulated) return undefined;
   if (isExternal) return normal("ExternalPopulationSucceeded", `PVC ${name} populated`);
   const { title, past } = WORDING[operation];
-  return normal(`${title}Succeeded`, `Successfully ${past} into PVC ${name}`);
+  return normal(`${title}Succeeded`, `Successfully ${past} into PVC ${name}${speedText(view)}`);
+}
+
+/** The annotation is checked again, because the PVC's owner can write it. */
+function speedText({ annotations, operation }: StatusView): string {
+  const throughput = reportableThroughput(parseObject(annotations[ANNOTATIONS.throughput] ?? "{}"));
+  if (throughput === undefined || operation !== "import") return "";
+  return ` in ${Math.round(throughput.seconds)} s: ${throughputText(throughput, "cluster")}`;
 }
 
 function boundEvent(view: StatusView, bound: Condition, hasPhaseEvent: boolean): StatusEvent | undefined {

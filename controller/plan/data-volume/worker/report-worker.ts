@@ -159,6 +159,7 @@ function reportSuccess(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
       ...completeAnnotations(claim, pod.metadata.name),
       [ANNOTATIONS.podRestarts]: restartsOf(claim, pod),
       ...defined({ [ANNOTATIONS.firmware]: result?.firmware }),
+      [ANNOTATIONS.throughput]: result?.throughput && JSON.stringify(result.throughput),
       ...(result?.preallocationApplied === true || reportsPreallocation(pod)
         ? { [ANNOTATIONS.preallocation]: "true" }
         : {}),

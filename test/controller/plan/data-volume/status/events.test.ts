@@ -81,6 +81,12 @@ const ROWS: readonly Row[] = [
     ["Normal ImportSucceeded: Successfully imported into PVC fedora"],
   ],
   [
+    "leaves an invalid throughput out of ImportSucceeded",
+    {},
+    bound({ [podPhase]: "Succeeded", [ANNOTATIONS.throughput]: '{"seconds":9,"bottleneck":"any text"}' }),
+    ["Normal ImportSucceeded: Successfully imported into PVC fedora"],
+  ],
+  [
     "emits ImportPaused when checkpoints remain",
     IN_PROGRESS,
     bound({ [podPhase]: "Succeeded", [ANNOTATIONS.checkpointCurrent]: "2" }),

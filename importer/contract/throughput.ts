@@ -1,0 +1,66 @@
+/**
+ * How fast an import ran and what limited it, as the command, the worker's log and the controller's event word it.
+ */
+import { wordRemedy } from "../../formats/remedy.ts";
+import type { Audience, Remedy } from "../../formats/remedy.ts";
+
+/** What limited an import. `cpu-limit` is the CPU quota of its container or cgroup. */
+export type Bottleneck = "source" | "cpu" | "cpu-limit" | "target";
+
+export interface Throughput {
+  /** Bytes of the source as it is stored. */
+  readonly bytesRead: number;
+  readonly bytesWritten: number;
+  readonly seconds: number;
+  readonly bottleneck?: Bottleneck | undefined;
+}
+
+/** Nobody waits for a shorter import, and start-up distorts its rate. */
+export const MIN_REPORTED_SECONDS = 3;
+
+const WORDING: Readonly<Record<Bottleneck, { readonly cause: string; readonly remedy: Remedy }>> = {
+  source: { cause: "the source", remedy: "use a faster or nearer source, or a compressed image" },
+  cpu: { cause: "the CPU", remedy: "use more or faster cores, or a compression that costs less, such as zstd" },
+  "cpu-limit": {
+    cause: "the CPU limit",
+    remedy: {
+      local: "raise the limit of the container or cgroup",
+      pod: "raise spec.config.podResourceRequirements.limits.cpu in the CDI object",
+    },
+  },
+  target: { cause: "the target", remedy: { local: "use faster storage", pod: "use a faster storage class" } },
+};
+
+/** For example `limited by the target: use faster storage`. */
+export function bottleneckText(bottleneck: Bottleneck, to: Audience): string {
+  const { cause, remedy } = WORDING[bottleneck];
+  return `limited by ${cause}: ${wordRemedy(remedy, to)}`;
+}
+
+/** For example `read 10.0 MB/s, wrote 25.3 MB/s`, followed by the bottleneck if there is one. */
+export function throughputText({ bytesRead, bytesWritten, seconds, bottleneck }: Throughput, to: Audience): string {
+  const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate(bytesWritten / seconds)}`;
+  return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to)}`;
+}
+
+/** `0.25 MB/s`, `12.5 MB/s`, `1250 MB/s`. */
+export function showRate(bytesPerSecond: number): string {
+  const rate = bytesPerSecond / 1e6;
+  return `${rate.toFixed(rate >= 100 ? 0 : rate >= 1 ? 1 : 2)} MB/s`;
+}
+
+/** Takes only bounded numbers and a known cause from an untrusted value. Undefined if it is invalid or too short. */
+export function reportableThroughput(value: unknown): Throughput | undefined {
+  const { bytesRead, bytesWritten, seconds, bottleneck } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  if (!isAmount(bytesRead) || !isAmount(bytesWritten) || !isAmount(seconds)) return undefined;
+  if (seconds < MIN_REPORTED_SECONDS) return undefined;
+  return { bytesRead, bytesWritten, seconds, ...(isBottleneck(bottleneck) && { bottleneck }) };
+}
+
+function isAmount(value: unknown): value is number {
+  return typeof value === "number" && value >= 0 && value <= Number.MAX_SAFE_INTEGER;
+}
+
+function isBottleneck(value: unknown): value is Bottleneck {
+  return typeof value === "string" && Object.hasOwn(WORDING, value);
+}

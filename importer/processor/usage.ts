@@ -1,0 +1,55 @@
+/**
+ * The bytes that an import has moved so far, and where its time went.
+ */
+import os from "node:os";
+import type { Throughput } from "../contract/throughput.ts";
+import type { Stages } from "../phases.ts";
+import { cpuQuota } from "../system/cpu-quota.ts";
+import { bottleneckOf } from "./bottleneck.ts";
+import type { CpuCapacity, Times } from "./bottleneck.ts";
+
+export interface Usage {
+  readonly bytesRead: number;
+  readonly bytesWritten: number;
+  readonly stages: Required<Stages>;
+  readonly times: Times;
+}
+
+/** The usage of two runs, one after the other. */
+export function addUsage(first: Usage, second: Usage): Usage {
+  return {
+    bytesRead: first.bytesRead + second.bytesRead,
+    bytesWritten: first.bytesWritten + second.bytesWritten,
+    stages: mapValues(first.stages, (ms, key) => ms + second.stages[key]),
+    times: mapValues(first.times, (ms, key) => ms + second.times[key]),
+  };
+}
+
+/** The stages as they are published: in tenths of a millisecond, and with `compressMs` only if it applies. */
+export function stagesOf({ stages }: Pick<Usage, "stages">): Stages {
+  const rounded = mapValues(stages, (ms) => Math.round(ms * 10) / 10);
+  const { compressMs, ...others } = rounded;
+  return compressMs === 0 ? others : rounded;
+}
+
+/** @param elapsedMs see `bottleneckOf` */
+export function throughputOf({ bytesRead, bytesWritten, times }: Usage, elapsedMs: number): Throughput {
+  const bottleneck = bottleneckOf(times, cpuCapacity(), elapsedMs);
+  return { bytesRead, bytesWritten, seconds: Math.ceil(elapsedMs) / 1000, bottleneck };
+}
+
+function cpuCapacity(): CpuCapacity {
+  const quota = cpuQuota();
+  return {
+    cores: os.availableParallelism(),
+    quota: quota !== undefined && quota < os.cpus().length ? quota : undefined,
+  };
+}
+
+function mapValues<Key extends string>(
+  values: Readonly<Record<Key, number>>,
+  map: (value: number, key: Key) => number,
+): Record<Key, number> {
+  const keys = Object.keys(values) as Key[];
+  return Object.fromEntries(keys.map((key) => [key, map(values[key], key)])) as Record<Key, number>;
+}

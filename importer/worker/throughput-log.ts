@@ -1,0 +1,35 @@
+/**
+ * Logs an import's rates, stage times and bottleneck, while it runs and at its end.
+ */
+import { performance } from "node:perf_hooks";
+import type { WorkerConfig } from "../contract/config.ts";
+import { throughputText } from "../contract/throughput.ts";
+import type { Throughput } from "../contract/throughput.ts";
+import type { Import } from "../processor/overlays/chain-import.ts";
+import type { Report } from "../processor/report.ts";
+import { stagesOf, throughputOf } from "../processor/usage.ts";
+import type { Usage } from "../processor/usage.ts";
+import type { Log } from "./log.ts";
+
+const INTERVAL_MS = 10_000;
+
+export interface MeasuredReport extends Report {
+  readonly throughput: Throughput;
+}
+
+/** Runs the import. Each line's figures cover all the time since its start. */
+export async function runMeasured(attempts: Import, config: WorkerConfig, log: Log): Promise<MeasuredReport> {
+  const started = performance.now();
+  const write = (message: string, usage: Usage): Throughput => {
+    const throughput = throughputOf(usage, performance.now() - started);
+    const text = throughputText(throughput, config.ownController ? "cluster" : "worker");
+    log.info(message, { text, ...throughput, stages: stagesOf(usage) });
+    return throughput;
+  };
+  const timer = setInterval(() => {
+    const usage = attempts.usage();
+    if (usage !== undefined) write("throughput so far", usage);
+  }, INTERVAL_MS);
+  const report = await attempts.run().finally(() => clearInterval(timer));
+  return { ...report, throughput: write("throughput", report.usage) };
+}
