@@ -10,7 +10,7 @@ import type { Totals } from "./counters.ts";
 import type { ExecutorSpec } from "../jobs/executor.ts";
 import { jobsPerThread } from "./job-pool.ts";
 import type { JobPool, PoolSpec } from "./job-pool.ts";
-import { ITEM, ITEM_FIELDS, itemField, PLAIN, STOP } from "../jobs/job.ts";
+import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN, STOP } from "../jobs/job.ts";
 import type { Job, JobResult, NumberedJob } from "../jobs/job.ts";
 import { OwnThread } from "./own-thread.ts";
 import { reviveError } from "./thread-error.ts";
@@ -21,6 +21,9 @@ const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 } 
 
 /** How long a thread may take to end by itself. */
 const END_GRACE_MS = 10_000;
+
+/** Workers for jobs that only write. The kernel serializes buffered writes to one file, and direct ones share a queue. */
+const WRITING_THREADS = 2;
 
 interface Slot {
   readonly worker: Worker;
@@ -42,6 +45,8 @@ export class WorkerPool implements JobPool {
   readonly #stopped = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
   readonly #spec: PoolSpec;
   readonly #threads: number;
+  /** The workers that help while no job needs decompressing. */
+  readonly #copyingThreads: number;
   readonly #jobsPerThread: number;
 
   /** @param startsLate start no worker until `expectDecoding` is called or a job needs decoding */
@@ -53,7 +58,9 @@ export class WorkerPool implements JobPool {
       this.#startupThread = new OwnThread(spec);
       this.#counters.push(this.#startupThread.counters);
     }
-    if (!startsLate) this.expectDecoding();
+    const onlyWrites = spec.read === undefined && spec.writer?.compression === undefined;
+    this.#copyingThreads = onlyWrites ? Math.min(threads, WRITING_THREADS) : threads;
+    if (!startsLate) this.#growTo(this.#copyingThreads);
   }
 
   get isInline(): boolean {
@@ -65,7 +72,11 @@ export class WorkerPool implements JobPool {
   }
 
   expectDecoding(): void {
-    while (this.#slots.length < this.#threads && this.#error === undefined) this.#startWorker();
+    this.#growTo(this.#threads);
+  }
+
+  #growTo(count: number): void {
+    while (this.#slots.length < count && this.#error === undefined) this.#startWorker();
   }
 
   #startWorker(): void {
@@ -86,7 +97,9 @@ export class WorkerPool implements JobPool {
   }
 
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
-    if (this.#slots.length === 0 && (this.#startupThread === undefined || !isPlain(job))) this.expectDecoding();
+    if (this.#slots.length < this.#threads && !isPlain(job)) {
+      this.#growTo(isCompressed(job) ? this.#threads : this.#copyingThreads);
+    }
     for (;;) {
       this.#throwIfFailed();
       const slot = this.#slotWithRoom();
@@ -175,6 +188,14 @@ function isPlain({ items }: Job): boolean {
     if (itemField(items, row, ITEM.encoding) !== PLAIN) return false;
   }
   return true;
+}
+
+/** A VHD's block is encoded too, but only needs its bitmap applied. */
+function isCompressed({ items }: Job): boolean {
+  for (let row = 0; row < items.length / ITEM_FIELDS; row++) {
+    if (itemField(items, row, ITEM.encoding) !== PLAIN && itemEncoding(items, row) !== "vhd-block") return true;
+  }
+  return false;
 }
 
 /**

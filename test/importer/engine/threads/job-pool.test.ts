@@ -212,6 +212,35 @@ describe("job pool with workers", () => {
     });
   });
 
+  it("starts two workers for a stream, and the others for its first compressed job", async () => {
+    const slab = new SharedArrayBuffer(MIB);
+    new Uint8Array(slab).set(deflateRawSync(disk.subarray(0, 4 * KIB)));
+    const encoded = (encoding) => {
+      const stored = { encoding, offset: 0, length: 4 * KIB + 512, decodedLength: 4 * KIB, skip: 0 };
+      return { offset: 0, length: 4 * KIB, stored };
+    };
+    await withJobFiles(disk, { slab }, async ({ spec }) => {
+      let started = 0;
+      const count = () => void (started += 1);
+      process.on("worker", count);
+      const pool = openJobPool({ ...spec, read: undefined }, 3);
+      try {
+        for (const [item, workers] of [
+          [plain(0, 512, 0), 2],
+          [encoded("vhd-block"), 2],
+          [encoded("deflate"), 3],
+        ]) {
+          await pool.submit(jobOf({ kind: "slab" }, item));
+          await pool.drain();
+          assert.equal(started, workers);
+        }
+      } finally {
+        process.off("worker", count);
+        await pool.close();
+      }
+    });
+  });
+
   it("never runs a stream's jobs inline", async () => {
     await withJobFiles(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
       const pool = openJobPool({ ...spec, read: undefined }, 2);
