@@ -1,16 +1,18 @@
 /**
- * decant doctor: shows versions, available decoders, network settings, and what the kernel and a target support.
+ * decant doctor: shows versions, decoders and their budget, network settings, and what the kernel and a target support.
  */
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import { listDecoders } from "../formats/codecs/system/inventory.ts";
-import { decoderChoice } from "../importer/api/defaults.ts";
+import { chooseBudget, decoderChoice } from "../importer/api/defaults.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { UsageError } from "../importer/errors.ts";
 import { parseProxy, proxySettings } from "../importer/http/connection/proxies.ts";
 import { systemBundle } from "../importer/http/connection/tls-trust.ts";
 import { openUnnamed } from "../importer/targets/temporary-file.ts";
+import { availableMemory } from "../importer/system/available-memory.ts";
+import { cpuQuota } from "../importer/system/cpu-quota.ts";
 import { canAlignBuffers } from "../importer/system/direct-io.ts";
 import { deviceGeometry, loadKernel } from "../importer/system/kernel.ts";
 import type { Kernel } from "../importer/system/kernel.ts";
@@ -19,7 +21,8 @@ import type { KubectlFlags } from "./options/kubectl-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { showBytes } from "./output/units.ts";
 
-const HELP = `Shows the decoders and kernel features in use. A directory is tested with a temporary file; a device is only queried.
+const HELP = `Shows the decoders, their threads and memory, and the kernel features in use.
+A directory is tested with a temporary file; a device is only queried.
 --cluster changes nothing, and marks each problem with !.
 
 bzip2, lzma, lz4 and 7z need their system libraries. The other libraries only add speed.
@@ -58,6 +61,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const sections: [string, Row[]][] = [
     ["Program", programRows(kernel)],
     ["Decoders", decoderRows(io)],
+    ["Budget", budgetRows()],
     ["Network", networkRows(io)],
     ...(target === undefined ? [] : ([[target, targetRows(target, kernel)]] as [string, Row[]][])),
   ];
@@ -82,6 +86,16 @@ function decoderRows(io: CommandIo): Row[] {
     if (version !== undefined) return [job, `${library} (${version})`];
     return [job, `${fallback}; apt-get install ${library}: ${gain}`];
   });
+}
+
+function budgetRows(): Row[] {
+  const [available, quota] = [availableMemory(), cpuQuota()];
+  const { threads, parallelMemory, memoryLimit } = chooseBudget({}, available);
+  return [
+    ["threads (--threads)", `${threads}${quota === undefined ? "" : ` (CPU limit: ${Math.round(quota * 1000)}m)`}`],
+    ["parallel decoding (--memory-limit)", `${showBytes(parallelMemory)} of ${showBytes(available)} available memory`],
+    ["largest dictionary (--memory-limit)", showBytes(memoryLimit)],
+  ];
 }
 
 /** Network settings from the environment. */

@@ -68,7 +68,7 @@ export function forceShareOption(): Option {
 export function memoryLimitOption(): Option {
   return new Option(
     "--memory-limit <size>",
-    "the largest dictionary a decoder may allocate; default: 512Mi, or 40 % of the memory if that is less",
+    "memory for a decoder's dictionary, and for blocks decoded in parallel; decant doctor shows the defaults",
   ).argParser(quantityArgument);
 }
 

@@ -9,7 +9,7 @@ import { openLog, writeToStandardError } from "../../importer/worker/log.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { redirectWarnings } from "../output/process-warnings.ts";
 import type { Worker } from "../../importer/worker/run-worker.ts";
-import { decoderChoice, defaultThreads, memoryLimit } from "../../importer/api/defaults.ts";
+import { chooseBudget, decoderChoice } from "../../importer/api/defaults.ts";
 import { workerPaths } from "../../importer/worker/paths.ts";
 
 /** The kubelet restarts the container after this status. */
@@ -34,6 +34,6 @@ export function processWorker(io: CommandIo, verbosity: number): Worker {
     }
   });
   redirectWarnings((fields) => log.warn("Node.js warning", fields));
-  const engine = { threads: defaultThreads(), decoders: decoderChoice(env), memoryLimit: memoryLimit() };
+  const engine = { ...chooseBudget(), decoders: decoderChoice(env) };
   return { env, paths, log, signal, engine };
 }

@@ -3,6 +3,7 @@
  */
 import { bytesStream, readFully } from "../byte-stream.ts";
 import { hasMagic } from "../bytes.ts";
+import { SERIAL } from "../codecs/budget.ts";
 import type { DecodeOptions } from "../codecs/codec.ts";
 import { HEAD_LENGTH } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
@@ -66,7 +67,7 @@ export async function classifyMember(head: Uint8Array, options: DecodeOptions): 
   const stream = wrapper.decode(bytesStream(head), {
     decoders: options.decoders,
     memoryLimit: options.memoryLimit,
-    threads: 1,
+    ...SERIAL,
   });
   const decoded = new Uint8Array(HEAD_LENGTH);
   try {

@@ -6,22 +6,13 @@
  */
 import type { ByteStream } from "../byte-stream.ts";
 import type { Warning } from "../disk-format.ts";
+import type { Budget } from "./budget.ts";
 
 /** `auto` uses the system's shared libraries if they are installed. `portable` uses only JavaScript and WebAssembly. */
 export type DecoderChoice = "auto" | "portable";
 
-export interface DecodeOptions {
+export interface DecodeOptions extends Budget {
   readonly decoders: DecoderChoice;
-  /**
-   * The limit in bytes on a file's declared window (zstd) or decoder memory (xz). A file that declares more fails with
-   * FORMAT_OUT_OF_BOUNDS before anything is allocated.
-   */
-  readonly memoryLimit: number;
-  /**
-   * The maximum number of threads that decode xz or bzip2 blocks, each holding a block in memory. Default: one per core
-   * for xz, four for bzip2.
-   */
-  readonly threads?: number;
   /** Called when data is skipped. */
   readonly onNote?: (note: Warning) => void;
 }
@@ -29,7 +20,13 @@ export interface DecodeOptions {
 /** The default of `DecodeOptions.memoryLimit`. */
 export const DEFAULT_MEMORY_LIMIT = 512 * 1024 * 1024;
 
-export const DEFAULT_DECODING: DecodeOptions = { decoders: "auto", memoryLimit: DEFAULT_MEMORY_LIMIT };
+/** For a caller that knows nothing of the machine. */
+export const DEFAULT_DECODING: DecodeOptions = {
+  decoders: "auto",
+  memoryLimit: DEFAULT_MEMORY_LIMIT,
+  threads: 2,
+  parallelMemory: 96 * 1024 * 1024,
+};
 
 export interface Codec {
   readonly name: "gzip" | "zstd" | "xz" | "bzip2" | "lzma" | "lz4";

@@ -22,8 +22,8 @@ import type { Resources } from "../system/resources.ts";
 import type { Rules } from "./check-options.ts";
 import { checkOptions } from "./check-options.ts";
 import { checkCertificates, httpOptionsOf, netrcCredentials } from "./connection.ts";
-import { decoderChoice, memoryLimit } from "./defaults.ts";
 import type { CommonOptions, ConvertOptions, ImageOptions, ImageSource } from "./types.ts";
+import { chooseBudget, decoderChoice } from "./defaults.ts";
 
 /** A path or URL that has yet to be opened, or a stream from the caller. */
 export type PendingSource = string | Source;
@@ -94,7 +94,7 @@ export class Call {
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
     this.env = options.env ?? process.env;
     this.#http = httpOptionsOf(options, this.env);
-    this.decoding = { decoders: decoderChoice(this.env), memoryLimit: options.memoryLimit ?? memoryLimit() };
+    this.decoding = { decoders: decoderChoice(this.env), ...chooseBudget(options) };
   }
 
   /** Notes about how the sources were opened. */

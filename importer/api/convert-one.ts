@@ -259,7 +259,6 @@ function toRunOptions(
     verify: options.verify === true,
     digest: options.digest === true,
     reflink: options.reflink === true,
-    threads: options.threads ?? defaultThreads(),
     strict: options.strict === true,
     spillFolder:
       options.scratch ??

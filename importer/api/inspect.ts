@@ -1,6 +1,7 @@
 /**
  * inspect(): describes an image from its headers.
  */
+import { SERIAL } from "../../formats/codecs/budget.ts";
 import { leftOutWarnings, listedMachines } from "../../formats/archives/ovf-machine.ts";
 import { wordWarnings } from "../../formats/remedy.ts";
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
@@ -81,7 +82,7 @@ async function inspectSource(
 ): Promise<Inspection> {
   let unwrapped: Unwrapped | undefined;
   try {
-    unwrapped = await unwrapImage(call, source, onDescriptor);
+    unwrapped = await unwrapImage(call, source, { ...call.decoding, ...SERIAL }, onDescriptor);
     return describe(source, unwrapped, await readHeaders(unwrapped, call, source), null, call.warnings);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;

@@ -4,6 +4,7 @@
 import os from "node:os";
 import { wantedWithin } from "../../formats/archives/member-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
@@ -26,8 +27,9 @@ export interface OpenedImage extends ImageFile {
 
 /** @throws FormatError, SourceError */
 export async function unwrapImage(
-  { options, decoding, resources, follows, followDirs }: Call,
+  { options, resources, follows, followDirs }: Call,
   source: Source,
+  decoding: DecodeOptions,
   onDescriptor?: (xml: Uint8Array) => void,
 ): Promise<Unwrapped> {
   const unwrapped = await unwrapSource(source, {
@@ -53,7 +55,7 @@ export async function unwrapImage(
  */
 export async function openImage(call: Call, pending: PendingSource, isFirst = true): Promise<OpenedImage> {
   const source = await call.open(pending, isFirst ? {} : call.withoutJoin);
-  const unwrapped = await unwrapImage(call, source);
+  const unwrapped = await unwrapImage(call, source, call.decoding);
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
   // Detect the format again on the complete file, because a fixed VHD is recognised only by its footer.
   const format =

@@ -66,7 +66,10 @@ export type CommonOptions = Optional<{
   join: boolean;
   /** Reads a local image even if QEMU has it open for writing, and takes no lock on it. */
   forceShare: boolean;
-  /** The largest dictionary or window that a decoder may allocate. Default: 512 MiB, or 40 % of the memory if less. */
+  /**
+   * Bytes for decompression: the largest dictionary or window (default: 512 MiB, or 40 % of the memory if less), and
+   * the blocks that are decoded in parallel (default: 1 GiB, or a quarter of the available memory if less).
+   */
   memoryLimit: number;
   /** Seconds without data before reconnecting. Default: 60. */
   stallTimeout: number;

@@ -1,11 +1,12 @@
 /** The settings of one conversion, made by the library's API or by the worker pod. */
+import type { Budget } from "../../formats/codecs/budget.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
 import type { SpillLocation } from "../engine/stream/spill-file.ts";
 
-export interface RunOptions {
+export interface RunOptions extends Budget {
   /**
    * Maps a virtual size to the final disk size, which is never smaller. Called before the first write if the virtual
    * size is known, and again at the end.
@@ -34,14 +35,11 @@ export interface RunOptions {
   readonly followDirs?: readonly string[];
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;
-  readonly threads: number;
   readonly decoders: DecoderChoice;
   /** Warnings that arose before this run, about the settings or about earlier attempts. */
   readonly warnings?: readonly Warning[];
   /** Treat warnings as errors. */
   readonly strict: boolean;
-  /** The largest zstd window or xz dictionary, in bytes. */
-  readonly memoryLimit: number;
   /** Where a stream's spill file goes, if it needs one. */
   readonly spillFolder: SpillLocation;
   /**

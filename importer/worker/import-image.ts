@@ -2,6 +2,7 @@
  * Runs an import with the worker's policy for disk size, spill location and logging.
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
+import type { Budget } from "../../formats/codecs/budget.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
@@ -23,11 +24,8 @@ import type { WorkerPaths } from "./paths.ts";
 import { openSpill } from "./spill-location.ts";
 
 /** The machine's resources for the engine. */
-export interface EngineChoice {
-  readonly threads: number;
+export interface EngineChoice extends Budget {
   readonly decoders: DecoderChoice;
-  /** The largest zstd window or xz dictionary, in bytes. */
-  readonly memoryLimit: number;
 }
 
 export interface ImportSettings {

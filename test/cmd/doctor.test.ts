@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
 import { describe, it } from "node:test";
 import * as doctor from "../../cmd/doctor.ts";
@@ -20,6 +21,14 @@ describe("decant doctor", () => {
         row,
       );
     }
+  });
+
+  it("shows the budget of threads and memory", async ({ mock }) => {
+    mock.method(os, "freemem", () => 400 * 2 ** 20);
+    mock.method(os, "availableParallelism", () => 1);
+    const { stdout } = await runCommand(doctor, []);
+    assert.match(stdout, /^Budget\n +threads \(--threads\) +1\b/m);
+    assert.match(stdout, /^ +parallel decoding \(--memory-limit\) +100 MiB of 400 MiB available memory$/m);
   });
 
   it("lists the portable decoders when DECANT_DECODERS=portable", async () => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { DEFAULT_MEMORY_LIMIT } from "../../formats/codecs/codec.ts";
+import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
 import type { Codec, DecoderChoice } from "../../formats/codecs/codec.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { randomBytes } from "../support/builders/base-disk.ts";
@@ -84,7 +84,7 @@ export async function readAll(stream: ByteStream, length = 64 * 1024, limit = 64
 }
 
 export function decodeAll(codec: Codec, bytes: Uint8Array, decoders: DecoderChoice, length?: number): Promise<Buffer> {
-  return readAll(codec.decode(new CountedInput(bytes), { decoders, memoryLimit: DEFAULT_MEMORY_LIMIT }), length);
+  return readAll(codec.decode(new CountedInput(bytes), { ...DEFAULT_DECODING, decoders }), length);
 }
 
 export async function assertCode(promise: Promise<unknown>, code: string, message?: RegExp): Promise<void> {
@@ -102,7 +102,7 @@ export function describeCodec(name: string, cases: CodecCases, choices = CHOICES
 
 function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {
   const { codec, compress } = cases;
-  const options = { decoders, memoryLimit: DEFAULT_MEMORY_LIMIT };
+  const options = { ...DEFAULT_DECODING, decoders };
   const plain = samplePlain(700_001);
   const packed = compress(plain);
   const small = compress(samplePlain(300));

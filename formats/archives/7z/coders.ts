@@ -3,7 +3,6 @@
  * @see Methods.txt of the LZMA SDK
  */
 import type { ByteStream } from "../../byte-stream.ts";
-import { MIB } from "../../bytes.ts";
 import { bzip2 } from "../../codecs/bzip2/bzip2.ts";
 import type { Codec, DecodeOptions } from "../../codecs/codec.ts";
 import { DecodingStream } from "../../codecs/decoding-stream.ts";
@@ -13,19 +12,14 @@ import { lz4 } from "../../codecs/lz4.ts";
 import { singleStream } from "../../codecs/step-decoder.ts";
 import { openRawLzma } from "../../codecs/system/liblzma-raw.ts";
 import type { LzmaFilter } from "../../codecs/system/liblzma-raw.ts";
-import { openLiblzma } from "../../codecs/system/liblzma.ts";
-import { lzma2AsXz } from "../../codecs/xz/lzma2-blocks.ts";
-import { skipZeroBlocks } from "../../codecs/xz/zero-blocks.ts";
 import { zstd } from "../../codecs/zstd/zstd.ts";
 import { extractFirst } from "../compressed-archive.ts";
 import type { Folder } from "./header.ts";
+import { decodeInParallel } from "./parallel-lzma2.ts";
 
 const COPY = "00";
 const BCJ2 = "0303011b";
 const AES = "06f10701";
-
-/** LZMA2's property byte for 4 MiB. 7-Zip's blocks are four dictionaries long, and longer ones take too much memory. */
-const MAX_PARALLEL_DICTIONARY = 20;
 
 /** liblzma runs a whole chain of these. */
 const LZMA_FILTERS: Readonly<Record<string, LzmaFilter["name"]>> = {
@@ -73,19 +67,5 @@ export function decodeFolder(folder: Folder, packed: ByteStream, options: Decode
     throw extractFirst(`the 7z archive uses the unsupported method ${names.join(" + ")}`);
   });
   const serial = singleStream("7z", () => openRawLzma(filters, folder.size, options));
-  return (
-    (folder.size > MIB ? decodeInParallel(filters, packed, options) : undefined) ?? new DecodingStream(packed, serial)
-  );
-}
-
-function decodeInParallel(
-  [filter, ...others]: readonly LzmaFilter[],
-  packed: ByteStream,
-  { decoders, memoryLimit, threads }: DecodeOptions,
-): ByteStream | undefined {
-  if (filter?.name !== "lzma2" || filter.properties.length !== 1 || others.length > 0) return undefined;
-  const [dictionary = Infinity] = filter.properties;
-  if (dictionary > MAX_PARALLEL_DICTIONARY || decoders !== "auto" || threads === 1) return undefined;
-  const decoder = openLiblzma()?.streamDecoder(memoryLimit, threads, "7z");
-  return decoder && skipZeroBlocks(lzma2AsXz(packed, dictionary), (kept) => new DecodingStream(kept, decoder));
+  return decodeInParallel(filters, folder.size, packed, options) ?? new DecodingStream(packed, serial);
 }

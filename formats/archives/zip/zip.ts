@@ -48,8 +48,7 @@ const METHODS: Readonly<Record<number, Method>> = {
   0: (input) => input,
   8: decodeDeflate,
   9: decodeDeflate64,
-  // One block at a time: a zip archive keeps the writer threads, and both together exceed 150 MB.
-  12: (input, options) => bzip2.decode(input, { ...options, threads: 1 }),
+  12: (input, options) => bzip2.decode(input, options),
   14: decodeLzma,
   93: (input, options) => zstd.decode(input, options),
   95: (input, options) => xz.decode(input, options),

@@ -3,6 +3,8 @@
  */
 import type { ByteStream } from "../../byte-stream.ts";
 import { MIB } from "../../bytes.ts";
+import { reserveMemory } from "../budget.ts";
+import type { Reservation } from "../budget.ts";
 import type { DecodeOptions } from "../codec.ts";
 import { closedStream, corruptData, missingLibrary, truncatedData } from "../errors.ts";
 import { openLibbz2 } from "../system/libbz2.ts";
@@ -10,10 +12,10 @@ import type { Bz2Decoder, Libbz2 } from "../system/libbz2.ts";
 import { asStream, BLOCK_MARKER, joinSegments, splitAtMarkers } from "./segments.ts";
 import type { Segment } from "./segments.ts";
 
-/** Node.js's thread pool has four threads. */
-const MAX_BLOCKS = 4;
 /** Output that a block may have ready. Runs of equal bytes can make it longer; the rest is then decoded in its turn. */
 const OUTPUT_LENGTH = 4 * MIB;
+/** A block's output, libbz2's tables of 3.6 MB, and two copies of the input. */
+const BLOCK_MEMORY = OUTPUT_LENGTH + 6 * MIB;
 /** Per block. Random data has one false marker in 17 TB. */
 const MAX_FALSE_MARKERS = 8;
 
@@ -27,17 +29,19 @@ interface Entry {
 export class BlockQueue {
   readonly #segments: AsyncGenerator<Segment, undefined>;
   readonly #library: Libbz2 | undefined;
+  readonly #reservation: Reservation | undefined;
   readonly #capacity: number;
   /** The first is the current one. */
   readonly #entries: Entry[] = [];
   readonly #freeOutputs: Uint8Array[] = [];
   #isClosed = false;
 
-  constructor(input: ByteStream, { decoders, threads = MAX_BLOCKS }: DecodeOptions) {
+  constructor(input: ByteStream, options: DecodeOptions) {
     this.#segments = splitAtMarkers(input);
-    this.#library = decoders === "auto" ? openLibbz2() : undefined;
+    this.#library = options.decoders === "auto" ? openLibbz2() : undefined;
     // One more than threads keeps them busy while the current block is consumed.
-    this.#capacity = threads < 2 ? 1 : Math.min(threads + 1, MAX_BLOCKS);
+    this.#reservation = reserveMemory(options, 2 * BLOCK_MEMORY, (options.threads + 1) * BLOCK_MEMORY);
+    this.#capacity = Math.floor((this.#reservation?.bytes ?? BLOCK_MEMORY) / BLOCK_MEMORY);
   }
 
   /** Advances to the next segment. @throws FormatError if there is none */
@@ -74,6 +78,7 @@ export class BlockQueue {
 
   close(): void {
     this.#isClosed = true;
+    this.#reservation?.release();
     for (const { decoder } of this.#entries) void decoder?.close();
   }
 

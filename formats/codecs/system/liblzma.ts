@@ -6,10 +6,13 @@
  */
 import { viewOf } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
+import type { Budget, Reservation } from "../budget.ts";
 import type { Decoder } from "../decoding-stream.ts";
 import { corruptData, memoryLimitExceeded, truncatedOrTrailingData } from "../errors.ts";
 import type { InputWindow } from "../input-window.ts";
+import { DECODER_OVERHEAD, firstBlock, reserveForBlocks } from "../xz/block-memory.ts";
 import { XzWalker } from "../xz/walker.ts";
+import type { XzBlock } from "../xz/walker.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
 import {
@@ -40,11 +43,8 @@ const MT_LENGTH = 128;
 const LZMA_TELL_UNSUPPORTED_CHECK = 0x02;
 const LZMA_CONCATENATED = 0x08;
 
-const OVERHEAD = 64 * 1024; // of the LZMA2 decoder, besides the dictionary
-
-const MAX_THREADS = 8;
-// Blocks that are decoded in parallel are held whole. Two of `xz -6 -T0` take 68 MiB; larger ones get fewer threads.
-const MAX_THREADING_MEMORY = 96 * 1024 * 1024;
+/** A stream header and the longest block header. */
+const HEADERS_LENGTH = 12 + 1024;
 
 interface Functions {
   readonly decoder: (stream: Uint8Array, memoryLimit: number, flags: number) => number;
@@ -53,14 +53,13 @@ interface Functions {
   readonly end: (stream: Uint8Array) => void;
   readonly memoryUsage: (stream: Uint8Array) => number | bigint;
   readonly check: (stream: Uint8Array) => number;
-  readonly threads: (() => number) | undefined;
   readonly version: () => string;
 }
 
 export interface Liblzma {
   readonly version: string;
-  /** The first two as in `DecodeOptions`. @param name what errors call the data */
-  streamDecoder(memoryLimit: number, threads?: number, name?: string): Decoder;
+  /** @param name what errors call the data */
+  streamDecoder(budget: Budget, name?: string): Decoder;
 }
 
 /** Undefined where the library or koffi is not installed. */
@@ -75,21 +74,13 @@ export function openLiblzma(): Liblzma | undefined {
     end: handle.func("lzma_end", "void", ["void *"]),
     memoryUsage: handle.func("lzma_memusage", "uint64_t", ["void *"]),
     check: handle.func("lzma_get_check", "int", ["void *"]),
-    threads: bindOr(() => handle.func("lzma_cputhreads", "uint32_t", [])),
     version: handle.func("lzma_version_string", "str", []),
   }));
   if (functions === undefined) return undefined;
   return {
     version: functions.version(),
-    streamDecoder: (memoryLimit, threads = MAX_THREADS, name = "xz") =>
-      new LiblzmaStream(library, functions, { memoryLimit, threads, name }),
+    streamDecoder: (budget, name = "xz") => new LiblzmaStream(library, functions, budget, name),
   };
-}
-
-interface StreamSettings {
-  readonly memoryLimit: number;
-  readonly threads: number;
-  readonly name: string;
 }
 
 class LiblzmaStream implements Decoder {
@@ -98,25 +89,24 @@ class LiblzmaStream implements Decoder {
   worksAhead = false;
   readonly #library: SystemLibrary;
   readonly #functions: Functions;
-  readonly #memoryLimit: number;
-  readonly #threads: number;
+  readonly #budget: Budget;
   readonly #name: string;
   readonly #stream = new Uint8Array(new ArrayBuffer(STREAM_LENGTH));
   readonly #fields = viewOf(this.#stream);
-  // Finds the dictionary size for the error message, which the multi-threaded decoder does not report.
-  readonly #walker = new XzWalker((block) => {
-    this.#dictionaryLength = block.dictionaryLength;
+  // liblzma's own limit must admit the whole reservation, which may exceed the limit on one dictionary.
+  readonly #walker = new XzWalker(({ dictionaryLength }) => {
+    const required = dictionaryLength + DECODER_OVERHEAD;
+    if (required > this.#budget.memoryLimit) throw memoryLimitExceeded(this.#name, required, this.#budget.memoryLimit);
   });
-  #dictionaryLength = 0;
+  #reservation: Reservation | undefined;
   #isOpen = false;
   #isClosed = false;
 
-  constructor(library: SystemLibrary, functions: Functions, { memoryLimit, threads, name }: StreamSettings) {
+  constructor(library: SystemLibrary, functions: Functions, budget: Budget, name: string) {
     this.#name = name;
     this.#library = library;
     this.#functions = functions;
-    this.#memoryLimit = memoryLimit;
-    this.#threads = threads;
+    this.#budget = budget;
   }
 
   run(window: InputWindow, into: Uint8Array): number {
@@ -129,13 +119,14 @@ class LiblzmaStream implements Decoder {
 
   close(): void {
     if (this.#isOpen) this.#functions.end(this.#stream);
+    this.#reservation?.release();
     this.#isOpen = false;
     this.#isClosed = true;
   }
 
   #step(window: InputWindow, into: Uint8Array): number {
     if (this.#isClosed) throw new Error("an xz decoder was used after it was freed");
-    if (!this.#isOpen) this.#open();
+    if (!this.#isOpen && !this.#open(window)) return 0;
     const fields = this.#fields;
     const available = window.length;
     const windowAddress = this.#library.address(window.buffer);
@@ -154,30 +145,39 @@ class LiblzmaStream implements Decoder {
     return produced;
   }
 
-  #open(): void {
-    const status = this.#openThreaded() ?? this.#functions.decoder(this.#stream, this.#memoryLimit, flags());
+  /** False while the first block's header is incomplete. Its sizes decide whether threads are used. */
+  #open(window: InputWindow): boolean {
+    const block = firstBlock(window.bytes().subarray(0, HEADERS_LENGTH));
+    if (block === undefined && window.length < HEADERS_LENGTH && !window.ended) return false;
+    const status =
+      this.#openThreaded(block) ?? this.#functions.decoder(this.#stream, this.#budget.memoryLimit, flags());
     if (status !== LZMA_OK) throw new Error(`liblzma failed to initialize: ${status}`);
     this.#isOpen = true;
+    return true;
   }
 
-  #openThreaded(): number | undefined {
-    const { decoderMt, threads } = this.#functions;
-    const count = Math.min(threads?.() ?? 1, this.#threads, MAX_THREADS);
-    if (decoderMt === undefined || count < 2) return undefined;
+  #openThreaded(block: XzBlock | undefined): number | undefined {
+    const { decoderMt } = this.#functions;
+    if (decoderMt === undefined) return undefined;
+    this.#reservation = reserveForBlocks(this.#budget, block);
+    if (this.#reservation === undefined) return undefined;
+    const { bytes } = this.#reservation;
     const options = new Uint8Array(new ArrayBuffer(MT_LENGTH));
     const fields = viewOf(options);
     fields.setUint32(MT_FLAGS, flags(), true);
-    fields.setUint32(MT_THREADS, count, true);
-    fields.setBigUint64(MT_MEMLIMIT_THREADING, BigInt(Math.min(MAX_THREADING_MEMORY, this.#memoryLimit)), true);
-    fields.setBigUint64(MT_MEMLIMIT_STOP, BigInt(this.#memoryLimit), true);
+    fields.setUint32(MT_THREADS, this.#budget.threads, true);
+    fields.setBigUint64(MT_MEMLIMIT_THREADING, BigInt(bytes), true);
+    fields.setBigUint64(MT_MEMLIMIT_STOP, BigInt(Math.max(bytes, this.#budget.memoryLimit)), true);
     this.worksAhead = true;
     return decoderMt(this.#stream, options);
   }
 
   #failure(status: number): FormatError {
     if (status === LZMA_MEMLIMIT_ERROR) {
-      const required = Math.max(Number(this.#functions.memoryUsage(this.#stream)), this.#dictionaryLength + OVERHEAD);
-      return memoryLimitExceeded(this.#name, required, this.#memoryLimit);
+      // The multi-threaded decoder does not report what the block needs.
+      const { memoryLimit } = this.#budget;
+      const required = Math.max(Number(this.#functions.memoryUsage(this.#stream)), memoryLimit + 1);
+      return memoryLimitExceeded(this.#name, required, memoryLimit);
     }
     if (status === LZMA_BUF_ERROR) return truncatedOrTrailingData(this.#name);
     if (status === LZMA_UNSUPPORTED_CHECK) {

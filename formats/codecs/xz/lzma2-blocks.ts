@@ -13,8 +13,6 @@ import type { XzRecord } from "./framing.ts";
 
 /** Decoded bytes. Shorter parts are joined, which bounds the index. */
 const MIN_BLOCK = MIB;
-/** Decoded bytes. A longer part gets no sizes and is decoded by one thread, without being held. */
-const MAX_BLOCK = 16 * MIB;
 const MAX_CHUNK = 6 + 64 * 1024;
 
 const END = 0;
@@ -27,14 +25,17 @@ const LZMA_WITH_RESET = 0xe0;
 /** The archive has its own CRC. */
 const NO_CHECK = 0;
 
-/** @param dictionary LZMA2's property byte */
-export function lzma2AsXz(input: ByteStream, dictionary: number): ByteStream {
-  return generatedStream(xzFrames(input, dictionary), input);
+/**
+ * @param dictionary LZMA2's property byte
+ * @param most the largest part to hold. A larger one gets no sizes, and is decoded by one thread as it arrives.
+ */
+export function lzma2AsXz(input: ByteStream, dictionary: number, most: XzRecord): ByteStream {
+  return generatedStream(xzFrames(input, dictionary, most), input);
 }
 
-async function* xzFrames(input: ByteStream, dictionary: number): AsyncGenerator<Uint8Array> {
+async function* xzFrames(input: ByteStream, dictionary: number, most: XzRecord): AsyncGenerator<Uint8Array> {
   yield streamHeader(NO_CHECK);
-  const buffer = Buffer.allocUnsafeSlow(MAX_BLOCK + MAX_CHUNK);
+  const buffer = Buffer.allocUnsafeSlow(most.packed + MAX_CHUNK);
   const records: XzRecord[] = [];
   let control = await readControl(input);
   while (control !== END) {
@@ -46,7 +47,7 @@ async function* xzFrames(input: ByteStream, dictionary: number): AsyncGenerator<
       packed += chunk.packed;
       decoded += chunk.decoded;
       control = await readControl(input);
-      if (Math.max(packed, decoded) <= MAX_BLOCK) continue;
+      if (packed <= most.packed && decoded <= most.decoded) continue;
       if (header === undefined) yield (header = blockHeader(dictionary, []));
       yield buffer.subarray(0, held);
       held = 0;

@@ -18,6 +18,9 @@ export interface XzBlock {
   readonly filterIds: readonly number[];
   /** Of LZMA2, in bytes. */
   readonly dictionaryLength: number;
+  /** The sizes in bytes that the header states, or 0. */
+  readonly packed: number;
+  readonly decoded: number;
 }
 
 /** The end of a stream header, of a block with its check value, or of a stream's footer. */
@@ -193,8 +196,8 @@ function readBlockHeader(size: number, header: Uint8Array, checkId: number): XzB
   const flags = header[0] ?? 0;
   if ((flags & 0x3c) !== 0) throw unsupported("an xz block header has unknown flags");
   const fields = new FieldReader(header.subarray(1, crcAt));
-  if ((flags & 0x40) !== 0) fields.vli(); // compressed size
-  if ((flags & 0x80) !== 0) fields.vli(); // uncompressed size
+  const packed = (flags & 0x40) === 0 ? 0 : fields.vli();
+  const decoded = (flags & 0x80) === 0 ? 0 : fields.vli();
   const filterIds: number[] = [];
   let dictionaryLength = 0;
   for (let i = 0; i <= (flags & 3); i++) {
@@ -203,7 +206,7 @@ function readBlockHeader(size: number, header: Uint8Array, checkId: number): XzB
     filterIds.push(id);
     if (id === LZMA2_FILTER) dictionaryLength = dictionaryLengthOf(properties);
   }
-  return { checkId, filterIds, dictionaryLength };
+  return { checkId, filterIds, dictionaryLength, packed, decoded };
 }
 
 class FieldReader {

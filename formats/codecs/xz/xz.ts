@@ -19,8 +19,7 @@ export const xz: Codec = {
   isSlow: true,
   probe: (head) => hasMagic(head, XZ_MAGIC),
   decode(input: ByteStream, options: DecodeOptions): ByteStream {
-    const native =
-      options.decoders === "auto" ? openLiblzma()?.streamDecoder(options.memoryLimit, options.threads) : undefined;
+    const native = options.decoders === "auto" ? openLiblzma()?.streamDecoder(options) : undefined;
     return skipZeroBlocks(input, (kept) => new DecodingStream(kept, native ?? new PortableXz(options.memoryLimit)));
   },
 };

@@ -20,7 +20,6 @@ import type { DiskMember } from "../../unwrap/ova-reader.ts";
 import { nameOf } from "../call.ts";
 import type { Call, PendingSource } from "../call.ts";
 import { readChecksumFile } from "../checksum-file.ts";
-import { defaultThreads } from "../defaults.ts";
 import { listEntryOf } from "../disk-list.ts";
 import type { AllDisksOptions, AllDisksResult, ConvertedDisk, ConvertOptions } from "../types.ts";
 import type { DiskDirectory } from "./disk-directory.ts";
@@ -129,7 +128,7 @@ export async function convertOva(
 function readerOf(
   { name, file, download }: Source,
   { decoding, resources, signal }: Call,
-  { threads = defaultThreads(), configuration }: AllDisksOptions,
+  { configuration }: AllDisksOptions,
   output: DiskDirectory,
 ): OvaReader {
   const yielder = new EventLoopYielder();
@@ -143,7 +142,7 @@ function readerOf(
     resources,
     pause,
     configuration,
-    decoding: { ...decoding, threads },
+    decoding,
     openIndex: download?.openRandomAccess.bind(download),
     openSpill: () => spillInto(output.spillFolder),
   });

@@ -2,6 +2,7 @@
  * Reads the headers of all overlays before anything is written. A missing or unsuitable overlay then fails the import
  * before the base is downloaded or a device is overwritten, and the disk's final size is known from the start.
  */
+import { SERIAL } from "../../../formats/codecs/budget.ts";
 import type { DiskFormat, OverlayImage, Parsing, Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { SourceError, UsageError } from "../../errors.ts";
@@ -14,7 +15,7 @@ import type { OverlayHeader } from "../role.ts";
 import type { RunOptions } from "../run-options.ts";
 import { unwrapSource } from "../unwrap-source.ts";
 
-export type Decoding = Pick<RunOptions, "decoders" | "memoryLimit" | "threads">;
+export type Decoding = Pick<RunOptions, "decoders" | "memoryLimit">;
 
 export interface Overlay extends OverlayHeader, Pick<Source, "name" | "path" | "size"> {
   /** Opens the source from its start, any number of times. */
@@ -50,13 +51,13 @@ export async function probeOverlay(open: Overlay["open"], decoding: Decoding, si
 
 async function readHeader(
   source: Source,
-  { decoders, memoryLimit, threads }: Decoding,
+  { decoders, memoryLimit }: Decoding,
   resources: Resources,
 ): Promise<OverlayImage> {
   const { head, format, stream } = await unwrapSource(source, {
     decoders,
     memoryLimit,
-    threads,
+    ...SERIAL,
     format: undefined,
     member: undefined,
     archives: true,

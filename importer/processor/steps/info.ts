@@ -30,6 +30,7 @@ export async function info(context: Context): Promise<After<"Info">> {
   const unwrapping: UnwrapOptions = {
     decoders: options.decoders,
     memoryLimit: options.memoryLimit,
+    parallelMemory: options.parallelMemory,
     threads: options.threads,
     format: isTree ? undefined : options.format,
     ...wantedWithin(context.source.selectedBy, options.member),

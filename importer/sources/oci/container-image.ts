@@ -7,7 +7,7 @@
  */
 import { MEMBER_SELECTS } from "../../../formats/remedy.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
-import { DEFAULT_MEMORY_LIMIT } from "../../../formats/codecs/codec.ts";
+import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
@@ -191,7 +191,7 @@ async function openManifest(
 
 function decodingOf({ env, decoding }: ContainerImageOptions): DecodeOptions {
   const decoders = env["DECANT_DECODERS"] === "portable" ? "portable" : "auto";
-  return decoding ?? { decoders, memoryLimit: DEFAULT_MEMORY_LIMIT };
+  return decoding ?? { ...DEFAULT_DECODING, decoders };
 }
 
 async function openArtifact(

@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
-import fs from "node:fs";
-import os from "node:os";
-import path from "node:path";
 import { test } from "node:test";
 import { cpuQuota } from "../../../importer/system/cpu-quota.ts";
+import { cgroupFiles } from "../../support/system/cgroup-files.ts";
 
 const v1 = (group, quota, period = 100_000) => ({
   [`cpu/${group}/cpu.cfs_quota_us`]: quota,
@@ -26,13 +24,7 @@ const CASES = [
 
 for (const [name, groups, files, expected] of CASES) {
   test(`the CPU quota is ${expected} for ${name}`, () => {
-    using root = fs.mkdtempDisposableSync(path.join(os.tmpdir(), "decant-cgroup-"));
-    const write = (file, text) => {
-      fs.mkdirSync(path.dirname(path.join(root.path, file)), { recursive: true });
-      fs.writeFileSync(path.join(root.path, file), `${text}\n`);
-    };
-    write("proc/self/cgroup", groups);
-    for (const [file, text] of Object.entries(files)) write(`sys/fs/cgroup/${file}`, text);
+    using root = cgroupFiles(groups, files);
     assert.equal(cpuQuota(root.path), expected);
   });
 }

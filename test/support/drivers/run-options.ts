@@ -16,5 +16,6 @@ export const plainRun: RunOptions = {
   decoders: "auto",
   strict: false,
   memoryLimit: DEFAULT_MEMORY_LIMIT,
+  parallelMemory: DEFAULT_MEMORY_LIMIT,
   spillFolder: undefined,
 };

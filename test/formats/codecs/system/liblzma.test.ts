@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { crc32 } from "node:zlib";
+import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { DecodingStream } from "../../../../formats/codecs/decoding-stream.ts";
 import { openLiblzma } from "../../../../formats/codecs/system/liblzma.ts";
 import { assertCode, CountedInput, readAll, samplePlain } from "../../../suites/codec.ts";
@@ -14,7 +15,7 @@ it("liblzma rejects an unknown filter or integrity check as unsupported", { skip
   assert.ok(liblzma !== undefined);
   const file = compressWith("xz", "-0", "--check=crc32")(samplePlain(1000));
   const decode = (bytes: Uint8Array): Promise<Buffer> =>
-    readAll(new DecodingStream(new CountedInput(bytes), liblzma.streamDecoder(64 * 1024 * 1024)));
+    readAll(new DecodingStream(new CountedInput(bytes), liblzma.streamDecoder(DEFAULT_DECODING)));
   const check = Buffer.from(file);
   check[7] = 2;
   check.set(crc(check.subarray(6, 8)), 8);
@@ -29,7 +30,7 @@ it("a liblzma stream can be closed before, during or after reading", { skip }, a
   assert.ok(liblzma !== undefined);
   const file = compressWith("xz", "-0", "-T2", "--block-size=100KiB")(samplePlain(900_000));
   for (const bytes of [0, 1, 500_000]) {
-    const stream = new DecodingStream(new CountedInput(file), liblzma.streamDecoder(64 * 1024 * 1024));
+    const stream = new DecodingStream(new CountedInput(file), liblzma.streamDecoder(DEFAULT_DECODING));
     const into = new Uint8Array(Math.max(1, bytes));
     for (let filled = 0; filled < bytes;) filled += await stream.read(into.subarray(filled));
     await stream.close();

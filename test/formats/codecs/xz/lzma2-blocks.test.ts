@@ -21,7 +21,8 @@ function lzma2Of(parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat([...packed, Buffer.alloc(1)]);
 }
 
-const reframe = (bytes: Uint8Array) => readAll(lzma2AsXz(bytesStream(bytes), DICTIONARY_OF_256_KIB));
+const reframe = (bytes: Uint8Array) =>
+  readAll(lzma2AsXz(bytesStream(bytes), DICTIONARY_OF_256_KIB, { packed: 2 * MIB, decoded: 16 * MIB }));
 
 describe("lzma2AsXz", { skip: requireTools("xz") }, () => {
   it("starts xz blocks at dictionary resets and merges short parts", async () => {

@@ -10,12 +10,26 @@ const plain = samplePlain(150_000);
 
 function walk(file: Uint8Array, step = file.length): { blocks: XzBlock[]; mayEnd: boolean } {
   const blocks: XzBlock[] = [];
-  const walker = new XzWalker((block) => blocks.push(block));
+  const walker = new XzWalker(({ checkId, filterIds, dictionaryLength }) =>
+    blocks.push({ checkId, filterIds, dictionaryLength }),
+  );
   for (let at = 0; at < file.length; at += step) walker.walk(file.subarray(at, at + step));
   return { blocks, mayEnd: walker.mayEnd };
 }
 
 describe("XzWalker", { skip: requireTools("xz") }, () => {
+  it("reads the sizes in a block's header, which only a threaded xz writes", () => {
+    const sizes = (threads) => {
+      const found = [];
+      const file = compressWith("xz", "-0", threads)(Buffer.from("abc"));
+      new XzWalker(({ packed, decoded }) => found.push(packed, decoded)).walk(file);
+      return found;
+    };
+    // A stored chunk has a header of three bytes, and the end marker is one more.
+    assert.deepEqual(sizes("-T2"), [7, 3]);
+    assert.deepEqual(sizes("-T1"), [0, 0]);
+  });
+
   const lzma2 = { filterIds: [0x21], dictionaryLength: 256 * 1024 };
   for (const [args, expected] of [
     [["-0", "--check=none"], [{ checkId: 0, ...lzma2 }]],

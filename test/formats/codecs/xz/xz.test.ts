@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MIB } from "../../../../formats/bytes.ts";
+import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { xz } from "../../../../formats/codecs/xz/xz.ts";
 import {
   assertCode,
@@ -104,21 +105,27 @@ describe("xz", { skip }, () => {
         await assertCode(decode(file), "FORMAT_OUT_OF_BOUNDS", /needs 53\d{7} bytes.*exceeds the limit of 536870912/);
         const small = xzOf("-T1", "--lzma2=preset=0,dict=1MiB");
         const limited = (memoryLimit: number): Promise<Buffer> =>
-          readAll(xz.decode(new CountedInput(small), { decoders, memoryLimit }));
+          readAll(xz.decode(new CountedInput(small), { ...DEFAULT_DECODING, decoders, memoryLimit }));
         assert.ok((await limited(2 * MIB)).equals(plain));
         await assertCode(limited(MIB), "FORMAT_OUT_OF_BOUNDS", /needs 1\d{6} bytes.*exceeds the limit of 1048576/);
       });
 
       it("applies the memory limit to a later stream too", async () => {
         const file = Buffer.concat([xzOf("--lzma2=preset=0,dict=64KiB"), xzOf("--lzma2=preset=0,dict=48MiB")]);
-        const stream = xz.decode(new CountedInput(file), { decoders, memoryLimit: 32 * MIB });
+        const stream = xz.decode(new CountedInput(file), { ...DEFAULT_DECODING, decoders, memoryLimit: 32 * MIB });
         await assertCode(readAll(stream), "FORMAT_OUT_OF_BOUNDS", /needs 50\d{6} bytes/);
       });
 
       it("decodes xz nested in xz", async () => {
         const inner = xzOf("-0");
-        const outer = xz.decode(new CountedInput(compressWith("xz", "-0")(inner)), { decoders, memoryLimit: 64 * MIB });
-        assert.ok((await readAll(xz.decode(outer, { decoders, memoryLimit: 64 * MIB }))).equals(plain));
+        const outer = xz.decode(new CountedInput(compressWith("xz", "-0")(inner)), {
+          ...DEFAULT_DECODING,
+          decoders,
+          memoryLimit: 64 * MIB,
+        });
+        assert.ok(
+          (await readAll(xz.decode(outer, { ...DEFAULT_DECODING, decoders, memoryLimit: 64 * MIB }))).equals(plain),
+        );
       });
     });
   }
