@@ -16,6 +16,8 @@ export interface Row {
   readonly cpuAtMost: number;
   /** Bytes that the image itself makes a decoder keep. */
   readonly window: number;
+  /** Bytes that each thread holds of an image whose blocks are decoded in parallel. */
+  readonly perThread?: number;
   readonly maxRuns: number;
   /** The target is beside the corpus, whatever `--to` says. */
   readonly toDisk?: boolean;
@@ -39,6 +41,7 @@ export const HTTP_CHECKSUM = `curl; openssl; ${LOCAL}`;
 export const EXPORT = `curl the export; ${LOCAL}`;
 export const PIPE = "curl | decant";
 export const NBDCOPY = "nbdcopy from qemu-nbd";
+export const ZLIB_NG = `${LOCAL} with zlib-ng`;
 const REGISTRY = "skopeo + tar + qemu-img -W -m 16";
 
 const CPU_LOCAL = 1;
@@ -47,6 +50,9 @@ const CPU_NETWORK = 1.5;
 /** Of `zstd -3` and `xz -2`. */
 const WINDOW = 2 * 2 ** 20;
 
+/** A thread's dictionary, one packed block and two decoded ones, for dictionaries of 8, 64 and 16 MiB. */
+const [XZ_6, XZ_9, SEVEN_ZIP] = [64 * 2 ** 20, 512 * 2 ** 20, 192 * 2 ** 20];
+
 /** Resident bytes with two threads, and what each further one may add. */
 const MEMORY = 150e6;
 const MEMORY_PER_THREAD = 12e6;
@@ -54,7 +60,7 @@ const MEMORY_PER_THREAD = 12e6;
 /** The time to convert the sample image, divided by that of `node -e 0`. */
 export const START_RATIO = 2.5;
 
-type Extra = Partial<Pick<Row, "line" | "cpuAtMost" | "window" | "toDisk" | "isUncached">>;
+type Extra = Partial<Pick<Row, "line" | "cpuAtMost" | "window" | "perThread" | "toDisk" | "isUncached">>;
 type QuickOrNot = "quick" | "full";
 
 function row(when: QuickOrNot, image: string, place: Place, goal: number | Goal, extra: Extra = {}): Row {
@@ -84,13 +90,18 @@ const MAIN_ROWS: readonly Row[] = [
   row("full", "plain.qcow2", "local", 1, { isUncached: true }),
   row("full", "plain.qcow2", "local", 1.2, { toDisk: true }),
   row("quick", "zlib.qcow2", "local", 2.8),
+  row("full", "zlib.qcow2", "local", 1.3, { line: ZLIB_NG }),
   row("quick", "zstd.qcow2", "local", 1.6),
   row("quick", "raw.gz", "http", 2, { line: "curl | igzip | dd conv=sparse" }),
 ];
 
 /** They get fewer rounds, which shortens a full run. */
 const SECONDARY_ROWS: readonly Row[] = [
-  row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
+  row("quick", "small-6.raw.xz", "http", 1.3, { line: "curl | xz", perThread: XZ_6 }),
+  row("full", "full-6.raw.xz", "local", 1, { line: "xz", perThread: XZ_6 }),
+  row("full", "full-9.raw.xz", "local", 1, { line: "xz", perThread: XZ_9 }),
+  row("full", "full.raw.7z", "local", 1, { line: "7zz | dd conv=sparse", perThread: SEVEN_ZIP }),
+  row("full", "full.raw.gz", "local", 1, { line: "rapidgzip | dd conv=sparse" }),
   row("full", "sparse.raw.gz", "local", 6, { line: "igzip | dd conv=sparse" }),
   row("full", "sparse-pigz.raw.gz", "local", 6, { line: "igzip | dd conv=sparse" }),
   row("quick", "sparse.raw.zst", "local", 2, { line: "zstd --sparse", window: WINDOW }),
@@ -104,7 +115,6 @@ const SECONDARY_ROWS: readonly Row[] = [
   row("full", "small.qcow2.lzma", "local", 1, { line: `lzma; ${LOCAL}`, window: WINDOW }),
   row("full", "qcow2.lz4", "local", 1, { line: `lz4; ${LOCAL}` }),
   row("full", "small.qcow2.zip", "local", 1, { line: `unzip; ${LOCAL}` }),
-  row("full", "small.qcow2.7z", "local", 1, { line: `7zz; ${LOCAL}` }),
   row("quick", "empty-15t.qcow2", "local", { seconds: 1 }),
   row("quick", "spread-1t.qcow2", "local", 1 / SAME_TIME, { line: DATA_ALONE, cpuAtMost: SAME_TIME }),
 ];
@@ -113,13 +123,13 @@ export const ROWS: readonly Row[] = [...MAIN_ROWS, ...SECONDARY_ROWS.map((one) =
 
 /** As `--only` and the tables have it. */
 export function nameOf({ image, place, line, toDisk, isUncached }: Row): string {
-  const words = [image, place, line === HTTP_CHECKSUM && "checksum", isUncached && "uncached", toDisk && "to disk"];
+  const words = [image, place, line === HTTP_CHECKSUM && "checksum", line === ZLIB_NG && "zlib-ng", isUncached && "uncached", toDisk && "to disk"];
   return words.filter(Boolean).join(" ");
 }
 
 /** @param threads decant's */
-export function memoryBound({ window }: Pick<Row, "window">, threads: number): number {
-  return MEMORY + Math.max(0, threads - 2) * MEMORY_PER_THREAD + window;
+export function memoryBound({ window, perThread = 0 }: Pick<Row, "window" | "perThread">, threads: number): number {
+  return MEMORY + Math.max(0, threads - 2) * MEMORY_PER_THREAD + window + threads * perThread;
 }
 
 /** @param only parts of names; a row is chosen if one of them is in its own. A whole name is that row's alone. */

@@ -5,8 +5,9 @@
  */
 import { decantWith } from "../cmd/bench/decant-contender.ts";
 import type { Contender } from "../cmd/bench/peers.ts";
-import { DATA_ALONE, EXPORT, HTTP_CHECKSUM, NBDCOPY, PIPE } from "./goals.ts";
+import { DATA_ALONE, EXPORT, HTTP_CHECKSUM, NBDCOPY, PIPE, ZLIB_NG } from "./goals.ts";
 import type { Row } from "./goals.ts";
+import { QEMU_IMG_WITH_ZLIB_NG } from "./zlib-ng/zlib-ng.ts";
 
 /** As `peer` of an entry. */
 export const LIMIT = "limit";
@@ -15,7 +16,7 @@ export const LIMIT = "limit";
 const DECODERS: Readonly<Record<string, string>> = {
   "raw.gz": "igzip -dc",
   "raw.zst": "zstd -dc",
-  "blocks.raw.xz": "xz -T0 -dc",
+  "raw.xz": "xz -T0 -dc",
 };
 
 const CHECKSUM_LINE =
@@ -34,6 +35,8 @@ const EXPORT_LINE =
 const QEMU_URL_LINE =
   `timeout 60 qemu-img convert -m 1 --image-opts "driver=qcow2,file.driver=https,file.url=$SOURCE,file.sslverify=off" ` +
   `-O raw "$TARGET" && sync "$TARGET"`;
+
+const ZLIB_NG_LINE = `${QEMU_IMG_WITH_ZLIB_NG} convert -W -m 16 -f qcow2 -O raw "$SOURCE" "$TARGET" && sync "$TARGET"`;
 
 const NBDCOPY_LINE = `nbdcopy "$SOURCE" "$TARGET" && sync "$TARGET"`;
 
@@ -59,6 +62,7 @@ export function contendersBeside(row: Row, options: BesideOptions): Contender[] 
     found.push({ ...limit(PIPE, line), writesDisk: true });
   }
   if (row.line === EXPORT) found.push({ ...limit(EXPORT, EXPORT_LINE), peer: "curl", writesDisk: true });
+  if (row.line === ZLIB_NG) found.push({ ...limit(ZLIB_NG, ZLIB_NG_LINE), peer: "qemu-img", writesDisk: true });
   if (row.line === NBDCOPY) found.push({ ...limit(NBDCOPY, NBDCOPY_LINE), peer: "nbdcopy", writesDisk: true });
   if (row.place === "https")
     found.push({ ...limit("qemu-img -m 1 from the URL", QEMU_URL_LINE), peer: "qemu-img", writesDisk: true });

@@ -66,6 +66,15 @@ qemu-img map --output=json "$FROM" | awk -F'[:,]' '
 ' | sort -k1,1n -k2,2n | cut -d' ' -f3- | qemu-io -C -t unsafe -f qcow2 "$OUT" > /dev/null
 qemu-img rebase -u -b "" "$OUT"`.trim();
 
+/** A disk without free space, of 3/16 of the size: this machine's programs, after zeros that hide the tar's header. */
+const FULL_DISK = `(head -c 1M /dev/zero; tar -c /usr/bin /usr/lib) 2> /dev/null | head -c $(($(stat -c %s "$FROM") * 3 / 16)) > "$OUT"`;
+
+/**
+ * Debian and FreeBSD publish `xz -6` (8 MiB), and Fedora CoreOS `xz -9` (64 MiB). A block is three dictionaries long.
+ * The fastest match finder keeps both sizes, and saves many minutes.
+ */
+const xz = (dictionary: string): string => `xz -T2 --lzma2=preset=0,dict=${dictionary} -c "$FROM" > "$OUT"`;
+
 const of = (disk: string, line: string, from = disk): Recipe => ({ from, line, disk });
 
 export const RECIPES: Readonly<Record<string, Recipe>> = {
@@ -80,12 +89,17 @@ export const RECIPES: Readonly<Record<string, Recipe>> = {
   "sparse.raw.gz": of("sparse.raw", `gzip -6 -c "$FROM" > "$OUT"`),
   "sparse-pigz.raw.gz": of("sparse.raw", `pigz -6 -c "$FROM" > "$OUT"`),
   "sparse.raw.zst": of("sparse.raw", `zstd -q -3 -c "$FROM" > "$OUT"`),
-  "blocks.raw.xz": of("disk.raw", `xz -2 -T0 -c "$FROM" > "$OUT"`),
+  "small-6.raw.xz": of("small.raw", xz("8MiB")),
+  "full.raw": of("full.raw", FULL_DISK, "disk.raw"),
+  "full.raw.gz": of("full.raw", `gzip -6 -c "$FROM" > "$OUT"`),
+  "full-6.raw.xz": of("full.raw", xz("8MiB")),
+  "full-9.raw.xz": of("full.raw", xz("64MiB")),
+  // The dictionary and parts of `-mx=5` on many cores, with the fastest match finder.
+  "full.raw.7z": of("full.raw", `7zz a -t7z -mx=1 -md=16m -mmt2 "$OUT" "$FROM"`),
   "qcow2.lz4": of("disk.raw", `lz4 -c "$FROM" > "$OUT"`, "plain.qcow2"),
   "small.qcow2": of("small.raw", convert("qcow2")),
   "small.qcow2.lzma": of("small.raw", `xz -2 -F lzma -c "$FROM" > "$OUT"`, "small.qcow2"),
   "small.qcow2.zip": of("small.raw", `zip -qj - "$FROM" > "$OUT"`, "small.qcow2"),
-  "small.qcow2.7z": of("small.raw", `7zz a -t7z -mx=1 "$OUT" "$FROM"`, "small.qcow2"),
   "tiny.qcow2": of("tiny.raw", convert("qcow2")),
   "tiny.qcow2.bz2": of("tiny.raw", `bzip2 -c "$FROM" > "$OUT"`, "tiny.qcow2"),
   "tenfold.qcow2": { from: "disk.raw", line: TENFOLD, disk: undefined },

@@ -18,7 +18,7 @@ import { backgroundLoad } from "./background-load.ts";
 import { cacheFolder, Corpus, FULL, QUICK } from "./corpus.ts";
 import { openCpuQuota } from "./cpu-quota.ts";
 import { goalTable, limitTable } from "./goal-table.ts";
-import { chooseRows, DATA_ALONE, HTTP_CHECKSUM, nameOf, ROWS } from "./goals.ts";
+import { chooseRows, DATA_ALONE, HTTP_CHECKSUM, nameOf, ROWS, ZLIB_NG } from "./goals.ts";
 import type { Row } from "./goals.ts";
 import { contendersBeside } from "./limits.ts";
 import { pushDisk } from "./registry-image.ts";
@@ -31,6 +31,7 @@ import { cannotBegin, judge } from "./verdict.ts";
 import { benchmarkVolumes, VOLUME_ROWS, volumeRowName } from "./volume/volume-rows.ts";
 import type { VolumeRow } from "./volume/volume-rows.ts";
 import { VSPHERE_LOGIN } from "./vsphere.ts";
+import { zlibNgPreload } from "./zlib-ng/zlib-ng.ts";
 
 const ROOT = path.dirname(import.meta.dirname);
 const SAMPLE = "images/qcow2/two-partitions.qcow2";
@@ -46,6 +47,8 @@ Benchmarks decant against the fastest other tools, and reports which goals hold.
   --runs 3              rounds; default 5, quick 2; at most 3 for the secondary rows
   --limits              also the portable decoders, and disk, decoder and network alone
   --to /var/tmp         the directory of the target; default /dev/shm, where no disk hides the cost
+
+The zlib-ng row needs cc, and the absolute path of libz-ng.so.2 in $ZLIB_NG.
 `;
 
 interface Settings extends RunSettings {
@@ -210,6 +213,7 @@ async function benchSource(
       DISK: disk ?? "",
       ALONE: row.line === DATA_ALONE ? corpus.make("plain.qcow2") : "",
       EXPORT: row.place === "vsphere" ? servers.urlOf(row.image, "https") : "",
+      PRELOAD: row.line === ZLIB_NG ? zlibNgPreload(process.env["ZLIB_NG"], corpus.folder) : "",
       CPU_GROUP: cpuGroup,
     },
   };

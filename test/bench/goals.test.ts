@@ -90,4 +90,8 @@ describe("memoryBound", () => {
     assert.equal(memoryBound({ window: 0 }, 2), 150e6);
     assert.equal(memoryBound({ window: 1000 }, 4), 174_001_000);
   });
+
+  it("adds the blocks that each thread decodes", () => {
+    assert.equal(memoryBound({ window: 0, perThread: 50e6 }, 2), 250e6);
+  });
 });

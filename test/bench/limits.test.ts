@@ -24,7 +24,7 @@ describe("contendersBeside", () => {
     }
     const decoders = {
       "raw.gz": "igzip -dc",
-      "blocks.raw.xz": "xz -T0 -dc",
+      "small-6.raw.xz": "xz -T0 -dc",
     };
     for (const [image, decoder] of Object.entries(decoders)) {
       const rest = ["disk alone: cp", "network alone: curl"];
