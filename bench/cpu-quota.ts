@@ -1,6 +1,7 @@
 /**
  * A control group with a CPU limit, as a pod has. Needs root.
  */
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 
@@ -26,4 +27,12 @@ export function openCpuQuota(cores: number): CpuQuota {
     quota[Symbol.dispose]();
     throw error;
   }
+}
+
+/** The threads that the program `decant` chooses when it runs in the group. */
+export function defaultThreadsUnder({ door }: CpuQuota, decant: string): number {
+  const report = execFileSync("sh", ["-c", `echo $$ > "$0" && exec "$1" doctor`, door, decant], { encoding: "utf8" });
+  const threads = /\(--threads\) +(\d+)/.exec(report)?.[1];
+  if (threads === undefined) throw new Error("decant doctor did not show its threads");
+  return Number(threads);
 }

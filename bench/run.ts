@@ -16,7 +16,7 @@ import { consequences } from "../importer/contract/outcome.ts";
 import { NO_CLOUD_METADATA } from "../test/support/isolation.ts";
 import { backgroundLoad } from "./background-load.ts";
 import { cacheFolder, Corpus, FULL, QUICK } from "./corpus.ts";
-import { openCpuQuota } from "./cpu-quota.ts";
+import { defaultThreadsUnder, openCpuQuota } from "./cpu-quota.ts";
 import { goalTable, limitTable } from "./goal-table.ts";
 import { chooseRows, DATA_ALONE, HTTP_CHECKSUM, nameOf, ROWS, ZLIB_NG } from "./goals.ts";
 import type { Row } from "./goals.ts";
@@ -34,6 +34,7 @@ import { VSPHERE_LOGIN } from "./vsphere.ts";
 import { zlibNgPreload } from "./zlib-ng/zlib-ng.ts";
 
 const ROOT = path.dirname(import.meta.dirname);
+const DECANT = path.join(ROOT, "bin", "decant");
 const SAMPLE = "images/qcow2/two-partitions.qcow2";
 const STARTS = 20;
 const USAGE = `Usage: npm run bench -- [options]
@@ -115,7 +116,7 @@ async function main(settings: Settings, io: CommandIo): Promise<void> {
   const { rows, to } = settings;
   const corpus = new Corpus(settings.size, cacheFolder(process.env), say);
   for (const { image } of rows) corpus.make(image);
-  const startUp = measureStartUp(path.join(ROOT, "bin", "decant"), path.join(ROOT, SAMPLE), STARTS);
+  const startUp = measureStartUp(DECANT, path.join(ROOT, SAMPLE), STARTS);
   const results = new Results(path.join(ROOT, "bench", "results"), settings, startUp);
   process.chdir(corpus.folder); // so that files have short names
   using folder = fs.mkdtempDisposableSync(path.join(to, "decant-bench-"));
@@ -168,11 +169,11 @@ async function raceRow(row: Row, name: string, stage: Stage, results: Results): 
   const { command } = stage.settings;
   const runs = Math.min(stage.settings.runs, row.maxRuns);
   const hasQuota = row.place === "https 750m";
-  // decant's default under that limit.
-  const threads = hasQuota ? 1 : stage.settings.threads;
-  const conditions = { threads, load: await backgroundLoad() };
+  const conditions = { threads: stage.settings.threads, load: await backgroundLoad() };
   try {
     using quota = hasQuota ? openCpuQuota(0.75) : undefined;
+    if (quota !== undefined) conditions.threads = defaultThreadsUnder(quota, DECANT);
+    const { threads } = conditions;
     const sources = [await benchSource(row, name, stage, { threads, cpuGroup: quota?.door ?? "" })];
     const options = {
       sources,
