@@ -23,7 +23,7 @@ export interface Reservation {
   release(): void;
 }
 
-/** Of the whole process, so that nested wrappers and concurrent conversions do not multiply the budget. */
+/** Shared by all decoders, so that nested wrappers and concurrent conversions do not multiply the budget. */
 const reservations = new Set<Reservation>();
 
 /** The bytes of `parallelMemory` that no decoder has reserved. One thread has no use for any. */

@@ -84,7 +84,9 @@ function runs(threads: readonly number[]): Run[] {
 }
 
 function bound({ image, input, threads, decoders }: Run): number {
-  const native = 150 * MB + Math.max(0, threads - 2) * 12 * MB + IMAGES[image].declared;
+  // A stream without compressed clusters starts at most two workers.
+  const onlyWrites = image === "raw.gz" || (image === "plain.qcow2" && input !== "path");
+  const native = 150 * MB + (onlyWrites ? 0 : Math.max(0, threads - 2)) * 12 * MB + IMAGES[image].declared;
   if (input === "URL with a limited rate") return native + 60 * MB;
   return decoders === "auto" ? native : native + threads * 40 * MB;
 }
