@@ -44,30 +44,39 @@ export function holdsOtherDisk(observed: ObservedCron, one: CronImport): boolean
 }
 
 /**
- * Records the template's selection hash on an import that has neither that hash nor a DataVolume; CDI and earlier
- * releases left such imports. Imports that predate this cron are skipped. The others were made with the template's
- * current selection, because a cron's selection cannot be edited.
+ * Records the template's selection hash on an import that CDI or an earlier release left without one, unless the
+ * import's DataVolume shows that selection itself. Imports that may be of another template are skipped.
  */
 export function recordSelection(list: ActionList, observed: ObservedCron, one: CronImport): void {
-  if (knownSelection(observed, one) !== undefined) return;
-  for (const object of objectsOf(one))
-    list.annotate(object, { [ANNOTATIONS.selection]: selectionOf(observed.cron.spec.template) });
+  const wanted = selectionOf(observed.cron.spec.template);
+  if (recordedSelection(one) !== undefined || mayHoldOtherDisk(observed, one)) return;
+  if (one.dataVolume !== undefined && selectionOf(one.dataVolume) === wanted) return;
+  for (const object of objectsOf(one)) list.annotate(object, { [ANNOTATIONS.selection]: wanted });
+}
+
+function recordedSelection(one: CronImport): string | undefined {
+  return objectsOf(one).flatMap((object) => annotationsOf(object)[ANNOTATIONS.selection] ?? [])[0];
 }
 
 function knownSelection(observed: ObservedCron, one: CronImport): string | undefined {
-  const recorded = objectsOf(one).flatMap((object) => annotationsOf(object)[ANNOTATIONS.selection] ?? []);
-  if (recorded.length > 0) return recorded[0];
+  const recorded = recordedSelection(one);
+  if (recorded !== undefined) return recorded;
   // An import that is older than the cron was made by a deleted cron of the same name. Its selection is unknown, so
   // return a text that equals no hash.
   if (one.dataVolume === undefined)
     return objectsOf(one).some((object) => isOlder(object, observed.cron)) ? UNKNOWN : undefined;
   // If the DataVolume was created from the current template, use the template's selection. A user may have corrected
-  // the DataVolume's annotations since, and that must not make it count as another disk.
-  const isOurs = annotationsOf(one.dataVolume)[ANNOTATIONS.requestHash] === templateHash(observed);
+  // the DataVolume's annotations since, and that must not make it count as another disk. The template's size may
+  // have been edited too, so also try the hash with the DataVolume's size.
+  const { spec } = observed.cron.spec.template;
+  const field = spec.pvc === undefined ? "storage" : "pvc";
+  const unedited = { ...spec, [field]: { ...spec[field], resources: one.dataVolume.spec[field]?.resources } };
+  const hash = annotationsOf(one.dataVolume)[ANNOTATIONS.requestHash];
+  const isOurs = hash === templateHash(observed) || hash === templateHash(observed, unedited);
   return selectionOf(isOurs ? observed.cron.spec.template : one.dataVolume);
 }
 
-export function templateHash({ cron }: ObservedCron): string {
+export function templateHash({ cron }: ObservedCron, spec = cron.spec.template.spec): string {
   const { template, serviceAccountName } = cron.spec;
-  return fingerprint([template.spec, template.metadata?.labels, template.metadata?.annotations, serviceAccountName]);
+  return fingerprint([spec, template.metadata?.labels, template.metadata?.annotations, serviceAccountName]);
 }

@@ -12,6 +12,7 @@ import {
   goldenCluster,
   importOf,
   recreateCron,
+  resize,
   sizePatch,
 } from "../../support/cluster/simulation/objects.ts";
 
@@ -41,6 +42,21 @@ describe("an edited DataImportCron", () => {
     assert.match(annotation("nextCronTime"), /-02-03T04:05:00Z$/);
     assert.equal(annotation("pollError"), undefined);
   });
+
+  for (const when of ["before", "after"])
+    it(`keeps an import of 0.5.0 that a user has corrected, if its size is edited ${when} the upgrade`, async () => {
+      const cluster = await goldenCluster({}, [1]);
+      const find = (kind) => cluster.find(kind, "golden", importOf(1));
+      for (const kind of ["DataVolume", PVC])
+        await cluster.annotate(find(kind), { [ANNOTATIONS.selection]: null, [ANNOTATIONS.member]: "one.img" });
+      if (when === "after") {
+        await resize(cluster, find("DataVolume"), "3Gi");
+        await cluster.settle();
+      }
+      cluster.onStep = () => assert.equal(cluster.all("DataSource")[0].spec.source.pvc?.name, importOf(1));
+      await edit(cluster, { template: { spec: { pvc: sizePatch("2Gi") } } });
+      assert.deepEqual(imports(cluster), [importOf(1)]);
+    });
 
   it("keeps fewer imports", async () => {
     const cluster = await goldenCluster({}, [1, 2]);
