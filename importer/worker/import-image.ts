@@ -15,9 +15,10 @@ import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
 import { blankSource } from "../sources/blank.ts";
 import type { Source } from "../sources/source.ts";
-import { finalDiskSize, requireCapacity, requireRoom } from "../contract/target-size.ts";
+import { finalDiskSize, requireRoom } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
 import type { Target } from "../targets/target.ts";
+import { CopyFit } from "./copy-fit.ts";
 import { contractLines } from "./log.ts";
 import type { Log } from "./log.ts";
 import type { WorkerPaths } from "./paths.ts";
@@ -45,7 +46,14 @@ export function importInto(
   chain?: Chain,
 ): Import {
   const target = openTargetOrClose(openTarget, source);
-  return importOf({ source, target, reopenTarget: openTarget }, runOptions(source, settings), signal, chain);
+  // An OCI artifact's layer holds a volume that KubeVirt has exported, and the PVC for it requests exactly that
+  // volume's size. So the disk gets the laxer size check of a copied volume, which ignores the filesystem overhead.
+  const isCopy = settings.config.layer !== undefined && !settings.config.preallocation;
+  const fit = new CopyFit();
+  const options = runOptions(source, settings, isCopy ? fit.require : requireRoom);
+  const attempts = importOf({ source, target, reopenTarget: openTarget }, options, signal, chain);
+  const run = attempts.run.bind(attempts);
+  return Object.assign(attempts, { run: async () => await run().catch(fit.explain) });
 }
 
 export function blankInto(
@@ -73,12 +81,12 @@ function openTargetOrClose(openTarget: () => Target, source: Source): Target {
   }
 }
 
-function runOptions(source: Source, { config, volume, paths, engine, log }: ImportSettings): RunOptions {
+function runOptions(
+  source: Source,
+  { config, volume, paths, engine, log }: ImportSettings,
+  requireFit: typeof requireRoom,
+): RunOptions {
   let diskSize: number | undefined;
-  // An OCI artifact's layer holds a volume that KubeVirt has exported, and the PVC for it requests exactly that
-  // volume's size. So the disk gets the laxer size check of a copied volume, which ignores the filesystem overhead.
-  const isCopy = config.layer !== undefined && !config.preallocation;
-  const requireFit: typeof requireRoom = isCopy ? requireCapacity : requireRoom;
   return {
     ...readingOptions(config, engine),
     finalSize(virtualSize) {

@@ -224,6 +224,18 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     },
   );
 
+  it("fails terminally if the disk's data fills the target's filesystem", { skip: requireRoot() }, async () => {
+    await withTransferSite(async (site) => {
+      await withTmpfs(6 * MIB, async (data) => {
+        const source = volumeWith(site, Buffer.alloc(8 * MIB, 0xa5));
+        const { message } = await locally(site, source, "disk", site.place({ data }), {
+          env: { IMPORTER_IMAGE_SIZE: "8Mi" },
+        });
+        assert.match(message ?? "", /at least 11Mi.*"code":"TARGET_TOO_SMALL","terminal":true/);
+      });
+    });
+  });
+
   it("leaves nothing after a dropped connection, and succeeds on restart", async () => {
     await withTransferSite(async (site) => {
       const [source, place] = [volumeWith(site, disk), site.place()];

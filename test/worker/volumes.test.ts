@@ -111,7 +111,7 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
     });
   }
 
-  it("fits a VM artifact's sparse layer into a PVC of exactly its size, says what would fill it, and refuses a larger one", async () => {
+  it("fits a VM artifact's sparse layer into a PVC of exactly its size, says what would fill it, and refuses a larger or a full one", async () => {
     await withFolder(async (folder) => {
       const archive = path.join(folder, "vm.tar");
       const root = Buffer.concat([disk, Buffer.alloc(24 * MIB)]);
@@ -131,6 +131,10 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
         assert.equal((await run("31Mi")).code, "TARGET_TOO_SMALL");
         assert.ok((await run("32Mi")).requiredSize > 32 * MIB);
         assert.ok(fs.readFileSync(path.join(data, "disk.img")).equals(root));
+        fs.rmSync(path.join(data, "disk.img"));
+        fs.writeFileSync(archive, ociArchive(buildVmArtifact({ root: Buffer.alloc(32 * MIB, 0xa5) })));
+        const { code, terminal } = await run("32Mi");
+        assert.deepEqual([code, terminal, fs.readdirSync(data)], ["TARGET_TOO_SMALL", true, []]);
       });
     });
   });

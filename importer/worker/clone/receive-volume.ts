@@ -6,13 +6,13 @@ import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { MIB, alignUp } from "../../../formats/bytes.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
-import { requireCapacity } from "../../contract/target-size.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { unpackArchive } from "../../extract/extract-archive.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { Target } from "../../targets/target.ts";
+import { CopyFit } from "../copy-fit.ts";
 import { fillDirectory } from "../fill-directory.ts";
 import type { Worker } from "../run-worker.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
@@ -50,8 +50,9 @@ export class VolumeReceiver {
     }
 
     removeLeftovers(paths, { needed: this.#total });
+    const fit = new CopyFit();
     const write = async (): Promise<void> => {
-      if (diskSize !== undefined) requireCapacity(diskSize, probeVolume(kind, paths, this.#config));
+      if (diskSize !== undefined) fit.require(diskSize, probeVolume(kind, paths, this.#config));
       const target = diskSize === undefined ? undefined : openWorkerTarget(kind, paths, this.#config);
       try {
         if (target !== undefined) await writeDisk(this.#decode(wire), target, diskSize ?? 0, signal);
@@ -63,7 +64,7 @@ export class VolumeReceiver {
         target?.abort();
       }
     };
-    await (kind === "block" ? write() : fillDirectory(paths.data, write));
+    await (kind === "block" ? write() : fillDirectory(paths.data, write)).catch(fit.explain);
     return manifest;
   }
 
