@@ -199,7 +199,8 @@ function remedyFor(
   const isRegistry = /^\s*bearer\b.*\bservice=/i.test(challenge) || /^\/v2(\/|$)/.test(location.first.pathname);
   if (isRegistry && !asRegistry)
     return advise`This looks like a container registry: specify the image${{ local: "", pod: " in source.registry" }} as docker://${location.first.host}/NAME:TAG.`;
-  return codeFor(status) === "SOURCE_DENIED"
+  if (codeFor(status) !== "SOURCE_DENIED") return undefined;
+  return location.isTrusted || asRegistry
     ? "Check the credentials, or whether a signed URL has expired."
-    : undefined;
+    : "Credentials and headers do not follow a redirect to another server. If that server needs them, use its URL. Otherwise check whether a signed URL has expired.";
 }

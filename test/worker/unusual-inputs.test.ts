@@ -217,6 +217,13 @@ describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
     });
   });
 
+  it("does not blame the credentials if the target of a redirect refuses the request", async () => {
+    await withServer({ bytes: image, fault: () => ({ status: 401 }) }, async (other) => {
+      const fault = () => ({ status: 302, headers: { location: `${other.origin}/disk` } });
+      await fails({ server: { fault } }, /do not follow a redirect.* use its URL.* \[SOURCE_DENIED\]$/);
+    });
+  });
+
   it("fails on headers longer than 128 KiB", async () => {
     const fault = () => ({ headers: { "x-long": "x".repeat(200_000) } });
     await fails({ server: { fault } }, /its headers are longer than 131072 bytes \[SOURCE_UNAVAILABLE\]$/);
@@ -243,7 +250,7 @@ describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
           const env = (checksum: string) => (): Env => ({ INSECURE_TLS: "true", IMPORTER_CHECKSUM: checksum });
           await fails(
             { server: { tls, fault }, env: env("") },
-            /redirects from https to .*, which is not encrypted.* \[SOURCE_TLS\]$/,
+            /redirects from https to .*, which is not encrypted\W+Use a URL that stays on https.* \[SOURCE_TLS\]$/,
           );
           const hex = createHash("sha256").update(image).digest("hex");
           await succeeds({ server: { tls, fault }, env: env(`sha256:${hex}`) });

@@ -4,6 +4,7 @@
  * A redirect to another origin drops the credentials for all later hops, because an untrusted server could redirect
  * them anywhere. An upgrade from http to https on the same host keeps them.
  */
+import { orUnderCdi } from "../../../formats/remedy.ts";
 import { SourceError } from "../../errors.ts";
 import { authOf } from "./basic-auth.ts";
 import type { BasicAuth } from "./basic-auth.ts";
@@ -64,7 +65,11 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
       "SOURCE_TLS",
       `${name} redirects from https to ${redactRedirect(url)}, which is not encrypted`,
       {
-        remedy: "Specify the image's checksum to allow this redirect, or use a URL that stays on https.",
+        // CDI has no checksum field before 1.65, and the worker does not know CDI's version.
+        remedy: orUnderCdi(
+          "Specify the image's checksum to allow this redirect, or use a URL that stays on https.",
+          "Use a URL that stays on https, such as that of a mirror.",
+        ),
       },
     );
   }
