@@ -1,26 +1,38 @@
 /**
  * Names the objects that rely on a feature which CDI lacks. If the cluster went back to CDI, CDI would ignore the
  * feature, and so import a different disk or stop polling a cron's source. CDI's webhook also refuses every update of a
- * DataVolume that imports without a size.
+ * DataVolume that imports without a size, and CDI never continues a clone across namespaces that it did not admit.
  */
-import type { DataImportCron, DataVolume } from "../api/cdi.ts";
+import type { DataImportCron, DataSource, DataVolume } from "../api/cdi.ts";
+import { directSource, referencedDataSource, resolveDataSource } from "../api/clone-source.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
+import type { Claim, KubeObject, ObjectMeta } from "../api/kube.ts";
+import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS } from "../api/names.ts";
 import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
+import { annotatedState, hasFinishedCondition, operationOf } from "../plan/common/claim-state.ts";
 import { isMeasured } from "../plan/data-volume/size/measure.ts";
 import { listAll, namesOf } from "./check.ts";
 import type { Check, Client } from "./check.ts";
 
+type Find<T> = (name: Pick<ObjectMeta, "namespace" | "name"> | undefined) => T | undefined;
+
 export async function checkGoingBack(client: Client): Promise<readonly Check[]> {
   const dataVolumes = await listAll<DataVolume>(client, CACHED_KINDS.DataVolume);
   const crons = await listAll<DataImportCron>(client, CACHED_KINDS.DataImportCron);
+  const findClaim = byName(await listAll<Claim>(client, CACHED_KINDS.PersistentVolumeClaim));
+  const findDataSource = byName(await listAll<DataSource>(client, CACHED_KINDS.DataSource));
+  const unfinished = dataVolumes.filter((one) => lacksDisk(one, findClaim(one.metadata)));
   const rows = {
-    "unfinished DataVolumes": dataVolumes.filter((one) => one.status?.phase !== "Succeeded" && selectsDisk(one)),
+    "unfinished DataVolumes": unfinished.filter(selectsDisk),
     DataImportCrons: crons.filter(({ spec: { template, schedule } }) => {
       const { registry, pvc } = template.spec.source ?? {};
       // CDI copies the schedule into a CronJob, where Kubernetes refuses a time zone.
       return (registry ?? pvc) === undefined || selectsDisk(template) || schedule.includes("TZ=");
     }),
+    // CDI signs a clone's token only when the DataVolume is created. Even a token from before the switch may be void,
+    // since its key is deleted with the CDI object.
+    "clones across namespaces": unfinished.filter((one) => crossesNamespaces(one, findDataSource)),
     // CDI polls from its own namespace, and looks for the Secret and the ConfigMap there.
     "crons with a Secret or CA": crons.filter(({ spec }) => {
       const { secretRef, certConfigMap, pullMethod } = spec.template.spec.source?.registry ?? {};
@@ -32,6 +44,29 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
   return Object.entries(rows)
     .filter(([, objects]) => objects.length > 0)
     .map(([name, objects]) => ({ name, found: namesOf(objects) }));
+}
+
+function byName<T extends KubeObject>(objects: readonly T[]): Find<T> {
+  const found = new Map(objects.map((one) => [`${one.metadata.namespace}/${one.metadata.name}`, one]));
+  return (key) => key && found.get(`${key.namespace}/${key.name}`);
+}
+
+/** The manual has these DataVolumes deleted, so a restored disk that waits for its VM must not count. */
+function lacksDisk(dataVolume: DataVolume, claim: Claim | undefined): boolean {
+  if (dataVolume.status?.phase === "Succeeded") return false;
+  if (claim === undefined) return annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] === undefined;
+  // This reason means that decant does not fill the PVC, because it may hold a disk.
+  if (dataVolume.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotFilled") === true) return false;
+  return operationOf(claim) !== undefined && annotatedState(claim) === "unfinished" && !hasFinishedCondition(claim);
+}
+
+/** A DataSource that names no disk yet is expected to name one in its own namespace. */
+function crossesNamespaces(dataVolume: DataVolume, find: Find<DataSource>): boolean {
+  const reference = referencedDataSource(dataVolume);
+  const dataSource = find(reference);
+  const resolved = dataSource && resolveDataSource(dataSource, find(referencedDataSource(dataSource)));
+  const source = resolved === undefined || "reason" in resolved ? (reference ?? directSource(dataVolume)) : resolved;
+  return source !== undefined && source.namespace !== dataVolume.metadata.namespace;
 }
 
 function selectsDisk({ metadata, spec }: DataImportCron["spec"]["template"]): boolean {

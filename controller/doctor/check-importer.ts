@@ -38,6 +38,14 @@ interface ForkliftPlan extends KubeObject {
  */
 const OLDEST_MINOR_VERSION = 60;
 
+/** CDI 1.63 changed how it subtracts the filesystem overhead. The worker always uses the new formula. */
+const SAME_SIZES_MINOR_VERSION = 63;
+
+const LARGER_DISKS: Check = {
+  name: "disks on filesystem volumes",
+  found: `0.3 % larger than those of a CDI before 1.${SAME_SIZES_MINOR_VERSION}, which cannot clone them to a block volume of the requested size`,
+};
+
 const IMAGE_NAME = /^[\w.:/@-]{1,400}/;
 
 /** The Deployment of CDI's controller, unless it is stopped. */
@@ -72,7 +80,7 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
       ? { name, found: "not supported; none in use" }
       : { name, found: `not supported; used by ${namesOf(objects)}`, remedy };
   const checks = [
-    await checkVersion(client),
+    ...(await checkVersion(client)),
     unsupported("OpenStack populators", await listAll(client, OPENSTACK_POPULATORS)),
     unsupported("multi-stage (warm) imports", [...stages, ...plans]),
     ...(usesDecant(controller, "OVIRT_POPULATOR_IMAGE")
@@ -96,13 +104,15 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
   ];
 }
 
-async function checkVersion(client: Client): Promise<Check> {
+async function checkVersion(client: Client): Promise<readonly Check[]> {
   const [cdi] = await listAll<Cdi>(client, CACHED_KINDS.CDI);
   const [found = "unknown"] = /^[\w.+-]{1,63}/.exec(cdi?.status?.observedVersion ?? "") ?? [];
   const needed = `1.${OLDEST_MINOR_VERSION} or later`;
   const minor = /^v?1\.(\d+)\./.exec(found)?.[1];
   // A vendor's build has its own version numbers, which cannot be compared with upstream's.
-  if (minor === undefined) return { name: "CDI version", found: `${found}; check that it is based on ${needed}` };
+  if (minor === undefined)
+    return [{ name: "CDI version", found: `${found}; check that it is based on ${needed}` }, LARGER_DISKS];
   const remedy = `Upgrade CDI to ${needed}. This version can report an empty volume as imported`;
-  return { name: "CDI version", found, remedy: Number(minor) < OLDEST_MINOR_VERSION ? remedy : undefined };
+  const version = { name: "CDI version", found, remedy: Number(minor) < OLDEST_MINOR_VERSION ? remedy : undefined };
+  return Number(minor) < SAME_SIZES_MINOR_VERSION ? [version, LARGER_DISKS] : [version];
 }

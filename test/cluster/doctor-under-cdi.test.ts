@@ -76,6 +76,13 @@ describe("a cluster with CDI", { skip }, () => {
     assert.match(stdout, /^ {2}CRDs of another installation/m);
   });
 
+  it("is told of larger disks only before CDI 1.63", async () => {
+    await setVersion("v1.62.0");
+    assert.match((await report()).stdout, /^ {2}disks on filesystem volumes +0\.3 % larger/m);
+    await setVersion("v1.63.0");
+    assert.doesNotMatch((await report()).stdout, /0\.3 % larger/);
+  });
+
   it("is warned of a CDI that is too old, and of decant as the oVirt populator", async () => {
     await setVersion("v1.58.5");
     await assertUnsafe(/^! CDI version +v1.58.5$/m);

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { checkGoingBack } from "../../../controller/doctor/check-going-back.ts";
+import { WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
+import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
+import {
+  GOLDEN,
+  TEAM,
+  cdiObject,
+  claimIn,
+  claimSpec,
+  dataVolumeIn,
+  fromClaim,
+  fromDataSource,
+  fromUrl,
+  goldenCluster,
+} from "../../support/cluster/simulation/objects.ts";
+
+const waiting = (name, from, annotations?) => dataVolumeIn(TEAM, name, from, WAITING_CSI_CLASS, annotations);
+
+async function rowsFor(...objects) {
+  const cluster = await goldenCluster();
+  for (const object of objects) await cluster.api.create(ADMIN, object);
+  await cluster.settle();
+  return await checkGoingBack({ list: async ({ kind }) => ({ items: cluster.all(kind) }) });
+}
+
+describe("checkGoingBack", () => {
+  it("lists the unfinished clones whose disk comes from another namespace", async () => {
+    const rows = await rowsFor(
+      cdiObject("DataSource", TEAM, "outward", fromClaim("base")),
+      cdiObject("DataSource", GOLDEN, "inward", fromClaim("mine", TEAM)),
+      waiting("pvc", fromClaim("base")),
+      waiting("snapshot", { source: { snapshot: { namespace: GOLDEN, name: "base" } } }),
+      waiting("outward", fromDataSource("outward", TEAM)),
+      waiting("future", fromDataSource("future")),
+      waiting("inward", fromDataSource("inward")),
+      waiting("within", fromClaim("mine", TEAM)),
+      waiting("import", fromUrl("os")),
+      dataVolumeIn(TEAM, "finished", fromClaim("base")),
+    );
+    assert.deepEqual(rows, [
+      { name: "clones across namespaces", found: "team/pvc, team/snapshot, team/outward, team/future" },
+    ]);
+  });
+
+  it("lists no restored disk for deletion", async () => {
+    const restored = (name) =>
+      claimIn(TEAM, name, claimSpec(WAITING_CSI_CLASS), { annotations: { [ANNOTATIONS.populatedFor]: name } });
+    const rows = await rowsFor(
+      restored("clone"),
+      waiting("clone", fromClaim("base")),
+      restored("member"),
+      waiting("member", fromUrl("os"), { [ANNOTATIONS.member]: "root.img" }),
+      waiting("before-its-pvc", fromClaim("base"), { [ANNOTATIONS.prePopulated]: "before-its-pvc" }),
+      cdiObject("DataVolume", TEAM, "old-volume", {
+        ...fromClaim("base"),
+        pvc: claimSpec(WAITING_CSI_CLASS, { volumeName: "old" }),
+      }),
+      { apiVersion: "v1", kind: "PersistentVolume", metadata: { name: "old" }, spec: { capacity: { storage: "1Gi" } } },
+    );
+    assert.deepEqual(rows, []);
+  });
+});
