@@ -85,6 +85,8 @@ export const ANNOTATIONS = {
 
   /** Kubernetes' annotation for the node that the scheduler selected for a PVC. */
   selectedNode: "volume.kubernetes.io/selected-node",
+  /** Kubernetes sets this when it first asks a provisioner for the PVC's volume. */
+  storageProvisioner: "volume.kubernetes.io/storage-provisioner",
   migratedTo: "pv.kubernetes.io/migrated-to",
   defaultClass: "storageclass.kubernetes.io/is-default-class",
   defaultVirtClass: "storageclass.kubevirt.io/is-default-virt-class",

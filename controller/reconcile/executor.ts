@@ -132,8 +132,8 @@ async function create(object: KubeObject, { client, cache }: ExecutorOptions): P
   const found = await client.get(kindOf(object), metadata.name, metadata.namespace);
   cache.apply(found);
   if (isOfSameOwner(found, object)) return undefined;
-  const loss = DATA_KINDS.includes(kind) ? ", which destroys all data on it" : "";
-  const message = `${kind} ${metadata.name} exists and does not belong to this import: delete it${loss}`;
+  const remedy = DATA_KINDS.includes(kind) ? "it may hold a disk, so import under another name" : "delete it";
+  const message = `${kind} ${metadata.name} exists and does not belong to this import: ${remedy}`;
   return { do: "create", kind, name: metadata.name, reason: "AlreadyExists", message };
 }
 

@@ -73,6 +73,21 @@ describe("a stuck DataVolume", () => {
     }
   }
 
+  it("blames no provisioner if a consumer arrives while its worker waits for quota", async () => {
+    const cluster = await goldenCluster();
+    cluster.api.podQuotas.set(TEAM, 0);
+    await cluster.api.create(ADMIN, DISKS["an import that binds at once"]);
+    await wait(cluster);
+    cluster.api.podQuotas.set(TEAM, 1);
+    await cluster.api.create(ADMIN, userPod(TEAM, "consumer", "vm"));
+    cluster.onStep = () => assert.doesNotMatch(messages(cluster), /could be provisioned/);
+    await wait(cluster);
+    assert.match(messages(cluster), /exceeded quota/);
+    cluster.api.podQuotas.clear();
+    await wait(cluster);
+    assert.equal((await outcome(cluster))[0], "Succeeded");
+  });
+
   it("keeps a full pool's error in its status while other nodes are tried", async () => {
     const cluster = await stuck(DISKS["an import with a consumer"], FAULTS["a full pool"], true);
     const from = cluster.writes.length;

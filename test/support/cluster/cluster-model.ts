@@ -257,7 +257,8 @@ export class ClusterModel {
       const error = this.provisioningError(claim);
       if (error !== undefined) {
         const isNew = this.#warn(claim, "ProvisioningFailed", error);
-        if (node !== undefined) this.#patch(claim, { metadata: { annotations: { [ANNOTATIONS.selectedNode]: null } } });
+        const annotations = { [ANNOTATIONS.selectedNode]: null, [ANNOTATIONS.storageProvisioner]: provisioner };
+        if (node !== undefined) this.#patch(claim, { metadata: { annotations } });
         if (isNew) return true;
         continue;
       }

@@ -138,7 +138,7 @@ function checkClaimToFill(draft: DataVolumeDraft, target: Claim): Waiting | unde
     const { namespace, name } = prime.metadata;
     return waiting({
       reason: "ErrCreatingPVCPrime",
-      message: `PVC ${namespace}/${name} does not belong to this clone: delete it, which destroys all data on it`,
+      message: `PVC ${namespace}/${name} does not belong to this clone. Create the empty PVC ${target.metadata.name} again, so that its temporary PVC gets another name`,
     });
   }
   if (claim === undefined || claim === target) return undefined;

@@ -142,6 +142,7 @@ export function checkPopulated(draft: DataVolumeDraft, source: ClaimSource, isNe
 function sourceRemedy({ namespace, name, object }: ClaimSource, { lookup, cluster }: ObservedDataVolume): string {
   if (lookup.get("DataVolume", namespace, name) !== undefined) return "Its DataVolume says what it waits for";
   const trouble = claimProblem(object);
+  if (trouble !== undefined && diskState(object, lookup) !== "unfinished") return `It reports: ${trouble}`;
   return trouble === undefined
     ? (claimBlocker(object, cluster)?.message ?? "See its events. If it waits for a consumer, start a pod that uses it")
     : `Repair or replace it (replacing destroys all data on it): ${trouble}`;

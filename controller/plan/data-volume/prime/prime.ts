@@ -11,6 +11,7 @@ import { isControlledBy } from "../../../api/ownership.ts";
 import { ageMs } from "../../../api/time.ts";
 import { diskState, isFilled } from "../../common/claim-state.ts";
 import { isSameDisk } from "../../common/pod/worker-request.ts";
+import { bindsImmediately } from "../../common/storage-class.ts";
 import { discard } from "../stalled-objects.ts";
 import { dropVolume } from "../temporary-volume.ts";
 import { NEEDS_TEMPORARY_CLAIM, rejectedCreate, rejectionReason, rejectionText } from "../../common/rejection.ts";
@@ -50,7 +51,7 @@ export function planPrime(draft: DataVolumeDraft): void {
       draft,
       target,
       REASON,
-      `Claim ${prime.metadata.name} was not created by decant: delete it to start the import, which destroys all data on it`,
+      `Claim ${prime.metadata.name} was not created by decant. Create the empty PVC ${target.metadata.name} again, so that its temporary PVC gets another name`,
     );
     return;
   }
@@ -138,6 +139,10 @@ export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: C
   const restMs = EVENT_WAIT_MS - ageMs(prime, now);
   if (cause === undefined && restMs > 0) return draft.requeue(restMs);
   if (!discard(draft, prime)) return;
+  // With immediate binding the prime starts without a node, and gets none while a quota blocks its worker. No
+  // provisioner has failed then, so the target keeps its node, and the next prime gets it.
+  const wasAsked = (cause ?? annotationsOf(prime)[ANNOTATIONS.storageProvisioner]) !== undefined;
+  if (bindsImmediately(target) && !wasAsked) return;
   const message = `No volume could be provisioned on node ${node}: another node will be selected${cause ? `. The provisioner reports: ${cause}` : ""}`;
   draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined, [ANNOTATIONS.provisioningError]: message });
   claimEvent(draft, target, "Warning", REASON, message);
@@ -194,7 +199,6 @@ export function reportMissingVolume(draft: DataVolumeDraft): void {
   if (target === undefined || prime !== undefined || fillPath(target) !== "populator" || isTerminating(target)) return;
   if (!wantsPrime(target, draft.observed) || diskState(target, lookup) !== "finished") return;
   const cause = `PVC ${target.metadata.name} is marked as finished, but has no volume and will not be filled again`;
-  const remedy =
-    "Restore it together with its volume, or delete it to start again from the source, without what was written to the disk";
+  const remedy = "Restore it together with its volume, or create another DataVolume to start again from the source";
   warnOnce(draft, target, "ErrClaimNotFilled", `${cause}. ${remedy}`);
 }

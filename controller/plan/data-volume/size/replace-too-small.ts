@@ -9,9 +9,11 @@ import { ANNOTATIONS } from "../../../api/names.ts";
 import { isFilled, operationOf } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { errorCodeIn } from "../../common/pod/termination-message.ts";
-import { claimToFill } from "../claim-to-fill.ts";
+import { claimToFill, fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { wantsPrime } from "../prime/prime.ts";
+import { mayHoldRetainedDisk } from "../target/retained-volume.ts";
 import { wasProvisionedFor } from "../target/static-volumes.ts";
 import { dropVolume } from "../temporary-volume.ts";
 import { endingOf } from "../worker/ending.ts";
@@ -56,6 +58,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
  * so by itself.
  */
 export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolean): string | undefined {
+  if (!isStillToFill(observed)) return undefined;
   const { name, target } = observed;
   const isRaised = raisedSize(observed) !== undefined;
   if (operationOf(target) === "upload" && (isRunning || isRaised)) {
@@ -68,6 +71,17 @@ export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolea
   }
   if (isRunning || !(isRaised || loweredSize(observed) !== undefined)) return undefined;
   return `PVC ${name} still has the earlier size. If that size is the obstacle, delete the PVC: it is created again at the new size, and filled from the source again`;
+}
+
+/**
+ * Whether decant has yet to write the target's disk, so that deleting the PVC loses nothing. The DataVolume's phase does
+ * not tell: a restored disk that waits for its VM has not succeeded either.
+ */
+function isStillToFill(observed: ObservedDataVolume): boolean {
+  const { target } = observed;
+  if (target === undefined || isFilled(claimToFill(observed) ?? target) || isFilledOtherwise(observed)) return false;
+  if (fillPath(target) === "populator") return wantsPrime(target, observed);
+  return fillPath(target) === "in-place" && !mayHoldRetainedDisk(target, observed);
 }
 
 /**

@@ -24,16 +24,19 @@ export function checkRetainedVolume(observed: ObservedDataVolume): Blocker | und
   const { target } = observed;
   if (target === undefined || fillPath(target) !== "in-place" || !mayFill(target, observed)) return undefined;
   const needsNoWorker = operationOf(target) === "import" && isBlankDevice(target) && target.status?.phase === "Bound";
-  if (needsNoWorker) return undefined;
+  if (needsNoWorker || !mayHoldRetainedDisk(target, observed)) return undefined;
   const { name, uid } = target.metadata;
-  if (annotationsOf(target)[ANNOTATIONS.retry] === uid) return undefined;
-  if (!mayBeRestored(target, observed) || !mayGetRetainedVolume(target, observed)) return undefined;
   return {
     reason: "ErrClaimNotFilled",
     message:
       `PVC ${name} is marked as unfinished, but a retained volume may hold its finished disk. Annotate the PVC with ` +
       `${ANNOTATIONS.populatedFor}=${name} to keep what the volume holds, or with ${ANNOTATIONS.retry}=${uid} to overwrite it and lose that data`,
   };
+}
+
+export function mayHoldRetainedDisk(target: Claim, observed: ObservedDataVolume): boolean {
+  if (annotationsOf(target)[ANNOTATIONS.retry] === target.metadata.uid) return false;
+  return mayBeRestored(target, observed) && mayGetRetainedVolume(target, observed);
 }
 
 /**

@@ -67,7 +67,7 @@ function checkRequest(observed: ObservedDataVolume, dataVolume: DataVolume, targ
     reason: REFUSED,
     message:
       `PVC ${name} is unfinished, and ${isFillable ? "has another request, whose disk is adopted if a running worker finishes it" : "cannot be filled"}. ` +
-      `Delete it to start again, which destroys all data on it, or annotate it with ${ANNOTATIONS.populatedFor}=${name} if it holds the whole disk`,
+      `If it holds the whole disk, annotate it with ${ANNOTATIONS.populatedFor}=${name}. Only if it does not, delete it to start again, which destroys all data on it`,
   };
 }
 

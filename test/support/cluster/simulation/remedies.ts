@@ -34,6 +34,18 @@ async function renew({ cluster, invariants }: World, dataVolume): Promise<void> 
   await cluster.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: "renew" }, TENANT);
 }
 
+/** Matches the advice to delete a DataVolume's PVC or its source, however the message names that PVC. */
+export const ADVISES_DELETION = /\b(?:delete|replace) (?:it|(?:the |this |its )?(?:PVC|claim))\b/i;
+
+/** Checks every message, since `applyRemedies` follows only one piece of advice in each. */
+function assertHarmlessAdvice(world: World, dataVolume): void {
+  const claim = claimOf(world, dataVolume);
+  if (claim === undefined) return;
+  const isRestored = claim.metadata.annotations?.[ANNOTATIONS.populatedFor] !== undefined;
+  if (!isRestored && !world.invariants.isFinished(claim)) return;
+  for (const { message = "" } of dataVolume.status?.conditions ?? []) assert.doesNotMatch(message, ADVISES_DELETION);
+}
+
 /** Only for a PVC that can never be filled. */
 function deleteClaim(world: World, dataVolume): void {
   const claim = claimOf(world, dataVolume);
@@ -150,7 +162,7 @@ export const REMEDIES: readonly Remedy[] = [
       await world.cluster.annotate(dataVolume, { [name]: null });
     },
   ],
-  [/^ErrClaimNotFilled: .*[Dd]elete it to start again/, deleteClaim],
+  [/^ErrClaimNotFilled: .*(?:delete it|create another DataVolume) to start again/, deleteClaim],
 ];
 
 /** `<reason>: <message>` of each condition that says what a DataVolume waits for. */
@@ -170,6 +182,7 @@ export async function applyRemedies(world: World, remedies: readonly Remedy[]): 
       .filter(({ metadata, status }) => status?.phase !== "Succeeded" && !metadata.annotations?.["forged"]);
   for (let round = 0; round < ROUNDS; round++) {
     await cluster.settle(4);
+    for (const dataVolume of cluster.all("DataVolume")) assertHarmlessAdvice(world, dataVolume);
     let isApplied = false;
     for (const dataVolume of waiting()) {
       for (const text of explanations(dataVolume)) {

@@ -167,6 +167,14 @@ describe("planPrime, after the provisioner removes the prime PVC's selected-node
     assert.equal(actions[0], "delete PersistentVolumeClaim prime-target-uid");
   });
 
+  it("clears the node of an immediately bound target only if a provisioner was asked", () => {
+    const nodeAfter = (annotations) =>
+      planned({ target: immediate, prime: primeOf(immediate, { annotations }) }).observed.target.metadata.annotations[
+        ANNOTATIONS.selectedNode
+      ];
+    assert.deepEqual([nodeAfter({}), nodeAfter({ [ANNOTATIONS.storageProvisioner]: "csi" })], ["node-1", undefined]);
+  });
+
   const idle: readonly [string, Parts][] = [
     ["the annotation is still there", { target: placed, prime: primeOf(placed, { annotations: node }) }],
     ["the prime PVC is bound", { target: placed, prime: primeOf(placed, { status: { phase: "Bound" } }) }],
