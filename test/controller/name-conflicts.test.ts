@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Pod } from "../../controller/api/kube.ts";
 import { ApiClient } from "../../controller/kube/api-client.ts";
 import { ClusterCache } from "../../controller/kube/cache.ts";
 import { execute } from "../../controller/reconcile/executor.ts";
@@ -30,7 +29,7 @@ describe("a create that fails with AlreadyExists", () => {
     ],
   ] as const) {
     it(what, async () => {
-      const execution = await createPod(pod({ owner: claim() }), (server) => server.create(found));
+      const execution = await executeCreate(pod({ owner: claim() }), (server) => server.create(found));
       assert.equal(execution.end, reason === undefined ? "done" : "rejected");
       if (execution.end !== "rejected") return;
       const { message, ...rejection } = execution.rejection;
@@ -39,9 +38,14 @@ describe("a create that fails with AlreadyExists", () => {
     });
   }
 
+  it("does not advise deleting an existing PVC, which a restore may just have created", async () => {
+    const { rejection } = await executeCreate(claim({ owner: pod() }), (server) => server.create(claim()));
+    assert.match(rejection.message, /import: it may hold a disk, so import under another name$/);
+  });
+
   it("makes the plan outdated if the pod is gone when it is fetched", async () => {
     const refusal = { status: 409, reason: "AlreadyExists", message: "it exists" };
-    const execution = await createPod(pod({ owner: claim() }), (server) => {
+    const execution = await executeCreate(pod({ owner: claim() }), (server) => {
       server.refuse = ({ verb }) => (verb === "create" ? refusal : undefined);
     });
     assert.equal(execution.end, "outdated");
@@ -71,7 +75,7 @@ describe("a foreign pod with the worker's name", () => {
   });
 });
 
-async function createPod(object: Pod, prepare: (server: FakeApiServer) => void): Promise<Execution> {
+async function executeCreate(object, prepare: (server: FakeApiServer) => void): Promise<Execution> {
   const server = new FakeApiServer();
   await server.start();
   const connection = server.connect();

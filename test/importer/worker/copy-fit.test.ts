@@ -13,7 +13,7 @@ describe("CopyFit", () => {
     ["a full shared filesystem", 1000, { ...OWN, free: 1000, total: 9000 }, "TARGET_NO_SPACE", "TARGET_NO_SPACE"],
     ["a full pool under a device", 1000, { kind: "block", capacity: 1000 }, "TARGET_NO_SPACE", "TARGET_NO_SPACE"],
     ["another error", 1000, OWN, "TARGET_IO", "TARGET_IO"],
-  ])
+  ] as const)
     it(`reports ${what} as ${code}`, () => {
       const fit = new CopyFit();
       fit.require(size, volume);
