@@ -10,20 +10,21 @@ import { parseGoFlags } from "./options/go-flags.ts";
 import { processWorker } from "./options/process-worker.ts";
 import { wrapText } from "./output/wrap-text.ts";
 
-const HELP = `Usage: decant import [-v=N] [-alsologtostderr] [--explain]
+const HELP = `Usage: decant import [--standalone [--force]] [-v=N] [-alsologtostderr] [--explain]
 
 Imports one image into one volume, configured by environment variables. docs/worker.md lists them; these are enough to try it:
 
   mkdir -p /tmp/volume
-  IMPORTER_SOURCE=http IMPORTER_ENDPOINT=https://example.org/disk.qcow2 \\
-    PREALLOCATION=false DECANT_DATA_DIR=/tmp/volume \\
-    DECANT_TERMINATION_LOG=/tmp/message decant import
+  IMPORTER_ENDPOINT=https://example.org/disk.qcow2 \\
+    DECANT_DATA_DIR=/tmp/volume decant import --standalone
 
+  --standalone      run without a controller, as in a Job: keep an existing disk, and exit with the codes of convert
+  --force           with --standalone, overwrite an existing disk; its contents are lost
   -v=N              log verbosity, 0 to 9
   -alsologtostderr  ignored; the log always goes to standard error
   --explain         print the phases, and after a run the path that it took
 
-Exit codes:
+Exit codes without --standalone:
   0    finished; the termination message has the result
   1    failed; a restart retries the import
   2    unknown flag
@@ -36,11 +37,11 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     io.stdout.write(wrapText(HELP, io.stdout.columns));
     return EXIT_OK;
   }
-  if (flags.explain && (io.env["IMPORTER_SOURCE"] ?? "") === "") {
+  if (flags.explain && !flags.standalone && (io.env["IMPORTER_SOURCE"] ?? "") === "") {
     io.stdout.write(`${explainPhases()}\n`);
     return EXIT_OK;
   }
-  const { exit, phases } = await runWorker(processWorker(io, flags.verbosity));
+  const { exit, phases } = await runWorker(processWorker(io, flags.verbosity, flags.standalone));
   if (flags.explain) io.stdout.write(`${explainPhases(phases)}\n`);
   return exit;
 }

@@ -2,8 +2,11 @@
  * What to do about an error, as plain data that each front end words for its own user.
  */
 
-/** `cluster` is a DataVolume's owner, `upload` its client, and `worker` a DataVolume's owner under CDI, who can set nothing of decant's. */
-export type Audience = "command" | "library" | "cluster" | "upload" | "worker";
+/**
+ * `cluster` is a DataVolume's owner, `upload` its client, and `worker` a DataVolume's owner under CDI, who can set
+ * nothing of decant's. `job` runs the worker without a controller, and sets its variables.
+ */
+export type Audience = "command" | "library" | "cluster" | "upload" | "worker" | "job";
 
 /** Advice that differs by audience. `local` stands for the command and the library, and `pod` for the others. */
 type Choice = { readonly [To in Audience | "local" | "pod"]?: Remedy };
@@ -20,6 +23,7 @@ const option = (command: string, library: string, inPods: Choice = {}): Choice =
 const override = (name: string): Choice =>
   option(`--${name}`, name, {
     cluster: `the annotation decant.dev/${name}`,
+    job: `DECANT_${name.toUpperCase()}`,
     upload: `decant upload --${name} or the annotation decant.dev/${name}`,
   });
 
@@ -29,10 +33,10 @@ const UNWRITTEN_IS_ZERO = "the annotation decant.dev/unwritten-is-zero=true on t
 export const OPTION = {
   allDisks: { command: "--all-disks", library: "convertAllDisks()" },
   assumeZero: option("--assume-zero", "assumeZero"),
-  cacert: option("--cacert", "cacert", { pod: "certConfigMap" }),
+  cacert: option("--cacert", "cacert", { pod: "certConfigMap", job: "IMPORTER_CERT_DIR" }),
   cert: option("--cert", "cert"),
   certAndKey: { command: "--cert and --key", library: "the options cert and key" },
-  checksum: option("--checksum", "checksum"),
+  checksum: option("--checksum", "checksum", { job: "IMPORTER_CHECKSUM" }),
   checksumFile: option("--checksum", "checksumFile"),
   compress: option("-c", "compression"),
   compressionLevel: option("--compression-level", "compressionLevel"),
@@ -43,8 +47,11 @@ export const OPTION = {
   forceShare: option("--force-share", "forceShare"),
   format: override("format"),
   ignoreExcess: option("--ignore-excess", "ignoreExcess"),
-  insecure: option("--insecure", "insecure"),
-  insecureRegistry: option("--insecure", "insecure", { pod: "insecureRegistries in the CDI object" }),
+  insecure: option("--insecure", "insecure", { job: "INSECURE_TLS=true" }),
+  insecureRegistry: option("--insecure", "insecure", {
+    pod: "insecureRegistries in the CDI object",
+    job: "INSECURE_TLS=true",
+  }),
   join: option("--join", "join"),
   key: option("--key", "key"),
   member: override("member"),
@@ -58,12 +65,19 @@ export const OPTION = {
   resume: option("--resume", "resume"),
   scratch: option("--scratch", "scratch"),
   size: option("--size", "size"),
-  snapshot: option("--snapshot", "snapshot", { pod: "one final checkpoint" }),
-  stallTimeout: option("--stall-timeout", "stallTimeout", { cluster: "the annotation decant.dev/stall-timeout" }),
+  snapshot: option("--snapshot", "snapshot", { pod: "one final checkpoint", job: "IMPORTER_CURRENT_CHECKPOINT" }),
+  stallTimeout: option("--stall-timeout", "stallTimeout", {
+    cluster: "the annotation decant.dev/stall-timeout",
+    job: "DECANT_STALL_SECONDS",
+  }),
   strict: option("--strict", "strict"),
-  thumbprint: option("--thumbprint", "thumbprint", { pod: "the source's field thumbprint" }),
+  thumbprint: option("--thumbprint", "thumbprint", {
+    pod: "the source's field thumbprint",
+    job: "IMPORTER_THUMBPRINT",
+  }),
   unwrittenIsZero: option("--unwritten-is-zero", "unwrittenIsZero", {
     cluster: UNWRITTEN_IS_ZERO,
+    job: "DECANT_UNWRITTEN_IS_ZERO=true",
     upload: UNWRITTEN_IS_ZERO,
   }),
   verify: option("--verify", "verify"),
@@ -79,10 +93,18 @@ export function orUnderCdi(remedy: Remedy, instead: string): Remedy {
   return { local: remedy, pod: remedy, worker: instead };
 }
 
+/** For a remedy that needs a controller. @param instead what a Job's author can do */
+export function orInJob(remedy: Remedy, instead: string): Remedy {
+  return { local: remedy, pod: remedy, job: instead };
+}
+
 export const SELECT_MEMBER = orUnderCdi(
   advise`Select one with ${OPTION.member}.`,
   "Publish the disk alone, and import that.",
 );
+
+/** Where a Job gives the credentials that a DataVolume has in `secretRef`. */
+export const JOB_CREDENTIALS = "IMPORTER_ACCESS_KEY_ID and IMPORTER_SECRET_KEY";
 
 export const MEMBER_SELECTS = advise`, which ${OPTION.member} selects`;
 

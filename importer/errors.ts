@@ -138,6 +138,7 @@ const NO_SPACE = {
 const IO_ERROR = "Check the kernel log, and whether the volume's pool is full.";
 const PERMISSION = {
   local: "Run as a user with write permission, or change the owner or group.",
+  job: "Make the volume writable for this user: in a pod, set securityContext.fsGroup.",
   pod: "The volume must be writable for user or group 107: check the driver's fsGroupPolicy, or the export's owner.",
 };
 

@@ -2,12 +2,14 @@
  * Parses the worker's flags in Go's syntax, as CDI's importer does: `-name=value`, `--name value`, `-switch`. CDI's
  * controller may set the pod's arguments, so its logging flags are accepted; all but the verbosity are ignored.
  */
+import type { Standalone } from "../../importer/contract/config.ts";
 import { UsageError } from "../../importer/errors.ts";
 
 export interface WorkerFlags {
   readonly verbosity: number;
   readonly explain: boolean;
   readonly help: boolean;
+  readonly standalone?: Standalone;
 }
 
 const SWITCHES = [
@@ -27,16 +29,29 @@ const TRUE = ["", "1", "t", "T", "true", "TRUE", "True"];
 
 /** @throws UsageError (exit 2) for an unknown flag or an invalid value */
 export function parseGoFlags(args: readonly string[]): WorkerFlags {
-  return workerFlags(readGoFlags(args));
+  const given = readGoFlags(args, [], ["standalone", "force"]);
+  const [standalone, force] = [isOn(given, "standalone"), isOn(given, "force")];
+  // Taking a value such as "yes" for false would choose the rules that delete an existing disk.
+  if (!standalone && given.has("standalone")) throw new UsageError("--standalone takes no value");
+  if (force && !standalone) throw new UsageError("--force needs --standalone");
+  return { ...workerFlags(given), ...(standalone && { standalone: { force } }) };
 }
 
-/** @param more the names of further flags, which take a value @throws UsageError */
-export function readGoFlags(args: readonly string[], more: readonly string[] = []): ReadonlyMap<string, string> {
+/**
+ * @param more the names of further flags that take a value
+ * @param switches the names of further flags that take none
+ * @throws UsageError
+ */
+export function readGoFlags(
+  args: readonly string[],
+  more: readonly string[] = [],
+  switches: readonly string[] = [],
+): ReadonlyMap<string, string> {
   const given = new Map<string, string>();
   const rest = [...args];
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
     const [, name = "", , value] = /^--?([a-z][a-z_]*)(=(.*))?$/is.exec(arg) ?? [];
-    if (SWITCHES.includes(name)) given.set(name, value ?? "");
+    if ([...SWITCHES, ...switches].includes(name)) given.set(name, value ?? "");
     else if ([...WITH_VALUE, ...more].includes(name)) given.set(name, value ?? rest.shift() ?? missing(name));
     else throw new UsageError(`flag provided but not defined: ${arg.slice(0, 100)}`);
   }
@@ -44,8 +59,15 @@ export function readGoFlags(args: readonly string[], more: readonly string[] = [
 }
 
 export function workerFlags(given: ReadonlyMap<string, string>): WorkerFlags {
-  const isOn = (name: string): boolean => TRUE.includes(given.get(name) ?? "false");
-  return { verbosity: readVerbosity(given.get("v")), explain: isOn("explain"), help: isOn("help") || isOn("h") };
+  return {
+    verbosity: readVerbosity(given.get("v")),
+    explain: isOn(given, "explain"),
+    help: isOn(given, "help") || isOn(given, "h"),
+  };
+}
+
+function isOn(given: ReadonlyMap<string, string>, name: string): boolean {
+  return TRUE.includes(given.get(name) ?? "false");
 }
 
 function readVerbosity(text: string | undefined): number {

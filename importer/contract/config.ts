@@ -6,6 +6,9 @@
  * the rest with `requireEndpoint`, `requireSource` and `requireChecksum`. The object contains credentials and must not
  * be logged; `secretsOf` lists them for redaction.
  */
+import { orInJob } from "../../formats/remedy.ts";
+import type { Audience } from "../../formats/remedy.ts";
+import { decodePercents } from "../../formats/text.ts";
 import { parseChecksum } from "../io/checksum.ts";
 import type { Checksum } from "../io/checksum.ts";
 import { UsageError } from "../errors.ts";
@@ -14,7 +17,6 @@ import { OVERLAYS_SUFFIX } from "./overlay-list.ts";
 import { quantityInBytes } from "./quantity.ts";
 import { settings } from "./settings.ts";
 import type { SettingName } from "./settings.ts";
-import { decodePercents } from "../../formats/text.ts";
 
 export const SOURCE_KINDS = ["http", "s3", "gcs", "registry", "imageio", "vddk", "none"] as const;
 
@@ -88,6 +90,13 @@ export interface WorkerConfig {
   readonly outageSeconds: number;
   /** Set under decant's controller, which distinguishes terminal errors from retryable ones. */
   readonly ownController: boolean;
+  readonly standalone?: Standalone | undefined;
+}
+
+/** The flags of a worker that runs without a controller. */
+export interface Standalone {
+  /** Overwrite a volume that holds a disk. */
+  readonly force: boolean;
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -186,6 +195,12 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
   return Object.freeze(config);
 }
 
+/** Who reads the worker's advice. `worker` means that CDI's controller runs it. */
+export function audienceOf({ ownController, standalone }: WorkerConfig): Audience {
+  if (standalone !== undefined) return "job";
+  return ownController ? "cluster" : "worker";
+}
+
 /** Works even if the rest of the environment is malformed. */
 export function hasOwnController(env: Environment): boolean {
   return env["DECANT_CONTROLLER" satisfies SettingName] === "1";
@@ -233,7 +248,7 @@ export function refuseUnknownSelectors(env: Environment): void {
   );
   if (unknown === undefined) return;
   throw new UsageError(`the setting ${unknown.slice(0, 100)} is not supported by this version of decant`, {
-    remedy: "Import this image with CDI's own importer.",
+    remedy: orInJob("Import this image with CDI's own importer.", "Unset it."),
   });
 }
 
@@ -357,5 +372,5 @@ function readHeader(text: string, secret: boolean): ExtraHeader[] {
 function urlSecrets(text: string): string[] {
   if (!URL.canParse(text)) return [];
   const { password, search } = new URL(text);
-  return [password, decodePercents(password), search.slice(1)];
+  return [...new Set([password, decodePercents(password)]), search.slice(1)];
 }

@@ -10,7 +10,7 @@ import type { Firmware } from "../../formats/firmware.ts";
 import { FIRMWARES } from "../../formats/firmware.ts";
 import { failureText } from "./failure-text.ts";
 import type { FailureSite } from "./failure-text.ts";
-import { consequences, errorCode, EXIT_OK, workerExit } from "./outcome.ts";
+import { consequences, errorCode, errorText, EXIT_OK, workerExit } from "./outcome.ts";
 import type { ErrorCode } from "./outcome.ts";
 import type { Throughput } from "./throughput.ts";
 import { withoutSecrets } from "./without-secrets.ts";
@@ -121,11 +121,19 @@ export function failureEnding(error: unknown, site: FailureSite, options: Failur
   if (code === "INTERRUPTED") return { exit, message: undefined, droppedLabels: [] };
   const text = withoutSecrets(failureText(error, site), secrets);
   const suffix = ` [${code}]`;
-  if (exit !== EXIT_OK) {
-    return { exit, message: fit(oneLine(text), suffix, (whole) => Buffer.byteLength(whole)), droppedLabels: [] };
-  }
+  if (exit !== EXIT_OK) return textEnding(exit, text, suffix);
   const ours = ownController && consequences[code].retry === "terminal" ? ({ code, terminal: true } as const) : {};
   return jsonEnding({ ...(site.leadsWithCause === true && REPLACE_POD), message: text, ...ours }, suffix);
+}
+
+/** Without a controller, a failure has the exit status and the text of the command line. */
+export function standaloneEnding(error: unknown, secrets: readonly string[]): Ending {
+  const code = errorCode(error);
+  return textEnding(consequences[code].exit, withoutSecrets(errorText(error, "job"), secrets), ` [${code}]`);
+}
+
+function textEnding(exit: number, text: string, suffix: string): Ending {
+  return { exit, message: fit(oneLine(text), suffix, (whole) => Buffer.byteLength(whole)), droppedLabels: [] };
 }
 
 /**

@@ -25,6 +25,7 @@ const WORDING: Readonly<Record<Bottleneck, { readonly cause: string; readonly re
     cause: "the CPU limit",
     remedy: {
       local: "raise the limit of the container or cgroup",
+      job: "raise the container's resources.limits.cpu",
       pod: "raise spec.config.podResourceRequirements.limits.cpu in the CDI object",
     },
   },

@@ -101,7 +101,7 @@ const DATE_REMEDY = "Check this machine's clock. If that is right, the server's 
  * certificate, so the generic handshake failure is included.
  */
 const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;
-const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: advise`pass one that it accepts with ${OPTION.certAndKey}`, pod: "download the image yourself and upload it" }}.`;
+const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: advise`pass one that it accepts with ${OPTION.certAndKey}`, job: "download the image yourself and give its path", pod: "download the image yourself and upload it" }}.`;
 
 const THUMBPRINT_REMEDY = advise`If the server's console shows that thumbprint, pass it with ${OPTION.thumbprint}; or pass the CA certificate with ${OPTION.cacert}.`;
 
@@ -198,7 +198,7 @@ function remedyFor(
   const challenge = headers.get("www-authenticate") ?? "";
   const isRegistry = /^\s*bearer\b.*\bservice=/i.test(challenge) || /^\/v2(\/|$)/.test(location.first.pathname);
   if (isRegistry && !asRegistry)
-    return advise`This looks like a container registry: specify the image${{ local: "", pod: " in source.registry" }} as docker://${location.first.host}/NAME:TAG.`;
+    return advise`This looks like a container registry: specify the image${{ local: "", job: "", pod: " in source.registry" }} as docker://${location.first.host}/NAME:TAG.`;
   if (codeFor(status) !== "SOURCE_DENIED") return undefined;
   return location.isTrusted || asRegistry
     ? "Check the credentials, or whether a signed URL has expired."

@@ -6,7 +6,7 @@ import type { Budget } from "../../formats/codecs/budget.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
-import { requireChecksum, unpacksArchive } from "../contract/config.ts";
+import { audienceOf, requireChecksum, unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
 import { importOf } from "../processor/overlays/chain-import.ts";
@@ -107,15 +107,15 @@ export function readingOptions(
   config: WorkerConfig,
   engine: EngineChoice,
 ): Omit<RunOptions, "finalSize" | "checksum" | "spillFolder"> {
+  const isUnderCdi = audienceOf(config) === "worker";
   return {
     ...engine,
     format: namedFormat(config),
     member: config.member,
     // Under CDI's controller, a tar that contains no disk image is imported as a raw disk, since a raw disk may happen
-    // to begin with a tar. Under decant's controller, the user must ask for that by setting the format annotation to
-    // `raw`.
-    keepsTar: !config.ownController && config.member === undefined,
-    archives: config.ownController || config.member !== undefined || config.format !== "raw",
+    // to begin with a tar. Otherwise the user must ask for that by setting the format to `raw`.
+    keepsTar: isUnderCdi && config.member === undefined,
+    archives: !isUnderCdi || config.member !== undefined || config.format !== "raw",
     verify: false,
     digest: false,
     strict: false,
@@ -137,7 +137,7 @@ export function logFindings(
   config: WorkerConfig,
   log: Log,
 ): void {
-  const to = config.ownController ? "cluster" : "worker";
+  const to = audienceOf(config);
   for (const { code, message } of wordWarnings(warnings, to)) log.warn("warning", { code, text: message });
   for (const { code, message } of wordWarnings(notes, to)) log.info("note", { code, text: message });
 }

@@ -7,6 +7,7 @@
  */
 import { writeSync } from "node:fs";
 import { pino } from "pino";
+import type { Audience } from "../../formats/remedy.ts";
 import { errorCode, errorText } from "../contract/outcome.ts";
 import { withoutSecrets } from "../contract/without-secrets.ts";
 
@@ -30,6 +31,8 @@ export interface LogOptions {
   /** Receives one line, including its newline. */
   readonly write: (line: string) => void;
   readonly now: () => Date;
+  /** Whom the remedies of errors address. */
+  readonly audience?: Audience;
 }
 
 /** Lines whose text is part of the worker's contract: CDI's tests search pod logs for them. */
@@ -41,7 +44,7 @@ export const contractLines = {
   checksumPassed: (algorithm: string, hex: string) => `Checksum verification passed: ${algorithm}:${hex}`,
 } as const;
 
-export function openLog({ verbosity, write, now }: LogOptions): Log {
+export function openLog({ verbosity, write, now, audience = "worker" }: LogOptions): Log {
   const secrets: string[] = [];
   const destination = {
     write(line: string): void {
@@ -66,7 +69,7 @@ export function openLog({ verbosity, write, now }: LogOptions): Log {
       if (level <= verbosity) logger.info({ ...fields, v: level }, message);
     },
     warn: (message, fields = {}) => logger.warn(fields, message),
-    error: (message, error, fields = {}) => logger.error({ ...fields, ...describe(error) }, message),
+    error: (message, error, fields = {}) => logger.error({ ...fields, ...describe(error, audience) }, message),
     hide: (more) => void secrets.push(...more),
   };
 }
@@ -91,8 +94,8 @@ function redacted(line: string, secrets: readonly string[]): string {
   });
 }
 
-function describe(error: unknown): LogFields {
+function describe(error: unknown, audience: Audience): LogFields {
   const code = errorCode(error);
   const stack = code === "INTERNAL" && error instanceof Error ? error.stack : undefined;
-  return { error: errorText(error, "worker"), code, stack };
+  return { error: errorText(error, audience), code, stack };
 }

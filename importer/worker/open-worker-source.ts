@@ -4,7 +4,7 @@
 import { parseLayerSelector } from "../contract/layer-selector.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { allowsNodeIdentity, requireChecksum, requireEndpoint } from "../contract/config.ts";
-import type { Environment, SourceKind, WorkerConfig } from "../contract/config.ts";
+import type { Environment, WorkerConfig } from "../contract/config.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { isReconnecting } from "../http/timing/outage.ts";
 import { plainText } from "../http/redact.ts";
@@ -13,8 +13,9 @@ import type { ImageLabels } from "../contract/labels.ts";
 import { probeOverlay } from "../processor/overlays/overlay.ts";
 import type { Decoding, Overlay } from "../processor/overlays/overlay.ts";
 import { openSource } from "../sources/registry.ts";
-import type { SourceOptions } from "../sources/registry.ts";
+import type { SourceOptions, SourceTypeName } from "../sources/registry.ts";
 import type { OpenS3Options } from "../sources/s3/s3.ts";
+import { SourceLocks } from "../sources/source-locks.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import type { Resources } from "../system/resources.ts";
@@ -26,7 +27,7 @@ import type { Log } from "./log.ts";
 import { endpointOfDisk } from "./ready-file.ts";
 
 /** The source kinds that have an image to read, which excludes a blank disk. */
-export type ImageSourceKind = Exclude<SourceKind, "none">;
+export type ImageSourceKind = SourceTypeName;
 
 export interface WorkerSource {
   readonly source: Source;
@@ -157,7 +158,12 @@ export function workerSourceOptions(
       decoding,
     },
     imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, checkpoint },
-    vddk: { uuid, backingFile, thumbprint, checkpoint, socket: config.nbdkitSocket },
+    // A vi:// URL names the VM itself.
+    ...(config.standalone && /^vi:/i.test(config.endpoint)
+      ? { vsphere: { member: config.member ?? config.backingFile, snapshot: checkpoint.current, thumbprint } }
+      : { vddk: { uuid, backingFile, thumbprint, checkpoint, socket: config.nbdkitSocket } }),
+    ...(kind === "nbd" && { nbd: { format: namedFormat(config) } }),
+    locks: new SourceLocks("lock", "Shut down the virtual machine."),
   };
 }
 

@@ -5,6 +5,7 @@
  * The order of the steps follows CDI. This module never exits the process, and accesses it only through its parameters.
  */
 import {
+  audienceOf,
   controllerKnowsChecksums,
   hasOwnController,
   refuseContentType,
@@ -15,12 +16,12 @@ import {
   unpacksArchive,
   tlsProfileOf,
 } from "../contract/config.ts";
-import type { Environment, WorkerConfig } from "../contract/config.ts";
+import type { Environment, Standalone, WorkerConfig } from "../contract/config.ts";
 import type { FailureSite, Stage } from "../contract/failure-text.ts";
 import { errorCode, EXIT_OK } from "../contract/outcome.ts";
 import { blankDiskSize, requireRoom, sizeWarning } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
-import { blankEnding, failureEnding, scratchEnding, successEnding } from "../contract/termination.ts";
+import { blankEnding, failureEnding, scratchEnding, standaloneEnding, successEnding } from "../contract/termination.ts";
 import type { Ending } from "../contract/termination.ts";
 import { reportableThroughput } from "../contract/throughput.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
@@ -31,6 +32,7 @@ import type { Usage } from "../processor/usage.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
+import type { Target } from "../targets/target.ts";
 import { diskFirmware } from "./disk-firmware.ts";
 import { diskFit } from "./disk-fit.ts";
 import { fillDirectory } from "./fill-directory.ts";
@@ -46,6 +48,7 @@ import { overlayUrls } from "./overlay-urls.ts";
 import type { WorkerPaths } from "./paths.ts";
 import { makeDoneFile, waitForReadyFile } from "./ready-file.ts";
 import { readSourceConfig } from "./source-secret.ts";
+import { checkVolume, standaloneEnvironment, standaloneError, standaloneSource } from "./standalone.ts";
 import { syncDisk } from "./sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
 import { runMeasured } from "./throughput-log.ts";
@@ -60,10 +63,14 @@ export interface Worker {
   /** Aborted by a termination signal. */
   readonly signal: AbortSignal;
   readonly engine: EngineChoice;
+  readonly standalone?: Standalone | undefined;
 }
 
 /** Used if the termination message cannot be written, so that its absence is not taken for success. */
 const EXIT_NO_MESSAGE = 1;
+
+const NO_CONTROLLER =
+  "no controller seems to run this worker: without --standalone it deletes an existing disk, and may exit with 0 without a new one";
 
 export interface WorkerEnd {
   readonly exit: number;
@@ -73,6 +80,8 @@ export interface WorkerEnd {
 
 /** Reports failures through the exit status instead of throwing. */
 export async function runWorker(worker: Worker): Promise<WorkerEnd> {
+  // Both controllers set OWNER_UID, and a standalone worker has a default.
+  if (!worker.env["OWNER_UID"] && !hasOwnController(worker.env)) worker.log.warn(NO_CONTROLLER);
   const attempt = new Attempt(worker);
   const metrics = serveMetrics(worker, attempt);
   let ending: Ending;
@@ -140,19 +149,21 @@ class Attempt {
   readonly usage = (): Usage | undefined => this.#attempts?.usage();
 
   async run(): Promise<Ending> {
-    const { paths, log } = this.#worker;
-    const config = readSourceConfig(this.#worker);
+    const { paths, log, standalone } = this.#worker;
+    const env = standalone ? standaloneEnvironment(this.#worker.env) : this.#worker.env;
+    const config = { ...readSourceConfig({ env, paths, log }), standalone };
     this.#config = config;
     log.hide(secretsOf(config));
     const kind = volumeKind(paths);
     refuseContentType(config);
-    refuseUnknownSelectors(this.#worker.env);
+    refuseUnknownSelectors(env);
+    if (standalone) checkVolume(kind, paths, config);
     this.#removeLeftovers(config);
     const volume = probeVolume(kind, paths, config);
     const warning = sizeWarning(volume, config.source === "none");
     if (warning !== undefined) log.warn(warning);
     this.#stage = "choice";
-    const source = requireSource(config);
+    const source = standalone ? standaloneSource(config) : requireSource(config);
     const overlays = overlayUrls(config);
     log.info("import started", { source, volume: kind });
     return source === "none"
@@ -161,8 +172,9 @@ class Attempt {
   }
 
   /** Logs an error and maps it to an ending. */
-  failed(error: unknown): Ending {
-    const { env, log } = this.#worker;
+  failed(caught: unknown): Ending {
+    const { env, paths, log, standalone } = this.#worker;
+    const error = standalone ? standaloneError(caught, paths) : caught;
     if (error instanceof ScratchNeeded) {
       log.info("scratch space is required, but none is mounted", { reason: error.message });
       return scratchEnding();
@@ -172,7 +184,9 @@ class Attempt {
     // restart would repeat the wrong password, which could lock the account.
     const ownController = errorCode(error) === "SOURCE_LOGIN" ? hasOwnController(env) : reportsTerminalErrors(env);
     const knowsChecksums = controllerKnowsChecksums(env);
-    const ending = failureEnding(error, this.#site(), { ownController, knowsChecksums, secrets });
+    const ending = standalone
+      ? standaloneEnding(error, secrets)
+      : failureEnding(error, this.#site(), { ownController, knowsChecksums, secrets });
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
     return ending;
@@ -180,7 +194,7 @@ class Attempt {
 
   /** Writes the done file and the termination message. @returns the exit status */
   reportEnding({ exit, message, droppedLabels }: Ending): number {
-    const { log, paths } = this.#worker;
+    const { log, paths, standalone } = this.#worker;
     if (exit === EXIT_OK) this.#writeDoneFile();
     if (droppedLabels.length > 0)
       log.warn("dropped labels that do not fit in the termination message", { keys: droppedLabels });
@@ -190,13 +204,14 @@ class Attempt {
       return exit;
     } catch (error) {
       log.error("cannot write the termination message", error, { path: paths.terminationLog });
-      return exit === EXIT_OK ? EXIT_NO_MESSAGE : exit;
+      return exit === EXIT_OK && !standalone ? EXIT_NO_MESSAGE : exit;
     }
   }
 
   #removeLeftovers(config: WorkerConfig): void {
     const { paths, log } = this.#worker;
-    const keepsDisk = unpacksArchive(config) || config.checkpoint.previous !== undefined;
+    const keepsDisk =
+      config.standalone !== undefined || unpacksArchive(config) || config.checkpoint.previous !== undefined;
     for (const path of removeLeftovers(paths, { keepsDisk, resumes: resumes(config), needed: config.imageSize }))
       log.info("removed a leftover of an earlier attempt", { path });
   }
@@ -204,11 +219,12 @@ class Attempt {
   async #makeBlank(volume: Volume, config: WorkerConfig): Promise<Ending> {
     const { paths, engine, log, signal } = this.#worker;
     this.#stage = "blank";
-    const size = blankDiskSize(volume, config.preallocation, config.imageSize);
+    // Under a controller a block volume is new, so only preallocation zeroes it.
+    const size = blankDiskSize(volume, config.preallocation || config.standalone !== undefined, config.imageSize);
     if (volume.kind === "block" && size === 0) return blankEnding("block", false);
     if (size === 0) requireRoom(config.imageSize ?? 0, volume);
     const settings = { config, volume, paths, engine, log };
-    this.#attempts = blankInto(() => openWorkerTarget(volume.kind, paths, config), size, settings, signal);
+    this.#attempts = blankInto(() => this.#openTarget(volume, config), size, settings, signal);
     await this.#attempts.run();
     this.#sync(volume, config);
     return blankEnding(volume.kind, config.preallocation, diskFit(paths, config, "grown"));
@@ -233,7 +249,7 @@ class Attempt {
       this.#transfer(opened.source, { overlays, reopenBase: async () => (await open()).source }, volume, config);
     // If unpacking an archive fails, fillDirectory removes its files. Otherwise they would mix with those of the next
     // archive, which decant's controller unpacks onto the same volume once the user has corrected the source.
-    const fillsDirectory = ownController && unpacksArchive(config) && volume.kind === "filesystem";
+    const fillsDirectory = audienceOf(config) !== "worker" && unpacksArchive(config) && volume.kind === "filesystem";
     const { notes, throughput } = await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
     this.#sync(volume, config);
     const labels = await fetchLabels(opened.labels, log, signal);
@@ -251,7 +267,7 @@ class Attempt {
     this.#stage = "Transfer";
     const settings = { config, volume, paths, engine, log };
     this.#attempts = importInto(
-      (aborted) => openWorkerTarget(volume.kind, paths, config, resumes(config), aborted),
+      (aborted) => this.#openTarget(volume, config, aborted),
       source,
       settings,
       signal,
@@ -263,6 +279,19 @@ class Attempt {
       return report;
     } finally {
       this.#stage = this.#attempts.progress.phase;
+    }
+  }
+
+  #openTarget({ kind }: Volume, config: WorkerConfig, aborted?: Target): Target {
+    const { paths } = this.#worker;
+    const target = openWorkerTarget(kind, paths, config, resumes(config), aborted);
+    try {
+      // Check again now that the target is locked: another pod may have finished while this one was connecting.
+      if (config.standalone) checkVolume(kind, paths, config);
+      return target;
+    } catch (error) {
+      target.abort();
+      throw error;
     }
   }
 

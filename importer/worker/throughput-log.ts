@@ -2,6 +2,7 @@
  * Logs an import's rates, stage times and bottleneck, while it runs and at its end.
  */
 import { performance } from "node:perf_hooks";
+import { audienceOf } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { throughputText } from "../contract/throughput.ts";
 import type { Throughput } from "../contract/throughput.ts";
@@ -22,7 +23,7 @@ export async function runMeasured(attempts: Import, config: WorkerConfig, log: L
   const started = performance.now();
   const write = (message: string, usage: Usage): Throughput => {
     const throughput = throughputOf(usage, performance.now() - started);
-    const text = throughputText(throughput, config.ownController ? "cluster" : "worker");
+    const text = throughputText(throughput, audienceOf(config));
     log.info(message, { text, ...throughput, stages: stagesOf(usage) });
     return throughput;
   };

@@ -39,7 +39,13 @@ export function openWorkerTarget(
     const zeros = { assumeZero: false, unwrittenIsZero: config.unwrittenIsZero, aborted };
     return openBlockDevice(target, { ...common, ...zeros, stateFolder: resume ? paths.state : undefined });
   }
-  return openFileTarget(target, target, { ...common, force: true, resume, mode: DISK_MODE, owner: undefined });
+  return openFileTarget(target, target, {
+    ...common,
+    force: config.standalone?.force ?? true,
+    resume,
+    mode: DISK_MODE,
+    owner: undefined,
+  });
 }
 
 /** An archive is unpacked straight into the directory, so it gets a placeholder target that discards all writes. */

@@ -6,7 +6,7 @@
  * downloads are resumed.
  */
 import { createHash } from "node:crypto";
-import { advise } from "../../../formats/remedy.ts";
+import { advise, JOB_CREDENTIALS } from "../../../formats/remedy.ts";
 import { SourceError } from "../../errors.ts";
 import { readDocument } from "../../http/document.ts";
 import type { Document } from "../../http/document.ts";
@@ -154,7 +154,7 @@ export class RegistryStore implements ImageStore {
     }
     if (status === 400) return new SourceError("SOURCE_UNAVAILABLE", message, { context });
     return new SourceError("SOURCE_DENIED", message, {
-      remedy: advise`Check the credentials (${{ local: "docker login", pod: "secretRef" }}) and the image name: registries also deny access to images that do not exist.`,
+      remedy: advise`Check the credentials (${{ local: "docker login", job: JOB_CREDENTIALS, pod: "secretRef" }}) and the image name: registries also deny access to images that do not exist.`,
       context,
     });
   }

@@ -6,6 +6,7 @@
  * other services, and IP addresses in particular, get path-style requests. An AWS host name contains the region, in one
  * of four spellings.
  */
+import { JOB_CREDENTIALS } from "../../../formats/remedy.ts";
 import { UsageError } from "../../errors.ts";
 import { checkObject, encodeKey, splitPath, splitUrl, versionQuery } from "../object-path.ts";
 
@@ -99,6 +100,7 @@ function fromName(text: string, region: string | undefined, { env }: S3Settings)
     throw new UsageError("an s3:// URL must not contain credentials", {
       remedy: {
         local: "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile.",
+        job: `Put the keys in ${JOB_CREDENTIALS}.`,
         pod: "Put the keys in the Secret of secretRef.",
       },
     });

@@ -94,7 +94,7 @@ export class Inventory {
       throw new UsageError(`${owner} has ${found.length} disks${named}: ${files(found)}`, {
         remedy:
           name === undefined
-            ? advise`Choose one with ${{ local: OPTION.member, pod: "backingFile" }}.`
+            ? advise`Choose one with ${{ local: OPTION.member, pod: "backingFile", job: "IMPORTER_BACKING_FILE" }}.`
             : "Specify the full name of one.",
       });
     }

@@ -2,6 +2,7 @@
  * The worker's `vddk` source. The name comes from CDI, but VDDK is not used: the disk is read through vSphere's API, or
  * from an nbdkit that the user runs.
  */
+import { JOB_CREDENTIALS, orInJob } from "../../../formats/remedy.ts";
 import { UsageError } from "../../errors.ts";
 import { plainText } from "../../http/redact.ts";
 import { NbdClient } from "../nbd/nbd-client.ts";
@@ -44,7 +45,10 @@ export async function openVddk(options: VddkOptions): Promise<Source> {
   if (server?.protocol !== "https:") throw new UsageError("the URL of vCenter or ESXi must begin with https://");
   if (http.auth?.kind !== "basic") {
     throw new UsageError(`no user name and password for ${server.host}`, {
-      remedy: "Put them in the Secret of secretRef, as accessKeyId and secretKey.",
+      remedy: orInJob(
+        "Put them in the Secret of secretRef, as accessKeyId and secretKey.",
+        `Put them in ${JOB_CREDENTIALS}.`,
+      ),
     });
   }
   const address = { url: new URL("/sdk", server.origin), vm: { uuid }, login: http.auth };

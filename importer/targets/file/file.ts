@@ -305,6 +305,7 @@ class FileTarget implements Target {
     throw new TargetError("TARGET_NO_SPACE", `${this.name} needs ${size} bytes, and its filesystem has ${free} left`, {
       remedy: {
         local: advise`Free up space, choose a target on a larger filesystem, or omit ${OPTION.preallocate}.`,
+        job: "Free up space on the volume's filesystem, or unset PREALLOCATION.",
         pod: "Free up space on the volume's filesystem, or create the DataVolume without preallocation.",
       },
       context: { path: this.name, size, free },

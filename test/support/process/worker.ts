@@ -77,6 +77,7 @@ export function startWorker(place: WorkerPlace, start: WorkerStart = {}): Starte
       NODE_COMPILE_CACHE: path.join(root, "node_modules", ".cache", "decant"),
       IMPORTER_CONTENTTYPE: "kubevirt",
       FILESYSTEM_OVERHEAD: place.device === undefined ? "0.06" : "0",
+      OWNER_UID: "owner",
       INSECURE_TLS: "false",
       PREALLOCATION: "false",
       IMPORTER_PROXY_CERT_DIR: nothing,

@@ -1,0 +1,146 @@
+/**
+ * decant import --standalone, with none of the variables that a controller sets.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import http from "node:http";
+import { once } from "node:events";
+import { describe, it } from "node:test";
+import { gzipSync } from "node:zlib";
+import { MIB } from "../../formats/bytes.ts";
+import { noise } from "../support/builders/noise.ts";
+import { dataFirst } from "../support/builders/qcow2.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import { until } from "../support/process/start-decant.ts";
+import { runWorker, startWorker, volumeFiles, workerPlace } from "../support/process/worker.ts";
+import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
+import { requireLoopDevices } from "../support/tools.ts";
+
+const DISK = noise(1, 16 * MIB);
+const WRONG_SUM = { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` };
+const FILES = {
+  "/disk": DISK,
+  "/two.tar": buildTar(["a.img", "b.img"].map((name) => ({ name, content: dataFirst(1) }))),
+  "/notes.tar": buildTar(["a.txt", "b.txt"].map((name) => ({ name, content: Buffer.from("some notes\n") }))),
+  "/late.gz": gzipSync(dataFirst(500)),
+};
+
+/** `/half` stalls halfway, and the test itself answers `/held`. */
+async function withJob(kind, use) {
+  await using server = http.createServer(({ url }, response) => {
+    const file = FILES[url];
+    if (url === "/half") response.writeHead(200, { "content-length": DISK.length }).write(DISK.subarray(0, 8 * MIB));
+    else if (url !== "/held") response.writeHead(file ? 200 : 404).end(file);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const inPlace = (device?) =>
+    withFolder((folder) => {
+      const place = workerPlace(folder, { device });
+      const start = (name, more = {}, ...flags) => {
+        const IMPORTER_ENDPOINT = `http://127.0.0.1:${server.address().port}/${name}`;
+        const env = {
+          IMPORTER_ENDPOINT,
+          OWNER_UID: undefined,
+          PREALLOCATION: undefined,
+          IMPORTER_CONTENTTYPE: undefined,
+          ...more,
+        };
+        return startWorker(place, { env, args: ["--standalone", ...flags] });
+      };
+      const run = async (status, ...args) => {
+        const result = await start(...args).ended;
+        assert.equal(result.status, status, result.log);
+        return result;
+      };
+      const disk = device ?? `${place.data}/disk.img`;
+      const holds = (bytes) => fs.readFileSync(disk).subarray(0, bytes.length).equals(bytes);
+      return use({ place, server, start, run, disk, holds });
+    });
+  await (kind === "block" ? withLoopDevice({ size: 32 * MIB, fill: "zeros" }, inPlace) : inPlace());
+}
+
+for (const kind of ["filesystem", "block"]) {
+  describe(`a standalone worker on a ${kind} volume`, { skip: kind === "block" && requireLoopDevices() }, () => {
+    it("imports after a failed and a killed attempt, and then replaces the disk only with --force", () =>
+      withJob(kind, async ({ start, run, disk, holds }) => {
+        assert.match((await run(6, "disk", WRONG_SUM)).message, /\[SOURCE_CHECKSUM\]$/);
+        const killed = start("half");
+        await until(() => killed.log().includes('"Transfer"'));
+        killed.child.kill("SIGKILL");
+        await killed.ended;
+        assert.doesNotMatch((await run(0, "disk")).log, /--standalone/);
+        assert.match((await run(2, "missing")).message, /already holds a disk.*--force/);
+        await run(5, "missing", {}, "--force");
+        await run(2, "", { IMPORTER_ENDPOINT: disk }, "--force");
+        assert.ok(holds(DISK));
+        await run(0, "", { IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "20Mi" }, "--force");
+        assert.ok(holds(Buffer.alloc(DISK.length)));
+      }));
+
+    it("keeps a disk that appears while it connects", () =>
+      withJob(kind, async ({ server, run, disk, holds }) => {
+        const other = Buffer.alloc(MIB).fill(1, MIB - 1);
+        server.once("request", (_, response) => {
+          fs.writeFileSync(disk, other);
+          response.end(DISK);
+        });
+        await run(2, "held");
+        assert.ok(holds(other));
+      }));
+  });
+}
+
+describe("a standalone worker", () => {
+  it("fails if it needs scratch space, and succeeds once the remedy is followed", { skip: requireLoopDevices() }, () =>
+    withJob("block", async ({ place, run }) => {
+      assert.match((await run(3, "late.gz")).message, /DECANT_SCRATCH_DIR/);
+      await run(0, "late.gz", { DECANT_SCRATCH_DIR: place.folder });
+    }),
+  );
+
+  it("names its own variables in remedies", () =>
+    withJob("filesystem", async ({ run }) => {
+      const { message, log } = await run(3, "two.tar", { DECANT_CONTROLLER: "1" });
+      for (const text of [message, log.split("\n").find((line) => line.includes("import failed"))])
+        assert.match(text, /Select one with DECANT_MEMBER/);
+      assert.match((await run(2, "", { IMPORTER_ENDPOINT: "" })).message, /IMPORTER_ENDPOINT is not set/);
+      assert.match((await run(2, "disk", { DECANT_DATA_DIR: "/no/such" })).message, /DECANT_DATA_DIR/);
+    }));
+
+  it("takes a tar without a disk only as an archive, and only into a volume without files", () =>
+    withJob("filesystem", async ({ place, run }) => {
+      const archive = { IMPORTER_CONTENTTYPE: "archive" };
+      await run(3, "notes.tar");
+      await run(0, "notes.tar", archive);
+      await run(2, "notes.tar", { ...archive, ...WRONG_SUM });
+      assert.deepEqual(volumeFiles(place), ["a.txt", "b.txt"]);
+    }));
+
+  it("reads a path, and needs no termination log", () =>
+    withJob("filesystem", async ({ place, run, holds }) => {
+      fs.writeFileSync(`${place.folder}/image`, DISK);
+      await run(0, "", { IMPORTER_ENDPOINT: `file://${place.folder}/image`, DECANT_TERMINATION_LOG: "/no/such" });
+      assert.ok(holds(DISK));
+    }));
+});
+
+describe("a worker without --standalone", () => {
+  it("reads no path, and names the flag once if it has no owner", () =>
+    withFolder(async (folder) => {
+      for (const [OWNER_UID, count] of [
+        ["", 1],
+        ["1234", 0],
+      ]) {
+        const env = { IMPORTER_SOURCE: "file", IMPORTER_ENDPOINT: import.meta.filename, OWNER_UID };
+        const { lines, message } = await runWorker(workerPlace(folder), { env });
+        assert.match(message, /Unknown data source/);
+        assert.equal(lines.filter((line) => line.includes("--standalone")).length, count);
+      }
+    }));
+
+  it("refuses --force, and a value that would turn --standalone off", () =>
+    withFolder(async (folder) => {
+      for (const flag of ["--force", "--standalone=yes"])
+        assert.equal((await runWorker(workerPlace(folder), { args: [flag] })).status, 2);
+    }));
+});
