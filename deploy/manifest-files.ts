@@ -17,6 +17,8 @@ const MONITORING = ["--set", "monitoring.serviceMonitor=true,monitoring.promethe
 const VERSION_PLACES = {
   Dockerfile: /(?<=org\.opencontainers\.image\.version=")[^"]+/g,
   "deploy/chart/Chart.yaml": /(?<=^(?:version|appVersion): ).+/gm,
+  "deploy/examples/job/block.yaml": /(?<=image: decant:).+/g,
+  "deploy/examples/job/filesystem.yaml": /(?<=image: decant:).+/g,
   "deploy/kustomization.yaml": /(?<=newTag: ).+/g,
 };
 

@@ -23,7 +23,7 @@ const GROUPS = [
     files: [
       "{*,crds/*}",
       "e2e/{clone-permissions,deleted-objects,existing-disks,golden-images,hand-made-claims,kubectl-view}",
-      "e2e/{import-paths,import-sources,recoverable-errors,sizes,terminal-errors,thin-volumes,vsphere,waits}",
+      "e2e/{import-paths,import-sources,recoverable-errors,sizes,standalone-job,terminal-errors,thin-volumes,vsphere,waits}",
     ],
   },
 ];
