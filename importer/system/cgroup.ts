@@ -31,7 +31,8 @@ export function cgroupLimit(
   return limits.length === 0 ? undefined : Math.min(...limits);
 }
 
-function readOrEmpty(folder: string, name: string): string {
+/** For files of /proc and /sys, which a sandbox may hide. */
+export function readOrEmpty(folder: string, name: string): string {
   try {
     return fs.readFileSync(path.join(folder, name), "utf8");
   } catch {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import os from "node:os";
 import { test } from "node:test";
 import { availableMemory } from "../../../importer/system/available-memory.ts";
@@ -24,3 +25,18 @@ for (const [name, groups, files, expected] of CASES) {
     assert.equal(availableMemory(root.path), expected);
   });
 }
+
+test("the available memory is what ulimit -v or -d leaves", ({ mock }) => {
+  mock.method(os, "freemem", () => 2e9);
+  using root = cgroupFiles("", {});
+  fs.writeFileSync(`${root.path}/proc/self/status`, "VmSize:\t 1000000 kB\nVmData:\t  100000 kB\n");
+  for (const [data, space, expected] of [
+    ["unlimited", 1524e6, 5e8],
+    [402.4e6, "unlimited", 3e8],
+    ["unlimited", "unlimited", 2e9],
+  ]) {
+    const limits = `Max data size   ${data}   unlimited   bytes\nMax address space   ${space}   unlimited   bytes\n`;
+    fs.writeFileSync(`${root.path}/proc/self/limits`, limits);
+    assert.equal(availableMemory(root.path), expected);
+  }
+});
