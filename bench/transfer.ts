@@ -10,6 +10,7 @@ import { memoryFolder } from "../test/support/system/temporary-folder.ts";
 import { revision, writeResults } from "./result-file.ts";
 import { benchmarkClone } from "./transfer/clone.ts";
 import { benchmarkCompressed } from "./transfer/compressed.ts";
+import { benchmarkDirectSource } from "./transfer/direct-source.ts";
 import { benchmarkOva } from "./transfer/ova.ts";
 import { benchmarkOverlays } from "./transfer/overlays.ts";
 import { benchmarkUpload } from "./transfer/upload.ts";
@@ -20,6 +21,7 @@ const BENCHMARKS = {
   overlays: benchmarkOverlays,
   ova: benchmarkOva,
   compressed: benchmarkCompressed,
+  direct: benchmarkDirectSource,
 };
 
 process.env["PATH"] = [process.env["PATH"], "/usr/sbin"].join(path.delimiter);
