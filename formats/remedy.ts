@@ -43,7 +43,7 @@ export const OPTION = {
   digest: option("--digest", "digest"),
   follow: option("--follow", "follow"),
   followDir: option("--follow-dir", "followDir"),
-  force: option("--force", "force"),
+  force: option("--force", "force", { job: "--force" }),
   forceShare: option("--force-share", "forceShare"),
   format: override("format"),
   ignoreExcess: option("--ignore-excess", "ignoreExcess"),

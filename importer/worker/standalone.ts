@@ -6,6 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { isZero } from "../../formats/bytes.ts";
 import { FormatError } from "../../formats/errors.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { requireSource, SOURCE_KINDS, unpacksArchive } from "../contract/config.ts";
 import type { Environment, WorkerConfig } from "../contract/config.ts";
 import type { Volume } from "../contract/target-size.ts";
@@ -60,7 +61,7 @@ export function checkVolume(kind: Volume["kind"], paths: WorkerPaths, config: Wo
     throw new UsageError(`the source ${config.endpoint} is the disk that would be written`);
   if (config.standalone?.force === true || !targetCall("read", name, () => holdsData(kind, name, config))) return;
   throw new UsageError(`${name} already holds ${unpacksArchive(config) ? "files" : "a disk"}, and was left unchanged`, {
-    remedy: "Use a new volume. With --force it is overwritten, and whatever a VM has written to it is lost.",
+    remedy: advise`Use a new volume. With ${OPTION.force} it is overwritten, and whatever a VM has written to it is lost.`,
   });
 }
 
