@@ -9,7 +9,7 @@ import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { openJobPool } from "../../../importer/engine/threads/open-job-pool.ts";
 import { MAX_BATCH } from "../../../importer/engine/jobs/planner.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
-import { openUnnamed } from "../../../importer/io/temporary-file.ts";
+import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { withJobFiles } from "../../support/drivers/job-files.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";

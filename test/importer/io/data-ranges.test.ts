@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import type { Extent } from "../../../formats/disk-format.ts";
 import { dataRanges } from "../../../importer/io/data-ranges.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
-import { openUnnamed } from "../../../importer/io/temporary-file.ts";
+import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
 import { memoryFolder } from "../../support/system/temporary-folder.ts";
 
 const KIB = 1024;

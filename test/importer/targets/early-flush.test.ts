@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import type { TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { TargetError } from "../../../importer/errors.ts";
-import { openUnnamed } from "../../../importer/io/temporary-file.ts";
+import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
 import { EarlyFlush } from "../../../importer/targets/early-flush.ts";
 import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
 import { WriteBehind, writeBehindSpec } from "../../../importer/targets/write-behind.ts";

@@ -9,7 +9,7 @@ import type { Job, JobInput } from "../../../importer/engine/jobs/job.ts";
 import type { DataExtent } from "../../../importer/engine/jobs/planner.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import type { LocalAccess, RandomAccess } from "../../../importer/io/random-access.ts";
-import { openUnnamed } from "../../../importer/io/temporary-file.ts";
+import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
 import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
 import { allocateLocks } from "../../../importer/targets/shared-locks.ts";
 import { memoryFolder } from "../system/temporary-folder.ts";
