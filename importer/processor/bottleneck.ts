@@ -28,7 +28,7 @@ export interface CpuCapacity {
 }
 
 /** Start-up and buffers dominate a shorter run. */
-export const MIN_JUDGED_MS = 1000;
+export const MIN_JUDGED_MS = 500;
 
 /** A resource that is busy for this share of the time has no capacity to spare. */
 const SATURATED = 0.85;

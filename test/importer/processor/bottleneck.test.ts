@@ -23,7 +23,7 @@ const RECORDED = [
 ] as const;
 
 const CONSTRUCTED = [
-  ["a run of under a second", undefined, [900, 100, 100, 0, 880, 0, 0]],
+  ["a run of under half a second", undefined, [490, 50, 50, 0, 480, 0, 0]],
   ["a source and a target that are equally slow", undefined, [9000, 900, 900, 0, 7000, 6500, 0]],
   ["a wait that the CPU nearly matches", undefined, [9000, 7000, 7000, 0, 7500, 0, 0]],
   ["time that no stage explains", undefined, [9000, 500, 500, 0, 3000, 100, 0]],
