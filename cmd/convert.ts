@@ -14,17 +14,8 @@ import type { CommandIo } from "./output/command-io.ts";
 import { addConnectionOptions, libraryOptions, printWarnings } from "./options/connection-options.ts";
 import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
-import {
-  addFileOptions,
-  configurationOption,
-  exitCodesHelp,
-  forceShareOption,
-  formatOption,
-  memberOption,
-  memoryLimitOption,
-  snapshotOption,
-  threadsOption,
-} from "./options/image-options.ts";
+import { exitCodesHelp, memoryLimitOption, threadsOption } from "./options/image-options.ts";
+import { addSourceOptions } from "./options/source-options.ts";
 import type { ProgressStyle } from "./output/progress-display.ts";
 import { progressDisplay } from "./output/progress-display.ts";
 import { summaryText } from "./output/summary.ts";
@@ -69,21 +60,9 @@ ${exitCodesHelp()}`;
 export function define(io: CommandIo): Command {
   const command = newCommand("convert", "Converts an image to a raw disk or a qcow2 file.", EXAMPLES, io)
     .argument("<source>", "image to read")
-    .argument("<target>", "disk to write")
-    .optionsGroup("Source options:")
-    .addOption(formatOption())
-    .addOption(memberOption())
+    .argument("<target>", "disk to write");
+  addSourceOptions(command)
     .option("--all-disks", "convert every disk of an OVA, an OVF or a vi:// VM; the target is a directory")
-    .addOption(configurationOption())
-    .addOption(snapshotOption())
-    .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one");
-  addFileOptions(command)
-    .option(
-      "--overlay <source>",
-      "apply a qcow2 overlay, such as an incremental backup; repeat it for several, oldest first",
-      (name: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), name],
-    )
-    .addOption(forceShareOption())
     .optionsGroup("Target options:")
     .addOption(outputFormatOption())
     .option("-c", "compress the qcow2's clusters: with zlib, or with -o compression_type=zstd")

@@ -32,7 +32,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
   info: { summary: "alias of inspect, as in qemu-img", load: () => import("./inspect.ts") },
   map: { summary: "list the disk's allocated extents", load: () => import("./map.ts") },
   compare: { summary: "compare the contents of two images of any format", load: () => import("./compare.ts") },
-  bench: { summary: "benchmark decant against qemu-img and other tools", load: () => import("./bench/bench.ts") },
+  bench: { summary: "measure throughput, and compare decant with other tools", load: () => import("./bench/bench.ts") },
   upload: { summary: "upload an image to a PVC, resumably", load: () => import("./upload/upload.ts") },
   import: {
     summary: "run as an importer pod, configured by environment variables",

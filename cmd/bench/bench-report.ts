@@ -2,6 +2,7 @@
  * The result of a benchmark: the `--json` output, and the input of the table and the HTML page. Sizes are in bytes and
  * times in seconds unless the name says otherwise.
  */
+import type { Bottleneck } from "../../importer/api/types.ts";
 import type { ConvertJson } from "../convert.ts";
 import type { Measurement } from "./measure.ts";
 import type { Sample } from "./samples.ts";
@@ -28,15 +29,41 @@ export interface Work {
   readonly format: string;
   readonly storedBytes: number | null;
   readonly virtualSize: number | null;
+  readonly throughput: WorkThroughput;
   /** decant's entries come first. Ratios are relative to the first entry. */
   readonly entries: readonly Entry[];
   readonly leftOut: readonly LeftOut[];
+}
+
+/** decant's rates with the first thread count. A step that was not measured, or failed, is null. */
+export interface WorkThroughput {
+  /** Reading the stored bytes and discarding them. */
+  readonly source: Rate | null;
+  /** Converting to `null:`. */
+  readonly decode: Rate | null;
+  /** Converting to the target, with the final flush. Null if the target is `null:`. */
+  readonly import: Rate | null;
+  /** What limited most runs of the first entry. */
+  readonly bottleneck: Bottleneck | null;
+  /** What a reader must know to judge the figures. */
+  readonly notes: readonly string[];
+}
+
+/** Medians by decant's own clock, which leaves out the start of the process. */
+export interface Rate {
+  readonly seconds: number;
+  /** Bytes of the source as it is stored. */
+  readonly readBytesPerSecond: number;
+  /** Bytes of the disk that are not zeros. Null for the source alone. */
+  readonly dataBytesPerSecond: number | null;
 }
 
 /** A peer that was skipped. */
 export interface LeftOut {
   readonly peer: string;
   readonly reason: string;
+  /** It does not suit this kind of source and was not asked for by name, so only the JSON lists it. */
+  readonly isIrrelevant?: true;
 }
 
 /** `same`: its disk equals decant's. `not-compared`: it writes no disk, or there was no reference to compare with. */
@@ -65,7 +92,10 @@ export interface Run extends Pick<Measurement, "seconds" | "cpuSeconds" | "peakR
   /** `bytesWritten` over time, or decant's own progress if the target discards its data. */
   readonly samples: readonly Sample[];
   /** The figures that decant reports itself; null for a peer. */
-  readonly own: Pick<ConvertJson, "virtualSize" | "bytesRead" | "bytesWritten" | "stages"> | null;
+  readonly own: Pick<
+    ConvertJson,
+    "virtualSize" | "bytesRead" | "bytesWritten" | "stages" | "seconds" | "bottleneck"
+  > | null;
 }
 
 /** Statistics over all runs of an entry. */

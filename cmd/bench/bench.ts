@@ -1,5 +1,5 @@
 /**
- * decant bench: benchmarks decant against other tools on the same sources, with interleaved runs.
+ * decant bench: measures an import's throughput, and compares decant with other tools on the same sources.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -16,9 +16,14 @@ import { resultTable } from "./result-table.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "../options/command-line.ts";
 import { report } from "../output/report-error.ts";
-import { exitCodesHelp } from "../options/image-options.ts";
+import { addConnectionOptions, printTraces } from "../options/connection-options.ts";
+import { exitCodesHelp, memoryLimitOption } from "../options/image-options.ts";
+import { addSourceOptions } from "../options/source-options.ts";
+import type { SourceFlags } from "./source-flags.ts";
 
-interface BenchOptions {
+interface BenchOptions extends Omit<SourceFlags, "unwrap"> {
+  readonly unwrap: boolean;
+  readonly verbose?: true;
   readonly runs: number;
   readonly warmup: number;
   readonly threads?: readonly number[];
@@ -33,17 +38,27 @@ const EXIT_UNEQUAL = 1;
 
 const MAX_ROUNDS = 1000;
 
-const HELP = `Peers: ${PEER_NAMES.join(", ")}.
-Every peer that is installed and can read the source is run; the others are listed as skipped, with the reason.
+const ROUNDS = { runs: 5, warmup: 1 };
+
+/** Fewer rounds keep the sample's benchmark under a minute. */
+const SAMPLE_ROUNDS = { runs: 2, warmup: 0 };
+
+const HELP = `The report gives the MB/s of the source alone, of decoding to null: and of the whole import to --to, and says what
+limited the import. Without a source, a generated image is measured from a file and over loopback HTTP.
+
+Peers: ${PEER_NAMES.join(", ")}.
+Every peer that is installed and can read the source is run; for the sample, only qemu-img, unless --peers
+names others.
 
 All write to the same target in turn. A run ends when its data is synced, and its output is compared each time.
-The target is a new file (removed at the end), a block device (its contents are lost), or null:. With null:, each
-tool also writes a temporary file once, so that the outputs can be compared.
+The target is a new file (removed at the end), a block device (its contents are lost), or null:. With null: and
+peers, each tool also writes a temporary file once, so that the outputs can be compared.
 
 Memory is measured externally, over all processes of a command: peak RSS and, if a cgroup can be created, the
 cgroup's peak. Results are reliable only on an idle machine.
 
 Examples:
+  decant bench
   decant bench disk.qcow2
   decant bench --to /mnt/test/disk.raw --html result.html disk.qcow2 disk.vmdk
   decant bench --threads 1,2,4 --peers none --to /dev/vg0/test https://images.corp/disk.qcow2
@@ -53,15 +68,22 @@ Exit code 1 also means that the outputs differ.
 `;
 
 export function define(io: CommandIo): Command {
-  return newCommand("bench", "Benchmarks decant against qemu-img and other tools.", HELP, io)
-    .argument("<source...>", "images to read: as for convert, but not -")
-    .option("--runs <n>", "measured runs", rounds(1), 5)
-    .option("--warmup <n>", "warm-up runs", rounds(0), 1)
+  const command = newCommand("bench", "Measures throughput, and compares decant with other tools.", HELP, io)
+    .argument("[source...]", "images to read: as for convert, but not -; default: a generated sample")
+    .option("--runs <n>", `measured runs; default: ${ROUNDS.runs}, or ${SAMPLE_ROUNDS.runs} for the sample`, rounds(1))
+    .option(
+      "--warmup <n>",
+      `warm-up runs; default: ${ROUNDS.warmup}, or ${SAMPLE_ROUNDS.warmup} for the sample`,
+      rounds(0),
+    )
     .addOption(new Option("--threads <list>", "thread counts to measure decant with, e.g. 1,2,4").argParser(threads))
     .option("--to <target>", "the target: a new file, a block device, or null:", "null:")
     .addOption(new Option("--peers <list>", "auto, none, or a comma-separated list").default("auto").argParser(peers))
     .option("--json <file>", "write all results as JSON")
-    .option("--html <file>", "write an HTML report with charts");
+    .option("--html <file>", "write an HTML report with charts")
+    .option("--scratch <folder>", "directory for temporary files; default: the target file's directory, else TMPDIR")
+    .addOption(memoryLimitOption());
+  return addConnectionOptions(addSourceOptions(command));
 }
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
@@ -76,30 +98,33 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
 async function runBenchmark(args: readonly string[], io: CommandIo): Promise<number> {
   const command = define(io);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
-  const options = command.opts<BenchOptions>();
-  const files = [options.json, options.html].filter((file) => file !== undefined);
+  const options = { ...(command.args.length === 0 ? SAMPLE_ROUNDS : ROUNDS), ...command.opts() } as BenchOptions;
+  const { runs, warmup, to, threads: counts, peers: names, json, html, verbose, unwrap, ...flags } = options;
+  if (verbose === true) printTraces(io);
+  const files = [json, html].filter((file) => file !== undefined);
   files.forEach(checkFolder);
   files.forEach(checkOutputFile);
   const say = printStatus(io);
-  const { runs, warmup, to } = options;
   const result = await benchmark(
     {
       sources: command.args.map((name) => ({ name })),
       to,
       runs,
       warmup,
-      threads: options.threads ?? [defaultThreads()],
-      peers: options.peers === "auto" ? undefined : options.peers === "none" ? [] : options.peers,
+      threads: counts ?? [defaultThreads()],
+      peers: names === "auto" ? undefined : names === "none" ? [] : names,
+      flags: unwrap ? flags : { ...flags, unwrap },
+      measuresSteps: true,
       command: commandText(options, command.args.length),
     },
     io,
     say,
   ).finally(() => say(undefined));
   io.stdout.write(resultTable(result, io.stdout.columns)); // first, because writing the files may fail
-  if (options.json !== undefined) writeOutputFile(options.json, `${JSON.stringify(result, undefined, 2)}\n`);
-  if (options.html !== undefined) {
+  if (json !== undefined) writeOutputFile(json, `${JSON.stringify(result, undefined, 2)}\n`);
+  if (html !== undefined) {
     const { resultPage } = await import("./result-page.ts");
-    writeOutputFile(options.html, resultPage(result));
+    writeOutputFile(html, resultPage(result));
   }
   return isEqual(result) ? EXIT_OK : EXIT_UNEQUAL;
 }
@@ -117,7 +142,7 @@ function commandText(options: BenchOptions, sources: number): string {
   const { runs, warmup, to } = options;
   const own = options.threads === undefined ? "" : ` --threads ${options.threads.join(",")}`;
   const names = typeof options.peers === "string" ? options.peers : options.peers.join(",");
-  const over = sources === 1 ? "one source" : `${sources} sources`;
+  const over = ["the generated sample", "one source"][sources] ?? `${sources} sources`;
   return `decant bench --runs ${runs} --warmup ${warmup}${own} --to ${to} --peers ${names}, over ${over}`;
 }
 

@@ -2,10 +2,12 @@
  * The charts of the result page. Bars are HTML boxes with relative widths, so that they fit a narrow window and their
  * labels stay text. Only the line chart is SVG.
  */
+import { showRate } from "../../importer/contract/throughput.ts";
 import { STAGES } from "../output/stages.ts";
-import type { Entry, Figures, Run } from "./bench-report.ts";
+import type { Entry, Figures, Run, WorkThroughput } from "./bench-report.ts";
 import { middleRun } from "./bench-report.ts";
 import type { Sample } from "./samples.ts";
+import { conclusions, measuredSteps } from "./throughput.ts";
 
 /** An entry that has runs, and the colour that it has in every chart. */
 interface ChartEntry {
@@ -28,6 +30,20 @@ export function drawable(entries: readonly Entry[]): ChartEntry[] {
   return entries.flatMap((entry, at) => {
     return entry.figures === null ? [] : [{ entry, figures: entry.figures, colour: `c${at % COLOURS}` }];
   });
+}
+
+/** Draws decant's rate in each step, above the verdict. */
+export function throughputChart(throughput: WorkThroughput): string {
+  const steps = measuredSteps(throughput);
+  if (steps.length === 0) return "";
+  const most = Math.max(1, ...steps.map((step) => step.readBytesPerSecond));
+  const rows = steps.map(({ name, readBytesPerSecond: read, dataBytesPerSecond: data }) => {
+    const value = `<b>${showRate(read)}</b>${data === null ? "" : `<br>${showRate(data)} of data`}`;
+    return row(name, `<i class="bar c0" style="width:${share(read, most)}"></i>`, value);
+  });
+  const sentences = conclusions(throughput).map((text) => `<p class="verdict">${escape(text)}</p>`);
+  const note = "bytes of the stored image per second, and of the disk's data; median, without start-up";
+  return chart("Throughput", note, [...rows, ...sentences].join(""));
 }
 
 /** Draws the median time as a bar, the range as a line and each run as a dot. */

@@ -7,6 +7,8 @@ import type { Run } from "./bench-report.ts";
 import type { Contender } from "./peers.ts";
 import type { Samples } from "./samples.ts";
 import type { SinkKind } from "./sink.ts";
+import { shellFlags } from "./source-flags.ts";
+import type { SourceFlags } from "./source-flags.ts";
 
 /**
  * With `null:` progress cannot be observed externally, so decant is asked to report it.
@@ -22,10 +24,17 @@ export function decantWith(threads: number, sink: SinkKind, decoders: DecoderCho
   return { peer: "decant", name, line: ownLine, fileLine: line(""), writesDisk: true };
 }
 
+/** decant with the user's source and network options. @param more further flags, each followed by a space */
+export function decantGiven(threads: number, sink: SinkKind, given: SourceFlags, more = ""): Contender {
+  const { input, flags } = shellFlags(given);
+  const { line, fileLine, ...others } = decantWith(threads, sink, "auto", flags + more);
+  return { ...others, line: input + line, fileLine: input + fileLine };
+}
+
 /** @param stdout the output of a successful run */
 export function ownFigures(stdout: string): NonNullable<Run["own"]> {
-  const { virtualSize, bytesRead, bytesWritten, stages } = JSON.parse(stdout) as ConvertJson;
-  return { virtualSize, bytesRead, bytesWritten, stages };
+  const { virtualSize, bytesRead, bytesWritten, stages, seconds, bottleneck } = JSON.parse(stdout) as ConvertJson;
+  return { virtualSize, bytesRead, bytesWritten, stages, seconds, ...(bottleneck !== undefined && { bottleneck }) };
 }
 
 /**

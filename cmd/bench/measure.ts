@@ -35,6 +35,8 @@ export interface MeasureOptions {
   readonly watch?: () => number;
   /** Receives the command's standard error as it arrives. */
   readonly heard?: ((text: string, seconds: number) => void) | undefined;
+  /** Polls memory only every 50 ms. */
+  readonly pollsRarely?: boolean;
   readonly group?: MemoryGroup | undefined;
   /** The command's whole environment. Default: this process's. */
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -86,7 +88,7 @@ const SHELLS = ["sh", "dash", "bash"];
 export async function measure(
   line: string,
   variables: Readonly<Record<string, string>>,
-  folder: string,
+  folder: string | undefined,
   options: MeasureOptions = {},
 ): Promise<Measurement> {
   stopIfAborted(options);
@@ -104,7 +106,10 @@ export async function measure(
   const look = (): void => {
     if (watch !== undefined) samples.add(seconds(), watch);
   };
-  const timers = [setInterval(() => peaks.sample(), POLL_MS), setInterval(look, SAMPLE_MS)];
+  const timers = [
+    setInterval(() => peaks.sample(), options.pollsRarely === true ? SAMPLE_MS : POLL_MS),
+    setInterval(look, SAMPLE_MS),
+  ];
   const [stdout, stderr, times] = [1, 2, 3].map((at) => lastOf(child, at)) as [Output, Output, Output];
   if (heard !== undefined) child.stdio[2]?.on("data", (chunk: Buffer) => heard(chunk.toString(), seconds()));
   const stop = endOnSignal(child, options.signal);

@@ -23,6 +23,8 @@ article { margin-top: 36px } .charts { display: grid; grid-template-columns: rep
 .chart .note { margin-bottom: 12px }
 .row { display: grid; grid-template-columns: minmax(0, 36%) minmax(0, 1fr) 64px; gap: 10px; align-items: center;
   margin: 7px 0; font-size: 13px }
+.throughput .chart { margin-top: 14px } .verdict { margin: 12px 0 0; font-weight: 600 }
+.throughput .row { grid-template-columns: min(25%, 130px) minmax(0, 1fr) 130px; min-height: 34px; line-height: 1.25 }
 .name { text-align: right; line-height: 1.25 } .value { font-variant-numeric: tabular-nums; white-space: nowrap }
 .track { position: relative; display: flex; height: 20px; background: var(--track); border-radius: 4px }
 .track i { display: block } .bar { height: 100%; border-radius: 4px; background: var(--ink) }

@@ -7,6 +7,8 @@
  */
 import type { Entry, LeftOut } from "./bench-report.ts";
 import type { SinkKind } from "./sink.ts";
+import { flagBeyondPeers } from "./source-flags.ts";
+import type { SourceFlags } from "./source-flags.ts";
 
 /** The source that a command has to read. */
 export interface Subject {
@@ -17,6 +19,10 @@ export interface Subject {
   readonly format: string;
   /** In bytes; null if unknown until the stream ends. */
   readonly virtualSize: number | null;
+  /** The source's URL must not appear on a command line. */
+  readonly isSecret?: boolean;
+  /** The user's source and network options. */
+  readonly flags?: SourceFlags;
 }
 
 export interface Contender extends Pick<Entry, "name" | "peer"> {
@@ -42,6 +48,9 @@ const NBDKIT = { nbdkit: "nbdkit" } as const;
 
 /** Disables URL globbing, and restricts protocols so that a redirect cannot reach a local file. */
 const CURL = `curl -sSfgL --proto =http,https --url "$SOURCE"`;
+
+/** Takes the URL and options from a pipe, because every user of the machine can see a command line. */
+const CONFIGURED_CURL = `printf %s "$CURL_CONFIG" | curl -sSfgL --proto =http,https -K -`;
 
 /** Without `-U -`, which makes a private socket, nbdkit serves the image to anyone on port 10809 of every address. */
 const NBDKIT_CURL = `nbdkit -r -U - curl url="$SOURCE"`;
@@ -85,12 +94,28 @@ export function choosePeers(
   for (const [peer, { tools, lines }] of Object.entries(PEERS)) {
     if (asked !== undefined && !asked.includes(peer)) continue;
     const found = lines(subject, sink);
+    if (typeof found === "string") {
+      leftOut.push({ peer, reason: found, ...(asked === undefined && { isIrrelevant: true }) });
+      continue;
+    }
     const missing = Object.entries(tools).filter(([tool]) => !hasTool(tool));
-    if (typeof found === "string") leftOut.push({ peer, reason: found });
-    else if (missing.length === 0) contenders.push(...withFileLines(found, lines(subject, "file")));
-    else leftOut.push({ peer, reason: notInstalled(missing) });
+    const reason = obstacleTo(found, subject) ?? (missing.length > 0 ? notInstalled(missing) : undefined);
+    if (reason === undefined) contenders.push(...withFileLines(found, lines(subject, "file")));
+    else leftOut.push({ peer, reason });
   }
   return { contenders, leftOut };
+}
+
+function curl({ isSecret = false, flags = {} }: Subject): string {
+  return isSecret || flagBeyondPeers(flags, false) !== undefined ? CONFIGURED_CURL : CURL;
+}
+
+/** Why commands that suit this kind of source cannot read this one as decant does. */
+function obstacleTo(lines: readonly Line[], { isSecret = false, flags = {} }: Subject): string | undefined {
+  const isCurl = lines.every(({ line }) => line.includes(CONFIGURED_CURL));
+  const flag = flagBeyondPeers(flags, isCurl);
+  if (flag !== undefined) return `cannot be given ${flag}`;
+  return isSecret && !isCurl ? "its command line would show the URL's credentials or query" : undefined;
 }
 
 /** @param files the same contenders, in the same order */
@@ -143,7 +168,7 @@ function curlLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
   if (subject.place !== "http") return "HTTP sources only";
   if (subject.wrappers.length > 0) return "cannot decompress or unpack";
   const image = `"$SCRATCH/image"`;
-  const download = (line: string): string => `${CURL} -o ${image} && ${line}`;
+  const download = (line: string): string => `${curl(subject)} -o ${image} && ${line}`;
   return qemuImgTwice("curl", "curl; qemu-img", download, qemuConvert(subject, sink, image)).slice(1);
 }
 
@@ -176,7 +201,7 @@ function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines
     if (place !== "http" && place !== "file") return "local files and HTTP sources only";
     if (wrappers.length !== 1 || wrappers[0] !== wrapper) return `${wrapper} files only`;
     const decode = `${tool} ${flags}`;
-    const from = place === "file" ? `${decode} "$SOURCE"` : `${CURL} | ${decode}`;
+    const from = place === "file" ? `${decode} "$SOURCE"` : `${curl(subject)} | ${decode}`;
     const name = place === "file" ? tool : `curl | ${tool}`;
     if (format === "raw") return [writeRaw(tool, name, from, sink)];
     const unknown = sizeUnknown(subject, sink);

@@ -3,23 +3,27 @@
  * alike, and each starts from the same state with the same kind of target. A failure or a differing disk is reported in
  * its row.
  */
-import fs from "node:fs";
 import path from "node:path";
+import { cpuQuota } from "../../importer/system/cpu-quota.ts";
+import type { BenchCase } from "./bench-case.ts";
 import { figuresOf } from "./bench-report.ts";
-import type { Entry, LeftOut, Run, Verdict, Work } from "./bench-report.ts";
-import { decantWith, ownFailure, ownFigures, readProgress } from "./decant-contender.ts";
+import type { Entry, Run, Verdict, Work } from "./bench-report.ts";
+import { ownFailure, ownFigures, readProgress } from "./decant-contender.ts";
 import { CommandFailed, measure } from "./measure.ts";
 import type { Measurement } from "./measure.ts";
 import { openMemoryGroup } from "./memory-group.ts";
 import type { Contender } from "./peers.ts";
 import { Samples } from "./samples.ts";
-import { allocatedBelow, fileSink } from "./sink.ts";
+import { allocatedBelow, fileSink, nullSink } from "./sink.ts";
 import type { Sink } from "./sink.ts";
+import { noRoomToCompare, temporaryDirectory } from "./temporary-directory.ts";
+import { summariseSteps } from "./throughput.ts";
+import type { Step } from "./throughput.ts";
 import { dropPageCache, warmMemory, warmPageCache } from "./warm-memory.ts";
 
 export interface RaceOptions {
   readonly sink: Sink;
-  /** An empty directory for this source only. */
+  /** Where temporary directories are made. */
   readonly scratch: string;
   /** The numbers of measured and warm-up rounds. */
   readonly runs: number;
@@ -28,49 +32,51 @@ export interface RaceOptions {
   readonly decant: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
-  /** The digest that every disk must have; undefined uses decant's output as the reference. */
-  readonly expected?: string | undefined;
   readonly say: (text: string) => void;
-}
-
-export interface BenchCase {
-  /** The source as passed to the tools. It may contain a password. */
-  readonly name: string;
-  /** The image, if it is a file on this machine. */
-  readonly file?: string;
-  /** Each run reads that file from its disk. */
-  readonly isUncached?: boolean;
-  readonly work: Pick<Work, "source" | "wrappers" | "format" | "storedBytes" | "virtualSize">;
-  readonly peers: readonly Contender[];
-  readonly leftOut: readonly LeftOut[];
-  /** decant is measured once per thread count. */
-  readonly threads: readonly number[];
-  readonly decantFlags?: string;
 }
 
 /** The longest error message that a row shows. */
 const MAX_FAILURE = 200;
 
-/** @throws Interrupted */
+/** A step runs at most this often, because each run downloads a remote source again. */
+const MAX_STEP_RUNS = 3;
+
+/** How often `race` reads the source, if no command fails. */
+export function countRuns(benchCase: BenchCase, { sink, runs, warmup }: RaceOptions): number {
+  const contenders = [...benchCase.own, ...benchCase.peers];
+  const checks = needsFiles(benchCase, sink) ? contenders.filter(({ writesDisk }) => writesDisk).length : 0;
+  return checks + contenders.length * (warmup + runs) + benchCase.steps.length * Math.min(runs, MAX_STEP_RUNS);
+}
+
+/** Whether the target discards the disk, although there is something to compare it with. */
+function needsFiles({ peers, expected }: BenchCase, sink: Sink): boolean {
+  return sink.kind === "null" && (peers.length > 0 || expected !== undefined);
+}
+
+/** @throws Interrupted; TargetError if the temporary directory is unusable */
 export async function race(benchCase: BenchCase, options: RaceOptions): Promise<Work> {
-  const tallies = [
-    ...benchCase.threads.map((count) => decantWith(count, options.sink.kind, "auto", benchCase.decantFlags)),
-    ...benchCase.peers,
-  ].map((contender) => new ContenderRuns(contender));
+  const tallies = [...benchCase.own, ...benchCase.peers].map((contender) => new ContenderRuns(contender));
+  const steps = new Map(benchCase.steps.map(([step, contender]) => [step, new ContenderRuns(contender)]));
   const runner = new CaseRunner(benchCase, options);
-  if (options.sink.kind === "null") await runner.compareInFiles(tallies);
+  if (needsFiles(benchCase, options.sink)) await runner.compareInFiles(tallies);
+  const stepRuns = Math.min(options.runs, MAX_STEP_RUNS);
   for (let round = -options.warmup; round < options.runs; round++) {
-    for (const tally of tallies) {
-      if (tally.failure !== null) continue;
-      const count = round < 0 ? "warming up" : `run ${round + 1} of ${options.runs}`;
-      options.say(`${benchCase.work.source}: ${tally.contender.name}, ${count}`);
-      const run = await runner.run(tally);
-      if (run !== undefined && round >= 0) tally.runs.push(run);
-    }
+    await runner.runRound(tallies, options.sink, round, options.runs);
+    if (round >= 0 && round < stepRuns) await runner.runRound([...steps.values()], nullSink(), round, stepRuns);
   }
   const work = { ...benchCase.work, virtualSize: runner.virtualSize, leftOut: benchCase.leftOut };
   const reference = tallies[0]?.runs ?? [];
-  return { ...work, entries: tallies.map((tally) => tally.entry(reference, work)) };
+  const throughput = throughputOf(steps, reference, options.sink);
+  return { ...work, throughput, entries: tallies.map((tally) => tally.entry(reference, work)) };
+}
+
+function throughputOf(steps: ReadonlyMap<Step, ContenderRuns>, whole: readonly Run[], sink: Sink): Work["throughput"] {
+  if (whole.length === 0) return summariseSteps({}, []);
+  const runs = Object.fromEntries([...steps].map(([step, tally]) => [step, tally.runs]));
+  const failures = [...steps.values()].flatMap(({ contender, failure }) =>
+    failure === null ? [] : [`The step "${contender.name}" failed, ${failure}`],
+  );
+  return summariseSteps({ ...runs, [sink.kind === "null" ? "decode" : "import"]: whole }, failures);
 }
 
 /** One contender and its results. */
@@ -78,6 +84,8 @@ class ContenderRuns {
   readonly contender: Contender;
   readonly runs: Run[] = [];
   failure: string | null = null;
+  /** decant failed for lack of space. */
+  ranOutOfSpace = false;
   verdict: Verdict = "not-compared";
 
   constructor(contender: Contender) {
@@ -104,42 +112,51 @@ class CaseRunner {
     this.#benchCase = benchCase;
     this.#options = options;
     this.virtualSize = benchCase.work.virtualSize;
-    this.#expected = options.expected;
+    this.#expected = benchCase.expected;
   }
 
   /** The null target cannot be checked, so every contender writes a file once. */
   async compareInFiles(tallies: readonly ContenderRuns[]): Promise<void> {
-    const folder = path.join(this.#options.scratch, "compared");
-    fs.mkdirSync(folder);
-    const sink = fileSink(path.join(folder, "disk.raw"));
+    using folder = temporaryDirectory(this.#options.scratch);
+    const sink = fileSink(path.join(folder.path, "disk.raw"));
     for (const tally of tallies.filter(({ contender }) => contender.writesDisk)) {
       this.#options.say(`${this.#benchCase.work.source}: ${tally.contender.name}, checking the output`);
-      await this.run(tally, sink);
+      await this.#run(tally, sink);
+      if (tally.ranOutOfSpace) throw noRoomToCompare(this.#options.scratch);
     }
-    fs.rmdirSync(folder);
+    this.#mostMemory = 0; // the measured runs write no disk
+  }
+
+  /** Runs each contender that has not failed. @param round negative while warming up */
+  async runRound(tallies: readonly ContenderRuns[], sink: Sink, round: number, rounds: number): Promise<void> {
+    const count = round < 0 ? "warming up" : `run ${round + 1} of ${rounds}`;
+    for (const tally of tallies.filter(({ failure }) => failure === null)) {
+      this.#options.say(`${this.#benchCase.work.source}: ${tally.contender.name}, ${count}`);
+      const run = await this.#run(tally, sink);
+      if (run !== undefined && round >= 0) tally.runs.push(run);
+    }
   }
 
   /** Returns undefined on failure, and records the reason in `tally`. @throws Interrupted */
-  async run(tally: ContenderRuns, sink = this.#options.sink): Promise<Run | undefined> {
-    const scratch = path.join(this.#options.scratch, "scratch");
-    fs.mkdirSync(scratch);
+  async #run(tally: ContenderRuns, sink: Sink): Promise<Run | undefined> {
+    using scratch = temporaryDirectory(this.#options.scratch);
     try {
       sink.prepare();
       const { file, isUncached } = this.#benchCase;
       if (file !== undefined) (isUncached === true ? dropPageCache : warmPageCache)(file);
       warmMemory(this.#mostMemory);
-      const { run, measured } = await this.#measure(tally.contender, sink, scratch);
+      const { run, measured } = await this.#measure(tally.contender, sink, scratch.path);
       const own = tally.contender.peer === "decant" ? ownFigures(measured.stdout) : null;
-      this.virtualSize ??= own?.virtualSize ?? null;
+      if (tally.contender.writesDisk) this.virtualSize ??= own?.virtualSize ?? null;
       if (tally.contender.writesDisk) await this.#compare(tally, sink);
       return { ...run, own };
     } catch (error) {
       if (!(error instanceof CommandFailed)) throw error;
       tally.failure = this.#failureText(error);
+      tally.ranOutOfSpace = ownFailure(error.stdout)?.endsWith("[TARGET_NO_SPACE]") === true;
       return undefined;
     } finally {
       sink.clear();
-      fs.rmSync(scratch, { recursive: true, force: true });
     }
   }
 
@@ -149,13 +166,16 @@ class CaseRunner {
     scratch: string,
   ): Promise<{ run: Omit<Run, "own">; measured: Measurement }> {
     const { env, signal, decant } = this.#options;
-    const group = openMemoryGroup();
+    // Under a CPU limit, a command would escape the limit in a new v2 cgroup, and polling would use up its share.
+    const isLimited = cpuQuota() !== undefined;
+    const group = isLimited ? undefined : openMemoryGroup();
     let scratchBytes = 0;
     const watch = (): number => {
       scratchBytes = Math.max(scratchBytes, allocatedBelow(scratch));
       return sink.bytesWritten() + scratchBytes;
     };
     const variables = {
+      ...this.#benchCase.variables,
       DECANT: decant,
       SOURCE: this.#benchCase.name,
       TARGET: sink.target,
@@ -167,7 +187,9 @@ class CaseRunner {
     const heard = keeps ? undefined : (text: string, at: number): void => readProgress(text, at, progress);
     const chosen = sink === this.#options.sink ? line : fileLine;
     try {
-      const measured = await measure(chosen, variables, scratch, { env, signal, watch, heard, group });
+      const settings = { env, signal, watch, heard, group, pollsRarely: isLimited };
+      // The command stays in the working directory, since the user's options may hold relative paths.
+      const measured = await measure(chosen, variables, undefined, settings);
       const { seconds, cpuSeconds, peakRssBytes, groupPeakBytes = null } = measured;
       this.#mostMemory = Math.max(this.#mostMemory, watch() + peakRssBytes);
       const [bytesWritten, samples] = keeps ? [watch(), measured.samples] : [null, progress.list];

@@ -4,7 +4,7 @@
  */
 import { showBytes } from "../output/units.ts";
 import type { BenchReport, Entry, Work } from "./bench-report.ts";
-import { drawable, escape, rateChart, ratioChart, stageChart, timeChart } from "./charts.ts";
+import { drawable, escape, rateChart, ratioChart, stageChart, throughputChart, timeChart } from "./charts.ts";
 import { PAGE_STYLE } from "./page-style.ts";
 import { describeWork, figureCells, leftOutText, noteOf } from "./result-table.ts";
 
@@ -23,9 +23,10 @@ ${PAGE_STYLE}
 </style>
 </head>
 <body>
-<header><h1>decant and its peers</h1>
+<header><h1>Import throughput</h1>
 <p class="note">${escape(`${rounds}, into ${sink}. ${started.slice(0, 16).replace("T", " ")} UTC.`)}</p></header>
 <main>
+${works.map(throughputSection).join("\n")}
 ${works.map((work) => section(work, sink !== "null:")).join("\n")}
 </main>
 <footer class="note">${facts(report)}</footer>
@@ -34,14 +35,21 @@ ${works.map((work) => section(work, sink !== "null:")).join("\n")}
 `;
 }
 
+function throughputSection(work: Work): string {
+  return `<article class="throughput">
+<h2>${escape(work.source)}</h2>
+<p class="note">${escape(describeWork(work))}</p>
+${throughputChart(work.throughput)}
+</article>`;
+}
+
 function section(work: Work, keeps: boolean): string {
   const drawn = drawable(work.entries);
   const charts =
     drawn.length === 0 ? [] : [timeChart(drawn), ratioChart(drawn), stageChart(drawn), rateChart(drawn, keeps)];
   const leftOut = leftOutText(work.leftOut);
   return `<article>
-<h2>${escape(work.source)}</h2>
-<p class="note">${escape(describeWork(work))}</p>
+<h2>Tools and stages: ${escape(work.source)}</h2>
 <div class="charts">
 ${charts.filter((chart) => chart !== "").join("\n")}
 </div>
@@ -64,11 +72,11 @@ function table(entries: readonly Entry[]): string {
   return `<table><thead><tr>${head}</tr></thead><tbody>${body.join("")}</tbody></table>`;
 }
 
-function facts({ machine, versions, command }: BenchReport): string {
+function facts({ machine, command }: BenchReport): string {
   const shown = { ...machine, memoryBytes: showBytes(Number(machine["memoryBytes"])) };
   const list = (facts: Readonly<Record<string, string | number>>): string =>
     Object.entries(facts)
       .map(([name, value]) => `${name.replace("memoryBytes", "memory")}: ${value}`)
       .join(" · ");
-  return [command, list(shown), list(versions)].map((line) => `<p>${escape(line)}</p>`).join("");
+  return [command, list(shown)].map((line) => `<p>${escape(line)}</p>`).join("");
 }

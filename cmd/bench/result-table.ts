@@ -1,11 +1,13 @@
 /**
- * Renders a benchmark for a terminal. Each source gets a table, decant's time per stage, the skipped peers and the
- * commands. A table that is too wide is split in two.
+ * Renders a benchmark for a terminal: first the throughput of each source, then its table of tools, decant's time per
+ * stage, the skipped peers and the commands. A table that is too wide is split in two.
  */
+import { showRate } from "../../importer/contract/throughput.ts";
 import { showBytes } from "../output/units.ts";
 import type { BenchReport, Entry, Figures, LeftOut, Spread, Work } from "./bench-report.ts";
 import { middleRun } from "./bench-report.ts";
 import { stagesText } from "../output/stages.ts";
+import { conclusions, measuredSteps } from "./throughput.ts";
 
 interface Column {
   readonly title: string;
@@ -31,7 +33,7 @@ const BYTES: readonly Column[] = [
 ];
 
 const LEGEND =
-  `seconds: median of all runs; range: their minimum and maximum. ratio: seconds divided by the first row's; above 1,
+  `seconds: median, with start-up; range: minimum and maximum. ratio: seconds divided by the first row's; above 1,
 the first row is faster. peak: peak RSS of all processes; cgroup: peak cgroup memory, including page cache.
 read: stored image size per second; disk: virtual size per second.`.replaceAll("\n", " ");
 
@@ -39,13 +41,36 @@ read: stored image size per second; disk: virtual size per second.`.replaceAll("
 export function resultTable(report: BenchReport, columns: number): string {
   const { works, machine } = report;
   const rounds = `${report.runs} ${report.runs === 1 ? "run" : "runs"} after ${report.warmup} warm-up`;
-  const title = `${rounds}, into ${report.sink}; ${machine["cpu"]}, ${machine["cores"]} cores, load ${machine["load"]}`;
-  const parts = [wrap(title, columns, 0), ...works.map((work) => workText(work, columns)), wrap(LEGEND, columns, 0)];
+  const cores = machine["cpuLimit"] === undefined ? `${machine["cores"]} cores` : `CPU limit ${machine["cpuLimit"]}`;
+  const title = `${rounds}, into ${report.sink}; ${machine["cpu"]}, ${cores}, load ${machine["load"]}`;
+  const parts = [
+    ...works.map((work) => throughputText(work, columns)),
+    ...(report.sink === "null:" ? ["To measure your storage too, name a new file on it with --to."] : []),
+    wrap(title, columns, 0),
+    ...works.map((work) => workText(work, columns)),
+    wrap(LEGEND, columns, 0),
+  ];
   return `${parts.join("\n\n")}\n`;
 }
 
+function throughputText(work: Work, columns: number): string {
+  const rows = measuredSteps(work.throughput).map(({ name, seconds, readBytesPerSecond, dataBytesPerSecond }) => [
+    `  ${name}`,
+    showRate(readBytesPerSecond),
+    dataBytesPerSecond === null ? "" : showRate(dataBytesPerSecond),
+    seconds.toFixed(2),
+  ]);
+  return [
+    wrap(`${shown(work.source)}: ${describeWork(work)}`, columns, 2),
+    ...(rows.length === 0
+      ? ["  decant failed; see below."]
+      : alignColumns([["", "image", "disk data", "seconds"], ...rows])),
+    ...conclusions(work.throughput).map((text) => `  ${wrap(shown(text), columns - 2, 2)}`),
+  ].join("\n");
+}
+
 function workText(work: Work, columns: number): string {
-  const lines = [wrap(`${shown(work.source)}: ${describeWork(work)}`, columns, 2), ""];
+  const lines = [wrap(`${shown(work.source)}:`, columns, 2)];
   const widest = table(work.entries, [...TIME, ...BYTES]);
   if (Math.max(...widest.map((line) => line.length)) <= columns) lines.push(...widest);
   else lines.push(...table(work.entries, TIME), "", ...table(work.entries, BYTES));
@@ -68,8 +93,9 @@ export function describeWork({ wrappers, format, storedBytes, virtualSize }: Wor
   return `${[...wrappers, format].join(" → ")}${stored}${disk}`;
 }
 
-/** Groups peers by reason. */
-export function leftOutText(leftOut: readonly LeftOut[]): string {
+/** Groups the relevant peers by reason. */
+export function leftOutText(all: readonly LeftOut[]): string {
+  const leftOut = all.filter(({ isIrrelevant }) => isIrrelevant !== true);
   const reasons = [...new Set(leftOut.map(({ reason }) => reason))];
   const peersOf = (reason: string): string[] => leftOut.filter((one) => one.reason === reason).map(({ peer }) => peer);
   return reasons.map((reason) => `${peersOf(reason).join(", ")} (${reason})`).join("; ");
@@ -123,6 +149,6 @@ export function wrap(text: string, columns: number, indent: number): string {
 }
 
 /** Replaces control characters, so that untrusted names cannot move the cursor. */
-function shown(text: string): string {
+export function shown(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, "?");
 }

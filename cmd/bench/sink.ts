@@ -42,12 +42,17 @@ export function openSink(name: string, sources: readonly string[]): Sink {
   if (name === NULL_TARGET) return nullSink();
   const target = absolutePath(name);
   if (sources.some((source) => isSameStorage(source, target))) throw new UsageError(`${name} is one of the sources`);
+  if (fs.existsSync(target) && fs.statSync(target).isFile()) {
+    throw new UsageError(`${name} already exists`, {
+      remedy: "Name a new file: the target is removed after each run.",
+    });
+  }
   openTarget(target).abort(); // fails early on any target that convert would refuse
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   return stat?.isBlockDevice() === true ? deviceSink(target, stat.rdev) : fileSink(target);
 }
 
-function nullSink(): Sink {
+export function nullSink(): Sink {
   return {
     kind: "null",
     target: NULL_TARGET,

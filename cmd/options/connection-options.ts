@@ -63,8 +63,13 @@ export function libraryOptions<Flags extends ConnectionFlags>(
   { source, headerFile, verbose, ...others }: Flags,
   { env, stderr }: CommandIo,
 ): Omit<Flags, keyof ConnectionFlags> & CommonOptions {
-  if (verbose === true) onTrace((message) => stderr.write(`* ${message}\n`));
+  if (verbose === true) printTraces({ stderr });
   return { ...others, service: source, headers: headerFile, env };
+}
+
+/** Turns --verbose on, for the rest of the process. */
+export function printTraces({ stderr }: Pick<CommandIo, "stderr">): void {
+  onTrace((message) => stderr.write(`* ${message}\n`));
 }
 
 /** Prints warnings to standard error, for commands whose output has no field for them. */

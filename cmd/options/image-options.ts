@@ -50,11 +50,11 @@ export function memberOption(): Option {
   );
 }
 
-export function configurationOption(): Option {
+function configurationOption(): Option {
   return new Option("--configuration <id>", "the deployment option of an OVA or OVF; default: the appliance's own");
 }
 
-export function snapshotOption(): Option {
+function snapshotOption(): Option {
   return new Option("--snapshot <name>", "the snapshot of a vi:// VM to read: its name, path or ID");
 }
 

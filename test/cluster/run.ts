@@ -22,7 +22,7 @@ const GROUPS = [
     concurrency: 3,
     files: [
       "{*,crds/*}",
-      "e2e/{clone-permissions,deleted-objects,existing-disks,golden-images,hand-made-claims,kubectl-view}",
+      "e2e/{bench-job,clone-permissions,deleted-objects,existing-disks,golden-images,hand-made-claims,kubectl-view}",
       "e2e/{import-paths,import-sources,recoverable-errors,sizes,standalone-job,terminal-errors,thin-volumes,vsphere,waits}",
     ],
   },

@@ -15,7 +15,8 @@ import { golden } from "../../support/golden.ts";
 import { runCommand } from "../../support/process/command-io.ts";
 import type { CommandResult } from "../../support/process/command-io.ts";
 import { startDecant, until } from "../../support/process/start-decant.ts";
-import { withNginx } from "../../support/servers/nginx.ts";
+import { makeAuthority } from "../../support/servers/certificates.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
@@ -115,6 +116,10 @@ describe("decant bench", { skip }, () => {
     assert.equal(work.storedBytes, fs.statSync(path.join(folder, "disk.qcow2")).size);
     assert.match(outcome.stdout, /qemu-img -W -m 16 {2}/);
     assert.match(outcome.stdout, /qemu-img convert -f qcow2 -O raw "\$SOURCE" "\$TARGET" && sync "\$TARGET"/);
+    assert.match(outcome.stdout, /^.*\n.*\n {2}source alone .*\n {2}decoding to null: .*\n {2}whole import /);
+    // The verdict and the notes depend on timing.
+    Object.assign(work.throughput, { bottleneck: null, notes: [] });
+    delete entries[0].runs[0].own.bottleneck;
     const shape = JSON.stringify({ ...(shapeOf(outcome.report) as object), machine: {}, versions: {} }, undefined, 2);
     const text = `${shape.replaceAll(/"groupPeakBytes": (?:null|"number"|\{[^}]*\})/g, '"groupPeakBytes": "where there are control groups"')}\n`;
     assert.equal(
@@ -140,7 +145,8 @@ describe("decant bench", { skip }, () => {
       .split("\n")
       .map((line) => line.split(": ").at(-1));
     const both = (what: string): string[] => [`decant, 1 thread, ${what}`, `decant, 2 threads, ${what}`];
-    assert.deepEqual(steps, ["checking the output", "warming up", "run 1 of 2", "run 2 of 2"].flatMap(both));
+    const rounds = ["run 1 of 2", "run 2 of 2"].flatMap((run) => [...both(run), `source alone, ${run}`]);
+    assert.deepEqual(steps, [...both("warming up"), ...rounds], "without peers, no disk is written to be checked");
   });
 
   it("exits 1 when a peer's output differs from the reference, for null: and for a file", async () => {
@@ -201,6 +207,7 @@ describe("decant bench", { skip }, () => {
       const reasons = new Map(outcome.report.works[0]?.leftOut.map(({ peer, reason }) => [peer, reason]));
       assert.equal(reasons.get("qemu-img"), "not installed: apt-get install qemu-utils (provides qemu-img)");
       assert.equal(reasons.get("skopeo"), "container images only");
+      assert.doesNotMatch(outcome.stdout, /skopeo/);
       assert.match(
         outcome.stdout.replaceAll(/\s+/g, " "),
         /skipped: qemu-img \(not installed: apt-get install qemu-utils/,
@@ -219,29 +226,47 @@ describe("decant bench", { skip }, () => {
     });
   });
 
-  it(
-    "reads from a URL and keeps its password and query out of the report",
-    { skip: requireTools("nginx") },
-    async () => {
-      const fake = withProgram("nbdkit", 'echo "cannot open $5" >&2; exit 1');
-      try {
-        await withNginx(folder, {}, async ({ port }) => {
-          const url = `http://me:hunter2@127.0.0.1:${port}/disk.qcow2?token=hunter2`;
-          const outcome = await runBench(url, ["--peers", "nbdkit"], fake.search);
-          assert.equal(outcome.status, 0, outcome.stdout);
-          const [own, peer] = entriesOf(outcome);
-          assert.equal(own?.runs.length, 1);
-          assert.match(
-            peer?.failure ?? "",
-            new RegExp(`^status 1: cannot open url=http://127.0.0.1:${port}/disk.qcow2$`),
-          );
-          assert.doesNotMatch(JSON.stringify(outcome), /hunter2/);
-        });
-      } finally {
-        fake.remove();
-      }
-    },
-  );
+  it("keeps a URL's secrets out of the report and the peers' arguments", { skip: requireTools("curl") }, async (t) => {
+    const calls = path.join(reportFolder, "calls");
+    const spy = withProgram("curl", `echo "$@" >> ${calls}; PATH='${PATH}' exec curl "$@"`);
+    t.after(() => spy.remove());
+    const tls = makeAuthority(reportFolder).issue("IP:127.0.0.1");
+    await withServer({ bytes: fs.readFileSync(path.join(folder, "disk.qcow2")), tls }, async ({ origin, requests }) => {
+      const url = `${origin.replace("//", "//me:hunter2@")}/disk.qcow2?token=hunter2`;
+      const cacert = path.relative(".", path.join(reportFolder, "ca.pem"));
+      const outcome = await runBench(url, ["--peers", "curl,nbdkit", "--cacert", cacert], spy.search);
+      assert.deepEqual(
+        entriesOf(outcome).map(({ peer, verdict }) => `${peer} ${verdict}`),
+        ["decant same", "curl same"],
+        outcome.stdout,
+      );
+      assert.ok(requests.every((one) => one.path.endsWith("hunter2") && one.headers.authorization !== undefined));
+      assert.doesNotMatch(JSON.stringify(outcome) + fs.readFileSync(calls, "utf8"), /hunter2/);
+      const [notice, ...runs] = outcome.stderr.trimEnd().split("\n");
+      assert.match(notice, new RegExp(`will be downloaded ${runs.length} times`));
+    });
+  });
+
+  it("sends the headers of --header-file unchanged in every run, and skips peers that lack them", async () => {
+    const [file, token] = [path.join(reportFolder, "headers"), "hunter2 \\n %s $HOME \xe97"];
+    fs.writeFileSync(file, `X-Token: ${token}\n`, "latin1");
+    await withServer({ bytes: gzipSync(DISK) }, async ({ origin, requests }) => {
+      const outcome = await runBench(`${origin}/raw.gz`, ["--peers", "gzip", "--header-file", file]);
+      assert.equal(outcome.status, 0, outcome.stdout);
+      assert.deepEqual(new Set(requests.map(({ headers }) => headers["x-token"])), new Set([token]));
+      assert.deepEqual(outcome.report.works[0].leftOut, [{ peer: "gzip", reason: "cannot be given --header-file" }]);
+      assert.doesNotMatch(JSON.stringify(outcome), /hunter2/);
+    });
+  });
+
+  it("measures the member of an archive that --member selects", async () => {
+    const archive = path.join(reportFolder, "two.tar");
+    execFileSync("tar", ["-cf", archive, "-C", folder, ...SOURCES]);
+    const { report, stdout } = await runBench(path.relative(folder, archive), ["--member", "disk.qcow2"]);
+    const [{ format, throughput }] = report.works;
+    assert.equal(format, "qcow2");
+    assert.ok(throughput.source !== null && throughput.decode !== null, stdout);
+  });
 });
 
 describe("decant bench, interrupted", { skip }, () => {
@@ -282,18 +307,35 @@ describe("decant bench refuses", { skip }, () => {
 
   it("invalid arguments before it runs anything", async () => {
     const source = path.join(folder, "disk.qcow2");
-    await refuses([], 2, /missing required argument 'source'/);
     await refuses(["-"], 2, /cannot benchmark standard input/);
     await refuses(["--runs", "0", source], 2, /integer from 1 to 1000/);
     await refuses(["--warmup", "-1", source], 2, /integer from 0 to 1000/);
     await refuses(["--threads", "1,,2", source], 2, /integers from 1 to 64/);
     await refuses(["--peers", "cp", source], 2, /Unknown peer "cp"; expected one of qemu-img, curl, nbdkit/);
     await refuses(["--json", "/nowhere/at/all.json", source], 2, /the directory of \S+ does not exist/);
-    await refuses(["--to", source, path.join(folder, "raw.gz")], 2, /exists/);
+    await refuses(["--to", source, path.join(folder, "raw.gz")], 2, /exists.*Name a new file/);
     for (const option of ["--json", "--html"]) await refuses([option, source, source], 2, /may be an image/);
     await refuses(["--to", source, source], 2, /is one of the sources/);
     await refuses(["--to", "/nowhere/disk.raw", source], 2, /the directory \S+ does not exist/);
     await refuses([path.join(folder, "none")], 5, /none does not exist/);
+  });
+
+  it("a missing temporary directory, with a remedy", async () => {
+    for (const sources of [[], [path.join(folder, "raw.gz")]])
+      await refuses(["--scratch", "/nowhere", ...sources], 1, /directory \/nowhere does not exist.*--scratch/);
+  });
+
+  it("a full temporary directory, with a remedy", { skip: requireLoopDevices() }, async () => {
+    using place = fs.mkdtempDisposableSync("/tmp/decant-test-mount-");
+    execFileSync("mount", ["-t", "tmpfs", "-o", "size=512k", "tmpfs", place.path]);
+    try {
+      for (const sources of [[], [path.join(folder, "disk.qcow2")]]) {
+        await refuses(["--scratch", place.path, ...sources], 4, /Use --scratch.*\[TARGET_NO_SPACE]/);
+        assert.deepEqual(fs.readdirSync(place.path), []);
+      }
+    } finally {
+      execFileSync("umount", [place.path]);
+    }
   });
 
   it("an image with a backing file, with exit 3", async () => {

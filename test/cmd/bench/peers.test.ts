@@ -98,6 +98,19 @@ describe("choosePeers", () => {
     assert.deepEqual(leftOut, [{ peer: "igzip", reason: "not installed: apt-get install isal (provides igzip)" }]);
   });
 
+  it("puts no secret URL on a command line", () => {
+    for (const image of Object.keys(RECIPES)) {
+      const { contenders } = choosePeers(
+        { ...subjectOf(image, "http"), isSecret: true },
+        "null",
+        undefined,
+        () => true,
+      );
+      assert.ok(contenders.length > 0, image);
+      for (const { line, fileLine } of contenders) assert.doesNotMatch(line + fileLine, /\$SOURCE/);
+    }
+  });
+
   it("names pipx for a peer that Debian does not package", () => {
     const { leftOut } = choosePeers(subjectOf("raw.gz", "file"), "file", ["rapidgzip"], () => false);
     assert.deepEqual(leftOut, [{ peer: "rapidgzip", reason: "not installed: pipx install rapidgzip" }]);

@@ -29,7 +29,7 @@ const OVERFLOWING = `[...document.querySelectorAll("body *")].filter((element) =
 }).map((element) => element.outerHTML.slice(0, 100))`;
 
 /** Where each bar ends, as a share of its track. */
-const BARS = `[...document.querySelectorAll(".chart")].slice(0, 1).flatMap((chart) =>
+const BARS = `[...document.querySelectorAll(".charts .chart")].slice(0, 1).flatMap((chart) =>
   [...chart.querySelectorAll(".bar")].map((bar) => bar.getBoundingClientRect().width / bar.parentElement.getBoundingClientRect().width))`;
 
 describe("resultPage", () => {
@@ -60,7 +60,11 @@ describe("resultPage", () => {
         const [wanted, has] = await page.evaluate<number[]>("[document.documentElement.scrollWidth, innerWidth]");
         assert.equal(wanted, has, "nothing scrolls sideways");
         assert.deepEqual(await page.evaluate(OVERFLOWING), []);
-        assert.equal(await page.evaluate("document.querySelectorAll('.chart').length"), 8);
+        assert.equal(await page.evaluate("document.querySelectorAll('.chart').length"), 10);
+        assert.match(
+          await page.evaluate("document.querySelector('.chart').innerText"),
+          /source alone.*whole import.*limited by the target/s,
+        );
         const picture = readPng(await page.screenshot());
         assert.deepEqual([picture.width, picture.height], [width, height]);
         const { shade, colours } = colourStats(picture.pixels);

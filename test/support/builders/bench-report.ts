@@ -4,6 +4,7 @@
  */
 import { figuresOf } from "../../../cmd/bench/bench-report.ts";
 import type { BenchReport, Entry, Run, Work } from "../../../cmd/bench/bench-report.ts";
+import { summariseSteps } from "../../../cmd/bench/throughput.ts";
 
 const SIZE = { storedBytes: 312 * 2 ** 20, virtualSize: 10 * 2 ** 30 };
 const WRITTEN = 800e6;
@@ -33,18 +34,30 @@ function runOf(seconds: number, own: boolean): Run {
     groupPeakBytes: 190e6,
     bytesWritten: WRITTEN,
     samples: Array.from({ length: 11 }, (_, at) => [(at * seconds) / 10, (at * WRITTEN) / 10]),
-    own: own ? { virtualSize: SIZE.virtualSize, bytesRead: SIZE.storedBytes, bytesWritten: WRITTEN, stages } : null,
+    own: own
+      ? {
+          virtualSize: SIZE.virtualSize,
+          bytesRead: SIZE.storedBytes,
+          bytesWritten: WRITTEN,
+          stages,
+          seconds,
+          bottleneck: "target",
+        }
+      : null,
   };
 }
 
 const LEFT_OUT = [
   { peer: "igzip", reason: "not installed: apt-get install isal (provides igzip)" },
   { peer: "zstd", reason: "local files and HTTP sources only" },
+  { peer: "skopeo", reason: "container images only", isIrrelevant: true },
   { peer: "xz", reason: "local files and HTTP sources only" },
 ];
 
 function work(source: string, entries: readonly Entry[]): Work {
-  return { source, wrappers: ["xz"], format: "qcow2", ...SIZE, entries, leftOut: LEFT_OUT };
+  const steps = { source: [runOf(0.2, true)], decode: [runOf(0.4, true)], import: entries[0].runs };
+  const throughput = summariseSteps(steps, source === HOSTILE_NAME ? [HOSTILE_NAME] : []);
+  return { source, throughput, wrappers: ["xz"], format: "qcow2", ...SIZE, entries, leftOut: LEFT_OUT };
 }
 
 export const HOSTILE_NAME = `<script>document.title='run'</script>"'&\u001b[2J\r\n`;
