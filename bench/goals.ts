@@ -123,7 +123,14 @@ export const ROWS: readonly Row[] = [...MAIN_ROWS, ...SECONDARY_ROWS.map((one) =
 
 /** As `--only` and the tables have it. */
 export function nameOf({ image, place, line, toDisk, isUncached }: Row): string {
-  const words = [image, place, line === HTTP_CHECKSUM && "checksum", line === ZLIB_NG && "zlib-ng", isUncached && "uncached", toDisk && "to disk"];
+  const words = [
+    image,
+    place,
+    line === HTTP_CHECKSUM && "checksum",
+    line === ZLIB_NG && "zlib-ng",
+    isUncached && "uncached",
+    toDisk && "to disk",
+  ];
   return words.filter(Boolean).join(" ");
 }
 

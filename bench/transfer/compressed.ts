@@ -10,7 +10,12 @@ import { raceQemuImg } from "./figures.ts";
 const ZSTD = "-o compression_type=zstd";
 
 /** The options of decant, and those of qemu-img, which has no levels. */
-const ROWS = { zlib: ["", ""], "zlib-ng": ["", ""], "zlib level 1": ["--compression-level 1", ""], zstd: [ZSTD, ZSTD] } as const;
+const ROWS = {
+  zlib: ["", ""],
+  "zlib-ng": ["", ""],
+  "zlib level 1": ["--compression-level 1", ""],
+  zstd: [ZSTD, ZSTD],
+} as const;
 
 export async function benchmarkCompressed(place: string): Promise<object> {
   const corpus = new Corpus(FULL, cacheFolder(process.env), console.error);
