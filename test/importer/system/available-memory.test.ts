@@ -16,7 +16,7 @@ const CASES = [
   ["the limit of a v2 parent", "0::/a/b", { "a/memory.max": 5e8, "a/b/memory.max": "max" }, 5e8],
   ["the limit at which v2 throttles", "0::/", { "memory.max": 5e8, "memory.high": 4e8 }, 4e8],
   ["the machine's if the limit is higher", "0::/", { "memory.max": 8e9 }, 2e9],
-];
+] as const;
 
 for (const [name, groups, files, expected] of CASES) {
   test(`the available memory is ${name}`, ({ mock }) => {

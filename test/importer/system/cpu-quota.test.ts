@@ -20,7 +20,7 @@ const CASES = [
   ["a missing period", "1:cpu:/", { "cpu/cpu.cfs_quota_us": 1000 }, undefined],
   ["no mounted groups", "0::/", {}, undefined],
   ["no groups", "", {}, undefined],
-];
+] as const;
 
 for (const [name, groups, files, expected] of CASES) {
   test(`the CPU quota is ${expected} for ${name}`, () => {
