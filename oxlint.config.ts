@@ -170,6 +170,15 @@ export default defineConfig({
       files: ["importer/**", "controller/**"],
       rules: { "node/no-process-env": "error", "eslint/no-console": "error", "unicorn/no-process-exit": "error" },
     },
+    {
+      files: ["test/**"],
+      rules: {
+        "eslint/no-restricted-properties": [
+          "error",
+          { object: "fc", property: "assert", message: "Use assertProperty, which sets the seed." },
+        ],
+      },
+    },
     { files: ["oxlint.config.ts"], rules: { "import/no-default-export": "off" } },
   ],
 });

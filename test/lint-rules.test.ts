@@ -54,6 +54,7 @@ const LINES: readonly (readonly [file: string, line: string, rule: string | unde
   ["importer/parallels.ts", 'import { parallels } from "../formats/parallels.ts";', IMPORT_RULE],
   ["cmd/native.ts", 'import koffi from "koffi";', IMPORT_RULE],
   ["cmd/tests.ts", 'import { answer } from "../test/support/helper.ts";', IMPORT_RULE],
+  ["test/seedless.ts", "fc.assert();", "eslint(no-restricted-properties)"],
   ["cmd/camelCase.ts", "export const a = 1;", "unicorn(filename-case)"],
   ["cmd/default.ts", "export default 1;", "import(no-default-export)"],
   ["cmd/promise.ts", "export function f(p: Promise<void>): void { p; }", "typescript(no-floating-promises)"],

@@ -10,6 +10,7 @@ import { firstDifference } from "../../importer/engine/first-difference.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { withFolder } from "../support/system/loop-device.ts";
+import { assertProperty } from "../support/property.ts";
 
 async function runCompare(
   a: Uint8Array,
@@ -101,7 +102,7 @@ describe("firstDifference", () => {
   const piece = fc.record({ length: fc.integer({ min: 1, max: 5 }), fill: fc.constantFrom(undefined, 0, 0, 1) });
 
   it("returns the first differing offset for any chunk boundaries", async () => {
-    await fc.assert(
+    await assertProperty(
       fc.asyncProperty(fc.array(piece, { maxLength: 8 }), fc.array(piece, { maxLength: 8 }), async (a, b) => {
         const [left, right] = [a, b].map((list) =>
           list.flatMap(({ length, fill }) => Array.from({ length }, () => fill ?? 0)),

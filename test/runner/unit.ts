@@ -8,18 +8,27 @@ import { pathToFileURL } from "node:url";
 const TOOLS = new Set(["test/support/tools.ts", "node:child_process"]);
 const SOCKETS = /^node:(?:net|tls|https?|http2)$/;
 
+const known = new Map<string, string[]>();
+
 /** A unit test is named after a source file, needs no other program, and has no test server. */
 export function isUnitTest(file: string): boolean {
   if (!existsSync(file.replace(/^test\/(.*)\.test\.ts$/, "$1.ts"))) return false;
+  // Sources import node:net just to parse addresses.
+  return !importsBelow(file).some(
+    ([from, name]) => TOOLS.has(name) || (from.startsWith("test/") && SOCKETS.test(name)),
+  );
+}
+
+/** Every direct and indirect import of a file, with the file that has it. */
+export function* importsBelow(file: string): Generator<readonly [from: string, name: string]> {
   const reached = new Set([file]);
-  for (const name of reached) {
-    for (const next of importsOf(name)) {
-      // Sources import node:net just to parse addresses.
-      if (TOOLS.has(next) || (name.startsWith("test/") && SOCKETS.test(next))) return false;
-      if (next.endsWith(".ts")) reached.add(next);
+  for (const from of reached) {
+    if (!known.has(from)) known.set(from, importsOf(from));
+    for (const name of known.get(from) ?? []) {
+      yield [from, name];
+      if (name.endsWith(".ts")) reached.add(name);
     }
   }
-  return true;
 }
 
 /** Writes one test file for each part of a layer into `folder`: starting a process takes longer than most unit tests. */

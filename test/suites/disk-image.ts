@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { DiskFormat, DiskImage, Extent, Need } from "../../formats/disk-format.ts";
 import { answer, extentBytes, openImage, parse, scanDisk } from "../support/drivers/parse.ts";
+import { assertProperty } from "../support/property.ts";
 
 export interface DiskImageCases {
   /** The image's name in test titles. */
@@ -60,7 +61,7 @@ export function describeDiskImage(format: DiskFormat, cases: DiskImageCases): vo
 
     test("reads random ranges", (image) => {
       const range = fc.tuple(fc.nat(disk.length - 1), fc.integer({ min: 1, max: disk.length }));
-      fc.assert(
+      assertProperty(
         fc.property(range, ([offset, length]) => {
           assertRead(image, offset, Math.min(length, disk.length - offset));
         }),

@@ -1,6 +1,6 @@
 /**
  * The seeds of a fuzzer. They are fixed by default, FUZZ_SEED=n repeats one failure, and FUZZ_SECONDS=600 tries fresh
- * seeds for that long. `npm run fuzz` runs every test file that imports this one.
+ * seeds for that long. `npm run fuzz` runs every test file that imports this one or property.ts.
  */
 import { randomInt } from "node:crypto";
 

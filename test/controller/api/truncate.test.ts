@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { truncate } from "../../../controller/api/truncate.ts";
+import { assertProperty } from "../../support/property.ts";
 
 describe("truncate", () => {
   for (const [text, maxLength, wanted] of [
@@ -21,7 +22,7 @@ describe("truncate", () => {
   }
 
   it("returns a prefix within the limit and never splits a character", () => {
-    fc.assert(
+    assertProperty(
       fc.property(
         fc.string({ unit: "grapheme", maxLength: 40 }),
         fc.integer({ min: 3, max: 60 }),

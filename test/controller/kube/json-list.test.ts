@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { parseList } from "../../../controller/kube/json-list.ts";
+import { assertProperty } from "../../support/property.ts";
 
 async function* chunksOf(text: string, size: number): AsyncGenerator<Uint8Array> {
   const bytes = Buffer.from(text);
@@ -12,7 +13,7 @@ describe("parseList", () => {
   it("agrees with JSON.parse for any chunk size and string content", async () => {
     const text = fc.string({ unit: fc.constantFrom('"', "\\", "{", "}", "[", "]", ",", "é", "a") });
     const object = fc.dictionary(text, fc.oneof(text, fc.jsonValue()));
-    await fc.assert(
+    await assertProperty(
       fc.asyncProperty(fc.array(object), object, fc.integer({ min: 1, max: 50 }), async (items, metadata, size) => {
         const page = JSON.stringify({ kind: "List", items, metadata }, undefined, size % 2);
         const expected = JSON.parse(page);

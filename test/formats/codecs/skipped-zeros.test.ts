@@ -14,6 +14,7 @@ import { assertCode, CountedInput, decodeAll, readAll, samplePlain } from "../..
 import { compressWith } from "../../support/builders/compress.ts";
 import { requireLibraries, requireTools } from "../../support/tools.ts";
 import { seeds } from "../../support/seeds.ts";
+import { assertProperty } from "../../support/property.ts";
 
 const skip = requireTools("gzip", "pigz", "igzip", "zstd") || requireLibraries("libisal2", "libzstd1");
 const deflate = { decode: decodeDeflate };
@@ -76,7 +77,7 @@ const decode = (codec, file, { step, readLength }) =>
   readAll(codec.decode(new CountedInput(file, Math.max(step, file.length >> 14)), DEFAULT_DECODING), readLength);
 
 async function assertProperty(property, numRuns, examples = []) {
-  for (const seed of seeds(1, { first: 1, tests: 3 })) await fc.assert(property, { seed, numRuns, examples });
+  for (const seed of seeds(1, { first: 1, tests: 3 })) await assertProperty(property, { seed, numRuns, examples });
 }
 
 /** Counts what ISA-L and libzstd produce. */

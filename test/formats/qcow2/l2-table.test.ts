@@ -7,6 +7,7 @@ import { ExtentList } from "../../../formats/extent-list.ts";
 import type { Geometry } from "../../../formats/qcow2/geometry.ts";
 import { addEntries } from "../../../formats/qcow2/l2-table.ts";
 import { someGeometry } from "./geometries.ts";
+import { assertProperty } from "../../support/property.ts";
 
 const CLUSTER = 65536;
 
@@ -96,7 +97,7 @@ describe("qcow2 L2 table", () => {
       const singles = Array.from({ length: end }, (_, first) => ({ first, end: first + 1 }));
       assert.deepEqual(outcome(table, [{ first: 0, end }], geometry), outcome(table, singles, geometry));
     });
-    fc.assert(property, { seed: 42, numRuns: 2000 });
+    assertProperty(property, { seed: 42, numRuns: 2000 });
   });
 
   it("stops when the extent list is full, and resumes there", () => {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
+import { assertProperty } from "../../support/property.ts";
 
 describe("quantityInBytes", () => {
   const rows: readonly [text: string, bytes: number][] = [
@@ -86,7 +87,7 @@ describe("quantityInBytes", () => {
 
   it("returns undefined or an integer up to 2^63 for arbitrary text", () => {
     const unit = fc.constantFrom(..."0123456789.+-eEinumkKMGTP".split(""));
-    fc.assert(
+    assertProperty(
       fc.property(fc.string({ unit, maxLength: 120 }), (text) => {
         const bytes = quantityInBytes(text);
         assert.ok(bytes === undefined || (Number.isInteger(bytes) && bytes >= 0 && bytes <= 2 ** 63), text);

@@ -13,6 +13,7 @@ import {
   usableSpace,
 } from "../../../importer/contract/target-size.ts";
 import type { Volume } from "../../../importer/contract/target-size.ts";
+import { assertProperty } from "../../support/property.ts";
 
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;
@@ -58,7 +59,7 @@ describe("usableSpace and requiredSpace", () => {
   );
 
   it("usableSpace of a disk size plus overhead is that disk size", () => {
-    fc.assert(
+    assertProperty(
       fc.property(overheads, sizes, (overhead, size) => {
         const rounded = Math.ceil(size / MIB) * MIB;
         assert.equal(usableSpace(overhead, Math.trunc((rounded + 1) * (1 + overhead))), rounded);
@@ -67,7 +68,7 @@ describe("usableSpace and requiredSpace", () => {
   });
 
   it("usableSpace inverts requiredSpace, rounded up to a MiB", () => {
-    fc.assert(
+    assertProperty(
       fc.property(fc.double({ min: 0, max: 1, noNaN: true }), sizes, (overhead, size) => {
         const rounded = Math.ceil(size / MIB) * MIB;
         assert.equal(usableSpace(overhead, requiredSpace(overhead, size)), rounded);
@@ -221,7 +222,7 @@ describe("requireRoom", () => {
   });
 
   it("suggests a PVC size in whole MiB that fits the image", () => {
-    fc.assert(
+    assertProperty(
       fc.property(
         fc.integer({ min: 1, max: 2 ** 40 }),
         fc.double({ min: 0, max: 0.9, noNaN: true }),

@@ -7,6 +7,7 @@ import { SourceError } from "../../../importer/errors.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { delayedAccess } from "../../support/fakes/delayed-access.ts";
 import type { DelayedAccess } from "../../support/fakes/delayed-access.ts";
+import { assertProperty } from "../../support/property.ts";
 
 const KIB = 1024;
 const BLOCK = 16 * KIB;
@@ -44,7 +45,7 @@ describe("CachedAccess", () => {
       }),
       { minLength: 1, maxLength: 20 },
     );
-    await fc.assert(
+    await assertProperty(
       fc.asyncProperty(reads, fc.nat(), fc.nat(3 * BLOCK), fc.boolean(), async (asked, seed, headLength, atOnce) => {
         const file = delayedAccess(BYTES, seed);
         const cached = new CachedAccess(file, BYTES.slice(0, headLength));

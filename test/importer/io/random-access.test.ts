@@ -6,6 +6,7 @@ import { SourceError } from "../../../importer/errors.ts";
 import { firstSegmentEndingAfter, openLocalAccess } from "../../../importer/io/random-access.ts";
 import type { LocalAccess } from "../../../importer/io/random-access.ts";
 import { withStored } from "../../support/drivers/job-files.ts";
+import { assertProperty } from "../../support/property.ts";
 
 const bytes = Buffer.from(Array.from({ length: 1000 }, (_, i) => (i * 7) % 251 || 1));
 
@@ -67,7 +68,7 @@ describe("random access to an archive member", () => {
 
   it("reads its segments, with zeros between them", async () => {
     await withStored(bytes, ({ spec }) => {
-      fc.assert(
+      assertProperty(
         fc.property(
           fc.array(segment, { maxLength: 12 }),
           fc.nat(10),

@@ -6,6 +6,7 @@ import { SourceError } from "../../../importer/errors.ts";
 import { SparseDecoder, encodeSparse, errorFrame } from "../../../importer/io/sparse-stream.ts";
 import type { SparseChunk } from "../../../importer/io/sparse-stream.ts";
 import { noise } from "../../support/builders/noise.ts";
+import { assertProperty } from "../../support/property.ts";
 
 const MIB = 1024 * 1024;
 
@@ -30,7 +31,7 @@ describe("the sparse encoding", () => {
       const expected = Buffer.concat(chunks.map((one) => (typeof one === "number" ? Buffer.alloc(one) : one)));
       assert.ok((await decode(await encode(chunks))).equals(expected));
     };
-    await fc.assert(fc.asyncProperty(fc.array(chunk, { maxLength: 10 }), roundTrip));
+    await assertProperty(fc.asyncProperty(fc.array(chunk, { maxLength: 10 }), roundTrip));
   });
 
   it("encodes a hole and written zeros alike, and 1 TiB of them in 128 KiB", async () => {

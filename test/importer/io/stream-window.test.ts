@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { StreamWindow } from "../../../importer/io/stream-window.ts";
 import { streamOf } from "../../support/fakes/streams.ts";
+import { assertProperty } from "../../support/property.ts";
 
 const bytes = Buffer.from(Array.from({ length: 5000 }, (_, i) => (i * 31 + (i >> 8)) & 0xff));
 
@@ -13,7 +14,7 @@ describe("StreamWindow", () => {
       by: fc.nat(300),
       length: fc.integer({ min: 1, max: 400 }),
     });
-    await fc.assert(
+    await assertProperty(
       fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.integer({ min: 1, max: 700 }), async (steps, piece) => {
         const window = new StreamWindow(streamOf(bytes, (i) => 1 + ((i * 37) % piece)));
         for (const { kind, by, length } of steps) {

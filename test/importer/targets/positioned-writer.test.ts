@@ -9,6 +9,7 @@ import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts"
 import { allocateLocks } from "../../../importer/targets/shared-locks.ts";
 import { assertSame } from "../../suites/target.ts";
 import { withFolder } from "../../support/system/loop-device.ts";
+import { assertProperty } from "../../support/property.ts";
 
 const SIZE = 64 * 1024;
 
@@ -57,7 +58,7 @@ describe("PositionedWriter", () => {
       const pieces = fc.array(fc.tuple(fc.nat(SIZE - 1), fc.integer({ min: 1, max: 20_000 }), fc.nat(255)), {
         maxLength: 8,
       });
-      await fc.assert(
+      await assertProperty(
         fc.asyncProperty(pieces, async (writes) => {
           held.fill(0xee);
           await withWriter(options, (writer, read) => {

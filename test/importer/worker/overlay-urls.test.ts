@@ -7,6 +7,7 @@ import { UsageError } from "../../../importer/errors.ts";
 import { parseGcsObject } from "../../../importer/sources/gcs/gcs-object.ts";
 import { parseS3Object, urlOf } from "../../../importer/sources/s3/s3-object.ts";
 import { overlayUrls } from "../../../importer/worker/overlay-urls.ts";
+import { assertProperty } from "../../support/property.ts";
 
 function urls(source: string, endpoint: string, overlays: string, more = {}): string[] {
   return overlayUrls({
@@ -102,6 +103,8 @@ describe("overlayUrls", () => {
         return error instanceof UsageError;
       }
     };
-    fc.assert(fc.property(fc.array(piece, { maxLength: 8 }), fc.constantFrom(...rows), staysInside), { numRuns: 2000 });
+    assertProperty(fc.property(fc.array(piece, { maxLength: 8 }), fc.constantFrom(...rows), staysInside), {
+      numRuns: 2000,
+    });
   });
 });

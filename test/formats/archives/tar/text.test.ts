@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { decodeText, encodeText } from "../../../../formats/archives/tar/text.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 describe("tar member names", () => {
   it("are decoded as UTF-8 if valid", () => {
@@ -27,7 +28,7 @@ describe("tar member names", () => {
 
   it("round-trip any bytes", () => {
     const byte = fc.oneof(fc.integer({ min: 0, max: 255 }), fc.constantFrom(0xe0, 0xed, 0xf0, 0xf4, 0x80, 0xbf, 0x61));
-    fc.assert(
+    assertProperty(
       fc.property(fc.array(byte, { maxLength: 40 }), (bytes) => {
         const name = Buffer.from(bytes);
         assert.deepEqual(Buffer.from(encodeText(decodeText(name))), name);

@@ -3,13 +3,14 @@ import { describe, it } from "node:test";
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { crc32OfZeros } from "../../../../formats/codecs/gzip/crc-of-zeros.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 describe("crc32OfZeros", () => {
   it("equals zlib's CRC of that many zeros", () => {
     const property = fc.property(fc.nat(300_000), fc.nat(2 ** 32 - 1), (count, crc) => {
       assert.equal(crc32OfZeros(count + 1, crc), crc32(Buffer.alloc(count + 1), crc));
     });
-    fc.assert(property, { seed: 1 });
+    assertProperty(property, { seed: 1 });
   });
 
   it("takes counts above 32 bits", () => {

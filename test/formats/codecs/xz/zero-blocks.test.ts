@@ -8,6 +8,7 @@ import { xz } from "../../../../formats/codecs/xz/xz.ts";
 import { CHOICES, CountedInput, decodeAll, readAll, samplePlain } from "../../../suites/codec.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { requireTools } from "../../../support/tools.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 const BLOCK = 64 * KIB;
 const inBlocks = (plain, ...args) => compressWith("xz", "-0", "-T2", `--block-size=${BLOCK}`, ...args)(plain);
@@ -45,7 +46,7 @@ describe("xz blocks of zeros", { skip: requireTools("xz") }, () => {
 
     it(`decode correctly for any block order and read size (${decoders})`, async () => {
       const run = fc.tuple(fc.constantFrom("zeros", ...Object.keys(BLOCKS)), fc.integer({ min: 1, max: 12 }));
-      await fc.assert(
+      await assertProperty(
         fc.asyncProperty(
           fc.array(run, { minLength: 2, maxLength: 8 }),
           fc.constantFrom(0, 1, 40_000),

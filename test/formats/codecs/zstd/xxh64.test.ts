@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import fc from "fast-check";
 import { Xxh64 } from "../../../../formats/codecs/zstd/xxh64.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 describe("Xxh64", () => {
   it("equals libzstd's checksum for any sequence of data and zeros", async () => {
@@ -19,6 +20,6 @@ describe("Xxh64", () => {
       assert.equal(Number(BigInt.asUintN(32, hash.digest())), frame.readUInt32LE(frame.length - 4));
     });
     const short = Array.from({ length: 34 }, (_, length) => [[Buffer.alloc(length, "\xffab", "latin1")]]);
-    await fc.assert(property, { seed: 1, numRuns: 200, examples: short });
+    await assertProperty(property, { seed: 1, numRuns: 200, examples: short });
   });
 });

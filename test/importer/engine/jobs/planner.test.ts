@@ -6,6 +6,7 @@ import type { Job } from "../../../../importer/engine/jobs/job.ts";
 import { JobPlanner, MAX_BATCH, RUN_LENGTH } from "../../../../importer/engine/jobs/planner.ts";
 import type { DataExtent } from "../../../../importer/engine/jobs/planner.ts";
 import { plain } from "../../../support/drivers/job-files.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -135,7 +136,7 @@ describe("JobPlanner", () => {
       length: fc.oneof(fc.integer({ min: 1, max: 64 }), fc.integer({ min: 4096, max: 20_000 })),
       plain: fc.boolean(),
     });
-    fc.assert(
+    assertProperty(
       fc.property(fc.array(cluster, { maxLength: 60 }), (clusters) => {
         let offset = 0;
         const extents = clusters.map(({ at, length, plain: isPlain }) => {

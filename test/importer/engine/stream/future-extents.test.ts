@@ -5,6 +5,7 @@ import { FormatError } from "../../../../formats/errors.ts";
 import { FutureExtents, MAX_FUTURE_LENGTH } from "../../../../importer/engine/stream/future-extents.ts";
 import type { DataExtent } from "../../../../importer/engine/jobs/planner.ts";
 import { plain } from "../../../support/drivers/job-files.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 describe("FutureExtents", () => {
   it("returns extents unchanged, lowest host offset first", () => {
@@ -27,7 +28,7 @@ describe("FutureExtents", () => {
 
   it("behaves like a sorted list under random adds and takes", () => {
     const steps = fc.array(fc.option(fc.nat(1000), { freq: 3 }), { maxLength: 3000, size: "max" });
-    fc.assert(
+    assertProperty(
       fc.property(steps, (offsets) => {
         const future = new FutureExtents();
         const sorted: number[] = [];
@@ -58,7 +59,7 @@ describe("FutureExtents", () => {
       fc.maxSafeNat(),
       fc.nat().map((count) => count * 512),
     );
-    fc.assert(
+    assertProperty(
       fc.property(fc.uniqueArray(fc.tuple(number, number, number), { selector: (row) => row[2] }), (rows) => {
         const future = new FutureExtents();
         const extents = rows.map((row) => plain(...row));

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { SourceError } from "../../../../importer/errors.ts";
 import { clipExtents, parseExtents } from "../../../../importer/sources/imageio/extents.ts";
 import type { DiskExtents } from "../../../../importer/sources/imageio/extents.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 const K = 1024;
 
@@ -70,7 +71,7 @@ describe("imageio extents", () => {
       fc.json().map((text) => `[{"start":0,"length":${text},"zero":true}]`),
       fc.string(),
     );
-    fc.assert(
+    assertProperty(
       fc.property(anything, (text) => {
         try {
           const { size, runs } = parseExtents(Buffer.from(text), "disk 1");

@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import fc from "fast-check";
 import { Wire } from "../../../../importer/sources/nbd/wire.ts";
 import { noise } from "../../../support/builders/noise.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 const BYTES = Buffer.from(noise(1, 600_000));
 
@@ -44,7 +45,7 @@ describe("Wire", () => {
         await assert.rejects(wire.read(1), { code: "SOURCE_TRUNCATED" });
       }),
     );
-    await fc.assert(property, { seed: 1, numRuns: 40 });
+    await assertProperty(property, { seed: 1, numRuns: 40 });
   });
 
   it("does not time out for data that came while this process was blocked", async () => {

@@ -5,6 +5,7 @@ import { FormatError } from "../../../../formats/errors.ts";
 import type { FormatErrorCode } from "../../../../formats/errors.ts";
 import { MANIFEST_TYPES, MAX_MANIFEST_LENGTH, parseManifest } from "../../../../importer/sources/oci/manifest.ts";
 import type { ImageIndex, ImageManifest } from "../../../../importer/sources/oci/manifest.ts";
+import { assertProperty } from "../../../support/property.ts";
 
 const DIGEST = `sha256:${"0".repeat(64)}`;
 const LAYER = { mediaType: "application/vnd.oci.image.layer.v1.tar+gzip", digest: DIGEST, size: 5 };
@@ -88,7 +89,7 @@ describe("parseManifest", () => {
         fc.dictionary(key, tie("any"), { maxKeys: 5 }),
       ),
     })).any;
-    fc.assert(
+    assertProperty(
       fc.property(fc.dictionary(key, value), (document) => {
         try {
           parse(document);

@@ -5,13 +5,14 @@ import type { TestContext } from "node:test";
 import fc from "fast-check";
 import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { seeds } from "../../seeds.ts";
+import { assertProperty } from "../../property.ts";
 
 const SEED = 20_261_226;
 
 export async function checkSequences<T>(context: TestContext, property: fc.IAsyncProperty<T>, numRuns: number) {
   let runs = 0;
   for (const seed of seeds(1, { first: SEED })) {
-    await fc.assert(property, { seed, numRuns, includeErrorInReport: true });
+    await assertProperty(property, { seed, numRuns, includeErrorInReport: true });
     runs += numRuns;
   }
   context.diagnostic(`${runs} sequences`);

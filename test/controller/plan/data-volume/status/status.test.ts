@@ -20,6 +20,7 @@ import {
 } from "../../../../support/cluster/objects.ts";
 import { ownClaim, ownPopulatedClaim, planStatusOf, statusPass } from "../../../../support/cluster/status-pass.ts";
 import type { Seen } from "../../../../support/cluster/status-pass.ts";
+import { assertProperty } from "../../../../support/property.ts";
 
 const { podPhase, running, runningReason, runningMessage, selectedNode, populatorProgress } = ANNOTATIONS;
 const BOUND = { phase: "Bound" } as const;
@@ -318,7 +319,7 @@ describe("planStatus on random cluster states", () => {
     });
 
   it("yields a known phase, and Succeeded only with a bound PVC and Ready=True", () => {
-    fc.assert(
+    assertProperty(
       fc.property(seen, fc.option(problem, { nil: undefined }), before, (cluster, found, old) => {
         const { status: after } = statusPass(cluster, { before: old, ...(found && { problem: found }) });
         assert.ok(
@@ -336,7 +337,7 @@ describe("planStatus on random cluster states", () => {
   });
 
   it("writes nothing in a second pass", () => {
-    fc.assert(
+    assertProperty(
       fc.property(seen, fc.option(problem, { nil: undefined }), before, (cluster, found, old) => {
         const more = found === undefined ? {} : { problem: found };
         const { status: after } = statusPass(cluster, { before: old, ...more });
