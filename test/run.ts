@@ -6,6 +6,7 @@
  *   npm test -- test/formats --test-name-pattern=qcow2  folders or files of any tier; other options go to node
  *   npm test -- --unit                                  only unit tests, see runner/unit.ts; builds and installs nothing
  *   npm test -- --coverage                              with a coverage table, and coverage/lcov.info
+ *   npm test -- --test-reporter=spec                    lists every test, as a run of one file does
  *   npm test -- --no-build                              keeps dist/, which another run may be using
  */
 import { execFileSync, spawnSync } from "node:child_process";
@@ -16,7 +17,7 @@ import { readState } from "./cluster/state.ts";
 import { fixturesOf, installTools } from "./runner/prepare.ts";
 import { testFiles } from "./runner/test-files.ts";
 import { tierOf, TIERS } from "./runner/tiers.ts";
-import { combineTests } from "./runner/unit.ts";
+import { combineTests, isUnitTest } from "./runner/unit.ts";
 import { LOOPBACK, withNetworkGuard } from "./support/isolation.ts";
 import { withTemporaryFolder } from "./support/system/temporary-folder.ts";
 
@@ -43,16 +44,21 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(`no test file matches ${args.join(" ")}; the tiers are ${TIERS.join(", ")}`);
     return 2;
   }
-  if (args.includes("--unit")) {
-    return await withTemporaryFolder(async (folder) => run(combineTests(files, folder), args));
-  }
+  if (!args.includes("--unit")) await prepareFor(files, args);
+  const isUnit = (file: string): boolean => files.length > 1 && tierOf(file) === "fast" && isUnitTest(file);
+  const others = files.filter((file) => !isUnit(file));
+  return await withTemporaryFolder(async (folder) =>
+    run([...combineTests(files.filter(isUnit), folder), ...others], args),
+  );
+}
+
+async function prepareFor(files: readonly string[], args: readonly string[]): Promise<void> {
   if (!args.includes("--no-build")) execFileSync(process.execPath, ["bin/bundle.ts"], { stdio: "inherit" });
   installTools(files.map(tierOf));
   const fixtures = new Map(files.flatMap(fixturesOf));
   if (fixtures.size > 0) console.error(`preparing ${[...fixtures.keys()].join(", ")}; the first time can take minutes`);
   // Concurrently, because downloads and the image build leave a core idle.
   await Promise.all([...fixtures.values()].map(async (prepare) => await prepare()));
-  return run(files, args);
 }
 
 function run(files: readonly string[], args: readonly string[]): number {
@@ -63,7 +69,7 @@ function run(files: readonly string[], args: readonly string[]): number {
   // The cache saves stripping types in each test process, but makes coverage imprecise.
   const withCoverage = args.includes("--coverage");
   const cache = withCoverage ? {} : { NODE_COMPILE_CACHE: path.resolve("node_modules/.cache/decant") };
-  const command = [...(withCoverage ? COVERAGE : []), ...nodeOptions(args, concurrencyFor(files)), ...files];
+  const command = [...(withCoverage ? COVERAGE : []), ...nodeOptions(args, files), ...files];
   const { status, signal, error } = withNetworkGuard(subnets, (env) =>
     spawnSync(process.execPath, command, { stdio: "inherit", env: { ...env, ...cache } }),
   );
@@ -77,12 +83,12 @@ function concurrencyFor(files: readonly string[]): number {
   return os.availableParallelism() + (files.some((file) => tierOf(file) === "slow") ? 0 : 1);
 }
 
-function nodeOptions(args: readonly string[], concurrency: number): string[] {
-  const options = ["--test", `--test-concurrency=${concurrency}`, `--test-timeout=${TEST_TIMEOUT_MS}`];
+function nodeOptions(args: readonly string[], files: readonly string[]): string[] {
+  const options = ["--test", `--test-concurrency=${concurrencyFor(files)}`, `--test-timeout=${TEST_TIMEOUT_MS}`];
   const report = (name: string, to: string) =>
     options.push(`--test-reporter=${name}`, `--test-reporter-destination=${to}`);
   if (!args.some((arg) => arg.startsWith("--test-reporter"))) {
-    report("spec", "stdout");
+    report(files.length === 1 ? "spec" : "./test/runner/progress-reporter.ts", "stdout");
     report("./test/runner/skip-reporter.ts", "stderr");
   }
   return [...options, ...args.filter((arg) => /^-(?!-tier=|-unit$|-coverage$|-no-build$)/.test(arg))];

@@ -1,0 +1,34 @@
+/**
+ * A node:test reporter for long runs: a line for each file, then the failures and the totals.
+ */
+import path from "node:path";
+import type { TestEvent } from "node:test/reporters";
+import { inspect } from "node:util";
+
+// oxlint-disable-next-line import/no-default-export -- how node:test loads a reporter
+export default async function* progressReporter(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
+  const failures: string[] = [];
+  let [files, done] = [0, 0];
+  for await (const { type, data } of events) {
+    if (type === "test:enqueue" && isFile(data)) files += 1;
+    if (type === "test:complete" && isFile(data)) {
+      const { passed, duration_ms: ms } = data.details;
+      const name = path.isAbsolute(data.name) ? `unit tests of ${path.basename(data.name, ".mjs")}` : data.name;
+      yield `${passed ? "✔" : "✖"} ${++done}/${files} ${name} (${(ms / 1000).toFixed(1)} s)\n`;
+    }
+    if (type === "test:fail" && data.details.error.failureType !== "subtestsFailed") {
+      const { error } = data.details;
+      failures.push(
+        `\n✖ ${data.name} (${path.relative(".", data.file ?? ".")}:${data.line})\n${inspect(error.cause ?? error)}\n`,
+      );
+    }
+    // A file that crashes, or that the network guard fails, says why only here.
+    if (type === "test:stderr") yield data.message;
+    if (type === "test:diagnostic" && data.nesting === 0) yield `ℹ ${data.message}\n`;
+  }
+  if (failures.length > 0) yield `\n✖ failing tests:\n${failures.join("")}`;
+}
+
+function isFile({ name, file }: { readonly name: string; readonly file?: string }): boolean {
+  return path.resolve(name) === file;
+}
