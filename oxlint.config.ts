@@ -43,6 +43,10 @@ const KUBERNETES: Ban = {
   group: ["@kubernetes/*"],
   message: "Only controller/kube/cluster.ts loads the Kubernetes client.",
 };
+const ENDPOINT_INTERNALS = folders(
+  "download|targets/device",
+  "The state machine knows no download and no device: ask the source or the target.",
+);
 
 const FORMATS: Ban[] = [
   TERMINAL,
@@ -150,7 +154,17 @@ export default defineConfig({
     restrict("formats/**", [...FORMATS, NATIVE]),
     restrict("formats/codecs/system/**", FORMATS),
     restrict("importer/**", [...IMPORTER, NATIVE]),
-    ...layers("importer", IMPORTER_LAYERS, (layer) => (layer === "system" ? IMPORTER : [...IMPORTER, NATIVE])),
+    ...layers("importer", IMPORTER_LAYERS, (layer) => [
+      ...IMPORTER,
+      ...(layer === "system" ? [] : [NATIVE]),
+      ...(layer === "processor" ? [ENDPOINT_INTERNALS] : []),
+    ]),
+    {
+      files: ["importer/processor/**"],
+      rules: {
+        "eslint/no-restricted-properties": ["error", { property: "download", message: ENDPOINT_INTERNALS.message }],
+      },
+    },
     restrict("controller/**", CONTROLLER),
     ...layers("controller", CONTROLLER_LAYERS, () => CONTROLLER),
     restrict("cmd/**", CMD),

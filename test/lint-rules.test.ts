@@ -43,6 +43,8 @@ const LINES: readonly (readonly [file: string, line: string, rule: string | unde
   ["importer/http/service.ts", 'await import("../sources/s3/s3.ts");', IMPORT_RULE],
   ["importer/sources/s3/up.ts", 'import { a } from "../../engine/a.ts";', IMPORT_RULE],
   ["importer/engine/up.ts", 'import { a } from "../processor/a.ts";', IMPORT_RULE],
+  ["importer/processor/steps/device.ts", 'import { a } from "../../targets/device/a.ts";', IMPORT_RULE],
+  ["importer/processor/download.ts", "export const { download } = source;", "eslint(no-restricted-properties)"],
   ["importer/api/sibling.ts", 'import { a } from "../worker/a.ts";', IMPORT_RULE],
   ["importer/api/print.ts", 'console.log("a");', "eslint(no-console)"],
   ["importer/io/hen.ts", 'import type { Egg } from "./egg.ts"; export type Hen = Egg[];', "import(no-cycle)"],

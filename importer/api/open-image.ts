@@ -10,7 +10,7 @@ import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { copyToTemporary, TemporaryFile } from "../targets/temporary-file.ts";
 import type { ImageFile } from "../processor/state.ts";
-import { unwrapSource } from "../processor/unwrap-source.ts";
+import { unwrapSource } from "../sources/unwrap-source.ts";
 import type { Source } from "../sources/source.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";

@@ -93,8 +93,7 @@ export class Download {
    *   change
    */
   inOrder(body: ByteStream, isChecksummed = false): ByteStream {
-    const { policy } = this.file;
-    if (isChecksummed && policy.refusesChanges === true) this.file.policy = { ...policy, refusesChanges: "of-size" };
+    if (isChecksummed) this.file.trustContentChecksums();
     const { rateLimit, proxies } = this.file.client.options;
     const isProxied = proxyFor(this.file.location.current, proxies) !== undefined;
     if (!this.prefersRanges || this.isPartial || rateLimit !== undefined || isProxied) return body;

@@ -21,7 +21,7 @@ import type { ByteRange } from "./continuation.ts";
 import type { Sample } from "./overlap.ts";
 
 /** What the importer does about a file that may have changed. */
-export interface ChangePolicy {
+interface ChangePolicy {
   /**
    * If true, a redirect to a different path than before fails the download. Otherwise the new URL is trusted if it
    * repeats bytes that were already received.
@@ -40,6 +40,16 @@ export interface ChangePolicy {
   readonly allowsOtherDates?: boolean;
 }
 
+/** What else guards the import against a changed file. */
+export interface Safeguards {
+  /** The user has given a checksum. */
+  readonly hasChecksum: boolean;
+  /** The source supplies a digest of its own. */
+  readonly hasDigest: boolean;
+  readonly canRestart: boolean;
+  readonly isRetry?: boolean;
+}
+
 export class RemoteFile {
   readonly client: HttpClient;
   /** When the first response was sent, by the server's clock. */
@@ -51,7 +61,7 @@ export class RemoteFile {
    * that the content is unchanged.
    */
   representation: Representation;
-  policy: ChangePolicy = {};
+  #policy: ChangePolicy = {};
   /** How often a body was interrupted or stalled, and then resumed. */
   resumes = 0;
   /**
@@ -86,10 +96,33 @@ export class RemoteFile {
     return this.#change;
   }
 
+  /** Whether a different ETag or date fails the download. */
+  get comparesValidators(): boolean {
+    return this.#policy.refusesChanges === true;
+  }
+
+  /** Sets how the download reacts to signs that the file has changed on the server. */
+  expectChanges({ hasChecksum, hasDigest, canRestart, isRetry = false }: Safeguards): void {
+    this.#policy = {
+      // A redirect to a new path may lead to another version of the file, so a first attempt without a checksum refuses
+      // it. A retry compares a sample of bytes instead, so that a server whose paths keep changing can still be read.
+      refusesMoves: !isRetry && !hasChecksum,
+      // Fail at the first sign of a change only if there is no checksum or digest. Either would later detect a mix of
+      // bytes from two versions of the file.
+      refusesChanges: !hasChecksum && !hasDigest && canRestart,
+      allowsOtherDates: isRetry,
+    };
+  }
+
+  /** The content's own checksums detect a mix of two versions, so from now on only a different size is a change. */
+  trustContentChecksums(): void {
+    if (this.comparesValidators) this.#policy = { ...this.#policy, refusesChanges: "of-size" };
+  }
+
   /** Returns a copy for reading bytes that the caller checks itself. The copy has `refusesChanges` turned off. */
   copy(location: SourceLocation, representation = this.#expectedIfCompared): RemoteFile {
     const copy = new RemoteFile(this.client, location, representation, this.startedMs);
-    copy.policy = { ...this.policy, refusesChanges: false };
+    copy.#policy = { ...this.#policy, refusesChanges: false };
     copy.#ignoresIfRange = this.#ignoresIfRange;
     return copy;
   }
@@ -149,18 +182,18 @@ export class RemoteFile {
     const before = location.resource;
     const result = await request();
     const { resource } = location;
-    if (resource === before || this.policy.refusesMoves !== true) return result;
+    if (resource === before || this.#policy.refusesMoves !== true) return result;
     location.pin(location.first, true);
     const again = await request();
     if (location.resource === resource)
       throw changed(location, "it now redirects to another location", { moved: true });
-    if (location.resource !== before) this.policy = { ...this.policy, refusesMoves: false };
+    if (location.resource !== before) this.#policy = { ...this.#policy, refusesMoves: false };
     return again;
   }
 
   get #ignoresDates(): boolean {
     const { validator, etag, lastModified } = this.representation;
-    return this.policy.allowsOtherDates === true && lastModified !== undefined && validator === (etag ?? null);
+    return this.#policy.allowsOtherDates === true && lastModified !== undefined && validator === (etag ?? null);
   }
 
   /**
@@ -176,7 +209,7 @@ export class RemoteFile {
    * download's additional connections are ignored.
    */
   #noteChange(response: HttpResponse, location: SourceLocation): void {
-    const { refusesChanges = false } = this.policy;
+    const { refusesChanges = false } = this.#policy;
     if (refusesChanges === false || location.resource !== this.location.resource) return;
     this.wasSeenChanged ||= showsChange(response, this.representation, this.startedMs);
     if (showsChange(response, this.representation, this.startedMs, refusesChanges === "of-size"))

@@ -4,12 +4,12 @@
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { DataProcessor } from "./data-processor.ts";
-import { expectChanges } from "../sources/changes.ts";
-import { reopenWhenStable } from "../sources/reopen-when-stable.ts";
+import { expectChanges } from "../sources/changes/changes.ts";
+import { reopenWhenStable } from "../sources/changes/reopen-when-stable.ts";
 import type { Report } from "./report.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { SourceError } from "../errors.ts";
-import { RangesPreferred } from "./open-spill.ts";
+import { isSeenChange, restartCauses } from "../sources/restart-causes.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
 import type { Role } from "./role.ts";
@@ -122,18 +122,8 @@ export class ImportAttempts {
 }
 
 function failureOf(error: unknown, { source, phases }: DataProcessor, { keepsTar }: RunOptions): AttemptFailure {
-  const { file, usesRanges = false } = source.download ?? {};
-  const { wasSeenChanged = false, wasJoinedUnvalidated = false } = file ?? {};
-  const causes: Cause[] = [];
-  if (error instanceof FormatError) {
-    if (wasSeenChanged || wasJoinedUnvalidated) causes.push("mixed-versions");
-    if (error.context["holdsDisk"] === false && keepsTar === true) causes.push("tar-without-disk");
-  } else if (error instanceof SourceError) {
-    if (error.context.moved === true) causes.push("moved");
-    if (error instanceof RangesPreferred) causes.push("needs-ranges");
-    if (wasSeenChanged) causes.push("mixed-versions");
-    if (error.context.ranges === "unusable" && (usesRanges || wasSeenChanged)) causes.push("ranges-unusable");
-    if (error.context.restart === "from-zero") causes.push("not-resumable");
-  }
-  return { causes, isEarlyChange: error === file?.change && phases.length === 0 };
+  const causes: Cause[] = restartCauses(source, error);
+  if (error instanceof FormatError && error.context["holdsDisk"] === false && keepsTar === true)
+    causes.push("tar-without-disk");
+  return { causes, isEarlyChange: isSeenChange(source, error) && phases.length === 0 };
 }

@@ -23,7 +23,7 @@ import { resize } from "./steps/resize.ts";
 import { transfer } from "./steps/transfer.ts";
 import type { Usage } from "./usage.ts";
 import type { Target } from "../targets/target.ts";
-import { confirmDamaged } from "../sources/changes.ts";
+import { confirmDamaged } from "../sources/changes/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
 
 /** After a failure, how long to wait for the running step to notice that its threads and source are closed. */

@@ -12,6 +12,7 @@ import type { Source } from "../sources/source.ts";
 import { STDIN_PATH } from "../sources/standard-input.ts";
 import { startProcessClock } from "../system/process-clock.ts";
 import type { Usage } from "./usage.ts";
+import { waitedMsOf } from "../sources/source-facts.ts";
 
 export class Meter {
   readonly #source: Source;
@@ -145,7 +146,7 @@ export class Meter {
   }
 
   get sourceWaitMs(): number {
-    return this.#source.transferred?.().waitedMs ?? this.#counted?.waitedMs ?? this.#source.download?.waitedMs ?? 0;
+    return waitedMsOf(this.#source, this.#counted?.waitedMs);
   }
 
   get unwrapMs(): number {

@@ -1,23 +1,10 @@
 /**
  * The restart policy: an import starts again at most once for each cause.
  */
+import type { SourceCause } from "../sources/restart-causes.ts";
 
-/**
- * Why an import starts again.
- * - `moved`: the URL now redirects to another path, which may be another release of the image
- * - `needs-ranges`: range requests would avoid a spill file
- * - `mixed-versions`: the remote file may have changed while it was read
- * - `ranges-unusable`: range requests failed, but a single GET may work
- * - `tar-without-disk`: a tar contains no disk, so the tar itself is imported as a raw disk
- * - `not-resumable`: the download broke off and cannot be resumed
- */
-export type Cause =
-  | "moved"
-  | "needs-ranges"
-  | "mixed-versions"
-  | "ranges-unusable"
-  | "tar-without-disk"
-  | "not-resumable";
+/** Why an import starts again. `tar-without-disk`: the tar itself is then imported as a raw disk. */
+export type Cause = SourceCause | "tar-without-disk";
 
 export interface Restart {
   readonly cause: Cause;

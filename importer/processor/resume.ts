@@ -6,21 +6,18 @@ import { FormatError } from "../../formats/errors.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
 import type { Context, StateOf } from "./state.ts";
+import { identityOf } from "../sources/source-facts.ts";
 
 /**
  * Returns the key that identifies the source in a checkpoint, or undefined unless the source is a remote image with
  * random access. The key is a hash, because the URL may contain a secret.
  */
 export function resumeKey({ source }: Context, state: StateOf<"stream" | "random-access">): string | undefined {
-  if (state.outcome === "stream" || source.download === undefined) return undefined;
-  const { location, representation } = source.download.file;
+  const identity = identityOf(source);
+  if (state.outcome === "stream" || identity === undefined) return undefined;
   const { image, unwrapped } = state.input;
-  // Include the URL, because a validator (ETag or date) is meaningful only for one resource (RFC 9110, 8.8.1).
   const facts = [
-    location.first.href,
-    location.resource,
-    representation.validator,
-    representation.size,
+    ...identity,
     image.format,
     image.virtualSize,
     ...(source.revision === undefined ? [] : [source.revision]),

@@ -10,7 +10,6 @@ import type { JobPool } from "../engine/threads/job-pool.ts";
 import { openJobPool } from "../engine/threads/open-job-pool.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { EarlyFlush } from "../targets/early-flush.ts";
-import { oldSignatureWarnings } from "../targets/device/old-signatures.ts";
 import { resumeKey } from "./resume.ts";
 import type { Context, Input, Output, StateOf } from "./state.ts";
 import { checkWarnings } from "./warnings.ts";
@@ -36,8 +35,8 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   const store = key === undefined ? undefined : target.checkpoints;
   const restored = key === undefined ? undefined : store?.restore(key, virtualSize ?? 0);
   const finalSize = virtualSize === undefined ? undefined : options.finalSize(virtualSize);
-  // Check for old RAID or similar signatures now, so that strict mode fails before the device is overwritten.
-  if (options.strict && finalSize !== undefined) checkWarnings(context, oldSignatureWarnings(target, finalSize));
+  // Ask now, so that strict mode fails before the target is overwritten.
+  if (options.strict && finalSize !== undefined) checkWarnings(context, target.warningsFor?.(finalSize) ?? []);
   if (isOverlay) target.zeros.beginOverlay();
   else await meter.timeTarget("zero", () => target.begin(finalSize));
   // The kernel reports a write error to only one of two flushes. So there is no background flushing beside a checkpoint

@@ -7,6 +7,7 @@ import type { Totals } from "../engine/threads/counters.ts";
 import type { Finding } from "../targets/findings.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
+import { isEndUnconfirmed } from "../sources/source-facts.ts";
 
 /** These warnings concern the options and cast no doubt on the disk, so they do not fail strict mode. */
 const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
@@ -62,9 +63,8 @@ export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesSh
  * end.
  */
 export function uncertainEndWarnings({ source, options }: Context, { unwrapped, image }: ImageInput): Warning[] {
-  const isProven = (options.checksum ?? source.integrity ?? source.capacity) !== undefined;
   const isBare = image.format === "raw" && unwrapped.wrappers.length === 0;
-  if (source.download?.file.mayBeCut !== true || isProven || !isBare) return [];
+  if (!isEndUnconfirmed(source) || options.checksum !== undefined || !isBare) return [];
   const message = `${source.name} has no length and its TLS connection ended without close_notify, so the disk may be truncated`;
   return [{ code: "SOURCE_END_UNCONFIRMED", message, advice: advise`; ${OPTION.checksum} would detect that` }];
 }

@@ -7,6 +7,7 @@
  * are in bytes of the disk. The zeroed and written ranges of one image never overlap.
  */
 import { MIB } from "../../formats/bytes.ts";
+import type { Warning } from "../../formats/disk-format.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
 import type { DiskWriterSpec } from "./disk-writer.ts";
 import type { Findings } from "./findings.ts";
@@ -40,6 +41,8 @@ export interface Target {
    */
   readonly checkpoints?: CheckpointStore | undefined;
 
+  /** Warns of what the target would keep beyond a disk of this size, such as a RAID signature. @throws TargetError */
+  warningsFor?(diskSize: number): readonly Warning[];
   /**
    * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's
    * first and last MiB.

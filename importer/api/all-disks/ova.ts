@@ -9,7 +9,7 @@ import { ChecksummedStream, parseChecksum, withAlgorithm } from "../../io/checks
 import { checkSource, commit } from "../../processor/steps/complete.ts";
 import { capacityNotes, checkStrict } from "../../processor/warnings.ts";
 import { BLANK } from "../../sources/blank.ts";
-import { expectChanges } from "../../sources/changes.ts";
+import { expectChanges } from "../../sources/changes/changes.ts";
 import type { Source } from "../../sources/source.ts";
 import { EventLoopYielder } from "../../system/event-loop-yielder.ts";
 import { orInterrupted, throwIfInterrupted } from "../../system/or-interrupted.ts";

@@ -9,8 +9,8 @@ import { routeExtent } from "../disk-outlet.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
 import { JobDownload } from "./download-jobs.ts";
 import { FileSweep } from "./file-sweep.ts";
-import { approachTable } from "./table-prefetch.ts";
-import type { Network } from "./table-prefetch.ts";
+import { approachTable } from "./approach-table.ts";
+import type { Network } from "./approach-table.ts";
 
 export class RemoteCopier {
   readonly #file: RandomAccess;

@@ -13,7 +13,7 @@ import { orInterrupted } from "../../system/or-interrupted.ts";
 import { Resources } from "../../system/resources.ts";
 import type { OverlayHeader } from "../role.ts";
 import type { RunOptions } from "../run-options.ts";
-import { unwrapSource } from "../unwrap-source.ts";
+import { unwrapSource } from "../../sources/unwrap-source.ts";
 
 export type Decoding = Pick<RunOptions, "decoders" | "memoryLimit">;
 

@@ -7,11 +7,10 @@ import type { Firmware } from "../../../formats/firmware.ts";
 import { readFirmware } from "../../../formats/firmware.ts";
 import { Counters } from "../../engine/threads/counters.ts";
 import type { ChecksummedStream } from "../../io/checksum.ts";
-import { confirmUnchanged } from "../../sources/changes.ts";
-import type { ChangeCheck } from "../../sources/changes.ts";
+import { confirmUnchanged } from "../../sources/changes/changes.ts";
+import type { ChangeCheck } from "../../sources/changes/changes.ts";
 import type { Source } from "../../sources/source.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
-import { oldSignatureWarnings } from "../../targets/device/old-signatures.ts";
 import type { Target } from "../../targets/target.ts";
 import { digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";
@@ -38,7 +37,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     ...ofSource,
     ...uncertainEndWarnings(context, input),
     ...sectorSizeWarnings(target, virtualSize),
-    ...oldSignatureWarnings(target, finalSize),
+    ...(target.warningsFor?.(finalSize) ?? []),
     ...reflinkWarnings(options, totals),
   ];
   checkWarnings(context, warnings);

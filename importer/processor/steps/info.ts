@@ -13,11 +13,12 @@ import { FileStream } from "../../io/file-stream.ts";
 import { openSecondReading } from "../second-reading.ts";
 import { isBlank } from "../../sources/blank.ts";
 import type { Source } from "../../sources/source.ts";
-import { openSpill } from "../open-spill.ts";
+import { spillOrRestart } from "../../sources/restart-causes.ts";
+import { mayEndEarly } from "../../sources/source-facts.ts";
 import { reopenOverlay } from "../overlays/overlay.ts";
 import type { UnwrapOptions } from "../../unwrap/unwrap.ts";
 import type { After, Context, ImageInput, Input } from "../state.ts";
-import { unwrapSource } from "../unwrap-source.ts";
+import { unwrapSource } from "../../sources/unwrap-source.ts";
 import { checkWarnings, imageWarnings } from "../warnings.ts";
 import { trace } from "../../system/trace.ts";
 
@@ -37,8 +38,7 @@ export async function info(context: Context): Promise<After<"Info">> {
     configuration: options.configuration,
     archives: options.archives && !isTree,
     unwrap: options.unwrap,
-    // A download of unknown length may be truncated unnoticed, unless a checksum will detect that.
-    mayBeCut: context.source.download !== undefined && (context.source.size ?? options.checksum) === undefined,
+    mayBeCut: mayEndEarly(context.source) && options.checksum === undefined,
     isTree,
     resources: activities,
   };
@@ -67,7 +67,11 @@ export async function info(context: Context): Promise<After<"Info">> {
   }
   const slab = new Slab(SLOTS, reused?.slab);
   if (reused !== undefined) reused.slab = slab.memory;
-  const copier = activities.use(new StreamCopier(meter.timeImage(stream), slab, () => openSpill(context)));
+  const copier = activities.use(
+    new StreamCopier(meter.timeImage(stream), slab, () =>
+      spillOrRestart(context.source, () => spillInto(options.spillFolder)),
+    ),
+  );
   return { outcome: "stream", input: inputOf(await copier.drive(opening)), copier };
 }
 

@@ -30,6 +30,8 @@ import type { Preallocation, Target } from "../target.ts";
 import { ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { Findings } from "../findings.ts";
+import { oldSignatureWarnings } from "./old-signatures.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
 
 export interface BlockDeviceOptions {
   readonly preallocate: Preallocation;
@@ -136,6 +138,10 @@ export class BlockDeviceTarget implements Target {
       id: () => `${this.#mark} ${options.preallocate}`,
       findings,
     });
+  }
+
+  warningsFor(diskSize: number): Warning[] {
+    return oldSignatureWarnings(this, diskSize);
   }
 
   begin(virtualSize: number | undefined): void {

@@ -51,9 +51,9 @@ const SIGNATURES: readonly Signature[] = [
 
 /** @throws TargetError TARGET_IO */
 export function oldSignatureWarnings(target: Target, diskSize: number): Warning[] {
-  const { kind, name, capacity = 0 } = target;
+  const { name, capacity = 0 } = target;
   const start = Math.max(diskSize, capacity - TAIL_LENGTH);
-  if (kind !== "block-device" || start >= capacity) return [];
+  if (start >= capacity) return [];
   const tail = new Uint8Array(capacity - start);
   target.readAt(tail, start);
   return SIGNATURES.filter(([, magics, offsets]) =>

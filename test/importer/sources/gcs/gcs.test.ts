@@ -11,7 +11,7 @@ import { crc32c } from "../../../../formats/crc32c.ts";
 import { errorText } from "../../../../importer/contract/outcome.ts";
 import { SourceError } from "../../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
-import { unwrapSource } from "../../../../importer/processor/unwrap-source.ts";
+import { unwrapSource } from "../../../../importer/sources/unwrap-source.ts";
 import { openGcs } from "../../../../importer/sources/gcs/gcs.ts";
 import type { OpenGcsOptions } from "../../../../importer/sources/gcs/gcs.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";

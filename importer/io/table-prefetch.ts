@@ -3,20 +3,17 @@
  * download approaches them. The other tables are read from the response that carries the data, which saves requests and
  * still works after a signed URL has expired.
  */
-import { MIB } from "../../../formats/bytes.ts";
-import type { DiskFormat, DiskImage, DiskTables, Extent } from "../../../formats/disk-format.ts";
-import { FormatError } from "../../../formats/errors.ts";
-import { SourceError } from "../../errors.ts";
-import { driveParser } from "../../io/drive-parser.ts";
-import { extentsAhead, extentsOf } from "../../io/extents-ahead.ts";
-import { endOf, MAX_GAP } from "../../io/pieces.ts";
-import type { PieceDownloader, ReadCache, Span } from "../../io/pieces.ts";
-import type { RandomAccess } from "../../io/random-access.ts";
-import type { JobLedger } from "../jobs/job-ledger.ts";
-import type { FileSweep } from "./file-sweep.ts";
+import { MIB } from "../../formats/bytes.ts";
+import type { DiskFormat, DiskImage, DiskTables, Extent } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { driveParser } from "./drive-parser.ts";
+import { extentsAhead, extentsOf } from "./extents-ahead.ts";
+import { endOf, MAX_GAP } from "./pieces.ts";
+import type { ReadCache, Span } from "./pieces.ts";
+import type { RandomAccess } from "./random-access.ts";
 
 /** The number of default-sized qcow2 tables that fit in the cache. Together they map 24 GiB. */
-const FEW_TABLES = 48;
+export const FEW_TABLES = 48;
 
 const MAX_BATCH_REQUESTS = 8;
 
@@ -25,13 +22,6 @@ const MAX_BATCH_LENGTH = 2 * MIB;
 
 /** Tables at most this many bytes apart are fetched with one request. */
 const MAX_DISTANCE = 16 * 1024;
-
-/**
- * To read a table from the HTTP response that is already open, the download may have to skip gaps between the known
- * extents. Each table that it reaches allows this many more gaps. Skipping saves a request for the table, but costs a
- * request if a gap turns out to hold data. The allowance does not grow if all tables are prefetched anyway.
- */
-const GAPS_PER_TABLE = 3;
 
 /**
  * Reading tables in advance stops after this many extents, to bound its time. The cache's size is not a sufficient
@@ -43,16 +33,6 @@ const MAX_TABLES_LENGTH = 3 * MIB;
 
 /** Tables that the download would pass anyway are prefetched only if they make up at most this share of the file. */
 const MAX_SHARE = 1 / 8;
-
-export interface Network {
-  readonly downloader: PieceDownloader;
-  readonly cache: ReadCache;
-}
-
-interface RunningCopy extends Network {
-  readonly sweep: FileSweep;
-  readonly ledger: JobLedger | undefined;
-}
 
 type CachedFile = RandomAccess & ReadCache;
 
@@ -76,37 +56,6 @@ export async function cacheTables(cache: CachedFile, format: DiskFormat): Promis
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
   }
-}
-
-/**
- * Prepares the download for the table with this index: either downloads the data that lies before the table, or fetches
- * the table into the cache with a separate request.
- * @returns whether the table is to be read next from the HTTP response that carries the data
- */
-export async function approachTable(tables: DiskTables, index: number, copy: RunningCopy): Promise<boolean> {
-  const { cache, downloader, sweep, ledger } = copy;
-  const table = tables.at(index);
-  const isReached = await sweep.planTowards(table, tables.count > FEW_TABLES ? GAPS_PER_TABLE : 0);
-  const isFlowing = ledger?.isReadingBack !== true && downloader.isAt(sweep.nextInput ?? table);
-  if (isFlowing) await sweep.run();
-  if (await cache.has(table)) return false;
-  if (isFlowing && isReached) return true;
-  try {
-    await prefetchTables(cache, tables, index);
-    return false;
-  } catch (error) {
-    if (!(error instanceof SourceError)) throw error;
-    // The prefetch has failed. The fallback below reorders the jobs, and a checkpoint is valid only for the original
-    // order. So a resumed import skips the fallback while it is still reading back finished jobs, or if the error is
-    // temporary. The caller then requests the table again, or fails.
-    const isResumed = ledger !== undefined && (ledger.isReadingBack || ledger.skippedBytes > 0);
-    const keepsPlan = isResumed && (ledger.isReadingBack || error.context.transient === true);
-    if (keepsPlan || (await cache.has(table))) return false;
-  }
-  // The URL may have expired, so that no new request works. Read on in the open HTTP response up to the table.
-  await sweep.planBefore(table.offset);
-  await sweep.run();
-  return true;
 }
 
 async function cacheListed(cache: CachedFile, image: DiskImage, tables: DiskTables): Promise<void> {
@@ -147,7 +96,7 @@ async function beginsInOrder(cache: CachedFile, image: DiskImage, tables: DiskTa
  * @returns the index of the first table that was not fetched
  * @throws SourceError, Interrupted, once all requests have ended
  */
-async function prefetchTables(cache: ReadCache, tables: DiskTables, first: number): Promise<number> {
+export async function prefetchTables(cache: ReadCache, tables: DiskTables, first: number): Promise<number> {
   const spans: Span[] = [];
   let index = first;
   for (let total = 0; index < tables.count; index++) {

@@ -1,13 +1,13 @@
 /**
  * Requests a recently modified file again, to see whether it is still being written on the server.
  */
-import { SourceError } from "../errors.ts";
-import type { HttpClient, HttpResponse } from "../http/http-client.ts";
-import type { SourceLocation } from "../http/request/source-location.ts";
-import { pause } from "../http/timing/clock.ts";
-import { trace } from "../system/trace.ts";
-import { changed, RANGE_STATUSES, showsChange } from "./continuation.ts";
-import type { Download } from "./download.ts";
+import { SourceError } from "../../errors.ts";
+import type { HttpClient, HttpResponse } from "../../http/http-client.ts";
+import type { SourceLocation } from "../../http/request/source-location.ts";
+import { pause } from "../../http/timing/clock.ts";
+import { trace } from "../../system/trace.ts";
+import { changed, RANGE_STATUSES, showsChange } from "../../download/continuation.ts";
+import type { Download } from "../../download/download.ts";
 
 /** A file that was last modified at least this long ago counts as complete. */
 export const RECENT_MS = 60_000;

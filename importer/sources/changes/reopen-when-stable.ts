@@ -2,10 +2,10 @@
  * Reopens a source for another attempt. If a remote file is still being written, this waits until it stops changing,
  * since it would otherwise yield an incomplete disk.
  */
-import { SourceError } from "../errors.ts";
-import type { Source } from "./source.ts";
-import { orInterrupted } from "../system/or-interrupted.ts";
-import { trace } from "../system/trace.ts";
+import { SourceError } from "../../errors.ts";
+import type { Source } from "../source.ts";
+import { orInterrupted } from "../../system/or-interrupted.ts";
+import { trace } from "../../system/trace.ts";
 
 /** How long a changed file must stay the same to count as complete. `MAX_POLLS` such waits make five minutes. */
 export const STABLE_MS = 5000;
@@ -21,7 +21,7 @@ export async function reopenWhenStable(
   signal: AbortSignal,
 ): Promise<Source> {
   const outage = failed.download?.file.client.options.outage;
-  const comparesEtags = failed.download?.file.policy.refusesChanges === true;
+  const comparesEtags = failed.download?.file.comparesValidators === true;
   // The file counts as stable once its size and ETag match those of any earlier poll, not only the last. A file that is
   // being written never returns to an earlier state, whereas servers behind a load balancer may alternate between their
   // own ETags.

@@ -12,12 +12,12 @@ import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Wrapper } from "../../formats/wrappers.ts";
 import { UsageError } from "../errors.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
-import type { Source } from "../sources/source.ts";
+import type { Source } from "./source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
 import type { Unwrapped, UnwrapOptions, OpenIndex } from "../unwrap/unwrap.ts";
-import { cacheTables } from "../engine/remote/table-prefetch.ts";
+import { cacheTables } from "../io/table-prefetch.ts";
 
 /** Bytes of a remote image read up front. They usually hold the first tables, saving a round trip for each. */
 const REMOTE_HEAD_LENGTH = MIB / 2;

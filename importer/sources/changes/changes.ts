@@ -1,13 +1,20 @@
 /**
- * Detects a source that changed while it was read. A file may still be being copied to its server or folder. Reading
- * such a file ends without an error, so only a later check can reveal the change.
+ * A disk must come from one complete version of its source. The rules:
+ *
+ * 1. While it is read, every response must be of the first version (`download/remote-file.ts`), unless a checksum would
+ *    reveal a mix.
+ * 2. Before the commit, a recently modified source is checked again (`still-written.ts`), because a file that is still
+ *    being copied reads without an error. A changed remote file fails the attempt, and a local one causes a warning.
+ * 3. Damaged data gets the same check, since its cause may be an unfinished copy.
+ * 4. The next attempt waits until the file has stopped changing (`reopen-when-stable.ts`).
  */
-import { FormatError } from "../../formats/errors.ts";
-import { confirmStill, RECENT_MS } from "../download/still-written.ts";
-import { SourceError } from "../errors.ts";
-import { pause, systemClock } from "../http/timing/clock.ts";
+import { FormatError } from "../../../formats/errors.ts";
+import type { Safeguards } from "../../download/remote-file.ts";
+import { confirmStill, RECENT_MS } from "./still-written.ts";
+import { SourceError } from "../../errors.ts";
+import { pause, systemClock } from "../../http/timing/clock.ts";
 import { reopenWhenStable, STABLE_MS } from "./reopen-when-stable.ts";
-import type { Source } from "./source.ts";
+import type { Source } from "../source.ts";
 
 /**
  * How long a file must have been unmodified to count as complete, if nothing suggests otherwise. This is more than one
@@ -15,27 +22,9 @@ import type { Source } from "./source.ts";
  */
 const QUIET_MS = 2000;
 
-export interface Reading {
-  readonly hasChecksum: boolean;
-  readonly canRestart: boolean;
-  readonly isRetry?: boolean;
-}
-
-/** Called before a source is read. Sets how its download reacts to signs that the file has changed on the server. */
-export function expectChanges(
-  { download, integrity }: Source,
-  { hasChecksum, canRestart, isRetry = false }: Reading,
-): void {
-  if (download === undefined) return;
-  download.file.policy = {
-    // A redirect to a new path may lead to another version of the file, so a first attempt without a checksum refuses
-    // it. A retry compares a sample of bytes instead, so that a server whose paths keep changing can still be read.
-    refusesMoves: !isRetry && !hasChecksum,
-    // Fail at the first sign of a change only if there is no checksum or digest. Either would later detect a mix of
-    // bytes from two versions of the file.
-    refusesChanges: !hasChecksum && integrity === undefined && canRestart,
-    allowsOtherDates: isRetry,
-  };
+/** Called before a source is read. */
+export function expectChanges({ download, integrity }: Source, safeguards: Omit<Safeguards, "hasDigest">): void {
+  download?.file.expectChanges({ ...safeguards, hasDigest: integrity !== undefined });
 }
 
 export interface ChangeCheck {
