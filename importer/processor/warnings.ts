@@ -25,7 +25,7 @@ const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
  * @param found the warnings that the steps found about the image and the disk
  */
 export function allWarnings({ options, source, target }: Context, found: readonly Warning[]): Warning[] {
-  const ofTarget = target.findings.of("warning", "notice");
+  const ofTarget = target.findings.of("warning", "unmet-option");
   return [...(options.warnings ?? []), ...(source.warnings?.() ?? []), ...found, ...ofTarget];
 }
 
@@ -45,7 +45,7 @@ export function checkStrict(warnings: readonly Warning[], { strict }: Pick<RunOp
 }
 
 function isAboutOptions({ code, severity }: Warning & Partial<Finding>): boolean {
-  return severity === "notice" || ABOUT_OPTIONS.has(code);
+  return severity === "unmet-option" || ABOUT_OPTIONS.has(code);
 }
 
 export function imageWarnings({ unwrapped, image }: ImageInput): Warning[] {
@@ -55,7 +55,7 @@ export function imageWarnings({ unwrapped, image }: ImageInput): Warning[] {
 export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): Finding[] {
   if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
   const advice = advise`: ${OPTION.reflink} needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target`;
-  return [{ code: "TARGET_NOTE", severity: "notice", message: "no blocks were shared", advice }];
+  return [{ code: "TARGET_NOTE", severity: "unmet-option", message: "no blocks were shared", advice }];
 }
 
 /**

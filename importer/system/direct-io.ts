@@ -47,10 +47,10 @@ export function canAlignBuffers(): boolean {
   return (load() ?? loadKernel()) !== undefined;
 }
 
-/** Like `canAlignBuffers`, but adds a notice to `findings` if O_DIRECT cannot be used. */
-export function canUseDirectIo(findings: { notice(message: string): void }): boolean {
+/** Like `canAlignBuffers`, but adds a finding to `findings` if O_DIRECT cannot be used. */
+export function canUseDirectIo(findings: { unmetOption(message: string): void }): boolean {
   if (canAlignBuffers()) return true;
-  findings.notice(
+  findings.unmetOption(
     "O_DIRECT needs the package @ronomon/direct-io or koffi, and neither is installed; writing through the page cache",
   );
   return false;

@@ -104,7 +104,7 @@ export class CheckpointStore {
     } catch (error) {
       // Only report the failure: the import works without checkpoints, and an older checkpoint stays valid.
       this.close();
-      findings.notice(`cannot write the checkpoint ${this.#file} (${errnoName(error)})`);
+      findings.unmetOption(`cannot write the checkpoint ${this.#file} (${errnoName(error)})`);
     }
   }
 

@@ -5,10 +5,10 @@ import type { Warning } from "../../formats/disk-format.ts";
 
 /**
  * - `warning`: a doubt about the disk or its use, which fails strict mode
- * - `notice`: an option could not be honoured; it is reported as a warning, but the disk is right
+ * - `unmet-option`: an option could not be honoured; it is reported as a warning, but the disk is right
  * - `note`: a side effect that the user should know of, such as an erased backup GPT
  */
-type Severity = "warning" | "notice" | "note";
+type Severity = "warning" | "unmet-option" | "note";
 
 export interface Finding extends Warning {
   readonly severity: Severity;
@@ -22,8 +22,8 @@ export class Findings {
       if (this.#all.every(({ message }) => message !== one.message)) this.#all.push({ ...one, severity });
   }
 
-  notice(message: string): void {
-    this.add("notice", { code: "TARGET_NOTE", message });
+  unmetOption(message: string): void {
+    this.add("unmet-option", { code: "TARGET_NOTE", message });
   }
 
   of(...severities: readonly Severity[]): Finding[] {

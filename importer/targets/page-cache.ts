@@ -6,5 +6,5 @@ import type { Findings } from "./findings.ts";
 
 export function dropCache(fd: number, name: string, kernel: Kernel | undefined, findings: Findings): void {
   const failure = kernel === undefined ? "the package koffi is not installed" : kernel.dropCleanPages(fd);
-  if (failure !== undefined) findings.notice(`${name} may have been read back from the page cache (${failure})`);
+  if (failure !== undefined) findings.unmetOption(`${name} may have been read back from the page cache (${failure})`);
 }

@@ -43,7 +43,7 @@ const STAGES: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void
   status: [planStatus],
   // These steps come last because they act on the status that was just computed. Some of them also create or delete the
   // helper pods that measure or expand a disk.
-  cleanup: [
+  followUp: [
     removeTemporaryObjects,
     planSizeDetection,
     endBinding,

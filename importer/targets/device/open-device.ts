@@ -54,7 +54,7 @@ function withPoolSetting(
   const zeroes = poolZeroesChunks(deviceNumber(rdev));
   if (zeroes !== false) return { ...options, unwrittenIsZero: zeroes ?? options.unwrittenIsZero };
   if (options.unwrittenIsZero || options.assumeZero)
-    findings.notice(
+    findings.unmetOption(
       `the thin pool of ${name} has zeroing turned off, so its holes do not stay zero; writing all of them`,
     );
   const thinAdvice = " The pool has zeroing turned off. After lvchange --zero y VG/POOL, new volumes stay thin.";
@@ -70,7 +70,7 @@ function openDescriptor(name: string, wantsDirect: boolean, findings: Findings):
     const errno = errnoName(error);
     if (errno === "EBUSY") throw busy(name, "in use by the system or another process", error);
     if (errno === "EINVAL" && direct) {
-      findings.notice(`${name} does not support O_DIRECT; writing through the page cache`);
+      findings.unmetOption(`${name} does not support O_DIRECT; writing through the page cache`);
       return openDescriptor(name, false, findings);
     }
     if (errno === "EACCES" || errno === "EPERM") throw denied(name, error);

@@ -70,7 +70,7 @@ export function openFileTarget(name: string, finalPath: string, options: FileOpt
       kept === undefined ? openPartial(partial, direct, options.kernel) : { fd: kept, isDirect: direct };
     if (kept === undefined) removeCheckpoint(checkpointPath(finalPath));
     if (direct && !isDirect)
-      findings.notice(`the filesystem of ${name} does not support O_DIRECT; writing through the page cache`);
+      findings.unmetOption(`the filesystem of ${name} does not support O_DIRECT; writing through the page cache`);
     target = new FileTarget({ name, finalPath, partial, fd }, { ...options, direct: isDirect }, findings);
     target.lockReplaced();
     return target;
@@ -293,7 +293,7 @@ class FileTarget implements Target {
     if (errno === undefined) return;
     if (!isUnsupported(errno))
       throw toTargetError(kernelError(errno, "fallocate"), `preallocate ${size} bytes for`, this.name);
-    this.findings.notice(`fallocate is not supported for ${this.name}; preallocating by writing zeros`);
+    this.findings.unmetOption(`fallocate is not supported for ${this.name}; preallocating by writing zeros`);
     this.#startsZeroed = false;
   }
 

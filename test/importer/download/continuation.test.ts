@@ -26,7 +26,7 @@ describe("rangeHeaders", () => {
   });
 });
 
-describe("checkRangeAnswer", () => {
+describe("checkRangeResponse", () => {
   it("accepts a 206 with the requested range or a prefix of it", () => {
     assert.deepEqual(check(206, { "content-range": "bytes 100-999/1000" }), { end: 1000, total: 1000 });
     assert.deepEqual(check(206, { "content-range": "bytes 100-199/*", "content-length": "100", etag: '"a"' }, 300), {

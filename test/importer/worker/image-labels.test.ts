@@ -7,7 +7,7 @@ import { openLog } from "../../../importer/worker/log.ts";
 
 const NEVER = new AbortController().signal;
 
-describe("askLabels", () => {
+describe("fetchLabels", () => {
   const lines: string[] = [];
   const log = openLog({ verbosity: 0, write: (line) => void lines.push(line), now: () => new Date(0) });
 

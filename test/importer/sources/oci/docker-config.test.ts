@@ -112,7 +112,7 @@ describe("isDockerConfig", () => {
   });
 });
 
-describe("readHelperAnswer", () => {
+describe("parseHelperOutput", () => {
   it("returns a password, an identity token or nothing, and rejects non-JSON", () => {
     assert.deepEqual(parseHelperOutput(`{"ServerURL":"x","Username":"me","Secret":"1"}`, "the answer"), {
       kind: "password",

@@ -137,7 +137,7 @@ describe("file target", () => {
           target.resize(DISK_SIZE);
           target.commit();
           assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
-          assert.deepEqual(target.findings.of("notice"), []);
+          assert.deepEqual(target.findings.of("unmet-option"), []);
           const expected = Buffer.alloc(DISK_SIZE);
           expected.fill(9, MIB, MIB + 5000);
           assertSame(fs.readFileSync(name), expected);
@@ -152,7 +152,7 @@ describe("file target", () => {
       const target = openTarget(name, { preallocate: "falloc" });
       const disk = await writeDisk(target);
       assert.equal(target.zeros.startsZeroed, false);
-      assert.equal(target.findings.of("notice").length, 1);
+      assert.equal(target.findings.of("unmet-option").length, 1);
       assertSame(fs.readFileSync(name), disk);
       assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
     });
@@ -213,7 +213,7 @@ describe("file target", () => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { direct: true });
       assert.equal(target.writer?.direct, false);
-      assert.match(target.findings.of("notice")[0].message, /O_DIRECT/);
+      assert.match(target.findings.of("unmet-option")[0].message, /O_DIRECT/);
       const disk = await writeDisk(target);
       assertSame(fs.readFileSync(name), disk);
       assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);
