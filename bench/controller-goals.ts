@@ -1,6 +1,6 @@
 /**
- * What the controller is to show with many imports at once, and the table that says whether it did. Its workers are played and
- * end at once, so what is seen is what the controller costs.
+ * The controller's goals for many simultaneous imports, and the table of results. Stub workers finish immediately, so
+ * the figures are the controller's own cost.
  */
 import { alignColumns } from "../cmd/bench/result-table.ts";
 import type { ManyAnnotations } from "../test/cluster/load/many-annotations.ts";
@@ -16,12 +16,12 @@ export interface ControllerGoal {
 
 /** 2,000 in 200 s. */
 const SECONDS_EACH = 0.1;
-/** With events, half of the imports by a prime and half in place. */
+/** Events count too. Half of the imports use a prime PVC, and half are in place. */
 const WRITES_EACH = 20;
 const WRITES_EACH_CLONE = 25;
 const RESIDENT_MB = 200;
 const IDLE_WRITES = 0;
-/** From the end of a worker's container until its DataVolume has Succeeded, where nothing else is to be done. */
+/** The time from a worker's exit until its DataVolume has Succeeded, on an idle controller. */
 const END_SECONDS = 1;
 
 export function controllerGoals(found: ManyImports, clones = false): readonly ControllerGoal[] {

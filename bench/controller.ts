@@ -18,15 +18,13 @@ import { revision, writeResults } from "./result-file.ts";
 
 const ROOT = path.dirname(import.meta.dirname);
 /**
- * A cluster that stands for a while: the API server has described its new kinds to those who ask for OpenAPI, and
- * kube-controller-manager, which looks for new kinds every 30 seconds, watches them. Until then it asks for the owner of each
- * claim by itself.
+ * Lets the cluster settle after the CRDs are installed. kube-controller-manager discovers new kinds every 30 seconds,
+ * and until then makes a request for the owner of each PVC.
  */
 const SETTLE_MS = 40_000;
 /**
- * For etcd, which has 0.3 GiB for 2,000 imports. It does not wait for a disk here, but its writes to one take a fifth of the
- * time of all on a machine with two cores (500 imports: 43 to 44 s in memory, 53 to 55 on the disk), and are nothing that a
- * controller could change.
+ * Room in memory for etcd, which needs 0.3 GiB for 2,000 imports. On a disk its writes add a fifth to the time, which
+ * says nothing about the controller.
  */
 const ROOM_BYTES = 2 * 1024 ** 3;
 const USAGE = `Usage: npm run bench:controller -- [options]
@@ -49,7 +47,7 @@ interface Settings {
   readonly idleSeconds: number;
 }
 
-/** Undefined: nothing is to be done, and why was said. */
+/** Undefined after printing the help or a usage error. */
 async function settingsOrHelp(): Promise<Settings | undefined> {
   try {
     const { values } = parseArgs({
@@ -85,11 +83,11 @@ function wholeNumber(option: string, text: string): number {
 async function main({ count, idleSeconds, clones, annotations }: Settings): Promise<void> {
   const started = new Date().toISOString();
   const machine = describeMachine(undefined);
-  // As in the image: reading TypeScript takes 30 MB more, and the launcher knows how to save memory.
+  // Run the build, as the image does: loading TypeScript takes 30 MB more.
   execFileSync(process.execPath, [path.join(ROOT, "bin/bundle.ts")], { stdio: "inherit" });
   const parent = memoryFolder(ROOM_BYTES);
   const place = fs.mkdtempSync(path.join(parent, "decant-bench-"));
-  // Also when it is broken off: what is left in memory is memory that nobody else has.
+  // Clean up after an interrupt too, since leftover files would keep occupying memory.
   process.once("exit", () => fs.rmSync(place, { recursive: true, force: true, maxRetries: 5 }));
   process.once("SIGINT", () => process.exit(consequences.INTERRUPTED.exit));
   process.once("SIGTERM", () => process.exit(consequences.INTERRUPTED.exit));

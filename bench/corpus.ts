@@ -1,6 +1,6 @@
 /**
- * The corpus: disks (disks.ts) as every kind of image (recipes.ts). Each file is made once, where a work asks for it, and kept
- * in a cache folder outside the checkout.
+ * The corpus: disks (disks.ts) in every kind of image (recipes.ts). Each file is made when a workload first needs it,
+ * and is cached outside the checkout.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -12,7 +12,7 @@ import { DISKS, EMPTY, RECIPES } from "./recipes.ts";
 
 export interface CorpusSize {
   readonly name: "full" | "quick";
-  /** Of the filesystem's disk. */
+  /** The size of the disk that holds the filesystem. */
   readonly virtualSize: number;
   /** Bytes of files on it. */
   readonly contentBytes: number;
@@ -39,7 +39,7 @@ export class Corpus {
     fs.mkdirSync(this.folder, { recursive: true });
   }
 
-  /** The path of an image or a disk, which is there afterwards. @throws Error for a name that has no recipe */
+  /** Makes an image or a disk unless it is cached, and returns its path. @throws Error if it has no recipe */
   make(name: string): string {
     const file = path.join(this.folder, name);
     if (fs.existsSync(file)) return file;
@@ -55,14 +55,14 @@ export class Corpus {
     return file;
   }
 
-  /** The disk that an image was made of, or the disk itself; undefined: it was not kept. */
+  /** The raw disk that an image was made from; undefined if that disk is not kept. */
   diskOf(name: string): string | undefined {
     const recipe = RECIPES[name];
     const disk = recipe === undefined ? name : recipe.disk;
     return disk === undefined || disk === EMPTY ? undefined : this.make(disk);
   }
 
-  /** What an image must decode to, decant included; undefined: nobody knows better than its readers. */
+  /** The content that every tool must decode the image to; undefined if the tools can only be compared with each other. */
   async digestOf(name: string): Promise<string | undefined> {
     if (RECIPES[name]?.disk === EMPTY) return await digestContent(this.make(name), 0);
     const disk = this.diskOf(name);

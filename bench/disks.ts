@@ -10,7 +10,7 @@ export interface FileFound {
   readonly size: number;
 }
 
-/** Where a Debian keeps what a disk of a machine holds: programs, libraries, texts. */
+/** Directories with the typical content of a system disk: programs, libraries and text. */
 const CONTENT_FOLDERS = ["/usr/bin", "/usr/lib", "/usr/share"];
 /** No single file makes up more of the content than this. */
 const MAX_SHARE = 0.05;
@@ -52,7 +52,7 @@ export function chooseFiles(files: readonly FileFound[], bytes: number): FileFou
   return chosen;
 }
 
-/** Regular files, sorted within each folder. A loop, for `readdirSync` with `recursive` takes minutes over /usr. */
+/** Lists regular files, sorted within each directory. A recursive `readdirSync` would take minutes over /usr. */
 function findFiles(root: string): FileFound[] {
   const found: FileFound[] = [];
   const folders = [root];

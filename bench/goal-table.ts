@@ -1,5 +1,5 @@
 /**
- * The verdicts as two tables of text: the goals with what was reached, and what the machine cannot do faster.
+ * Prints the verdicts as two tables: the goals with their results, and the machine's limits.
  */
 import { alignColumns, wrap } from "../cmd/bench/result-table.ts";
 import type { Goal } from "./goals.ts";
@@ -17,7 +17,7 @@ ratio without system libraries. CPU: decant's CPU time divided by the peer's. MB
   " ",
 );
 
-/** @param columns of the terminal: for what is no table */
+/** @param columns the terminal's width, at which text outside the tables is wrapped */
 export function goalTable(verdicts: readonly Verdict[], startUp: StartUp, columns: number): string {
   const rows = verdicts.map(goalRow);
   const parts = rows.length === 0 ? [] : [alignColumns([TITLES, ...rows]).join("\n"), wrap(LEGEND, columns, 0)];

@@ -47,7 +47,7 @@ const REGISTRY = "skopeo + tar + qemu-img -W -m 16";
 const CPU_LOCAL = 1;
 const CPU_NETWORK = 1.5;
 
-/** Of `zstd -3` and `xz -2`. */
+/** The window of `zstd -3`, and the dictionary of `xz -2`. */
 const WINDOW = 2 * 2 ** 20;
 
 /** A thread's dictionary, one packed block and two decoded ones, for dictionaries of 8, 64 and 16 MiB. */
@@ -121,7 +121,7 @@ const SECONDARY_ROWS: readonly Row[] = [
 
 export const ROWS: readonly Row[] = [...MAIN_ROWS, ...SECONDARY_ROWS.map((one) => ({ ...one, maxRuns: 3 }))];
 
-/** As `--only` and the tables have it. */
+/** A workload's name, for `--only` and the tables. */
 export function nameOf({ image, place, line, toDisk, isUncached }: Row): string {
   const words = [
     image,
@@ -139,7 +139,7 @@ export function memoryBound({ window, perThread = 0 }: Pick<Row, "window" | "per
   return MEMORY + Math.max(0, threads - 2) * MEMORY_PER_THREAD + window + threads * perThread;
 }
 
-/** @param only parts of names; a row is chosen if one of them is in its own. A whole name is that row's alone. */
+/** @param only selects the rows whose names contain one of these texts. A complete name selects only that row. */
 export function chooseRows(rows: readonly Row[], isQuick: boolean, only: readonly string[]): Row[] {
   const names = new Set(rows.map(nameOf));
   const means = (part: string, name: string): boolean => (names.has(part) ? name === part : name.includes(part));

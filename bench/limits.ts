@@ -9,10 +9,10 @@ import { DATA_ALONE, EXPORT, HTTP_CHECKSUM, NBDCOPY, PIPE, ZLIB_NG } from "./goa
 import type { Row } from "./goals.ts";
 import { QEMU_IMG_WITH_ZLIB_NG } from "./zlib-ng/zlib-ng.ts";
 
-/** As `peer` of an entry. */
+/** For the `peer` of a workload. */
 export const LIMIT = "limit";
 
-/** What decodes a wrapped image, by the end of its name. */
+/** The decoder's command for each file name suffix. */
 const DECODERS: Readonly<Record<string, string>> = {
   "raw.gz": "igzip -dc",
   "raw.zst": "zstd -dc",
@@ -41,11 +41,11 @@ const ZLIB_NG_LINE = `${QEMU_IMG_WITH_ZLIB_NG} convert -W -m 16 -f qcow2 -O raw 
 const NBDCOPY_LINE = `nbdcopy "$SOURCE" "$TARGET" && sync "$TARGET"`;
 
 export interface BesideOptions {
-  /** decant's. */
+  /** The number of decant's threads. */
   readonly threads: number;
   /** False: there is no $DISK. */
   readonly isDiskKept: boolean;
-  /** False: only those that a goal is about. */
+  /** If false, only the commands that a goal needs are run. */
   readonly withLimits: boolean;
 }
 
@@ -93,7 +93,7 @@ function limits({ image, place }: Row, threads: number, isDiskKept: boolean): Co
   return found;
 }
 
-/** Something must be decoded, by libraries of the system or without. */
+/** Whether the image needs decoding, so that the choice of decoders matters. */
 function isCompressed(image: string): boolean {
   return /zlib|zstd|optimized|\.gz$|\.zst$|\.xz$/.test(image);
 }

@@ -4,14 +4,14 @@
  */
 
 export interface Recipe {
-  /** A disk, or another file that is made by a recipe; undefined: nothing. */
+  /** The input: a disk, or the output of another recipe. Undefined if the recipe needs none. */
   readonly from: string | undefined;
   readonly line: string;
   /** The disk that it decodes to, EMPTY for one without content; undefined: a disk that is not kept. */
   readonly disk: string | undefined;
 }
 
-/** Instead of a disk's name: there is none on it. */
+/** Stands for the disk of an image that holds no data. */
 export const EMPTY = "";
 
 /** A filesystem, smaller ones for slow decoders, and an almost empty one: their shares of the corpus's size and content. */
@@ -22,7 +22,7 @@ export const DISKS: Readonly<Record<string, readonly [size: number, content: num
   "sparse.raw": [2, 1 / 6],
 };
 
-/** In so many places of 1 TiB the content of the filesystem's disk lies. */
+/** The filesystem's data is spread over this many places of a 1 TiB disk. */
 const SPREAD_PARTS = 100;
 
 const convert = (format: string, options = ""): string =>

@@ -1,6 +1,6 @@
 /**
- * Pushes an image as people do who run virtual machines in containers: as the only file of a layer packed with gzip. The
- * registry keeps what it got, so that it is made once.
+ * Pushes an image as a containerdisk: the only file of a gzip layer. The registry's storage is kept between runs, so
+ * each layer is made once.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -11,7 +11,7 @@ import { pushImage } from "../test/support/servers/docker-registry.ts";
 
 const TAG = "latest";
 
-/** By tools, for the tar is larger than a layer that a test builds. 107: qemu's user, who must be able to read it there. */
+/** Uses tar and gzip, because the layer is too large to build in memory. User 107 is QEMU's, and must be able to read it. */
 const PACK = `
 tar -C "$FOLDER" --owner=107 --group=107 --numeric-owner --transform 's,^,disk/,' -cf "$TAR" "$NAME"
 sha256sum < "$TAR"

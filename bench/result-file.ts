@@ -9,14 +9,14 @@ import type { CorpusSize } from "./corpus.ts";
 import type { StartUp } from "./start-up.ts";
 import type { Verdict } from "./verdict.ts";
 
-/** What the file says of the run itself. */
+/** The settings of a run, which are saved with its results. */
 export interface RunSettings {
   readonly size: CorpusSize;
   /** Rounds that count. */
   readonly runs: number;
   /** The folder that is written to. */
   readonly to: string;
-  /** decant's. */
+  /** The number of decant's threads. */
   readonly threads: number;
   /** As it is shown. */
   readonly command: string;
@@ -38,7 +38,7 @@ export class Results {
     this.#startUp = startUp;
   }
 
-  /** @param report of which the work is one; undefined: it could not begin */
+  /** @param report the workload's measurements; undefined if it could not start */
   add(verdict: Verdict, work?: Work, report?: BenchReport): void {
     this.verdicts.push(verdict);
     if (work !== undefined) this.#works.push(work);
@@ -72,7 +72,7 @@ export function writeResults(folder: string, what: string, results: { readonly s
   return file;
 }
 
-/** Of the checkout that this file lies in. */
+/** The git revision of this checkout. */
 export function revision(): string {
   const args = ["-C", import.meta.dirname, "describe", "--always", "--dirty"];
   return execFileSync("git", args, { encoding: "utf8" }).trim();

@@ -36,7 +36,7 @@ export interface Servers {
 }
 
 /**
- * Runs `use` with what the places need. Every server has ended afterwards.
+ * Starts the servers that the workloads need, runs `use`, and stops them.
  * @param folder of the images
  * @param registryFolder keeps what was pushed
  */
@@ -72,7 +72,7 @@ export async function withServers<T>(
   );
 }
 
-/** Starts something, and hands on what tells where it is. */
+/** Starts a server, and passes its address on. */
 type Start<P> = <T>(use: (where: P) => Promise<T>) => Promise<T>;
 
 async function optional<P, T>(wanted: boolean, start: Start<P>, use: (where: P | undefined) => Promise<T>): Promise<T> {

@@ -69,7 +69,7 @@ ${groups.join("\n")}
 
 type FullResults = BenchReport & { readonly verdicts: readonly Verdict[] };
 
-/** Of a run with the defaults, in which every row began. */
+/** The results of the newest run that used the defaults and started every row. */
 function newestResults(): FullResults {
   const results = fs
     .globSync("results/*-full.json", { cwd: import.meta.dirname })

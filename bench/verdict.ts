@@ -12,7 +12,7 @@ export interface Verdict {
   /** The peer command. */
   readonly line: string;
   readonly goal: Goal;
-  /** decant's; null: it failed. */
+  /** decant's time; null if it failed. */
   readonly seconds: number | null;
   /** The peer's time divided by decant's. */
   readonly ratio: number | null;

@@ -20,7 +20,7 @@ const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
   "size-detection": () => [],
 };
 
-/** Each lies beside whatever starts it. Bundled by themselves, for that makes fewer files: a thread shares no code with others. */
+/** Each thread's script is bundled separately, and lies beside the program that starts it. */
 const THREADS = ["importer/engine/threads/worker-thread.ts", "importer/worker/certificate-thread.ts"];
 
 /** Bundled with all that they need: every command loads commander, and the others import `node:http` (used-exports.ts). */
@@ -72,7 +72,7 @@ function convertSample(scratch: string): string[] {
   return ["convert", path.join(HOME, "images/qcow2/two-partitions.qcow2"), path.join(scratch, "disk")];
 }
 
-/** Split: in one module, what is imported late would be loaded at once, node:http for instance, which takes 200 ms of CPU. */
+/** The library is split into chunks, so that lazy imports stay lazy. Loading node:http alone takes 200 ms of CPU. */
 async function bundle(entryPoints: string[], overrides: BuildOptions = {}): Promise<void> {
   const plugins = [usedExports, packages("import")];
   await build({ ...COMMON, entryPoints, entryNames: "[name]", outdir: made, splitting: true, plugins, ...overrides });
@@ -89,7 +89,7 @@ async function bundleProgram(name: string, training: (scratch: string) => string
     plugins: [usedExports, packages("require")],
   });
   const code = (outputFiles[0]?.text ?? "").replace(/^#!.*/, "");
-  // ASCII takes half the memory. What is not, is in comments and regular expressions.
+  // V8 stores ASCII in half the memory. Other characters occur only in comments and regular expressions.
   const ascii = code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
   fs.mkdirSync(made, { recursive: true });
   fs.writeFileSync(file, `(async function (importMeta, requirePackage) { "use strict";${ascii}})\n`);
@@ -113,7 +113,7 @@ function emitDeclarations(): void {
   execFileSync(process.execPath, args, { cwd: HOME, stdio: "inherit" });
 }
 
-/** Not a package's, wherever npm has put that. */
+/** Whether the file is ours, and not a package's. */
 function isOurs(file: string): boolean {
   return !/^(?:\.\.|node_modules)/.test(path.relative(HOME, file));
 }

@@ -1,9 +1,8 @@
 /**
- * Lets a bundle take from Node.js's own modules what it uses, and no more.
+ * Makes a bundle read only the exports of Node.js's modules that it uses.
  *
- * An import of such a module reads all that it exports, and some of that is made when it is first read: `node:http` has a whole
- * second client behind one name, `node:crypto` another library. Of `import http from "node:http"` by itself that was 60 ms and
- * 13 MB, in each thread that did it.
+ * Importing a built-in module evaluates all its exports, including lazy ones such as the second HTTP client in
+ * `node:http`. For that module alone this costs 60 ms and 13 MB in each thread.
  */
 import { builtinModules } from "node:module";
 import path from "node:path";
@@ -13,7 +12,7 @@ const HOME = path.dirname(import.meta.dirname);
 
 const BUILTIN = new RegExp(`^(?:node:)?(?:${builtinModules.join("|").replaceAll("/", "\\/")})$`);
 
-/** A namespace for each way to ask: who requires a module gets it as it is. */
+/** `import` and `require` have separate namespaces, because a required module is passed on unchanged. */
 const IMPORTED = "imported-builtin";
 const REQUIRED = "required-builtin";
 
@@ -23,7 +22,7 @@ export const usedExports: Plugin = {
     build.onResolve({ filter: BUILTIN }, ({ path: asked, kind, importer }) => {
       const name = asked.replace(/^(?:node:)?/, "node:");
       if (kind === "require-call") return { path: name, namespace: REQUIRED };
-      // To each its own: out of one module for all, everybody would read what a single one needs.
+      // Each importer gets its own copy. With a shared one, all importers would read the exports that any of them uses.
       return { path: name, suffix: `?${path.relative(HOME, importer)}`, namespace: IMPORTED };
     });
     build.onLoad({ filter: /^/, namespace: IMPORTED }, (file) => ({ contents: moduleOf(file.path) }));
