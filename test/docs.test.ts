@@ -83,7 +83,7 @@ describe("the documentation", () => {
   });
 
   it("links only to files and headings that exist", () => {
-    for (const page of globSync(["*.md", "docs/**/*.md"], { cwd: ROOT })) {
+    for (const page of globSync(["*.md", "{.ci,bench,test}/README.md", "docs/**/*.md"], { cwd: ROOT })) {
       for (const [link, file, anchor] of read(page).matchAll(/\]\(([^)#:]*)(?:#([^)]+))?\)/g)) {
         const target = file ? path.join(path.dirname(page), file) : page;
         assert.ok(existsSync(path.join(ROOT, target)), `${page}: ${link}`);
@@ -102,9 +102,9 @@ function anchorsOf(page: string) {
   );
 }
 
-describe("CONTRIBUTING.md", () => {
+describe("ARCHITECTURE.md", () => {
   it("explains every runtime dependency", () => {
-    const page = readFileSync(path.join(ROOT, "CONTRIBUTING.md"), "utf8");
+    const page = readFileSync(path.join(ROOT, "ARCHITECTURE.md"), "utf8");
     const listed = readFileSync(path.join(ROOT, "package.json"), "utf8");
     const { dependencies, optionalDependencies } = JSON.parse(listed) as Record<string, Record<string, string>>;
     const names = Object.keys({ ...dependencies, ...optionalDependencies });
