@@ -62,9 +62,9 @@ export const settings = {
   IMPORTER_UUID: { meaning: "vddk: the virtual machine's UUID", default: "none" },
   IMPORTER_BACKING_FILE: { meaning: "vddk: path of the disk", default: "none" },
   IMPORTER_THUMBPRINT: { meaning: "vddk: thumbprint of the server's certificate", default: "none" },
-  IMPORTER_CURRENT_CHECKPOINT: { meaning: "imageio, vddk: snapshot to copy", default: "none" },
-  IMPORTER_PREVIOUS_CHECKPOINT: { meaning: "imageio, vddk: its parent, or a change id", default: "none" },
-  IMPORTER_FINAL_CHECKPOINT: { meaning: "imageio, vddk: whether this copy is the last", default: "none" },
+  IMPORTER_CURRENT_CHECKPOINT: { meaning: "vddk: the snapshot to copy whole; refused for imageio", default: "none" },
+  IMPORTER_PREVIOUS_CHECKPOINT: { meaning: "refused, since there are no warm imports", default: "none" },
+  IMPORTER_FINAL_CHECKPOINT: { meaning: "vddk: must be true if a snapshot is named", default: "none" },
   DECANT_CONTROLLER: {
     meaning: "1: run by decant's controller; terminal errors exit with 0",
     default: "any controller",

@@ -1,6 +1,7 @@
 /**
  * docs/reference/commands.md, made from the help texts. It prints each option, and the exit codes, once.
  */
+import { exitCodesHelp } from "../../cmd/options/image-options.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 import { runDecant } from "./process/run-decant.ts";
 
@@ -9,12 +10,12 @@ const OPTION = /^ {2}(?:-\w, )?(-[\w-]+).*\n(?: {8}.*\n)*/gm;
 
 export async function generatedCommands(): Promise<string> {
   const exitCodes = exitMeanings.map(([code, meaning]) => `${String(code).padEnd(5)}${meaning}\n`).join("");
-  let page = `## Exit codes\n\n\`\`\`text\n${exitCodes}\`\`\`\n\n## decant\n\n${block(await help())}`;
+  let page = `## Exit codes\n\nA command has these exit codes, unless its section lists others.\n\n\`\`\`text\n${exitCodes}\`\`\`\n\n## decant\n\n${block(await help())}`;
   const ofConvert = new Set((await help("convert")).match(OPTION)?.map(oneLine));
   for (const command of COMMANDS) {
     const shared: string[] = [];
     const text = (await help(command))
-      .replace(/^Exit codes:\n(?: {2}.*\n)*/m, "")
+      .replace(exitCodesHelp(), "")
       .replace(/^ {2}-h, --help.*\n/m, "")
       .replaceAll(OPTION, (entry, flag) => {
         if (command === "convert" || !ofConvert.has(oneLine(entry))) return entry;
