@@ -318,7 +318,12 @@ function checksumOrRefusal(text: string): Checksum | UsageError {
 export function secretsOf(config: WorkerConfig): readonly string[] {
   const { secretKey, sessionToken, endpoint, proxy, extraHeaders } = config;
   const headers = extraHeaders.filter(({ secret }) => secret).map(({ value }) => value);
-  const urls = [endpoint, proxy.http ?? "", proxy.https ?? ""].flatMap(urlSecrets);
+  // A path may be a URL whose scheme was forgotten.
+  const urls = [
+    config.source === "file" ? `http://${endpoint}` : endpoint,
+    proxy.http ?? "",
+    proxy.https ?? "",
+  ].flatMap(urlSecrets);
   return [secretKey ?? "", sessionToken ?? "", ...headers, ...urls].filter((text) => text !== "");
 }
 

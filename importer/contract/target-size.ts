@@ -5,6 +5,7 @@
  * but an image only has to fit the actual free space. Keep the floating-point operations in this order: the formulas
  * are CDI's, and the results must agree to the byte.
  */
+import { orInJob } from "../../formats/remedy.ts";
 import { TargetError } from "../errors.ts";
 
 const MIB = 1024 * 1024;
@@ -126,9 +127,20 @@ export function requireRoom(
       ? "and the rest of the stream is unread, so request the disk's full uncompressed size plus the overhead"
       : `${least}${shortfall} more are needed, and a PVC of ${least}${claim}Mi would work`;
   throw new TargetError("TARGET_TOO_SMALL", message, {
-    remedy: `A larger PVC is required: ${figures(volume)}, ${advice}`,
+    remedy: orInJob(
+      `A larger PVC is required: ${figures(volume)}, ${advice}`,
+      adviceForJob(virtualSize, volume, known === "so far"),
+    ),
     context: { virtualSize, available, shortfall, claim: known === "so far" ? undefined : `${claim}Mi` },
   });
+}
+
+/** A Job states neither its PVC's size nor an overhead, and `requested` is the disk size that its author has set. */
+function adviceForJob(virtualSize: number, volume: Volume, mayBeLarger: boolean): string {
+  if (volume.kind === "filesystem" && virtualSize <= volume.free) return "Raise IMPORTER_IMAGE_SIZE, or unset it.";
+  if (mayBeLarger) return "Use a volume that is larger than the whole uncompressed disk.";
+  const size = volume.kind === "block" ? virtualSize : filesystemFor(virtualSize);
+  return `Use an empty volume of at least ${Math.ceil(size / MIB)}Mi.`;
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 import path from "node:path";
 import fs from "node:fs";
-import { toTargetError } from "../errors.ts";
+import { targetCall, toTargetError } from "../errors.ts";
 import { clearFolder } from "../extract/clear-folder.ts";
 import { storageFolders } from "../extract/storage-folders.ts";
 
@@ -31,12 +31,16 @@ export async function fillDirectory<T>(directory: string, fill: () => Promise<T>
   } catch (error) {
     throw toTargetError(error, "write to", directory);
   }
-  try {
-    return await fill();
-  } catch (error) {
-    discardUnfinished();
+  const removeMarker = (): void => fs.rmSync(marker, { force: true, recursive: true });
+  const result = await fill().catch((error: unknown) => {
+    try {
+      discardUnfinished();
+      removeMarker();
+    } catch {
+      // The first error is the cause. The marker stays, so the next attempt removes the files.
+    }
     throw error;
-  } finally {
-    fs.rmSync(marker, { force: true, recursive: true });
-  }
+  });
+  targetCall("finish", directory, removeMarker);
+  return result;
 }

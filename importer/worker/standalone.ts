@@ -67,8 +67,9 @@ export function checkVolume(kind: Volume["kind"], paths: WorkerPaths, config: Wo
 
 function holdsData(kind: Volume["kind"], name: string, config: WorkerConfig): boolean {
   if (kind === "block") return !isZero(readHead(name));
-  if (unpacksArchive(config)) return holdsFiles(name);
-  return fs.lstatSync(path.join(name, DISK_NAME), { throwIfNoEntry: false }) !== undefined;
+  // A disk counts even among the files of an unfinished archive, since it may have been imported later.
+  if (fs.lstatSync(path.join(name, DISK_NAME), { throwIfNoEntry: false }) !== undefined) return true;
+  return unpacksArchive(config) && holdsFiles(name);
 }
 
 /** Bypasses the page cache, because another node may have written the volume. */

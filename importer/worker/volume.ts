@@ -86,10 +86,12 @@ export function probeVolume(kind: Volume["kind"], paths: WorkerPaths, config: Wo
   // A failed attempt may have left a partial disk for resuming. Its space counts as free, since this attempt either
   // continues that file or empties it.
   const partial = partialPath(path.join(paths.data, DISK_NAME));
+  // So does the space of a disk that is being replaced, or the new disk would be made smaller than the volume allows.
+  const replaced = config.standalone?.force === true ? allocated(path.join(paths.data, DISK_NAME)) : 0;
   const { free, total } = filesystemSpace(paths.data);
   return {
     kind,
-    free: free + allocated(partial),
+    free: free + allocated(partial) + replaced,
     total,
     requested: config.imageSize,
     overhead: config.filesystemOverhead,

@@ -13,6 +13,7 @@ import { MIB } from "../../formats/bytes.ts";
 import { unpackArchive } from "../../importer/extract/extract-archive.ts";
 import { convert } from "../../importer/index.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
+import { fillDirectory } from "../../importer/worker/fill-directory.ts";
 import { noise } from "../support/builders/noise.ts";
 import { dataFirst, qemuImg } from "../support/builders/qcow2.ts";
 import { buildTar } from "../support/builders/tar.ts";
@@ -104,6 +105,16 @@ describe("a lost write", { skip: requireLoopDevices() || requireTools("mke2fs", 
         unpack(thin, loadKernel(), () => spawnSync("sync", ["-f", thin])),
         LOST,
       );
+    }));
+
+  it("stays the reported cause if the filesystem then turns read-only", () =>
+    withTmpfs(MIB, (folder) => {
+      const lost = new Error("lost");
+      const fill = async () => {
+        execFileSync("mount", ["-o", "remount,ro", folder]);
+        throw lost;
+      };
+      return assert.rejects(fillDirectory(folder, fill), lost);
     }));
 
   it("fails an unpacked archive on a kernel whose syncfs reports no errors", (context) =>

@@ -13,7 +13,7 @@ import { dataFirst } from "../support/builders/qcow2.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import { until } from "../support/process/start-decant.ts";
 import { runWorker, startWorker, volumeFiles, workerPlace } from "../support/process/worker.ts";
-import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
+import { withFolder, withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices } from "../support/tools.ts";
 
 const DISK = noise(1, 16 * MIB);
@@ -114,6 +114,42 @@ describe("a standalone worker", () => {
       await run(0, "notes.tar", archive);
       await run(2, "notes.tar", { ...archive, ...WRONG_SUM });
       assert.deepEqual(volumeFiles(place), ["a.txt", "b.txt"]);
+    }));
+
+  it("keeps a disk that was imported after an archive was killed", () =>
+    withJob("filesystem", async ({ place, run, holds }) => {
+      fs.writeFileSync(`${place.data}/.decant-incomplete`, "");
+      await run(0, "disk");
+      await run(2, "notes.tar", { IMPORTER_CONTENTTYPE: "archive" });
+      assert.ok(holds(DISK));
+    }));
+
+  it(
+    "counts the space of the disk that it replaces, and advises a size that fits",
+    { skip: requireLoopDevices() },
+    () =>
+      withJob("filesystem", ({ run }) =>
+        withTmpfs(24 * MIB, async (DECANT_DATA_DIR) => {
+          const blank = (status, size) =>
+            run(
+              status,
+              "",
+              { DECANT_DATA_DIR, IMPORTER_ENDPOINT: `blank:${size}`, IMPORTER_IMAGE_SIZE: "20Mi" },
+              "--force",
+            );
+          fs.writeFileSync(`${DECANT_DATA_DIR}/disk.img`, DISK);
+          assert.match((await blank(4, "21Mi")).message, /Raise IMPORTER_IMAGE_SIZE/);
+          assert.match((await blank(4, "1Gi")).message, /volume of at least 1255Mi/);
+          await blank(0, "1Mi");
+          assert.equal(fs.statSync(`${DECANT_DATA_DIR}/disk.img`).size, 20 * MIB);
+        }),
+      ),
+  );
+
+  it("hides the secrets of a URL that lacks its scheme", () =>
+    withJob("filesystem", async ({ run }) => {
+      const { log, message } = await run(5, "", { IMPORTER_ENDPOINT: "me:hunter2@host.test/disk?token=hunter3" });
+      assert.doesNotMatch(log + message, /hunter/);
     }));
 
   it("reads a path, and needs no termination log", () =>
