@@ -41,6 +41,7 @@ async function withJob(kind, use) {
         const env = {
           IMPORTER_ENDPOINT,
           OWNER_UID: undefined,
+          FILESYSTEM_OVERHEAD: undefined,
           PREALLOCATION: undefined,
           IMPORTER_CONTENTTYPE: undefined,
           ...more,
