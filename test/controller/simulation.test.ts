@@ -74,7 +74,7 @@ describe("the controller among backups, KubeVirt and tenants", () => {
   it("does not advise deleting a restored disk whose size is edited while it waits for its VM", async () => {
     await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "pvc", isPermitted: true }, [
       ["import", 0, 4, 200],
-      ["startPod", 4, 0, 200],
+      ["startPod", 3, 0, 200],
       ["kubevirtRestore", 0, 0, 200],
       ["raiseSize", 1, 0, 200],
     ]);
