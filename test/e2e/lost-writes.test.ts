@@ -71,7 +71,7 @@ describe("a lost write", { skip: requireLoopDevices() || requireTools("mke2fs", 
   for (const [kind, prepare] of Object.entries(needScratch)) {
     it(`is found in ${kind}`, () =>
       withThinVolume(async (scratch, sound) => {
-        const [source, options] = prepare(sound);
+        const [source, options] = prepare(sound) as [any, object?];
         const expected = { ...LOST, message: new RegExp(`temporary file in ${scratch}`), remedy: /option scratch/ };
         await assert.rejects(convert(source, `${sound}/out`, { ...options, scratch }), expected);
         assert.equal(fs.existsSync(`${sound}/out`), false);

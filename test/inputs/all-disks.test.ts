@@ -282,7 +282,7 @@ describe("appliances as vendors pack them", () => {
     for (const [content, start] of [
       [BLANK, "the disk is empty, and "],
       [A, ""],
-    ]) {
+    ] as const) {
       const files = [
         { name: "hd.img", content, capacity: content.length },
         { ...disks[1], name: "setup.iso" },

@@ -76,7 +76,7 @@ const plainOf = (parts) => Buffer.concat(parts.map(([kind, length]) => PARTS[kin
 const decode = (codec, file, { step, readLength }) =>
   readAll(codec.decode(new CountedInput(file, Math.max(step, file.length >> 14)), DEFAULT_DECODING), readLength);
 
-async function assertProperty(property, numRuns, examples = []) {
+async function checkSeeds(property, numRuns, examples = []) {
   for (const seed of seeds(1, { first: 1, tests: 3 })) await assertProperty(property, { seed, numRuns, examples });
 }
 
@@ -124,7 +124,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
     });
     const parts = Object.entries({ zeros: 3 * MIB, ones: MIB, "data around zeros": 400 * KIB, "a lone byte": 5 * MIB });
     const examples = Object.keys(ENCODERS).map((encoder) => [{ encoder, parts, step: 1400, readLength: MIB }]);
-    await assertProperty(property, 60, examples);
+    await checkSeeds(property, 60, examples);
   });
 
   it("decode as with the portable decoders when they are truncated or damaged", async () => {
@@ -154,7 +154,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
         }
       }
     });
-    await assertProperty(property, 20);
+    await checkSeeds(property, 20);
   });
 
   it("leave zstd's recent offsets as they would be after decoding", async () => {
@@ -186,7 +186,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
       const file = Buffer.from(blocks.flat());
       assert.ok((await decodeAll(zstd, file, "auto")).equals(zlib.zstdDecompressSync(file)));
     });
-    await assertProperty(property, 200);
+    await checkSeeds(property, 200);
   });
 
   it("are covered by gzip's CRC and size", async () => {

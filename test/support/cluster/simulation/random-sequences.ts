@@ -2,7 +2,7 @@
  * Runs a simulation on random sequences.
  */
 import type { TestContext } from "node:test";
-import fc from "fast-check";
+import type fc from "fast-check";
 import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { seeds } from "../../seeds.ts";
 import { assertProperty } from "../../property.ts";
