@@ -3,13 +3,13 @@
  */
 import { Argument, Option } from "commander";
 import type { Command } from "commander";
-import type { Task, TaskOptions } from "../importer/worker/task.ts";
+import type { Task, TaskOptions } from "../importer/worker/tasks/task.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { CLONE_CONTENTS, TLS_DIRECTORY, TRANSFER_PORT } from "../importer/contract/transfer.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { processWorker } from "./options/process-worker.ts";
-import { runTask } from "../importer/worker/task.ts";
+import { runTask } from "../importer/worker/tasks/task.ts";
 
 const HELP = `Tasks:
   upload        receive an image from the upload proxy
@@ -27,8 +27,8 @@ const TASKS = {
   clone: async () => (await import("../importer/worker/clone/run-clone.ts")).runClone,
   "clone-source": async () => (await import("../importer/worker/clone/run-clone.ts")).runCloneSource,
   "clone-size": async () => (await import("../importer/worker/clone/run-clone.ts")).runCloneSize,
-  measure: async () => (await import("../importer/worker/run-measure.ts")).runMeasure,
-  poll: async () => (await import("../importer/worker/run-poll.ts")).runPoll,
+  measure: async () => (await import("../importer/worker/tasks/run-measure.ts")).runMeasure,
+  poll: async () => (await import("../importer/worker/tasks/run-poll.ts")).runPoll,
 } satisfies Record<string, () => Promise<Task>>;
 
 export function define(io: CommandIo): Command {

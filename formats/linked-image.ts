@@ -3,11 +3,11 @@
  *
  * The files are laid end to end in one address space, so the engine reads them like a single image file.
  */
-import { aliasCheck } from "./alias-check.ts";
+import { aliasCheck } from "./parsing/alias-check.ts";
 import { MAX_ANNOUNCED } from "./disk-format.ts";
 import type { DiskImage, Extent, Parsing } from "./disk-format.ts";
 import { FormatError, REMEDY } from "./errors.ts";
-import { partitionPoint } from "./partition-point.ts";
+import { partitionPoint } from "./helpers/partition-point.ts";
 
 /** The random-access half of a DiskImage, with host offsets in the common address space. */
 export interface DiskView {

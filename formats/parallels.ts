@@ -5,14 +5,14 @@
  * Only the DiskDescriptor.xml beside an image tells whether it is a snapshot or a part of a split disk, and that is not read.
  * Unlike QEMU, this treats a cluster beyond the end of the file as an error rather than zeros.
  */
-import { ask } from "./ask.ts";
-import { hasMagic, hex, MIB, SECTOR, u64le, viewOf } from "./bytes.ts";
+import { ask } from "./parsing/ask.ts";
+import { hasMagic, hex, MIB, SECTOR, u64le, viewOf } from "./helpers/bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing, Warning } from "./disk-format.ts";
 import { FormatError, REMEDY } from "./errors.ts";
-import { ExtentList, plainExtent } from "./extent-list.ts";
-import { announce, HostRuns } from "./host-runs.ts";
-import { PagedTable } from "./paged-table.ts";
-import { sizeText } from "./size-text.ts";
+import { ExtentList, plainExtent } from "./parsing/extent-list.ts";
+import { announce, HostRuns } from "./parsing/host-runs.ts";
+import { PagedTable } from "./parsing/paged-table.ts";
+import { sizeText } from "./helpers/size-text.ts";
 
 const HEADER_LENGTH = 64;
 /** BAT entries count sectors under the first, and clusters under the second. */

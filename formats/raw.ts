@@ -4,7 +4,7 @@
  * The virtual size is the file's length rounded up to 512 bytes. In a stream, the last 512 bytes are held back and
  * dropped if they are the footer of a fixed VHD.
  */
-import { alignDown, alignUp, MIB, SECTOR } from "./bytes.ts";
+import { alignDown, alignUp, MIB, SECTOR } from "./helpers/bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing } from "./disk-format.ts";
 import { FormatError } from "./errors.ts";
 import { FixedImage } from "./vpc/fixed.ts";

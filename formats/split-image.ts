@@ -1,8 +1,8 @@
 /**
  * A disk whose extents are separate files, such as a split VMDK. The files lie end to end in one address space.
  */
-import { ask } from "./ask.ts";
-import type { Asking } from "./ask.ts";
+import { ask } from "./parsing/ask.ts";
+import type { Asking } from "./parsing/ask.ts";
 import type { DiskFormat, DiskImage, Extent, ExtentLink, Need, Parsing, Warning } from "./disk-format.ts";
 import { FormatError } from "./errors.ts";
 import { concatenate, viewOfImage, within } from "./linked-image.ts";

@@ -9,16 +9,16 @@
  * than zeros, and reads a differencing image through `links` only. Undo images, other versions and extra bytes per
  * block are unsupported.
  */
-import { ask } from "./ask.ts";
-import type { Asking } from "./ask.ts";
-import { alignUp, hex, isAligned, isPowerOfTwo, KIB, MIB, SECTOR, u64le, viewOf } from "./bytes.ts";
+import { ask } from "./parsing/ask.ts";
+import type { Asking } from "./parsing/ask.ts";
+import { alignUp, hex, isAligned, isPowerOfTwo, KIB, MIB, SECTOR, u64le, viewOf } from "./helpers/bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Identity, Need, Parsing } from "./disk-format.ts";
 import { followOr, FormatError, REMEDY } from "./errors.ts";
-import { ExtentList, plainExtent } from "./extent-list.ts";
-import { announce, HostRuns } from "./host-runs.ts";
-import { PagedTable } from "./paged-table.ts";
-import { sizeText } from "./size-text.ts";
-import { guidAt, GUID_LENGTH, isNilGuid } from "./guid.ts";
+import { ExtentList, plainExtent } from "./parsing/extent-list.ts";
+import { announce, HostRuns } from "./parsing/host-runs.ts";
+import { PagedTable } from "./parsing/paged-table.ts";
+import { sizeText } from "./helpers/size-text.ts";
+import { guidAt, GUID_LENGTH, isNilGuid } from "./helpers/guid.ts";
 
 const HEADER_LENGTH = 512; // the pre-header of 72 bytes and the header of version 1.1, 400 bytes
 const SIGNATURE_AT = 64;

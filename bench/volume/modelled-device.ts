@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { GIB, MIB } from "../../formats/bytes.ts";
+import { GIB, MIB } from "../../formats/helpers/bytes.ts";
 
 export const VOLUME_SIZE = GIB;
 

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { describeMachine } from "../../cmd/bench/machine.ts";
-import { KIB } from "../../formats/bytes.ts";
+import { KIB } from "../../formats/helpers/bytes.ts";
 import { ROOT } from "../../test/support/process/run-decant.ts";
 import { withNginx } from "../../test/support/servers/nginx.ts";
 import { withTemporaryFolder } from "../../test/support/system/temporary-folder.ts";

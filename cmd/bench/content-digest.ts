@@ -3,7 +3,7 @@
  * size is rounded to its geometry, so two correct outputs may differ in trailing zeros.
  */
 import { createCipheriv } from "node:crypto";
-import { isZero } from "../../formats/bytes.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
 import { raw } from "../../formats/raw.ts";
 import { readPieces } from "../../importer/engine/disk-reader.ts";
 import { driveParser } from "../../importer/io/drive-parser.ts";

@@ -1,7 +1,7 @@
 /**
  * A seeded disk that compresses like the files of a Linux system: to about 40 % with zlib.
  */
-import { KIB, MIB } from "../../formats/bytes.ts";
+import { KIB, MIB } from "../../formats/helpers/bytes.ts";
 
 /** Files are cut from two pools at random offsets, which is fast and leaves deduplicating storage few equal blocks. */
 const POOL_LENGTH = 8 * MIB;

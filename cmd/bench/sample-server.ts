@@ -7,7 +7,7 @@ import http from "node:http";
 import type { AddressInfo } from "node:net";
 import path from "node:path";
 import { pipeline } from "node:stream";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 
 /** The date is old, or decant would check whether the file is still being written. */
 const HEADERS = { "accept-ranges": "bytes", etag: '"sample"', "last-modified": "Sat, 01 Jan 2000 00:00:00 GMT" };

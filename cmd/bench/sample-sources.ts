@@ -3,7 +3,7 @@
  */
 import path from "node:path";
 import { Readable } from "node:stream";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert, TargetError } from "../../importer/index.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { showBytes } from "../output/units.ts";

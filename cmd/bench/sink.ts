@@ -5,7 +5,7 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { SECTOR } from "../../formats/bytes.ts";
+import { SECTOR } from "../../formats/helpers/bytes.ts";
 import { UsageError } from "../../importer/errors.ts";
 import { deviceFolder } from "../../importer/system/kernel.ts";
 import { absolutePath } from "../../importer/system/os-path.ts";

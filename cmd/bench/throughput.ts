@@ -1,7 +1,7 @@
 /**
  * The head of a report: decant's rates for the source alone, for decoding and for the whole import, and the verdict.
  */
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { bottleneckText } from "../../importer/contract/throughput.ts";
 import { MIN_JUDGED_MS } from "../../importer/processor/bottleneck.ts";
 import { median } from "./bench-report.ts";

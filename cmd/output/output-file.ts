@@ -2,7 +2,7 @@
  * Writes a report to a file that the command line names.
  */
 import fs from "node:fs";
-import { SECTOR } from "../../formats/bytes.ts";
+import { SECTOR } from "../../formats/helpers/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import { isText } from "../../formats/identify/identify.ts";
 import { detectFormat } from "../../formats/registry.ts";

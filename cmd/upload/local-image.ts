@@ -3,7 +3,7 @@
  */
 import { createHash, randomUUID } from "node:crypto";
 import { FormatError } from "../../formats/errors.ts";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { SELECT_MEMBER } from "../../formats/remedy.ts";
 import { inspectOr } from "../../importer/api/inspect.ts";
 import { errorText } from "../../importer/contract/outcome.ts";

@@ -12,7 +12,7 @@ import { ApiClient } from "../../controller/kube/api-client.ts";
 import { apiErrorOf } from "../../controller/kube/api-error.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { sendRequest, readText } from "../../controller/kube/http-exchange.ts";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { TargetError, UsageError } from "../../importer/errors.ts";
 import { Outage, clusterError, printable } from "./remote-error.ts";

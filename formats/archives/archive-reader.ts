@@ -1,8 +1,8 @@
 /**
  * Reads an archive forward, with a position and a bounded look-ahead.
  */
-import { copyBytes } from "../bytes.ts";
-import type { ByteStream } from "../byte-stream.ts";
+import { copyBytes } from "../helpers/bytes.ts";
+import type { ByteStream } from "../helpers/byte-stream.ts";
 import { corruptData, trailingData, truncatedData } from "../codecs/errors.ts";
 import { InputWindow } from "../codecs/input-window.ts";
 import type { ArchiveContext, ArchiveFile, IndexContext } from "./compressed-archive.ts";

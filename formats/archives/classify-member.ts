@@ -1,8 +1,8 @@
 /**
  * Classifies an archive member by its first bytes.
  */
-import { bytesStream, readFully } from "../byte-stream.ts";
-import { hasMagic } from "../bytes.ts";
+import { bytesStream, readFully } from "../helpers/byte-stream.ts";
+import { hasMagic } from "../helpers/bytes.ts";
 import { SERIAL } from "../codecs/budget.ts";
 import type { DecodeOptions } from "../codecs/codec.ts";
 import { HEAD_LENGTH } from "../disk-format.ts";

@@ -1,7 +1,7 @@
 /**
  * Archives whose members are compressed (zip, 7z). Unlike a tar's, a member is a stream and not a range of the file.
  */
-import type { ByteStream } from "../byte-stream.ts";
+import type { ByteStream } from "../helpers/byte-stream.ts";
 import type { DecodeOptions } from "../codecs/codec.ts";
 import { FormatError } from "../errors.ts";
 

@@ -2,7 +2,7 @@
  * The manifest of an OVA (DMTF DSP0243, "Manifest file"): a line with a digest for each file.
  */
 import { FormatError } from "../errors.ts";
-import { decodeText, withoutPadding } from "../text.ts";
+import { decodeText, withoutPadding } from "../helpers/text.ts";
 import { quoted } from "./shown-names.ts";
 
 /** Ample for one line per file of the archive. */

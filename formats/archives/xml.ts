@@ -6,7 +6,7 @@
  */
 import { createRequire } from "node:module";
 import { FormatError } from "../errors.ts";
-import { decodeText, withoutPadding } from "../text.ts";
+import { decodeText, withoutPadding } from "../helpers/text.ts";
 import { quoted } from "./shown-names.ts";
 
 /** Envelope, section, item, property: real descriptors nest 6 deep. */

@@ -8,7 +8,7 @@
  * it is reported as corrupt, so the native and portable paths accept the same images.
  */
 import zlib from "node:zlib";
-import { viewOf } from "../bytes.ts";
+import { viewOf } from "../helpers/bytes.ts";
 import { GRAIN_MARKER_LENGTH } from "../disk-format.ts";
 import type { EncodedStored } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
@@ -19,7 +19,7 @@ import { openLibzstd } from "./system/libzstd.ts";
 import type { ZstdContext } from "./system/libzstd.ts";
 import { checkWindow, FrameWalker, readFrameHeader } from "./zstd/frame.ts";
 import type { ZstdFrame } from "./zstd/frame.ts";
-import { decodeVhdBlock } from "../sector-bitmap.ts";
+import { decodeVhdBlock } from "../parsing/sector-bitmap.ts";
 
 /** Create one per thread. It holds native contexts until it is closed. */
 export interface BlockDecoder {

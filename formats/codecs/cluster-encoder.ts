@@ -4,7 +4,7 @@
  * QEMU deflates with a 4 KiB window, and some readers have no more. That rules out libdeflate, whose window is fixed.
  */
 import zlib from "node:zlib";
-import { KIB } from "../bytes.ts";
+import { KIB } from "../helpers/bytes.ts";
 import type { DecoderChoice } from "./codec.ts";
 import { openIsalDeflater } from "./system/isal-deflate.ts";
 

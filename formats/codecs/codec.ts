@@ -4,7 +4,7 @@
  * The output ends (`read` returns 0) only after the trailer has been verified and nothing but permitted padding
  * follows. Truncation, a wrong checksum and trailing data are FORMAT_CORRUPT.
  */
-import type { ByteStream } from "../byte-stream.ts";
+import type { ByteStream } from "../helpers/byte-stream.ts";
 import type { Warning } from "../disk-format.ts";
 import type { Budget } from "./budget.ts";
 

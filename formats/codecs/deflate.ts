@@ -2,8 +2,8 @@
  * One raw deflate stream, as zip and 7z store it.
  */
 import { inflateRawSync } from "node:zlib";
-import { bytesStream, readFully } from "../byte-stream.ts";
-import type { ByteStream } from "../byte-stream.ts";
+import { bytesStream, readFully } from "../helpers/byte-stream.ts";
+import type { ByteStream } from "../helpers/byte-stream.ts";
 import type { Inflater } from "./backends.ts";
 import type { DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";

@@ -4,7 +4,7 @@
 // oxlint-disable-next-line eslint/no-restricted-imports -- loads the decoder itself, not image data
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import type { ByteStream } from "../byte-stream.ts";
+import type { ByteStream } from "../helpers/byte-stream.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import { corruptData } from "./errors.ts";
 import type { Stepper } from "./step-decoder.ts";

@@ -4,7 +4,7 @@
  * The buffer never moves, so native decoders can hold addresses in it. The last consumed bytes stay in front of the
  * window, because a decoder that reads ahead by whole words must be able to give back what it did not use.
  */
-import type { ByteStream } from "../byte-stream.ts";
+import type { ByteStream } from "../helpers/byte-stream.ts";
 
 export type Crc32 = (bytes: Uint8Array, crc: number) => number;
 

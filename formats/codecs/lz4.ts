@@ -2,7 +2,7 @@
  * lz4: frames, skippable frames and legacy frames (`lz4 -l`), concatenated in any order.
  * @see lz4_Frame_format.md
  */
-import { hasMagic, MIB, viewOf } from "../bytes.ts";
+import { hasMagic, MIB, viewOf } from "../helpers/bytes.ts";
 import type { Codec } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import { corruptData, missingLibrary } from "./errors.ts";

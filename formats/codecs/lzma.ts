@@ -4,7 +4,7 @@
  * It has no magic number, so the probe checks every header field to avoid mistaking a raw disk for it.
  * @see lzma-file-format.txt of XZ Utils
  */
-import { u64le, viewOf } from "../bytes.ts";
+import { u64le, viewOf } from "../helpers/bytes.ts";
 import type { Codec } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import { singleStream } from "./step-decoder.ts";

@@ -5,7 +5,7 @@
  * inside one. The caller does the framing; this only moves bytes, at most two chunks ahead.
  */
 import zlib from "node:zlib";
-import { copyBytes } from "../bytes.ts";
+import { copyBytes } from "../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import type { Inflater } from "./backends.ts";
 import type { InputWindow } from "./input-window.ts";

@@ -1,7 +1,7 @@
 /**
  * Files that are shipped beside a disk, and whose container type alone would let them pass for one.
  */
-import { hasMagic, MIB, viewOf } from "../bytes.ts";
+import { hasMagic, MIB, viewOf } from "../helpers/bytes.ts";
 import { requiredSize } from "./required-size.ts";
 
 /** Cloud-init data is a few files of text. A larger volume with its label is an installer. */

@@ -1,7 +1,7 @@
 /**
  * Positive evidence of a raw disk: a partition table, an ISO 9660 descriptor, or a volume's superblock.
  */
-import { hasMagic, SECTOR, viewOf } from "../bytes.ts";
+import { hasMagic, SECTOR, viewOf } from "../helpers/bytes.ts";
 
 export interface DiskLayout {
   readonly name: string;

@@ -2,10 +2,10 @@
  * Decides whether content that no format recognises is a raw disk. It is, unless it has another file type's signature.
  */
 import zlib from "node:zlib";
-import { SECTOR } from "../bytes.ts";
+import { SECTOR } from "../helpers/bytes.ts";
 import { HEAD_LENGTH } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
-import { decodeText, toUtf8 } from "../text.ts";
+import { decodeText, toUtf8 } from "../helpers/text.ts";
 import { diskLayout, isCertainlyDisk } from "./disk-layout.ts";
 import { isHtmlPage } from "./html-page.ts";
 import {

@@ -1,8 +1,8 @@
 /**
  * The size that a raw disk's own partition table or filesystem requires. A shorter image is probably truncated.
  */
-import { hasMagic, SECTOR, viewOf } from "../bytes.ts";
-import { readPartitionTable } from "../partition-table.ts";
+import { hasMagic, SECTOR, viewOf } from "../helpers/bytes.ts";
+import { readPartitionTable } from "../partitions/partition-table.ts";
 import { diskLayout } from "./disk-layout.ts";
 import type { DiskLayout } from "./disk-layout.ts";
 

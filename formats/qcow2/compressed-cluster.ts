@@ -5,9 +5,9 @@
  * that contains the offset. So the data may start inside a sector and straddle host clusters, and its length is only an
  * upper bound that may reach beyond the end of the file.
  */
-import { hex, SECTOR } from "../bytes.ts";
+import { hex, SECTOR } from "../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import type { ExtentList } from "../extent-list.ts";
+import type { ExtentList } from "../parsing/extent-list.ts";
 import type { Geometry } from "./geometry.ts";
 import { MAX_HIGH_HALF, TWO_32 } from "./host-cluster.ts";
 

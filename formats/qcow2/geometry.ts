@@ -4,7 +4,7 @@
  * An L2 table fills one cluster and maps `tableCoverage` bytes of the disk; entry i of the L1 table holds the host offset
  * of the L2 table for [i * tableCoverage, (i + 1) * tableCoverage).
  */
-import { alignDown, SECTOR } from "../bytes.ts";
+import { alignDown, SECTOR } from "../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import type { Header } from "./header.ts";
 

@@ -4,7 +4,7 @@
  * Three are read: the backing file format, the feature name table (to name unsupported features in errors) and the
  * bitmaps extension (to report that bitmaps are not imported).
  */
-import { viewOf } from "../bytes.ts";
+import { viewOf } from "../helpers/bytes.ts";
 import { FormatError } from "../errors.ts";
 import { printable } from "./refusals.ts";
 

@@ -4,7 +4,7 @@
  * Unsupported features are rejected here, before any table is read: backing files, external data files, encryption and
  * unknown incompatible features. Field names follow QEMU's docs/interop/qcow2.txt.
  */
-import { hasMagic, hex, KIB, MIB, u64be, viewOf } from "../bytes.ts";
+import { hasMagic, hex, KIB, MIB, u64be, viewOf } from "../helpers/bytes.ts";
 import type { Parsing } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { parseHeaderExtensions } from "./header-extensions.ts";

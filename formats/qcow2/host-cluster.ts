@@ -3,9 +3,9 @@
  *
  * Callers pass a 64-bit entry as two halves, to avoid an object or BigInt for each of millions of entries.
  */
-import { hex } from "../bytes.ts";
+import { hex } from "../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { NOWHERE } from "../extent-list.ts";
+import { NOWHERE } from "../parsing/extent-list.ts";
 import type { Geometry } from "./geometry.ts";
 
 export const TWO_32 = 0x1_0000_0000;

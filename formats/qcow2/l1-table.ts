@@ -3,7 +3,7 @@
  *
  * It can be 32 MiB long, so it is read in pieces and never converted to an array of numbers.
  */
-import { hex, MIB } from "../bytes.ts";
+import { hex, MIB } from "../helpers/bytes.ts";
 import type { Need } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { entriesOfTable } from "./geometry.ts";

@@ -4,11 +4,11 @@
  * Bit 62 set: compressed, see compressed-cluster.ts. Else bits 9 to 55 are a host offset, 0 for none, and bit 0 says
  * that the cluster reads as zeros (version 3). With extended L2 a second word follows, see subclusters.ts.
  */
-import { hex } from "../bytes.ts";
+import { hex } from "../helpers/bytes.ts";
 import { FormatError } from "../errors.ts";
 import { addCompressed } from "./compressed-cluster.ts";
-import { NOWHERE } from "../extent-list.ts";
-import type { ExtentList } from "../extent-list.ts";
+import { NOWHERE } from "../parsing/extent-list.ts";
+import type { ExtentList } from "../parsing/extent-list.ts";
 import { SUBCLUSTERS } from "./geometry.ts";
 import type { Geometry } from "./geometry.ts";
 import { checkInFile, hostOffsetOf } from "./host-cluster.ts";

@@ -3,7 +3,7 @@
  *
  * The refcounts are appended at the end. They are all 1, unless compressed clusters share a cluster of the file.
  */
-import { alignUp, KIB, SECTOR, viewOf } from "../bytes.ts";
+import { alignUp, KIB, SECTOR, viewOf } from "../helpers/bytes.ts";
 import { MAX_L1_LENGTH, QCOW2_MAGIC, V3_LENGTH } from "./header.ts";
 import { TWO_32 } from "./host-cluster.ts";
 

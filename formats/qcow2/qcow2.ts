@@ -5,10 +5,10 @@
  * walk depends on the allocated size, not the virtual size. refusals.ts lists what is rejected. Only the active layer
  * is read; internal snapshots and bitmaps are just reported. Refcounts are ignored.
  */
-import { HostBitmap } from "../alias-check.ts";
-import { hasMagic, KIB, MIB } from "../bytes.ts";
+import { HostBitmap } from "../parsing/alias-check.ts";
+import { hasMagic, KIB, MIB } from "../helpers/bytes.ts";
 import type { DiskFormat, DiskImage, DiskTables, Extent, Parsing, Warning } from "../disk-format.ts";
-import { ExtentList } from "../extent-list.ts";
+import { ExtentList } from "../parsing/extent-list.ts";
 import { entriesOfTable, geometryOf, SUBCLUSTERS } from "./geometry.ts";
 import type { Geometry } from "./geometry.ts";
 import { QCOW2_MAGIC, readHeader } from "./header.ts";

@@ -5,7 +5,7 @@
  * tells a streaming driver that they are not guest data and can be discarded. This is only an optimization: invalid
  * values are ignored and never cause an error.
  */
-import { MIB, viewOf } from "../bytes.ts";
+import { MIB, viewOf } from "../helpers/bytes.ts";
 import type { Need } from "../disk-format.ts";
 import type { Geometry } from "./geometry.ts";
 import { TWO_32 } from "./host-cluster.ts";

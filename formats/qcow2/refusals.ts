@@ -4,7 +4,7 @@
  * A backing file or external data file would let the image's author choose which local file is copied to the disk.
  * Encrypted clusters would be imported as noise. An unknown incompatible feature may change the meaning of any byte.
  */
-import { ascii } from "../bytes.ts";
+import { ascii } from "../helpers/bytes.ts";
 import { followOr, FormatError } from "../errors.ts";
 import type { Remedy } from "../remedy.ts";
 

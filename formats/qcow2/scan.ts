@@ -4,9 +4,9 @@
  * QEMU always allocates an L2 table before the clusters that it maps, so almost no cluster arrives before its virtual
  * offset is known.
  */
-import { viewOf } from "../bytes.ts";
+import { viewOf } from "../helpers/bytes.ts";
 import type { Extent, Need } from "../disk-format.ts";
-import { ExtentList } from "../extent-list.ts";
+import { ExtentList } from "../parsing/extent-list.ts";
 import { entriesOfTable } from "./geometry.ts";
 import type { Geometry } from "./geometry.ts";
 import { addEntries } from "./l2-table.ts";

@@ -4,10 +4,10 @@
  * The entry's second word has two bits per subcluster, lowest first: "reads as zeros" in the high half and "allocated"
  * in the low half. Each subcluster has a fixed position in the host cluster, even if it is unallocated.
  */
-import { hex } from "../bytes.ts";
+import { hex } from "../helpers/bytes.ts";
 import { FormatError } from "../errors.ts";
-import { NOWHERE } from "../extent-list.ts";
-import type { ExtentList } from "../extent-list.ts";
+import { NOWHERE } from "../parsing/extent-list.ts";
+import type { ExtentList } from "../parsing/extent-list.ts";
 import { SUBCLUSTERS } from "./geometry.ts";
 import type { Geometry } from "./geometry.ts";
 import { checkInFile } from "./host-cluster.ts";

@@ -4,9 +4,9 @@
  * Its size is limited in bytes. Concurrent walks may share it: a returned view stays valid after eviction, and at worst
  * a table is read twice.
  */
-import { viewOf } from "../bytes.ts";
+import { viewOf } from "../helpers/bytes.ts";
 import type { Parsing } from "../disk-format.ts";
-import { LruCache } from "../lru-cache.ts";
+import { LruCache } from "../helpers/lru-cache.ts";
 
 export class TableCache {
   readonly #views: LruCache<DataView>;

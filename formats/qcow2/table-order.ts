@@ -1,8 +1,8 @@
 /**
  * Sorts the L2 tables by host offset. Only one number for each stays in memory.
  */
-import { HostBitmap } from "../alias-check.ts";
-import { hex, viewOf } from "../bytes.ts";
+import { HostBitmap } from "../parsing/alias-check.ts";
+import { hex, viewOf } from "../helpers/bytes.ts";
 import type { DiskTables, Extent, Need } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
 import type { Geometry } from "./geometry.ts";

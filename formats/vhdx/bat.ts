@@ -8,10 +8,10 @@
  * ignored. State 5 meant UNMAPPED in drafts of the specification, and QEMU still reads it that way. In a
  * differencing disk only NOT_PRESENT shows the parent: the guest has discarded what was in the others.
  */
-import { hex, MIB, viewOf } from "../bytes.ts";
+import { hex, MIB, viewOf } from "../helpers/bytes.ts";
 import type { Parsing } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { LruCache } from "../lru-cache.ts";
+import { LruCache } from "../helpers/lru-cache.ts";
 import type { HostFile } from "./host-file.ts";
 import type { DiskParameters } from "./metadata.ts";
 import type { Region } from "./region-table.ts";

@@ -4,11 +4,11 @@
  * It is the first MiB of the file, and its structures end at 320 KiB. The valid header with the greater sequence number
  * is current. A writer that crashes during an update leaves one header corrupt, which is only a warning.
  */
-import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../bytes.ts";
+import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../helpers/bytes.ts";
 import type { Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { crc32cOfStructure } from "./structure-checksum.ts";
-import { GUID_LENGTH, guidAt, isNilGuid } from "../guid.ts";
+import { GUID_LENGTH, guidAt, isNilGuid } from "../helpers/guid.ts";
 
 /** The bytes of the header section that hold structures; nothing else may lie in the first MiB. */
 export const HEADER_SECTION_USED = 320 * KIB;

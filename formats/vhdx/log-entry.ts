@@ -5,11 +5,11 @@
  * An entry is valid only if its signatures, GUID, checksum and alignment are correct and every descriptor and data
  * sector repeats its sequence number.
  */
-import { hasMagic, isAligned, u64le, viewOf } from "../bytes.ts";
-import { crc32c } from "../crc32c.ts";
+import { hasMagic, isAligned, u64le, viewOf } from "../helpers/bytes.ts";
+import { crc32c } from "../helpers/crc32c.ts";
 import { FormatError } from "../errors.ts";
 import { crc32cOfStructure } from "./structure-checksum.ts";
-import { sameGuid } from "../guid.ts";
+import { sameGuid } from "../helpers/guid.ts";
 import { LOG_SECTOR } from "./overlay.ts";
 
 const ENTRY_HEADER_LENGTH = 64;

@@ -5,7 +5,7 @@
  * overlay, starting at the tail that the newest entry records. As the specification requires, a log that is in use but
  * has no valid sequence makes the file corrupt.
  */
-import { alignUp, hex, MIB } from "../bytes.ts";
+import { alignUp, hex, MIB } from "../helpers/bytes.ts";
 import type { Parsing } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import type { HostFile } from "./host-file.ts";

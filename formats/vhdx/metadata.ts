@@ -4,10 +4,10 @@
  * A 64 KiB table lists items by GUID. Unknown required items are rejected.
  * The disk ID and the physical sector size are not needed.
  */
-import { GIB, hasMagic, isPowerOfTwo, KIB, MIB, TIB, u64le, viewOf } from "../bytes.ts";
+import { GIB, hasMagic, isPowerOfTwo, KIB, MIB, TIB, u64le, viewOf } from "../helpers/bytes.ts";
 import type { Parsing, SnapshotLink } from "../disk-format.ts";
 import { followOr, FormatError, REMEDY } from "../errors.ts";
-import { guidAt } from "../guid.ts";
+import { guidAt } from "../helpers/guid.ts";
 import type { HostFile } from "./host-file.ts";
 import { decodeParentLocator } from "./parent-locator.ts";
 import type { Region } from "./region-table.ts";

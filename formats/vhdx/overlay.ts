@@ -5,7 +5,7 @@
  * overrides an existing one: a sector that is already covered is dropped, and stored sectors take precedence over
  * zeros. MAX_LOG_LENGTH (every sector comes from the log) and MAX_ZERO_DESCRIPTORS bound its size.
  */
-import { alignDown } from "../bytes.ts";
+import { alignDown } from "../helpers/bytes.ts";
 
 /** The unit of the log's updates. */
 export const LOG_SECTOR = 4096;

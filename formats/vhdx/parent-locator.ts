@@ -1,10 +1,10 @@
 /**
  * The parent locator of a differencing disk ([MS-VHDX] 2.6.2.6): keys and values in UTF-16.
  */
-import { viewOf } from "../bytes.ts";
+import { viewOf } from "../helpers/bytes.ts";
 import type { Identity, SnapshotLink } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { guidAt } from "../guid.ts";
+import { guidAt } from "../helpers/guid.ts";
 
 const VHDX_LOCATOR = "B04AEFB7-D19E-4A81-B789-25B8E9445913";
 const HEADER_LENGTH = 20;

@@ -4,11 +4,11 @@
  * There are two copies; the second is used if the first is corrupt. The log and all regions, including unknown ones,
  * must not overlap each other or any payload block.
  */
-import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../bytes.ts";
+import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../helpers/bytes.ts";
 import type { Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { crc32cOfStructure } from "./structure-checksum.ts";
-import { guidAt } from "../guid.ts";
+import { guidAt } from "../helpers/guid.ts";
 import { HEADER_SECTION_LENGTH } from "./header.ts";
 import type { Header } from "./header.ts";
 

@@ -8,14 +8,14 @@
  * `qemu-img map` shows a whole VHDX as data because its driver reports no allocation status. Here, blocks that read as
  * zeros are `zero` or `hole`.
  */
-import { hex, MIB } from "../bytes.ts";
+import { hex, MIB } from "../helpers/bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { sectorRun } from "../sector-bitmap.ts";
-import type { SectorBitmap } from "../sector-bitmap.ts";
+import { sectorRun } from "../parsing/sector-bitmap.ts";
+import type { SectorBitmap } from "../parsing/sector-bitmap.ts";
 import { Bat, BAT_PAGE_LENGTH } from "./bat.ts";
 import type { BatPage } from "./bat.ts";
-import { ExtentList } from "../extent-list.ts";
+import { ExtentList } from "../parsing/extent-list.ts";
 import { HEADER_SECTION_USED, isVhdx, readHeader } from "./header.ts";
 import { HostFile } from "./host-file.ts";
 import { replayLog } from "./log.ts";

@@ -5,10 +5,10 @@
  * It is untrusted, so text from it is shortened and sanitized before it is displayed.
  */
 import { isAscii, isUtf8 } from "node:buffer";
-import { ascii } from "../bytes.ts";
+import { ascii } from "../helpers/bytes.ts";
 import type { Identity, SnapshotLink } from "../disk-format.ts";
 import { followOr, FormatError } from "../errors.ts";
-import { decodeText, toUtf8 } from "../text.ts";
+import { decodeText, toUtf8 } from "../helpers/text.ts";
 
 export const MAX_DESCRIPTOR_LENGTH = 256 * 1024; // usual: 10 KiB
 

@@ -1,7 +1,7 @@
 /**
  * Recognises the descriptor of a VMDK whose only extent is a raw disk in another file.
  */
-import { SECTOR } from "../bytes.ts";
+import { SECTOR } from "../helpers/bytes.ts";
 import { HEAD_LENGTH } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
 import { isDescriptorFile, parseDescriptor, refuseParent } from "./descriptor.ts";

@@ -4,13 +4,13 @@
  * A table's index is known only once the directory arrives, so each side keeps one number per table: the sum of the
  * hashes of its (slot, sector) pairs. The hash has a random key, so a crafted image cannot force a collision.
  */
-import { SECTOR } from "../bytes.ts";
-import { HostBitmap } from "../alias-check.ts";
-import { ask } from "../ask.ts";
-import type { Asking } from "../ask.ts";
+import { SECTOR } from "../helpers/bytes.ts";
+import { HostBitmap } from "../parsing/alias-check.ts";
+import { ask } from "../parsing/ask.ts";
+import type { Asking } from "../parsing/ask.ts";
 import { FormatError } from "../errors.ts";
-import { decodeEntries } from "../paged-table.ts";
-import { partitionPoint } from "../partition-point.ts";
+import { decodeEntries } from "../parsing/paged-table.ts";
+import { partitionPoint } from "../helpers/partition-point.ts";
 import type { SparseHeader } from "./sparse-header.ts";
 
 const DIRECTORY_PIECE = 16 * 1024;

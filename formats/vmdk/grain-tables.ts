@@ -5,14 +5,14 @@
  * and a table entry is the sector of a grain; 0 means unallocated. Adjacent tables are read together, so one request
  * typically maps 1 GiB.
  */
-import { HostBitmap } from "../alias-check.ts";
-import { ask } from "../ask.ts";
-import type { Asking } from "../ask.ts";
-import { hex, KIB, SECTOR } from "../bytes.ts";
+import { HostBitmap } from "../parsing/alias-check.ts";
+import { ask } from "../parsing/ask.ts";
+import type { Asking } from "../parsing/ask.ts";
+import { hex, KIB, SECTOR } from "../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { LruCache } from "../lru-cache.ts";
-import { decodeEntries, PagedTable } from "../paged-table.ts";
-import type { TablePage } from "../paged-table.ts";
+import { LruCache } from "../helpers/lru-cache.ts";
+import { decodeEntries, PagedTable } from "../parsing/paged-table.ts";
+import type { TablePage } from "../parsing/paged-table.ts";
 import { grainTableLength } from "./sparse-header.ts";
 import type { SparseHeader } from "./sparse-header.ts";
 

@@ -5,13 +5,13 @@
  * the disk (64 bits) and the length of its data (32 bits, not 0), and the data follows at once. A metadata marker has a
  * length of 0, then a type, and fills a sector. The last marker is end-of-stream.
  */
-import { ask } from "../ask.ts";
-import type { Asking } from "../ask.ts";
-import { alignUp, hasMagic, hex, isAligned, isZero, KIB, SECTOR, u64le, viewOf } from "../bytes.ts";
+import { ask } from "../parsing/ask.ts";
+import type { Asking } from "../parsing/ask.ts";
+import { alignUp, hasMagic, hex, isAligned, isZero, KIB, SECTOR, u64le, viewOf } from "../helpers/bytes.ts";
 import { GRAIN_MARKER_LENGTH } from "../disk-format.ts";
 import type { Extent, Need } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { decodeEntries } from "../paged-table.ts";
+import { decodeEntries } from "../parsing/paged-table.ts";
 import { GrainLedger } from "./grain-ledger.ts";
 import {
   decodeSparseHeader,

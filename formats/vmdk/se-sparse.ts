@@ -5,12 +5,12 @@
  * one known version and geometry. The header gives the regions in sectors. Directory and tables have little-endian
  * 64-bit entries: the top four bits are a type, and the rest is the number of a table or a grain in its region.
  */
-import { HostBitmap } from "../alias-check.ts";
-import { hasMagic, hex, isZero, KIB, SECTOR, TIB, viewOf } from "../bytes.ts";
+import { HostBitmap } from "../parsing/alias-check.ts";
+import { hasMagic, hex, isZero, KIB, SECTOR, TIB, viewOf } from "../helpers/bytes.ts";
 import type { DiskImage, Extent, Parsing } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { ExtentList } from "../extent-list.ts";
-import { PagedTable } from "../paged-table.ts";
+import { ExtentList } from "../parsing/extent-list.ts";
+import { PagedTable } from "../parsing/paged-table.ts";
 import { bytesOf } from "./sparse-header.ts";
 
 export const SE_SPARSE_MAGIC = "\xbe\xba\xfe\xca\0\0\0\0"; // the 64-bit number 0xcafebabe

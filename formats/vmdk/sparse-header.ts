@@ -4,7 +4,7 @@
  * VMware "Virtual Disk Format 5.0", "Hosted Sparse Extents" and "Stream-Optimized Compressed Sparse Extents". All fields
  * are little-endian and packed; offsets and sizes are in sectors of 512 bytes, and in bytes once they are decoded.
  */
-import { alignUp, hasMagic, hex, isPowerOfTwo, MIB, SECTOR, u64le, viewOf } from "../bytes.ts";
+import { alignUp, hasMagic, hex, isPowerOfTwo, MIB, SECTOR, u64le, viewOf } from "../helpers/bytes.ts";
 import { FormatError } from "../errors.ts";
 
 export const SPARSE_HEADER_LENGTH = 512;

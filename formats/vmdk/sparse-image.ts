@@ -1,13 +1,13 @@
 /**
  * A sparse extent that holds a whole disk. Grains are found through the grain tables or by following the markers.
  */
-import { hex, SECTOR } from "../bytes.ts";
+import { hex, SECTOR } from "../helpers/bytes.ts";
 import { GRAIN_MARKER_LENGTH } from "../disk-format.ts";
 import type { DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { ExtentList, plainExtent } from "../extent-list.ts";
-import { announce, HostRuns, MAX_RUNS } from "../host-runs.ts";
-import { sizeText } from "../size-text.ts";
+import { ExtentList, plainExtent } from "../parsing/extent-list.ts";
+import { announce, HostRuns, MAX_RUNS } from "../parsing/host-runs.ts";
+import { sizeText } from "../helpers/size-text.ts";
 import { GrainLedger } from "./grain-ledger.ts";
 import type { GrainTables } from "./grain-tables.ts";
 import { grainExtent, walkMarkers } from "./markers.ts";

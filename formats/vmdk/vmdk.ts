@@ -7,9 +7,9 @@
  * Unlike QEMU, this rejects a single extent of a split disk and a grain beyond the end of the file. Descriptor files
  * and disks with a parent (snapshots, linked clones) are read through `links` only.
  */
-import { ask } from "../ask.ts";
-import type { Asking } from "../ask.ts";
-import { hasMagic, hex, MIB, SECTOR } from "../bytes.ts";
+import { ask } from "../parsing/ask.ts";
+import type { Asking } from "../parsing/ask.ts";
+import { hasMagic, hex, MIB, SECTOR } from "../helpers/bytes.ts";
 import type { DiskFormat, DiskImage, ExtentLink, Parsing, Warning } from "../disk-format.ts";
 import { followOr, FormatError, REMEDY } from "../errors.ts";
 import { namedRaw } from "../raw.ts";

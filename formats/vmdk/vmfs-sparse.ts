@@ -4,7 +4,7 @@
  * VMware "Virtual Disk Format 5.0", "ESXi Host Sparse Extents". Its directory and tables are those of a hosted sparse
  * extent, with longer tables, and grains of usually one sector.
  */
-import { hasMagic, SECTOR, viewOf } from "../bytes.ts";
+import { hasMagic, SECTOR, viewOf } from "../helpers/bytes.ts";
 import type { Parsing } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { checkGrainSize } from "./sparse-header.ts";

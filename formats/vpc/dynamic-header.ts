@@ -3,12 +3,12 @@
  *
  * Virtual Hard Disk Image Format Specification 1.0, "Dynamic Disk Header Format". All fields are big-endian.
  */
-import { hasMagic, hex, isPowerOfTwo, MIB, u64be, viewOf } from "../bytes.ts";
+import { hasMagic, hex, isPowerOfTwo, MIB, u64be, viewOf } from "../helpers/bytes.ts";
 import type { SnapshotLink } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { identityAt, vhdChecksum } from "./footer.ts";
-import { ask } from "../ask.ts";
-import type { Asking } from "../ask.ts";
+import { ask } from "../parsing/ask.ts";
+import type { Asking } from "../parsing/ask.ts";
 
 export const DYNAMIC_HEADER_LENGTH = 1024;
 export const DYNAMIC_HEADER_COOKIE = "cxsparse";

@@ -5,21 +5,21 @@
  * that was never written: it is the parent's in a differencing disk, and otherwise zeros. QEMU ignores the bitmap, but Xen
  * on LVM leaves the volume's old content in such sectors.
  */
-import { hex, KIB, MIB, SECTOR } from "../bytes.ts";
+import { hex, KIB, MIB, SECTOR } from "../helpers/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { ExtentList } from "../extent-list.ts";
-import { HostRuns } from "../host-runs.ts";
-import { PagedTable } from "../paged-table.ts";
-import { sectorRun, vhdBitmapLength } from "../sector-bitmap.ts";
-import type { SectorBitmap } from "../sector-bitmap.ts";
-import { sizeText } from "../size-text.ts";
+import { ExtentList } from "../parsing/extent-list.ts";
+import { HostRuns } from "../parsing/host-runs.ts";
+import { PagedTable } from "../parsing/paged-table.ts";
+import { sectorRun, vhdBitmapLength } from "../parsing/sector-bitmap.ts";
+import type { SectorBitmap } from "../parsing/sector-bitmap.ts";
+import { sizeText } from "../helpers/size-text.ts";
 import type { DynamicHeader } from "./dynamic-header.ts";
 import { printable } from "./fixed.ts";
 import { diskSize, MAX_GEOMETRY, TYPE_DIFFERENCING } from "./footer.ts";
 import type { VhdFooter } from "./footer.ts";
-import { ask } from "../ask.ts";
-import type { Asking } from "../ask.ts";
+import { ask } from "../parsing/ask.ts";
+import type { Asking } from "../parsing/ask.ts";
 
 const BLOCK_FREE = 0xffff_ffff;
 

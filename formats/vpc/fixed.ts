@@ -1,10 +1,10 @@
 /**
  * A fixed VHD: the raw disk followed by a footer.
  */
-import { hex } from "../bytes.ts";
+import { hex } from "../helpers/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
-import { plainExtent } from "../extent-list.ts";
+import { plainExtent } from "../parsing/extent-list.ts";
 import { FOOTER_LENGTH } from "./footer.ts";
 import type { VhdFooter } from "./footer.ts";
 import { advise, OPTION } from "../remedy.ts";

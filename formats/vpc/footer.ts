@@ -3,7 +3,7 @@
  *
  * Virtual Hard Disk Image Format Specification 1.0, "Hard Disk Footer Format". All fields are big-endian.
  */
-import { alignDown, ascii, hasMagic, SECTOR, u64be, viewOf } from "../bytes.ts";
+import { alignDown, ascii, hasMagic, SECTOR, u64be, viewOf } from "../helpers/bytes.ts";
 import type { Identity } from "../disk-format.ts";
 
 export const FOOTER_LENGTH = 512;

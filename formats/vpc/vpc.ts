@@ -9,9 +9,9 @@
  * to the footer at the end if the copy is corrupt. Differencing disks are read through `links` only. A fixed image in
  * a stream of unknown length is recognised at its end, in raw.ts.
  */
-import { ask } from "../ask.ts";
-import type { Asking } from "../ask.ts";
-import { hasMagic } from "../bytes.ts";
+import { ask } from "../parsing/ask.ts";
+import type { Asking } from "../parsing/ask.ts";
+import { hasMagic } from "../helpers/bytes.ts";
 import type { DiskFormat, Warning } from "../disk-format.ts";
 import { followOr, FormatError, REMEDY } from "../errors.ts";
 import { decodeDynamicHeader, DYNAMIC_HEADER_COOKIE, DYNAMIC_HEADER_LENGTH, readParent } from "./dynamic-header.ts";

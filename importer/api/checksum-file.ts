@@ -2,10 +2,10 @@
  * Gets a source's checksum from a list at a path or URL.
  */
 import { unescape } from "node:querystring";
-import { readFully } from "../../formats/byte-stream.ts";
-import { MIB } from "../../formats/bytes.ts";
+import { readFully } from "../../formats/helpers/byte-stream.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { decodeText } from "../../formats/text.ts";
+import { decodeText } from "../../formats/helpers/text.ts";
 import { UsageError } from "../errors.ts";
 import { findChecksum, joinedName, parseChecksumList } from "../io/checksum-list.ts";
 import type { Checksum } from "../io/checksum.ts";

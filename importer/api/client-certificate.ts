@@ -3,7 +3,7 @@
  */
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import type { ClientCertificate } from "../http/connection/tls-trust.ts";

@@ -2,7 +2,7 @@
  * Engine settings that follow from the machine and the environment.
  */
 import os from "node:os";
-import { GIB } from "../../formats/bytes.ts";
+import { GIB } from "../../formats/helpers/bytes.ts";
 import type { Budget } from "../../formats/codecs/budget.ts";
 import { DEFAULT_MEMORY_LIMIT } from "../../formats/codecs/codec.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";

@@ -6,7 +6,7 @@ import { leftOutWarnings, listedMachines } from "../../formats/archives/ovf-mach
 import { wordWarnings } from "../../formats/remedy.ts";
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
-import type { Firmware } from "../../formats/firmware.ts";
+import type { Firmware } from "../../formats/partitions/firmware.ts";
 import { errorText } from "../contract/outcome.ts";
 import { readImageFirmware } from "../engine/disk-head.ts";
 import { StreamCopier } from "../engine/stream/copy-stream.ts";

@@ -3,7 +3,7 @@
  */
 import os from "node:os";
 import { wantedWithin } from "../../formats/archives/member-names.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { driveParser } from "../io/drive-parser.ts";

@@ -2,7 +2,7 @@
  * Parses sizes: Kubernetes quantities, and qemu-img's spellings where the two do not conflict.
  */
 import { OPTION } from "../../formats/remedy.ts";
-import { alignUp, SECTOR } from "../../formats/bytes.ts";
+import { alignUp, SECTOR } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { quantityInBytes } from "../contract/quantity.ts";
 import { UsageError } from "../errors.ts";

@@ -3,7 +3,7 @@
  * show token)` keeps a secret off the disk.
  */
 import fs from "node:fs";
-import { toUtf8 } from "../../formats/text.ts";
+import { toUtf8 } from "../../formats/helpers/text.ts";
 import { UsageError } from "../errors.ts";
 import { osPath } from "../system/os-path.ts";
 

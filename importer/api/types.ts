@@ -4,7 +4,7 @@
  */
 import type { DiskFormat } from "../../formats/disk-format.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
-import type { Firmware } from "../../formats/firmware.ts";
+import type { Firmware } from "../../formats/partitions/firmware.ts";
 import type { Bottleneck } from "../contract/throughput.ts";
 import type { Phase, PhaseRecord, Progress, Stages } from "../phases.ts";
 

@@ -8,7 +8,7 @@
  */
 import { orInJob } from "../../formats/remedy.ts";
 import type { Audience } from "../../formats/remedy.ts";
-import { decodePercents } from "../../formats/text.ts";
+import { decodePercents } from "../../formats/helpers/text.ts";
 import { parseChecksum } from "../io/checksum.ts";
 import type { Checksum } from "../io/checksum.ts";
 import { UsageError } from "../errors.ts";

@@ -6,8 +6,8 @@
  * brackets. Failures that must not be restarted are JSON with exit status 0: a checksum mismatch and, under decant's
  * controller, every terminal error.
  */
-import type { Firmware } from "../../formats/firmware.ts";
-import { FIRMWARES } from "../../formats/firmware.ts";
+import type { Firmware } from "../../formats/partitions/firmware.ts";
+import { FIRMWARES } from "../../formats/partitions/firmware.ts";
 import { failureText } from "./failure-text.ts";
 import type { FailureSite } from "./failure-text.ts";
 import { consequences, errorCode, errorText, EXIT_OK, workerExit } from "./outcome.ts";

@@ -5,7 +5,7 @@
 import { endOf } from "../io/pieces.ts";
 import type { ReadCache, Span } from "../io/pieces.ts";
 import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
-import { LruCache } from "../../formats/lru-cache.ts";
+import { LruCache } from "../../formats/helpers/lru-cache.ts";
 
 /**
  * The unit of caching. It is small because image data that shares a block with a table is fetched twice: once with the

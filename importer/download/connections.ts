@@ -6,9 +6,9 @@
  * a while. If no extra connection is allowed, the main connection skips forward to the wanted bytes. It is closed only
  * to read bytes that it has already passed.
  */
-import { readFully } from "../../formats/byte-stream.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
-import { MIB } from "../../formats/bytes.ts";
+import { readFully } from "../../formats/helpers/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import { endOf } from "../io/pieces.ts";
 import type { Span } from "../io/pieces.ts";

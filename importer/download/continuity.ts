@@ -4,7 +4,7 @@
  * If the repeated bytes are all zeros, which would match in any disk, an earlier non-zero block is fetched and compared
  * too.
  */
-import { isZero } from "../../formats/bytes.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
 import type { SourceError } from "../errors.ts";
 import type { SourceLocation } from "../http/request/source-location.ts";
 import { changed } from "./continuation.ts";

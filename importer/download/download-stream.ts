@@ -2,8 +2,8 @@
  * Streams a whole remote file in order. It is fetched in pieces, and those that arrive ahead of the reader are
  * buffered, up to a fixed number of bytes.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
-import { copyBytes, MIB } from "../../formats/bytes.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { copyBytes, MIB } from "../../formats/helpers/bytes.ts";
 import { asError, Interrupted } from "../errors.ts";
 import { endOf } from "../io/pieces.ts";
 import type { PieceSink, Span } from "../io/pieces.ts";

@@ -2,8 +2,8 @@
  * The download of one file, which begins with a GET for the whole file (the "first GET"). The file can then be read in
  * order or by random access. An archive's index can also be read while the archive is streamed.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
-import { MIB } from "../../formats/bytes.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { SourceError } from "../errors.ts";
 import { proxyFor } from "../http/connection/proxies.ts";
 import { versionOf } from "../http/response/representation.ts";

@@ -6,8 +6,8 @@
  * segment of consecutive pieces at a time.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ByteStream } from "../../formats/byte-stream.ts";
-import { MIB } from "../../formats/bytes.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { asError, Interrupted } from "../errors.ts";
 import { endOf, MAX_GAP } from "../io/pieces.ts";
 import type { PieceDownloader, PieceSink, Span } from "../io/pieces.ts";

@@ -2,7 +2,7 @@
  * Keeps the last bytes that a reader received, and takes samples of non-zero data. If a server sends no validator (ETag
  * or date), a resumed download fetches these bytes again to check that the file is unchanged.
  */
-import { isZero } from "../../formats/bytes.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
 
 /** How many bytes a resumed download fetches again, to check that the file is unchanged. */
 export const OVERLAP_LENGTH = 64 * 1024;

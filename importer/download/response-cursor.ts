@@ -2,7 +2,7 @@
  * Reads byte ranges of a file in ascending order from one long response. Short gaps between ranges are discarded, and
  * bytes that two ranges share are delivered twice.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { endOf, MAX_GAP } from "../io/pieces.ts";
 import type { Span } from "../io/pieces.ts";
 import type { RateMeter } from "./rate-meter.ts";

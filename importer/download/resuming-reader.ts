@@ -2,8 +2,8 @@
  * Reads a remote file or a range of it as one stream, and resumes after dropped connections, stalls and short
  * responses.
  */
-import { readFully } from "../../formats/byte-stream.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import { readFully } from "../../formats/helpers/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import type { BodyReader } from "../http/response/body-reader.ts";
 import { parseContentRange } from "../http/response/content-range.ts";

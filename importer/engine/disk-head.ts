@@ -1,13 +1,13 @@
 /**
  * Reads the first bytes of a disk without converting the rest.
  */
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../formats/disk-format.ts";
-import { CATALOG_LENGTH, catalogOffset } from "../../formats/el-torito.ts";
-import { firmwareOf, TABLE_LENGTH } from "../../formats/firmware.ts";
-import type { Firmware } from "../../formats/firmware.ts";
+import { CATALOG_LENGTH, catalogOffset } from "../../formats/partitions/el-torito.ts";
+import { firmwareOf, TABLE_LENGTH } from "../../formats/partitions/firmware.ts";
+import type { Firmware } from "../../formats/partitions/firmware.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { ExtentReader } from "./disk-reader.ts";

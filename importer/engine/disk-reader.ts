@@ -2,7 +2,7 @@
  * Reads the decoded contents of a disk in virtual order, in the caller's own thread: for comparing, verifying and
  * digests, where order matters more than speed.
  */
-import { aliasCheck } from "../../formats/alias-check.ts";
+import { aliasCheck } from "../../formats/parsing/alias-check.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";

@@ -6,7 +6,7 @@
  * zero.
  */
 import { crc32 } from "node:zlib";
-import { alignDown, isZero, MIB } from "../../formats/bytes.ts";
+import { alignDown, isZero, MIB } from "../../formats/helpers/bytes.ts";
 
 const BLOCK = MIB;
 /**

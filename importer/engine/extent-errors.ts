@@ -1,5 +1,5 @@
 /** Errors for an extent whose data is missing or cannot be decompressed. Converting and comparing both use them. */
-import { hex } from "../../formats/bytes.ts";
+import { hex } from "../../formats/helpers/bytes.ts";
 import { FormatError, REMEDY } from "../../formats/errors.ts";
 
 /** @param offset the virtual offset of the missing data */

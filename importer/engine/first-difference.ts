@@ -1,7 +1,7 @@
 /**
  * Compares two disks piece by piece.
  */
-import { isZero } from "../../formats/bytes.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
 import type { DiskPiece } from "./disk-reader.ts";
 
 /** The offset of the first differing byte. The shorter disk is padded with zeros. @param end where to stop */

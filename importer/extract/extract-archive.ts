@@ -9,12 +9,12 @@
  * are limited only by the filesystem.
  */
 import fs from "node:fs";
-import { isZero } from "../../formats/bytes.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
 import { otherKind, readAttributes } from "../../formats/archives/tar/attributes.ts";
 import { tar, tarEntries } from "../../formats/archives/tar/tar.ts";
 import type { TarEntry } from "../../formats/archives/tar/tar.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { Need, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { checkFulfilled, checkNeed } from "../io/drive-parser.ts";

@@ -3,7 +3,7 @@
  */
 import fs from "node:fs";
 import type { Member } from "../../formats/archives/archive.ts";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { splitZeros } from "../io/zero-search.ts";
 import { truncated } from "../unwrap/member-content.ts";
 import type { StreamWindow } from "../io/stream-window.ts";

@@ -1,7 +1,7 @@
 /**
  * A read buffer that turns many small reads into a few large ones, for archives of small files.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 
 const BUFFER_LENGTH = 256 * 1024;
 

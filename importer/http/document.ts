@@ -1,7 +1,7 @@
 /**
  * Reads a small response into memory, such as a manifest, a token or a list.
  */
-import { readFully } from "../../formats/byte-stream.ts";
+import { readFully } from "../../formats/helpers/byte-stream.ts";
 import { SourceError } from "../errors.ts";
 import { connectionFailure, stallFailure } from "./failure.ts";
 import type { GetRequest, HttpClient, SendRequest } from "./http-client.ts";

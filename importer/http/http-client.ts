@@ -4,7 +4,7 @@
  * A request that fails transiently before its body starts is retried with backoff. An interrupted body is handled by
  * its reader (`download/resuming-reader.ts`).
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { generatedStream } from "../../formats/codecs/generated-stream.ts";
 import { Interrupted, SourceError, UsageError } from "../errors.ts";
 import { Agents } from "./connection/agents.ts";

@@ -3,7 +3,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { SourceError, UsageError } from "../errors.ts";
 
 export const HEX_LENGTHS = { md5: 32, sha1: 40, sha256: 64, sha512: 128 } as const;

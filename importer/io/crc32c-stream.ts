@@ -1,8 +1,8 @@
 /**
  * Verifies the CRC-32C of a stream at its end.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
-import { crc32c } from "../../formats/crc32c.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { crc32c } from "../../formats/helpers/crc32c.ts";
 import { SourceError } from "../errors.ts";
 
 export class Crc32cStream implements ByteStream {

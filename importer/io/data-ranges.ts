@@ -4,7 +4,7 @@
  * SEEK_DATA and SEEK_HOLE are called lazily, so a file without holes costs two calls. If they are unavailable,
  * everything counts as data.
  */
-import { alignDown, alignUp } from "../../formats/bytes.ts";
+import { alignDown, alignUp } from "../../formats/helpers/bytes.ts";
 import type { Extent } from "../../formats/disk-format.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { partAt } from "./joined-files.ts";

@@ -4,7 +4,7 @@
 import { MAX_NEED_LENGTH } from "../../formats/disk-format.ts";
 import type { Need, Parsing } from "../../formats/disk-format.ts";
 import { FormatError, REMEDY } from "../../formats/errors.ts";
-import { hex } from "../../formats/bytes.ts";
+import { hex } from "../../formats/helpers/bytes.ts";
 import type { RandomAccess } from "./random-access.ts";
 
 /**

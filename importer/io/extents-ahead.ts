@@ -2,7 +2,7 @@
  * Lists an image's extents in virtual order. For a remote file several windows of tables are parsed concurrently, since
  * each table costs a round trip.
  */
-import { aliasCheck } from "../../formats/alias-check.ts";
+import { aliasCheck } from "../../formats/parsing/alias-check.ts";
 import type { DiskImage, Extent } from "../../formats/disk-format.ts";
 import { driveParser } from "./drive-parser.ts";
 import type { Span } from "./pieces.ts";

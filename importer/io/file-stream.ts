@@ -1,7 +1,7 @@
 /**
  * Reads a random-access file as a stream. An occasional read is asynchronous, so that signals are handled.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { Interrupted } from "../errors.ts";
 import type { RandomAccess } from "./random-access.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";

@@ -1,7 +1,7 @@
 /**
  * Reads several local files as if they were concatenated into one.
  */
-import { partitionPoint } from "../../formats/partition-point.ts";
+import { partitionPoint } from "../../formats/helpers/partition-point.ts";
 import { openLocalAccess } from "./random-access.ts";
 import type { FilePart, RandomAccess, ReadSpec } from "./random-access.ts";
 

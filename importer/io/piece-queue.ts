@@ -1,7 +1,7 @@
 /**
  * Fetches several ranges concurrently and delivers them in order.
  */
-import { copyBytes } from "../../formats/bytes.ts";
+import { copyBytes } from "../../formats/helpers/bytes.ts";
 import { Interrupted } from "../errors.ts";
 
 /** `[start, end)`. */

@@ -1,7 +1,7 @@
 /**
  * The interface between a download, which fetches pieces of a remote file, and the code that consumes them.
  */
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 
 /** The longest gap between pieces that is downloaded and discarded. Skipping a longer gap is worth a new request. */
 export const MAX_GAP = MIB;

@@ -7,7 +7,7 @@
  * in the main thread.
  */
 import type { FileSpan } from "../../formats/linked-image.ts";
-import { partitionPoint } from "../../formats/partition-point.ts";
+import { partitionPoint } from "../../formats/helpers/partition-point.ts";
 import { SourceError } from "../errors.ts";
 import type { PieceDownloader, ReadCache } from "./pieces.ts";
 import { readSome } from "./read-descriptor.ts";

@@ -4,7 +4,7 @@
  */
 import fs from "node:fs";
 import { promisify } from "node:util";
-import { alignUp, MIB } from "../../formats/bytes.ts";
+import { alignUp, MIB } from "../../formats/helpers/bytes.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
 import { PAGE } from "../system/page-aligned.ts";
 

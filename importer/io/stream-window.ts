@@ -1,8 +1,8 @@
 /**
  * A forward-only stream that can skip and peek.
  */
-import { copyBytes } from "../../formats/bytes.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import { copyBytes } from "../../formats/helpers/bytes.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 
 const SKIP_LENGTH = 256 * 1024;

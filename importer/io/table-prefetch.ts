@@ -3,7 +3,7 @@
  * download approaches them. The other tables are read from the response that carries the data, which saves requests and
  * still works after a signed URL has expired.
  */
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import type { DiskFormat, DiskImage, DiskTables, Extent } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { driveParser } from "./drive-parser.ts";

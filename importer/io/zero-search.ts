@@ -2,7 +2,7 @@
  * Finds 4 KiB blocks of zeros, which need not be written. It tests 64 KiB at once, and tests single blocks only if that
  * range is not all zeros. On long runs of zeros this is several times faster than testing each block.
  */
-import { isZero } from "../../formats/bytes.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
 
 /**
  * The size of the blocks that are tested for zeros (unrelated to VMDK's grains). A block is skipped only if all of it

@@ -2,7 +2,7 @@
  * Live measurements of a run. Steps attach their counters; progress displays and the report sample them.
  */
 import { performance } from "node:perf_hooks";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
 import { sumTotals } from "../engine/threads/counters.ts";
 import type { JobPool } from "../engine/threads/job-pool.ts";

@@ -2,7 +2,7 @@
  * The report of a finished run.
  */
 import type { Warning } from "../../formats/disk-format.ts";
-import type { Firmware } from "../../formats/firmware.ts";
+import type { Firmware } from "../../formats/partitions/firmware.ts";
 import type { Totals } from "../engine/threads/counters.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Context } from "./state.ts";

@@ -4,7 +4,7 @@
  */
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { likelySectorSize, readPartitionTable } from "../../formats/partition-table.ts";
+import { likelySectorSize, readPartitionTable } from "../../formats/partitions/partition-table.ts";
 import type { Target } from "../targets/target.ts";
 
 /** Warns if the partition table was made for another sector size than the device's. Called once the disk is written. */

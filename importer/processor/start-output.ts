@@ -1,7 +1,7 @@
 /**
  * Prepares the target and starts the threads that write to it, once the image is known and before anything is written.
  */
-import { GIB, MIB } from "../../formats/bytes.ts";
+import { GIB, MIB } from "../../formats/helpers/bytes.ts";
 import { TAIL_LENGTH } from "../../formats/disk-format.ts";
 import { checkFits, diskOutlet } from "../engine/disk-outlet.ts";
 import { DiskSums } from "../engine/disk-sums.ts";

@@ -1,7 +1,7 @@
 /**
  * The states of the import's state machine. A step returns its outcome together with exactly what the next phase needs.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { DiskImage } from "../../formats/disk-format.ts";
 import type { StreamCopier } from "../engine/stream/copy-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";

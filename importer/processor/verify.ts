@@ -3,7 +3,7 @@
  * compared with a second decoding of it. Otherwise it is compared with checksums taken during the import.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { hex, isZero } from "../../formats/bytes.ts";
+import { hex, isZero } from "../../formats/helpers/bytes.ts";
 import { TargetError } from "../errors.ts";
 import { readPieces } from "../engine/disk-reader.ts";
 import { SUMS_PERIOD } from "../engine/disk-sums.ts";

@@ -3,7 +3,7 @@
  * still handled.
  */
 import fs from "node:fs";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 
 export class DescriptorStream implements ByteStream {

@@ -15,7 +15,7 @@ import { chunkName } from "../../formats/archives/ova-chunks.ts";
 import { OvaPackage } from "../../formats/archives/ova-package.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { decodeText } from "../../formats/text.ts";
+import { decodeText } from "../../formats/helpers/text.ts";
 import { asError } from "../errors.ts";
 import { openLocalAccess } from "../io/random-access.ts";
 import type { RandomAccess } from "../io/random-access.ts";

@@ -5,14 +5,14 @@
  * count last.
  */
 import fs from "node:fs";
-import { isZero, SECTOR } from "../../formats/bytes.ts";
+import { isZero, SECTOR } from "../../formats/helpers/bytes.ts";
 import { classifyHead } from "../../formats/archives/classify-member.ts";
 import type { MemberClass } from "../../formats/archives/classify-member.ts";
 import { GRAIN_MARKER_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Extent } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
-import { readGptHeader, readPartitionTable, SECTOR_SIZES } from "../../formats/partition-table.ts";
+import { readGptHeader, readPartitionTable, SECTOR_SIZES } from "../../formats/partitions/partition-table.ts";
 import { detectFormat } from "../../formats/registry.ts";
 import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";

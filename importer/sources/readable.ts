@@ -2,8 +2,8 @@
  * A caller's Node.js stream, web stream or async iterable as a source.
  */
 import { Readable } from "node:stream";
-import { copyBytes } from "../../formats/bytes.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import { copyBytes } from "../../formats/helpers/bytes.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { asError, Interrupted, SourceError, UsageError } from "../errors.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";

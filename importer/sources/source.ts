@@ -1,7 +1,7 @@
 /**
  * The interface of a source of image bytes. A source declares its capabilities; the processor decides how to use them.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Download } from "../download/download.ts";
 import type { SourceError } from "../errors.ts";

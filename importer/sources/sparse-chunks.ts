@@ -1,10 +1,10 @@
 /**
  * Reads a local source as chunks of data and lengths of zeros for a sparse upload, without reading the file's holes.
  */
-import { readFully } from "../../formats/byte-stream.ts";
+import { readFully } from "../../formats/helpers/byte-stream.ts";
 import type { Source } from "./source.ts";
 import type { SparseChunk } from "../io/sparse-stream.ts";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { fileVersion } from "../system/file-version.ts";
 import type { RandomAccess } from "../io/random-access.ts";

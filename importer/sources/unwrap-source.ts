@@ -5,8 +5,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
-import { MIB } from "../../formats/bytes.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Wrapper } from "../../formats/wrappers.ts";

@@ -8,7 +8,7 @@
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import os from "node:os";
-import { SECTOR } from "../../formats/bytes.ts";
+import { SECTOR } from "../../formats/helpers/bytes.ts";
 
 /** An errno name, such as `ENOSPC`. */
 export type Errno = string;

@@ -2,7 +2,7 @@
  * Writes at a disk's offsets from any thread, whether the target stores the disk as it is or maps its clusters.
  */
 import { performance } from "node:perf_hooks";
-import { isZero } from "../../formats/bytes.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
 import { openClusterEncoder } from "../../formats/codecs/cluster-encoder.ts";
 import type { Compression, EncodeCluster } from "../../formats/codecs/cluster-encoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";

@@ -6,7 +6,7 @@
  * runs on Node.js's thread pool and does not block writers.
  */
 import fs from "node:fs";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { toTargetError } from "../errors.ts";
 import type { TargetError } from "../errors.ts";
 import type { WriterSpec } from "./positioned-writer.ts";

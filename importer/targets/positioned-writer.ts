@@ -6,7 +6,7 @@
  * first MiB goes to shared memory until commit. For O_DIRECT, data is copied through an aligned buffer.
  */
 import fs from "node:fs";
-import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
+import { alignDown, alignUp, MIB } from "../../formats/helpers/bytes.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
 import type { Kernel } from "../system/kernel.ts";

@@ -6,7 +6,7 @@
  * flush, commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths
  * are in bytes of the disk. The zeroed and written ranges of one image never overlap.
  */
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
 import type { DiskWriterSpec } from "./disk-writer.ts";

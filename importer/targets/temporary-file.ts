@@ -8,9 +8,9 @@
 import fs from "node:fs";
 import path from "node:path";
 import { randomUUID } from "node:crypto";
-import { isZero } from "../../formats/bytes.ts";
-import { asRead, readFully, readSparse } from "../../formats/byte-stream.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
+import { asRead, readFully, readSparse } from "../../formats/helpers/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { toTargetError } from "../errors.ts";

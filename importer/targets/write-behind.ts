@@ -10,7 +10,7 @@
  * sync_file_range is preferred, because fdatasync takes about a third longer.
  */
 import fs from "node:fs";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { isUnsupported, kernelError, loadKernel } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";

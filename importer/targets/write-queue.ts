@@ -8,7 +8,7 @@
  * the same offset.
  */
 import fs from "node:fs";
-import { KIB } from "../../formats/bytes.ts";
+import { KIB } from "../../formats/helpers/bytes.ts";
 import { errnoOf, kernelError, loadKernel } from "../system/kernel.ts";
 import type { Errno, Kernel } from "../system/kernel.ts";
 import { PAGE, pageStart } from "../system/page-aligned.ts";

@@ -5,7 +5,7 @@
  * a discarded range may read differently each time. An unsupported method is not tried again. All methods drop the
  * range from the page cache, so ranges are whole pages that no other thread may be writing.
  */
-import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
+import { alignDown, alignUp, MIB } from "../../formats/helpers/bytes.ts";
 import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Errno, Kernel } from "../system/kernel.ts";
 

@@ -6,7 +6,7 @@ import { checkDigest } from "../../formats/archives/choose-member.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { ArchiveEntry } from "../../formats/archives/compressed-archive.ts";
 import { checkMemberEnd } from "../../formats/archives/member-end.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { SourceError } from "../errors.ts";

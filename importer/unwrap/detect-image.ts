@@ -1,8 +1,8 @@
 /**
  * Detects the format of an unwrapped image, and rejects files that are not disks.
  */
-import type { ByteStream } from "../../formats/byte-stream.ts";
-import { alignUp, SECTOR } from "../../formats/bytes.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { alignUp, SECTOR } from "../../formats/helpers/bytes.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { diskLayout } from "../../formats/identify/disk-layout.ts";
 import { identifyFile, identifyHead, refuseFileType } from "../../formats/identify/identify.ts";

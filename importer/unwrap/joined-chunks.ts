@@ -2,7 +2,7 @@
 import type { MemberChoice } from "../../formats/archives/choose-member.ts";
 import type { ArchiveEntry } from "../../formats/archives/compressed-archive.ts";
 import type { OvaChunks } from "../../formats/archives/ova-chunks.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { MemberDigests } from "./member-digests.ts";
 
 type Entries = AsyncGenerator<ArchiveEntry>;

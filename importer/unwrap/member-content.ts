@@ -2,7 +2,7 @@
  * Reads an archive member from a stream, and fills the gaps between its extents with zeros.
  */
 import type { Member } from "../../formats/archives/archive.ts";
-import { fillZeros } from "../../formats/bytes.ts";
+import { fillZeros } from "../../formats/helpers/bytes.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { StreamWindow } from "../io/stream-window.ts";
 

@@ -1,9 +1,9 @@
 /**
  * Copies a stream to a spill file, for an archive whose index is at its end.
  */
-import { readFully } from "../../formats/byte-stream.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
-import { MIB } from "../../formats/bytes.ts";
+import { readFully } from "../../formats/helpers/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { Interrupted } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Spill } from "../io/spill.ts";

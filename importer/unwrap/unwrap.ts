@@ -9,7 +9,7 @@ import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { CompressedArchive } from "../../formats/archives/compressed-archive.ts";
 import { wantedWithin } from "../../formats/archives/member-names.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";

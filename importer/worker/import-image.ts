@@ -18,11 +18,11 @@ import type { Source } from "../sources/source.ts";
 import { finalDiskSize, requireRoom } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
 import type { Target } from "../targets/target.ts";
-import { CopyFit } from "./copy-fit.ts";
+import { CopyFit } from "./volume/copy-fit.ts";
 import { contractLines } from "./log.ts";
 import type { Log } from "./log.ts";
 import type { WorkerPaths } from "./paths.ts";
-import { openSpill } from "./spill-location.ts";
+import { openSpill } from "./volume/spill-location.ts";
 
 /** The machine's resources for the engine. */
 export interface EngineChoice extends Budget {

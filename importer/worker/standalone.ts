@@ -4,7 +4,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { isZero } from "../../formats/bytes.ts";
+import { isZero } from "../../formats/helpers/bytes.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { requireSource, SOURCE_KINDS, unpacksArchive } from "../contract/config.ts";
@@ -18,11 +18,11 @@ import { sourceTypeOf } from "../sources/registry.ts";
 import type { SourceTypeName } from "../sources/registry.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { BOOT_AREA } from "../targets/target.ts";
-import { holdsFiles } from "./fill-directory.ts";
+import { holdsFiles } from "./volume/fill-directory.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
-import { requireDeviceAccess } from "./volume.ts";
-import { diskPath } from "./worker-target.ts";
+import { requireDeviceAccess } from "./volume/volume.ts";
+import { diskPath } from "./volume/worker-target.ts";
 
 /** Adds the variables that a controller would set. @throws UsageError */
 export function standaloneEnvironment(env: Environment): Environment {

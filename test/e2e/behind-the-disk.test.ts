@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import { noise } from "../support/builders/noise.ts";
 import { partitionedDisk } from "../support/builders/partitioned-disk.ts";

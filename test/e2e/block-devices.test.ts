@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import path from "node:path";
 import { before, describe, it } from "node:test";
-import { alignUp } from "../../formats/bytes.ts";
+import { alignUp } from "../../formats/helpers/bytes.ts";
 import { baseDisk, randomBytes } from "../support/builders/base-disk.ts";
 import { startDecant, traceDecant } from "../support/process/start-decant.ts";
 import { withFolder, withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";

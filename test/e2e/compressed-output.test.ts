@@ -7,7 +7,7 @@ import { hash } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { KIB, MIB } from "../../formats/bytes.ts";
+import { KIB, MIB } from "../../formats/helpers/bytes.ts";
 import { openClusterEncoder } from "../../formats/codecs/cluster-encoder.ts";
 import { convert } from "../../importer/index.ts";
 import { openDiskWriter } from "../../importer/targets/disk-writer.ts";

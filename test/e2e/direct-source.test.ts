@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildOvf } from "../support/builders/ova.ts";

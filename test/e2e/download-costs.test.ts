@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import { agedQcow2 } from "../support/builders/aged-qcow2.ts";
 import { dice } from "../support/builders/mutated-images.ts";

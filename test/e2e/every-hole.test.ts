@@ -7,7 +7,7 @@ import path from "node:path";
 import { Readable } from "node:stream";
 import { it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { alignUp, KIB, MIB } from "../../formats/bytes.ts";
+import { alignUp, KIB, MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";
 import { assertSame } from "../suites/target.ts";

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert, inspect } from "../../importer/index.ts";
 import { versionsOf } from "../support/builders/downloads.ts";
 import { isolatedEnv } from "../support/isolation.ts";

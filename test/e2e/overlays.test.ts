@@ -9,7 +9,7 @@ import path from "node:path";
 import { Readable } from "node:stream";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { KIB, MIB } from "../../formats/bytes.ts";
+import { KIB, MIB } from "../../formats/helpers/bytes.ts";
 import { MAX_OVERLAYS } from "../../importer/contract/overlay-list.ts";
 import { convert } from "../../importer/index.ts";
 import type { ConvertOptions, Progress } from "../../importer/index.ts";

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { GIB, KIB, MIB, TIB } from "../../formats/bytes.ts";
+import { GIB, KIB, MIB, TIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";
 import { dice } from "../support/builders/mutated-images.ts";

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
 import { agedQcow2 } from "../support/builders/aged-qcow2.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { parallels } from "../../formats/parallels.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { noise } from "../support/builders/noise.ts";

@@ -8,7 +8,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import zlib from "node:zlib";
-import { GIB, MIB, TIB } from "../../formats/bytes.ts";
+import { GIB, MIB, TIB } from "../../formats/helpers/bytes.ts";
 import { buildTableBomb } from "../support/builders/bombs.ts";
 import { compressWith } from "../support/builders/compress.ts";
 import { dictionaryByte, withDictionary } from "../support/builders/patch-xz.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { damaged, dice } from "../support/builders/mutated-images.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { runEngine } from "../support/drivers/run-engine.ts";

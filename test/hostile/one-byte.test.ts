@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
-import { KIB } from "../../formats/bytes.ts";
+import { KIB } from "../../formats/helpers/bytes.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { runEngine } from "../support/drivers/run-engine.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";

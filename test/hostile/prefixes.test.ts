@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { KIB } from "../../formats/bytes.ts";
+import { KIB } from "../../formats/helpers/bytes.ts";
 import type { DiskFormat, Need } from "../../formats/disk-format.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";

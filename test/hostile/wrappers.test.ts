@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import { bytesStream } from "../../formats/byte-stream.ts";
+import { bytesStream } from "../../formats/helpers/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { unwrapStream } from "../../importer/unwrap/unwrap.ts";

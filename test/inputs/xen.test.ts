@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { deflateSync } from "node:zlib";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert, map } from "../../importer/index.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildDynamicVhd, sealed, TABLE_AT } from "../support/builders/vhd.ts";

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { compressWith } from "../support/builders/compress.ts";
 import { dictionaryByte, withDictionary } from "../support/builders/patch-xz.ts";

@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { GIB, KIB, MIB, TIB } from "../../formats/bytes.ts";
+import { GIB, KIB, MIB, TIB } from "../../formats/helpers/bytes.ts";
 import { qcow2 } from "../../formats/qcow2/qcow2.ts";
 import { baseDisk, randomBytes } from "../support/builders/base-disk.ts";
 import { buildQcow2, changedImage, extension, featureNames, guestImage, qemuImg } from "../support/builders/qcow2.ts";

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { imageOf, rawOf } from "../support/builders/qemu-images.ts";
 import { buildVhdx, guidBytes, slowCrc32c } from "../support/builders/vhdx.ts";

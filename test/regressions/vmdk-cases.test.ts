@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { GIB, KIB, MIB } from "../../formats/bytes.ts";
+import { GIB, KIB, MIB } from "../../formats/helpers/bytes.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildOva } from "../support/builders/ova.ts";
 import { imageOf, inTemporaryFolder } from "../support/builders/qemu-images.ts";

@@ -1,7 +1,7 @@
 /** Tests shared by all codecs, run with the system libraries and with the portable decoders. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
 import type { Codec, DecoderChoice } from "../../formats/codecs/codec.ts";
 import { FormatError } from "../../formats/errors.ts";

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { filesystemFor } from "../../importer/contract/target-size.ts";
-import { freeSpace } from "../../importer/worker/free-space.ts";
+import { freeSpace } from "../../importer/worker/volume/free-space.ts";
 import { backupChain } from "../support/builders/backup-chain.ts";
 import { noise } from "../support/builders/noise.ts";
 import { runWorker, workerPlace } from "../support/process/worker.ts";

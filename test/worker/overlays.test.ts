@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { backupChain } from "../support/builders/backup-chain.ts";
 import { noise } from "../support/builders/noise.ts";
 import { runWorker, volumeFiles, workerPlace } from "../support/process/worker.ts";

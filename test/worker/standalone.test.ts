@@ -7,7 +7,7 @@ import http from "node:http";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { noise } from "../support/builders/noise.ts";
 import { dataFirst } from "../support/builders/qcow2.ts";
 import { buildTar } from "../support/builders/tar.ts";

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { MIB } from "../../formats/bytes.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { buildImage, buildLayer, buildVmArtifact, file, ociArchive } from "../support/builders/container-image.ts";
 import { noise } from "../support/builders/noise.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";

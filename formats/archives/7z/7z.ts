@@ -4,9 +4,9 @@
  * @see 7zFormat.txt of the LZMA SDK
  */
 import { crc32 } from "node:zlib";
-import { bytesStream, readFully } from "../../byte-stream.ts";
-import type { ByteStream } from "../../byte-stream.ts";
-import { hasMagic, MIB, u64le, viewOf } from "../../bytes.ts";
+import { bytesStream, readFully } from "../../helpers/byte-stream.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { hasMagic, MIB, u64le, viewOf } from "../../helpers/bytes.ts";
 import { corruptData, truncatedData } from "../../codecs/errors.ts";
 import { FormatError } from "../../errors.ts";
 import { ArchiveReader } from "../archive-reader.ts";

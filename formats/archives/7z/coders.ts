@@ -2,7 +2,7 @@
  * Decodes a 7z folder.
  * @see Methods.txt of the LZMA SDK
  */
-import type { ByteStream } from "../../byte-stream.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
 import { bzip2 } from "../../codecs/bzip2/bzip2.ts";
 import type { Codec, DecodeOptions } from "../../codecs/codec.ts";
 import { DecodingStream } from "../../codecs/decoding-stream.ts";

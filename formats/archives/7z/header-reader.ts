@@ -2,7 +2,7 @@
  * The primitive types of a 7z header.
  * @see 7zFormat.txt of the LZMA SDK
  */
-import { viewOf } from "../../bytes.ts";
+import { viewOf } from "../../helpers/bytes.ts";
 import { corruptData } from "../../codecs/errors.ts";
 import type { FormatError } from "../../errors.ts";
 import { checkEntryCount } from "../compressed-archive.ts";

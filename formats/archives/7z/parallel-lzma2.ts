@@ -1,8 +1,8 @@
 /**
  * Decodes a 7z folder of LZMA2 in parallel, if two of the parts that 7-Zip's threads compress fit the budget.
  */
-import type { ByteStream } from "../../byte-stream.ts";
-import { MIB } from "../../bytes.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { MIB } from "../../helpers/bytes.ts";
 import { reserveMemory, unreservedMemory } from "../../codecs/budget.ts";
 import type { DecodeOptions } from "../../codecs/codec.ts";
 import { DecodingStream } from "../../codecs/decoding-stream.ts";

@@ -4,7 +4,7 @@
  * Fields are ASCII: octal numbers ended by a space or NUL, names ended by NUL or by the field. GNU's base-256 numbers set
  * the top bit of the first byte. Names are decoded as text.ts says; owner, mode and times are not read (attributes.ts).
  */
-import { hasMagic, isZero, u64be, viewOf } from "../../bytes.ts";
+import { hasMagic, isZero, u64be, viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import { decodeText } from "./text.ts";
 

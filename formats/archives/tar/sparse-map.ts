@@ -4,7 +4,7 @@
  * The stored ranges follow each other from the member's first data block. GNU tar aligns each to a block, which matters
  * only if a range other than the last is not a multiple of 512 bytes long.
  */
-import { alignUp } from "../../bytes.ts";
+import { alignUp } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { MemberExtent } from "../archive.ts";
 import { BLOCK } from "./header.ts";

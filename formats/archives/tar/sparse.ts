@@ -5,7 +5,7 @@
  * - pax 0.0 and 0.1: records in the pax header.
  * - pax 1.0: decimal lines at the start of the content, padded to a block and counted in the member's size.
  */
-import { alignUp } from "../../bytes.ts";
+import { alignUp } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { MemberExtent } from "../archive.ts";
 import { parseDecimal, parseDecimalText } from "./decimal.ts";

@@ -8,7 +8,7 @@
  *
  * Headers cannot reveal a truncated member, so drivers check for that (member-end.ts).
  */
-import { alignUp, isZero } from "../../bytes.ts";
+import { alignUp, isZero } from "../../helpers/bytes.ts";
 import type { Need } from "../../disk-format.ts";
 import { FormatError } from "../../errors.ts";
 import type { Archive, Member, OnLink } from "../archive.ts";

@@ -2,7 +2,7 @@
  * Finds and reads the central directory of a zip archive with random access.
  * @see PKWARE APPNOTE 4.3.12 to 4.3.16
  */
-import { hasMagic } from "../../bytes.ts";
+import { hasMagic } from "../../helpers/bytes.ts";
 import { ArchiveReader } from "../archive-reader.ts";
 import { checkEntryCount, IndexUnusable } from "../compressed-archive.ts";
 import type { ArchiveFile, IndexContext } from "../compressed-archive.ts";

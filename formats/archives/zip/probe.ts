@@ -2,7 +2,7 @@
  * Recognises a zip archive by a plausible local header (4.3.7), the end of an empty archive (4.3.16) or the marker of a split
  * one (8.5.4).
  */
-import { hasMagic, viewOf } from "../../bytes.ts";
+import { hasMagic, viewOf } from "../../helpers/bytes.ts";
 import {
   DESCRIPTOR,
   END_OF_DIRECTORY,

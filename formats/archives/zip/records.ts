@@ -2,7 +2,7 @@
  * The headers of a zip archive.
  * @see PKWARE APPNOTE 4.3, 4.5.3
  */
-import { u64le, viewOf } from "../../bytes.ts";
+import { u64le, viewOf } from "../../helpers/bytes.ts";
 import type { ArchiveReader } from "../archive-reader.ts";
 import { memberName } from "../compressed-archive.ts";
 

@@ -4,8 +4,8 @@
  * A writer that cannot seek puts the sizes in a data descriptor after the data. That is found by its optional signature or
  * by the next header, together with a stored size that equals its distance from the start; the CRC and the central directory confirm it later.
  */
-import type { ByteStream } from "../../byte-stream.ts";
-import { hasMagic, u64le, viewOf } from "../../bytes.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { hasMagic, u64le, viewOf } from "../../helpers/bytes.ts";
 import type { ArchiveReader } from "../archive-reader.ts";
 import { CENTRAL_HEADER, DESCRIPTOR, LOCAL_HEADER } from "./records.ts";
 import type { ZipMember } from "./records.ts";

@@ -3,8 +3,8 @@
  * tool that reads only the directory, as `index` does, sees the same content.
  * @see PKWARE APPNOTE 6.3
  */
-import type { ByteStream } from "../../byte-stream.ts";
-import { hasMagic, u64le, viewOf } from "../../bytes.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { hasMagic, u64le, viewOf } from "../../helpers/bytes.ts";
 import { bzip2 } from "../../codecs/bzip2/bzip2.ts";
 import type { DecodeOptions } from "../../codecs/codec.ts";
 import { DecodingStream } from "../../codecs/decoding-stream.ts";

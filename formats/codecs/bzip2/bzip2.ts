@@ -2,8 +2,8 @@
  * bzip2: concatenated streams, as pbzip2 writes them, and zero padding. libbz2 decodes several blocks at once and verifies
  * their CRCs; the framing and the stream CRCs are verified here.
  */
-import type { ByteStream } from "../../byte-stream.ts";
-import { hasMagic, isZero, MIB } from "../../bytes.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { hasMagic, isZero, MIB } from "../../helpers/bytes.ts";
 import type { Codec } from "../codec.ts";
 import { corruptData, trailingData, truncatedData } from "../errors.ts";
 import { generatedStream } from "../generated-stream.ts";

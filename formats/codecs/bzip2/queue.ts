@@ -1,8 +1,8 @@
 /**
  * The segments of a bzip2 file in order. The blocks after the current one are already being decoded on other threads.
  */
-import type { ByteStream } from "../../byte-stream.ts";
-import { MIB } from "../../bytes.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { MIB } from "../../helpers/bytes.ts";
 import { reserveMemory } from "../budget.ts";
 import type { Reservation } from "../budget.ts";
 import type { DecodeOptions } from "../codec.ts";

@@ -2,7 +2,7 @@
  * Splits a bzip2 file at the 48-bit markers that start a block or end a stream. Markers are not byte-aligned, and
  * compressed data can contain one by chance, so only decoding tells whether a segment is a whole block.
  */
-import type { ByteStream } from "../../byte-stream.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
 
 export const BLOCK_MARKER = 0x3141_5926_5359; // the digits of pi
 export const END_MARKER = 0x1772_4538_5090; // the digits of its square root

@@ -6,7 +6,7 @@
  * @see RFC 1952
  */
 import { crc32 } from "node:zlib";
-import type { ByteStream } from "../../byte-stream.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
 import { FormatError } from "../../errors.ts";
 import type { Inflater } from "../backends.ts";
 import type { Codec, DecodeOptions } from "../codec.ts";

@@ -3,7 +3,7 @@
  * @see RFC 1952, 2.3
  */
 import { crc32 } from "node:zlib";
-import { viewOf } from "../../bytes.ts";
+import { viewOf } from "../../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
 
 /** CRC32 and ISIZE. */

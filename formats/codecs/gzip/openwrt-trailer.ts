@@ -5,7 +5,7 @@
  * block's length including these bytes. The signature itself is not verified.
  */
 import { crc32 } from "node:zlib";
-import { hasMagic, KIB, viewOf } from "../../bytes.ts";
+import { hasMagic, KIB, viewOf } from "../../helpers/bytes.ts";
 
 export const MAX_OPENWRT_LENGTH = 128 * KIB;
 

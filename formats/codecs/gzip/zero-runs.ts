@@ -5,7 +5,7 @@
  * found it (tables, history and buffered bits), then a copy of that piece will do the same. So the copies that follow need
  * only be counted, and the CRC advanced. The search for a period merely chooses the piece, and proves nothing.
  */
-import { alignUp, copyBytes, isZero, KIB } from "../../bytes.ts";
+import { alignUp, copyBytes, isZero, KIB } from "../../helpers/bytes.ts";
 import type { Inflater, InspectableInflater } from "../backends.ts";
 import type { InputWindow } from "../input-window.ts";
 import { crc32OfZeros } from "./crc-of-zeros.ts";

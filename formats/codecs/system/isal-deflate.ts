@@ -3,7 +3,7 @@
  * @see igzip_lib.h of ISA-L
  */
 import zlib from "node:zlib";
-import { KIB, viewOf } from "../../bytes.ts";
+import { KIB, viewOf } from "../../helpers/bytes.ts";
 import { ISAL_SONAMES } from "./isal.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 

@@ -8,7 +8,7 @@
  * reads cost more; above 256 KiB there is no further gain.
  * @see igzip_lib.h of ISA-L
  */
-import { viewOf } from "../../bytes.ts";
+import { viewOf } from "../../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
 import type { InspectableInflater } from "../backends.ts";
 import type { Crc32, InputWindow } from "../input-window.ts";

@@ -2,7 +2,7 @@
  * bzip2 through libbz2, on Node.js's thread pool.
  * @see bzlib.h
  */
-import { viewOf } from "../../bytes.ts";
+import { viewOf } from "../../helpers/bytes.ts";
 import { closedStream, corruptData } from "../errors.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";

@@ -2,7 +2,7 @@
  * liblzma's raw decoder: LZMA or LZMA2 without a container, after optional filters, as in .lzma, zip and 7z files.
  * @see lzma/filter.h, lzma/lzma12.h
  */
-import { viewOf } from "../../bytes.ts";
+import { viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { DecodeOptions } from "../codec.ts";
 import { corruptData, memoryLimitExceeded, missingLibrary } from "../errors.ts";

@@ -4,7 +4,7 @@
  * liblzma verifies the framing and the checks, and compares each block's memory with the limit before allocating.
  * @see lzma/base.h, lzma/container.h of XZ Utils
  */
-import { viewOf } from "../../bytes.ts";
+import { viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { Budget, Reservation } from "../budget.ts";
 import type { Decoder } from "../decoding-stream.ts";

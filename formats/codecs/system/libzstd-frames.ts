@@ -8,7 +8,7 @@
  * in a separate call, and its last `windowLength` bytes of output must stay in place.
  * @see zstd.h of libzstd, "Buffer-less streaming decompression"; RFC 8878, 3.1.1.2
  */
-import { copyBytes, isZero, viewOf } from "../../bytes.ts";
+import { copyBytes, isZero, viewOf } from "../../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
 import type { FrameDecoder } from "../backends.ts";
 import type { InputWindow } from "../input-window.ts";

@@ -2,7 +2,7 @@
  * The memory that liblzma needs for xz blocks. Each of its threads holds a dictionary and a whole block, both packed
  * and decoded.
  */
-import { KIB, MIB } from "../../bytes.ts";
+import { KIB, MIB } from "../../helpers/bytes.ts";
 import { reserveMemory } from "../budget.ts";
 import type { Budget, Reservation } from "../budget.ts";
 import { XzWalker } from "./walker.ts";

@@ -3,9 +3,9 @@
  * its threads compress; each part becomes an xz block with its sizes in the header, which liblzma's threads require.
  * @see "The .xz File Format" 1.2.0
  */
-import { readFully } from "../../byte-stream.ts";
-import type { ByteStream } from "../../byte-stream.ts";
-import { MIB } from "../../bytes.ts";
+import { readFully } from "../../helpers/byte-stream.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { MIB } from "../../helpers/bytes.ts";
 import { corruptData, trailingData, truncatedData } from "../errors.ts";
 import { generatedStream } from "../generated-stream.ts";
 import { indexAndFooter, paddingOf, streamHeader, varint, withCrc } from "./framing.ts";

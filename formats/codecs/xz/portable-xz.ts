@@ -7,7 +7,7 @@
  * MiB; such blocks are rejected with a specific error before they reach it.
  */
 import { createRequire } from "node:module";
-import { copyBytes } from "../../bytes.ts";
+import { copyBytes } from "../../helpers/bytes.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
 import type { Decoder } from "../decoding-stream.ts";
 import { closedStream, memoryLimitExceeded, truncatedOrTrailingData } from "../errors.ts";

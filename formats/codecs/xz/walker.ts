@@ -5,7 +5,7 @@
  * @see "The .xz File Format" 1.2.0
  */
 import { crc32 } from "node:zlib";
-import { hasMagic, viewOf } from "../../bytes.ts";
+import { hasMagic, viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import { corruptData, trailingData } from "../errors.ts";
 import { INDEX_INDICATOR, indexHead, indexRecord, paddingOf, streamTail, XZ_MAGIC } from "./framing.ts";

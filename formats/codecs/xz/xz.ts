@@ -5,8 +5,8 @@
  * of the portable decoder.
  * @see "The .xz File Format" 1.2.0
  */
-import type { ByteStream } from "../../byte-stream.ts";
-import { hasMagic } from "../../bytes.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { hasMagic } from "../../helpers/bytes.ts";
 import type { Codec, DecodeOptions } from "../codec.ts";
 import { DecodingStream } from "../decoding-stream.ts";
 import { openLiblzma } from "../system/liblzma.ts";

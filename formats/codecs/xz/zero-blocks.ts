@@ -4,9 +4,9 @@
  *
  * The decoder gets a new index of the remaining blocks and verifies it; the walker verifies the original index.
  */
-import { asRead } from "../../byte-stream.ts";
-import type { ByteStream } from "../../byte-stream.ts";
-import { GIB, isZero, KIB } from "../../bytes.ts";
+import { asRead } from "../../helpers/byte-stream.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
+import { GIB, isZero, KIB } from "../../helpers/bytes.ts";
 import { generatedStream } from "../generated-stream.ts";
 import { WINDOW_LENGTH } from "../input-window.ts";
 import { INDEX_INDICATOR, indexAndFooter, streamHeader } from "./framing.ts";

@@ -5,7 +5,7 @@
  * not report.
  * @see RFC 8878, 3.1
  */
-import { hex, u64le, viewOf } from "../../bytes.ts";
+import { hex, u64le, viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import { MEMORY_REMEDY } from "../errors.ts";
 

@@ -2,7 +2,7 @@
  * XXH64 with seed 0, the checksum of a zstd frame. Unlike a library's, it takes a run of zeros as a length.
  * @see xxHash fast digest algorithm, "XXH64 Algorithm Description"
  */
-import { alignDown, KIB, MIB, viewOf } from "../../bytes.ts";
+import { alignDown, KIB, MIB, viewOf } from "../../helpers/bytes.ts";
 import { INPUT_START, openXxh64Loops, PRIME_1, PRIME_2, STRIPE } from "./xxh64-loops.ts";
 import type { Xxh64Loops } from "./xxh64-loops.ts";
 

@@ -6,7 +6,7 @@
  * fed one frame at a time.
  * @see RFC 8878
  */
-import type { ByteStream } from "../../byte-stream.ts";
+import type { ByteStream } from "../../helpers/byte-stream.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
 import type { FrameDecoder } from "../backends.ts";
 import type { Codec, DecodeOptions } from "../codec.ts";

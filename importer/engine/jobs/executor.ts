@@ -7,7 +7,7 @@ import { crc32 } from "node:zlib";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
-import { alignUp, MIB } from "../../../formats/bytes.ts";
+import { alignUp, MIB } from "../../../formats/helpers/bytes.ts";
 import { openRandomAccess } from "../../io/read-spec.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";

@@ -7,7 +7,7 @@
  */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { asError, SourceError } from "../../errors.ts";
 import { splitZeros } from "../../io/zero-search.ts";
 import { ChangeSignal } from "../../system/change-signal.ts";

@@ -2,7 +2,7 @@
  * Reads the input of the next jobs from a local file on libuv's threads, while the calling thread runs the current job.
  */
 import { performance } from "node:perf_hooks";
-import { alignUp, MIB } from "../../../formats/bytes.ts";
+import { alignUp, MIB } from "../../../formats/helpers/bytes.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
 import type { FileJob } from "./job.ts";

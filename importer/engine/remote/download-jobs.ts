@@ -2,13 +2,13 @@
  * Runs the jobs of a remote image: this thread downloads each job's bytes into shared memory, and the pool decodes and
  * writes them.
  */
-import { alignUp, MIB } from "../../../formats/bytes.ts";
+import { alignUp, MIB } from "../../../formats/helpers/bytes.ts";
 import type { FillPiece, PieceDownloader, PieceSink, Span } from "../../io/pieces.ts";
 import { PAGE, pageStart } from "../../system/page-aligned.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
 import type { LedgerEntry } from "../jobs/job-ledger.ts";
 import type { FileJob } from "../jobs/job.ts";
-import { clearUnwritten } from "../../../formats/sector-bitmap.ts";
+import { clearUnwritten } from "../../../formats/parsing/sector-bitmap.ts";
 import { splitBlock } from "./split-block.ts";
 
 /**

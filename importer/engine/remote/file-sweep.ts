@@ -5,7 +5,7 @@
  * Extents wait until the download reaches them. Extents that the download has already passed are fetched in a second
  * pass at the end. A checkpoint counts jobs, so the order of the jobs must not depend on timing.
  */
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { endOf, MAX_GAP } from "../../io/pieces.ts";
 import type { Span } from "../../io/pieces.ts";
 import { FutureExtents, MAX_FUTURE_LENGTH } from "../stream/future-extents.ts";

@@ -2,7 +2,7 @@
  * Splits the job of a VHD block into smaller jobs of plain data. The downloader applies the block's sector bitmap to
  * their data as it arrives. Buffering whole blocks instead takes 27 MB more memory with 16 connections.
  */
-import { vhdBitmapLength } from "../../../formats/sector-bitmap.ts";
+import { vhdBitmapLength } from "../../../formats/parsing/sector-bitmap.ts";
 import { ENCODINGS, ITEM, ITEM_FIELDS, itemField } from "../jobs/job.ts";
 import type { FileJob } from "../jobs/job.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH } from "../jobs/planner.ts";

@@ -6,9 +6,9 @@
  * reported after its data, the data is taken from the most recent read buffers (slots) or from the `Hold`. After the
  * scan the stream is still read to its end, so that a decompressor that feeds it verifies its final checksum.
  */
-import { aliasCheck } from "../../../formats/alias-check.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
-import { copyBytes, hex, isZero } from "../../../formats/bytes.ts";
+import { aliasCheck } from "../../../formats/parsing/alias-check.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
+import { copyBytes, hex, isZero } from "../../../formats/helpers/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../../formats/disk-format.ts";
 import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import { Interrupted } from "../../errors.ts";

@@ -4,7 +4,7 @@
  * An extent is six numbers. It is stored as a mask byte that says which numbers differ from the previous extent's,
  * followed by the differences.
  */
-import { SECTOR } from "../../../formats/bytes.ts";
+import { SECTOR } from "../../../formats/helpers/bytes.ts";
 import { ENCODINGS } from "../jobs/job.ts";
 import type { DataExtent } from "../jobs/planner.ts";
 

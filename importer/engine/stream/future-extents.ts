@@ -2,7 +2,7 @@
  * Extents whose bytes have not arrived yet, the lowest host offset first. They are packed into sorted groups
  * (ExtentRun), which are kept in a binary heap.
  */
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import { ExtentRun, RUN_EXTENTS } from "./extent-run.ts";
 import type { DataExtent } from "../jobs/planner.ts";

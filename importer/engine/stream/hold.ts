@@ -2,8 +2,8 @@
  * Holds bytes of a stream that arrive before their table: in memory up to a limit, then in a spill file at their host
  * offsets.
  */
-import { isZero, SECTOR } from "../../../formats/bytes.ts";
-import { partitionPoint } from "../../../formats/partition-point.ts";
+import { isZero, SECTOR } from "../../../formats/helpers/bytes.ts";
+import { partitionPoint } from "../../../formats/helpers/partition-point.ts";
 import { SourceError } from "../../errors.ts";
 import type { Spill } from "../../io/spill.ts";
 

@@ -2,9 +2,9 @@
  * The part of a stream that is in memory. It fills slots, tracks which bytes an extent or table has claimed, and moves
  * unclaimed bytes to the hold before a slot is reused.
  */
-import { readSparse } from "../../../formats/byte-stream.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
-import { fillZeros } from "../../../formats/bytes.ts";
+import { readSparse } from "../../../formats/helpers/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
+import { fillZeros } from "../../../formats/helpers/bytes.ts";
 import type { Hold } from "./hold.ts";
 import { SLOT_LENGTH } from "../jobs/slab.ts";
 import type { Slab } from "../jobs/slab.ts";

@@ -2,7 +2,7 @@
  * Zeroes a range of a device before a raw stream's data is written to it, so that one request covers many short holes.
  * Nothing past the disk's end may be zeroed, and that end is unknown, so the range is read from the stream first.
  */
-import { alignDown } from "../../../formats/bytes.ts";
+import { alignDown } from "../../../formats/helpers/bytes.ts";
 import { TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import { splitZeros } from "../../io/zero-search.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";

@@ -5,8 +5,8 @@
  * buffers took six times as much CPU as the import itself.
  */
 import type net from "node:net";
-import { copyBytes } from "../../../formats/bytes.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import { copyBytes } from "../../../formats/helpers/bytes.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { watchCloseNotify } from "./close-notify.ts";
 import { codeOf, SocketError } from "../redact.ts";
 

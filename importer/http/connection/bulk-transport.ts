@@ -1,7 +1,7 @@
 /**
  * The HTTP/1.1 client for image bytes: sends GETs over buffered sockets, and keeps the sockets open for reuse.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { BufferedSocket } from "./buffered-socket.ts";
 import { SocketError } from "../redact.ts";
 import { isHeader } from "../request/request-headers.ts";

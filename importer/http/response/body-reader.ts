@@ -1,7 +1,7 @@
 /**
  * The body of a response, with its stall timeout and rate limit.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { StallWatch } from "../timing/stall.ts";
 
 /** Limits a reader's rate. */

@@ -2,7 +2,7 @@
  * Reads the body of an HTTP/1.x response: by its length, in chunks, or until the connection closes (RFC 9112, sections
  * 6 to 8).
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { prematureClose } from "../connection/buffered-socket.ts";
 import type { BufferedSocket } from "../connection/buffered-socket.ts";
 import { contentLength, isChunked } from "./representation.ts";

@@ -3,8 +3,8 @@
  * calls this module's `checkSource` and `commit` itself, once for all of them.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
-import type { Firmware } from "../../../formats/firmware.ts";
-import { readFirmware } from "../../../formats/firmware.ts";
+import type { Firmware } from "../../../formats/partitions/firmware.ts";
+import { readFirmware } from "../../../formats/partitions/firmware.ts";
 import { Counters } from "../../engine/threads/counters.ts";
 import type { ChecksummedStream } from "../../io/checksum.ts";
 import { confirmUnchanged } from "../../sources/changes/changes.ts";

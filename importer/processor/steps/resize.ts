@@ -1,7 +1,7 @@
 /**
  * Resize: sets the target's final size, and zeroes everything that the image did not write.
  */
-import { alignUp } from "../../../formats/bytes.ts";
+import { alignUp } from "../../../formats/helpers/bytes.ts";
 import { startOutput } from "../start-output.ts";
 import type { After, Before, Context, StateOf, Written } from "../state.ts";
 import { trace } from "../../system/trace.ts";

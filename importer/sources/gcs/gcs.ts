@@ -5,7 +5,7 @@
  * and checksums. Its CRC-32C is verified at the end of the stream. Credentials found on this machine are sent only to
  * Google, never to another endpoint.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { openUrl } from "../http.ts";
 import { parseGcsObject } from "./gcs-object.ts";
 import type { GcsObject } from "./gcs-object.ts";

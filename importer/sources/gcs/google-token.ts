@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import type { Agent } from "node:http";
 import type { AuthClient, ExternalAccountClientOptions, JWTInput } from "google-auth-library";
-import { decodeText } from "../../../formats/text.ts";
+import { decodeText } from "../../../formats/helpers/text.ts";
 import { SourceError } from "../../errors.ts";
 import { Agents } from "../../http/connection/agents.ts";
 import type { AgentSettings } from "../../http/connection/agents.ts";

@@ -5,7 +5,7 @@
  * The server sends no validators; the data is stable because the engine locks the disk during the transfer. The URL
  * itself is the credential.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { SourceError } from "../../errors.ts";
 import { parseContentRange } from "../../http/response/content-range.ts";
 import { readDocument } from "../../http/document.ts";

@@ -4,7 +4,7 @@
  * The caller must end the transfer with the source's `finish` method, or the disk stays locked. The engine's tokens and
  * URLs are never shown, since the transfer URL alone grants read access.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { HttpClient } from "../../http/http-client.ts";

@@ -2,9 +2,9 @@
  * Streams a whole disk from an NBD server, and skips ranges that read as zeros. Block status is requested
  * incrementally, because some servers take seconds per gigabyte.
  */
-import { asRead, zerosAtOnce } from "../../../formats/byte-stream.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
-import { alignDown, alignUp } from "../../../formats/bytes.ts";
+import { asRead, zerosAtOnce } from "../../../formats/helpers/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
+import { alignDown, alignUp } from "../../../formats/helpers/bytes.ts";
 import { Interrupted } from "../../errors.ts";
 import { PieceQueue } from "../../io/piece-queue.ts";
 import type { PieceRange } from "../../io/piece-queue.ts";

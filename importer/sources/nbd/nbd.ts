@@ -1,8 +1,8 @@
 /**
  * An export of an NBD server as a source.
  */
-import { readFully } from "../../../formats/byte-stream.ts";
-import { alignDown } from "../../../formats/bytes.ts";
+import { readFully } from "../../../formats/helpers/byte-stream.ts";
+import { alignDown } from "../../../formats/helpers/bytes.ts";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import type { DiskFormat } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";

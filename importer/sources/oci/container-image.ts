@@ -8,7 +8,7 @@
 import { MEMBER_SELECTS } from "../../../formats/remedy.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { isArchiveName, leadingArchive } from "../../../formats/archives/member-names.ts";

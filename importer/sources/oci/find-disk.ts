@@ -12,8 +12,8 @@
 import { isBesideDisk } from "../../../formats/archives/classify-member.ts";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import type { TarEntry } from "../../../formats/archives/tar/tar.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
-import { MIB } from "../../../formats/bytes.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../../formats/disk-format.ts";

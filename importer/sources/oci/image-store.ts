@@ -1,7 +1,7 @@
 /**
  * The interface to an image's manifests and blobs, in a registry or an OCI archive.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { ContentDigest } from "./content-digest.ts";
 import type { Descriptor, ImageIndex, ImageManifest } from "./manifest.ts";
 

@@ -7,13 +7,13 @@
  * Compression and tar are detected by content, because media types are often wrong. Errors name the layer and the
  * offset.
  */
-import { isZero } from "../../../formats/bytes.ts";
+import { isZero } from "../../../formats/helpers/bytes.ts";
 import type { Member } from "../../../formats/archives/archive.ts";
 import { startsAsTar } from "../../../formats/archives/tar/header.ts";
 import { checkMemberEnd } from "../../../formats/archives/member-end.ts";
 import { tarEntries } from "../../../formats/archives/tar/tar.ts";
 import type { TarEntry } from "../../../formats/archives/tar/tar.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { detectCodec } from "../../../formats/codecs/registry.ts";
 import { HEAD_LENGTH } from "../../../formats/disk-format.ts";

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { FormatError } from "../../../formats/errors.ts";
-import { decodeText } from "../../../formats/text.ts";
+import { decodeText } from "../../../formats/helpers/text.ts";
 import { SourceError } from "../../errors.ts";
 import { findLogin, MAX_CONFIG_LENGTH, parseHelperOutput } from "./docker-config.ts";
 import type { RegistryReference } from "./reference.ts";

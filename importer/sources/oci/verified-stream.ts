@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { SourceError } from "../../errors.ts";
 import { checkHash } from "./content-digest.ts";
 import type { ContentDigest } from "./content-digest.ts";

@@ -6,8 +6,8 @@
  * a backup, a file with the usual name `NAME-flat.vmdk` may be a stale copy.
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
-import { bytesStream } from "../../../formats/byte-stream.ts";
-import { KIB } from "../../../formats/bytes.ts";
+import { bytesStream } from "../../../formats/helpers/byte-stream.ts";
+import { KIB } from "../../../formats/helpers/bytes.ts";
 import type { Links } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { chooseFormat } from "../../../formats/registry.ts";

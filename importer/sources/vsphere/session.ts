@@ -7,7 +7,7 @@
 import { children, childText } from "../../../formats/archives/xml.ts";
 import type { XmlNode } from "../../../formats/archives/xml.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { withoutSecrets } from "../../contract/without-secrets.ts";
 import { SourceError } from "../../errors.ts";
 import type { Authorizer } from "../../http/request/authorization.ts";

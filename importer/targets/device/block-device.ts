@@ -9,7 +9,7 @@
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { alignUp, hex, MIB } from "../../../formats/bytes.ts";
+import { alignUp, hex, MIB } from "../../../formats/helpers/bytes.ts";
 import { KEEP_THIN } from "../../../formats/remedy.ts";
 import type { Remedy } from "../../../formats/remedy.ts";
 import { TargetError, targetCall } from "../../errors.ts";

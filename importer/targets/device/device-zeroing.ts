@@ -7,7 +7,7 @@
  * they may hold data from an earlier attempt, or read as non-zero because of encryption.
  */
 import { performance } from "node:perf_hooks";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { piecesOf } from "../range-set.ts";
 import type { Range } from "../range-set.ts";
 import { BOOT_AREA } from "../target.ts";

@@ -3,7 +3,7 @@
  * been mapped since.
  */
 import fs from "node:fs";
-import { alignDown, alignUp, isZero, MIB } from "../../../formats/bytes.ts";
+import { alignDown, alignUp, isZero, MIB } from "../../../formats/helpers/bytes.ts";
 import { alignedBuffer } from "../../system/direct-io.ts";
 import { PAGE } from "../../system/page-aligned.ts";
 import { piecesOf } from "../range-set.ts";

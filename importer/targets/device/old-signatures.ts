@@ -5,7 +5,7 @@
  * The offsets are those that util-linux's libblkid probes. JMicron, VIA and Silicon Image are left out: their magics
  * are too weak without the checksums.
  */
-import { alignDown, hasMagic, KIB, MIB, SECTOR } from "../../../formats/bytes.ts";
+import { alignDown, hasMagic, KIB, MIB, SECTOR } from "../../../formats/helpers/bytes.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Target } from "../target.ts";
 

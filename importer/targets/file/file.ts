@@ -7,7 +7,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { isZero } from "../../../formats/bytes.ts";
+import { isZero } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { canUseDirectIo } from "../../system/direct-io.ts";
 import { errnoName, TargetError, targetCall, toTargetError, UsageError } from "../../errors.ts";

@@ -4,7 +4,7 @@
  *
  * The L2 tables live in the file, behind a shared cache, so memory does not grow with the data.
  */
-import { alignDown, alignUp, KIB } from "../../../formats/bytes.ts";
+import { alignDown, alignUp, KIB } from "../../../formats/helpers/bytes.ts";
 import {
   CLUSTER_SIZE,
   ENTRY_SIZE,

@@ -5,7 +5,7 @@
  * in a temporary file: clusters that arrive in pieces, and the whole disk if overlays follow. `finish` compresses the
  * staged data.
  */
-import { alignDown, isZero } from "../../../formats/bytes.ts";
+import { alignDown, isZero } from "../../../formats/helpers/bytes.ts";
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import { encodeInBackground, freeEncoded } from "../../../formats/codecs/cluster-encoder.ts";
 import type { Compression } from "../../../formats/codecs/cluster-encoder.ts";

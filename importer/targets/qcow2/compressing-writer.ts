@@ -4,7 +4,7 @@
  * A compressed cluster cannot be changed, so only a cluster that arrives whole is compressed immediately. Partial
  * clusters go to a temporary file, and wait there until all data has arrived.
  */
-import { alignDown, alignUp, isZero } from "../../../formats/bytes.ts";
+import { alignDown, alignUp, isZero } from "../../../formats/helpers/bytes.ts";
 import type { EncodeCluster } from "../../../formats/codecs/cluster-encoder.ts";
 import { CLUSTER_SIZE } from "../../../formats/qcow2/new-image.ts";
 import type { PositionedWriter } from "../positioned-writer.ts";

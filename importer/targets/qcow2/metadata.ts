@@ -1,7 +1,7 @@
 /**
  * Finishes a new qcow2 by writing its header, L1 table and refcounts.
  */
-import { hex } from "../../../formats/bytes.ts";
+import { hex } from "../../../formats/helpers/bytes.ts";
 import { CLUSTER_SIZE, metadataOf } from "../../../formats/qcow2/new-image.ts";
 import type { ImageLayout } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";

@@ -2,7 +2,7 @@
  * A new qcow2 file as a target. The file holds, in order: the header, the L1 table, L2 tables and data, and the
  * refcounts. Zeros stay unallocated.
  */
-import { alignDown, alignUp } from "../../../formats/bytes.ts";
+import { alignDown, alignUp } from "../../../formats/helpers/bytes.ts";
 import { CLUSTER_SIZE, dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
 import { openDiskWriter } from "../disk-writer.ts";

@@ -1,9 +1,9 @@
 /**
  * Writes what send-volume.ts encodes to the worker's volume. The disk keeps its exact size, and is committed last.
  */
-import { readFully } from "../../../formats/byte-stream.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
-import { MIB, alignUp } from "../../../formats/bytes.ts";
+import { readFully } from "../../../formats/helpers/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
+import { MIB, alignUp } from "../../../formats/helpers/bytes.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { SourceError, UsageError } from "../../errors.ts";
@@ -12,11 +12,11 @@ import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { Target } from "../../targets/target.ts";
-import { CopyFit } from "../copy-fit.ts";
-import { fillDirectory } from "../fill-directory.ts";
+import { CopyFit } from "../volume/copy-fit.ts";
+import { fillDirectory } from "../volume/fill-directory.ts";
 import type { Worker } from "../run-worker.ts";
-import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
-import { openWorkerTarget } from "../worker-target.ts";
+import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
+import { openWorkerTarget } from "../volume/worker-target.ts";
 import type { CloneManifest } from "./send-volume.ts";
 
 const MAX_MANIFEST_LENGTH = 4096;

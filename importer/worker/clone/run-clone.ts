@@ -4,19 +4,19 @@
  */
 import { tlsProfileOptions } from "../../contract/tls-profile.ts";
 import type { Worker } from "../run-worker.ts";
-import type { TaskOptions } from "../task.ts";
+import type { TaskOptions } from "../tasks/task.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
 import { readConfig, tlsProfileOf } from "../../contract/config.ts";
-import { diskFit } from "../disk-fit.ts";
+import { diskFit } from "../volume/disk-fit.ts";
 import { logFindings } from "../import-image.ts";
 import { VolumeReceiver } from "./receive-volume.ts";
 import { KEEP_ALIVE_MS, SenderConnection } from "./sender-connection.ts";
 import { isPeer, workerIdentity } from "../../contract/transfer.ts";
-import { readCredentials } from "../task.ts";
+import { readCredentials } from "../tasks/task.ts";
 import { openReadable } from "../../sources/readable.ts";
 import { serveMetrics } from "../run-worker.ts";
-import { syncDisk } from "../sync-disk.ts";
-import { volumeKind } from "../volume.ts";
+import { syncDisk } from "../volume/sync-disk.ts";
+import { volumeKind } from "../volume/volume.ts";
 import { diskFileSize, encodeVolume } from "./send-volume.ts";
 import { SERVER_LIMITS, listen } from "../../contract/upload-http.ts";
 import type { TLSSocket } from "node:tls";

@@ -2,7 +2,7 @@
  * The receiver's connection to the sender of a clone. The receiver opens the connection, because in Node.js only a
  * client socket can read into a reused buffer.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { TLSSocket } from "node:tls";
 import type { TlsCredentials } from "../../contract/transfer.ts";
 import tls from "node:tls";

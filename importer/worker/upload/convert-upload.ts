@@ -2,15 +2,15 @@
  * Runs the import engine on one upload.
  */
 import type { UploadOptions } from "../../contract/upload-http.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { Worker } from "../run-worker.ts";
 import { readConfig, requireChecksum, unpacksArchive } from "../../contract/config.ts";
 import { withAlgorithm } from "../../io/checksum.ts";
 import { importInto, logReport, namedFormat } from "../import-image.ts";
-import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
-import { diskPath, openWorkerTarget } from "../worker-target.ts";
-import { fillDirectory } from "../fill-directory.ts";
-import { syncDisk } from "../sync-disk.ts";
+import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
+import { diskPath, openWorkerTarget } from "../volume/worker-target.ts";
+import { fillDirectory } from "../volume/fill-directory.ts";
+import { syncDisk } from "../volume/sync-disk.ts";
 import { runMeasured } from "../throughput-log.ts";
 import type { Report } from "../../processor/report.ts";
 import type { Source } from "../../sources/source.ts";
@@ -19,7 +19,7 @@ import { ScratchNeeded } from "../../engine/stream/spill-file.ts";
 import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
-import { readSparse } from "../../../formats/byte-stream.ts";
+import { readSparse } from "../../../formats/helpers/byte-stream.ts";
 
 export interface UploadRequest extends UploadOptions {
   /** The body's length, if known. */

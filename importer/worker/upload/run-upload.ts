@@ -2,14 +2,14 @@
  * The upload worker: an HTTPS server for the proxy, which accepts uploads until one succeeds.
  */
 import { tlsProfileOptions } from "../../contract/tls-profile.ts";
-import { diskFirmware } from "../disk-firmware.ts";
+import { diskFirmware } from "../volume/disk-firmware.ts";
 import type { Worker } from "../run-worker.ts";
-import type { TaskOptions } from "../task.ts";
+import type { TaskOptions } from "../tasks/task.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
 import { readConfig, unpacksArchive, tlsProfileOf } from "../../contract/config.ts";
-import { diskFit } from "../disk-fit.ts";
+import { diskFit } from "../volume/disk-fit.ts";
 import { UploadSlot } from "./upload-slot.ts";
-import { readCredentials } from "../task.ts";
+import { readCredentials } from "../tasks/task.ts";
 import https from "node:https";
 import { HttpError, SERVER_LIMITS, listen, reply, requestPath, uploadRoute } from "../../contract/upload-http.ts";
 import { MAX_CONNECTIONS } from "../metrics-server.ts";

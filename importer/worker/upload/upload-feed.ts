@@ -4,7 +4,7 @@
  */
 import { finished } from "node:stream";
 import type { Readable } from "node:stream";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { Interrupted, SourceError, UsageError } from "../../errors.ts";
 
 export class UploadFeed implements ByteStream {

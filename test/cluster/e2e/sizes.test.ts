@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { awaitsNodeExpansion, capacityOf } from "../../../controller/plan/data-volume/target/claim-size.ts";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { backupChain } from "../../support/builders/backup-chain.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { buildImage, buildLayer, buildVmArtifact, file } from "../../support/builders/container-image.ts";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { loadAll } from "js-yaml";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { noise } from "../../support/builders/noise.ts";
 import { DECANT_IMAGE } from "../../support/process/decant-tarball.ts";
 import { ROOT } from "../../support/process/run-decant.ts";

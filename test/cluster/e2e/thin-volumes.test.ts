@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { assertSame } from "../../suites/target.ts";
 import { guestImage } from "../../support/builders/qcow2.ts";
 import { withLoopDevice, withRamfs } from "../../support/system/loop-device.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { deflateRawSync } from "node:zlib";
 import { sampleDisk } from "../../../cmd/bench/sample-disk.ts";
-import { isZero, MIB } from "../../../formats/bytes.ts";
+import { isZero, MIB } from "../../../formats/helpers/bytes.ts";
 
 it("the sample disk is the same each time, half empty, and compresses like a system's files", () => {
   const [disk, again] = [1, 2].map(() => Buffer.concat([...sampleDisk(16 * MIB)]));

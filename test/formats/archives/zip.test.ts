@@ -8,7 +8,7 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { detectArchive } from "../../../formats/archives/registry.ts";
 import { zip } from "../../../formats/archives/zip/zip.ts";
-import { bytesStream } from "../../../formats/byte-stream.ts";
+import { bytesStream } from "../../../formats/helpers/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import { requireTools } from "../../support/tools.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { decodeInParallel } from "../../../formats/archives/7z/parallel-lzma2.ts";
-import { GIB, MIB } from "../../../formats/bytes.ts";
+import { GIB, MIB } from "../../../formats/helpers/bytes.ts";
 import { reserveMemory, unreservedMemory } from "../../../formats/codecs/budget.ts";
 import { bzip2 } from "../../../formats/codecs/bzip2/bzip2.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";

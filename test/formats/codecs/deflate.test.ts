@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
 import { deflateRawSync } from "node:zlib";
-import { bytesStream } from "../../../formats/byte-stream.ts";
+import { bytesStream } from "../../../formats/helpers/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import { decodeDeflate } from "../../../formats/codecs/deflate.ts";
 import { assertCode, readAll } from "../../suites/codec.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import fc from "fast-check";
-import { KIB, MIB } from "../../../formats/bytes.ts";
+import { KIB, MIB } from "../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import { decodeDeflate } from "../../../formats/codecs/deflate.ts";
 import { gzip } from "../../../formats/codecs/gzip/gzip.ts";

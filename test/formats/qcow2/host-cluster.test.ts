@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { NOWHERE } from "../../../formats/extent-list.ts";
+import { NOWHERE } from "../../../formats/parsing/extent-list.ts";
 import { checkInFile, hostOffsetOf } from "../../../formats/qcow2/host-cluster.ts";
 import { someGeometry } from "./geometries.ts";
 

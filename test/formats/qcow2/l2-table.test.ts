@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { Extent } from "../../../formats/disk-format.ts";
 import { MAX_ANNOUNCED } from "../../../formats/disk-format.ts";
-import { ExtentList } from "../../../formats/extent-list.ts";
+import { ExtentList } from "../../../formats/parsing/extent-list.ts";
 import type { Geometry } from "../../../formats/qcow2/geometry.ts";
 import { addEntries } from "../../../formats/qcow2/l2-table.ts";
 import { someGeometry } from "./geometries.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import os from "node:os";
 import { test } from "node:test";
-import { GIB, MIB } from "../../../formats/bytes.ts";
+import { GIB, MIB } from "../../../formats/helpers/bytes.ts";
 import { chooseBudget } from "../../../importer/api/defaults.ts";
 
 test("parallel decoding gets a quarter of the available memory, and at most 1 GiB", () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { Connections } from "../../../importer/download/connections.ts";
 import { DownloadStream } from "../../../importer/download/download-stream.ts";
 import { Downloader } from "../../../importer/download/downloader.ts";

@@ -7,7 +7,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { DOWNLOAD_TOOLS, DOWNLOADS } from "../../support/builders/downloads.ts";
 import { drawCase, runCase } from "../../support/drivers/random-import.ts";

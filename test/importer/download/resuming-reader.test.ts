@@ -3,7 +3,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { pipeline } from "node:stream";
 import { describe, it } from "node:test";
-import { readFully } from "../../../formats/byte-stream.ts";
+import { readFully } from "../../../formats/helpers/byte-stream.ts";
 import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import { SourceLocation } from "../../../importer/http/request/source-location.ts";

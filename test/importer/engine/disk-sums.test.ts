@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { DiskSums, SUMS_PERIOD } from "../../../importer/engine/disk-sums.ts";
 import { assertProperty } from "../../support/property.ts";
 

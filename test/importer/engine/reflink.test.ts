@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import type { ConvertJson } from "../../../cmd/convert.ts";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { openReflink } from "../../../importer/engine/reflink.ts";
 import type { Reflink } from "../../../importer/engine/reflink.ts";
 import { noise } from "../../support/builders/noise.ts";

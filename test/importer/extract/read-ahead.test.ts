@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { ReadAhead } from "../../../importer/extract/read-ahead.ts";
 import { streamOf } from "../../support/fakes/streams.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { bytesStream, readFully } from "../../../formats/byte-stream.ts";
+import { bytesStream, readFully } from "../../../formats/helpers/byte-stream.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { SparseDecoder, encodeSparse, errorFrame } from "../../../importer/io/sparse-stream.ts";
 import type { SparseChunk } from "../../../importer/io/sparse-stream.ts";

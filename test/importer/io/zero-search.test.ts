@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { isZero } from "../../../formats/bytes.ts";
+import { isZero } from "../../../formats/helpers/bytes.ts";
 import { splitZeros, ZERO_GRAIN } from "../../../importer/io/zero-search.ts";
 import { assertProperty } from "../../support/property.ts";
 

@@ -5,7 +5,7 @@ import path from "node:path";
 import { Readable } from "node:stream";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { convert } from "../../../importer/index.ts";
 import { DataProcessor } from "../../../importer/processor/data-processor.ts";
 import { openReadable } from "../../../importer/sources/readable.ts";

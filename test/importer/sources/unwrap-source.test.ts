@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { DEFAULT_MEMORY_LIMIT } from "../../../formats/codecs/codec.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { SourceError } from "../../../importer/errors.ts";

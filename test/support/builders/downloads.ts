@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { gzipSync } from "node:zlib";
-import { MIB } from "../../../formats/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { agedQcow2 } from "./aged-qcow2.ts";
 import type { Ageing } from "./aged-qcow2.ts";
 import { EVERY_COMPRESSION, EVERY_FORMAT, imageIn } from "./all-formats.ts";

@@ -3,7 +3,7 @@
  * behind a codec or archive is damaged too.
  */
 import zlib from "node:zlib";
-import { KIB } from "../../../formats/bytes.ts";
+import { KIB } from "../../../formats/helpers/bytes.ts";
 import { buildTar } from "./tar.ts";
 
 export interface Damaged {

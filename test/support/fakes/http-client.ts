@@ -1,7 +1,7 @@
 /**
  * An HTTP client that records its retry delays instead of sleeping.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { HttpClient } from "../../../importer/http/http-client.ts";
 import { defaultHttpOptions } from "../../../importer/http/http-options.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";

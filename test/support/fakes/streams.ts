@@ -1,7 +1,7 @@
 /**
  * Streams from bytes in memory, in whatever pieces a test wants.
  */
-import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 
 /** Serves `bytes` in chunks of `length(i)` bytes, every other one asynchronously. */
 export function streamOf(bytes: Uint8Array, length: (piece: number) => number = () => bytes.length): ByteStream {

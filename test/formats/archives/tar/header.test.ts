@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { BLOCK, readHeader, readNumber, startsAsTar, textToNul } from "../../../../formats/archives/tar/header.ts";
-import { isZero } from "../../../../formats/bytes.ts";
+import { isZero } from "../../../../formats/helpers/bytes.ts";
 import { FormatError } from "../../../../formats/errors.ts";
 import { base256, octal, tarHeader } from "../../../support/builders/tar.ts";
 

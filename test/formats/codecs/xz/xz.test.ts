@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MIB } from "../../../../formats/bytes.ts";
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { xz } from "../../../../formats/codecs/xz/xz.ts";
 import {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { GIB, KIB, MIB } from "../../../../formats/bytes.ts";
+import { GIB, KIB, MIB } from "../../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { xz } from "../../../../formats/codecs/xz/xz.ts";
 import { CHOICES, CountedInput, decodeAll, readAll, samplePlain } from "../../../suites/codec.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { MIB } from "../../../../formats/bytes.ts";
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { zstd } from "../../../../formats/codecs/zstd/zstd.ts";
 import {
   assertCode,

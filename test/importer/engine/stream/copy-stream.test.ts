@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ByteStream } from "../../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../../formats/helpers/byte-stream.ts";
 import type { DiskFormat } from "../../../../formats/disk-format.ts";
 import { FormatError } from "../../../../formats/errors.ts";
 import { qcow2 } from "../../../../formats/qcow2/qcow2.ts";

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { MIB } from "../../../../formats/bytes.ts";
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { ImportAttempts } from "../../../../importer/processor/attempts.ts";
 import { openHttp } from "../../../../importer/sources/http.ts";
 import { openTarget } from "../../../../importer/targets/open-target.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import { describe, it } from "node:test";
-import { MIB } from "../../../../formats/bytes.ts";
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { compare, convert, inspect, map } from "../../../../importer/index.ts";
 import { NbdStream } from "../../../../importer/sources/nbd/nbd-stream.ts";
 import { noise } from "../../../support/builders/noise.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ByteStream } from "../../../../formats/byte-stream.ts";
+import type { ByteStream } from "../../../../formats/helpers/byte-stream.ts";
 import { FormatError } from "../../../../formats/errors.ts";
 import type { FormatErrorCode } from "../../../../formats/errors.ts";
 import { parseContentDigest } from "../../../../importer/sources/oci/content-digest.ts";

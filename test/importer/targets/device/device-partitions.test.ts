@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Readable } from "node:stream";
 import { describe, it } from "node:test";
-import { MIB } from "../../../../formats/bytes.ts";
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { convert } from "../../../../importer/index.ts";
 import type { ConvertOptions } from "../../../../importer/index.ts";
 import { openTarget } from "../../../../importer/targets/open-target.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { performance } from "node:perf_hooks";
 import { describe, it } from "node:test";
-import { MIB } from "../../../../formats/bytes.ts";
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { DeviceZeroing } from "../../../../importer/targets/device/device-zeroing.ts";
 
 /** Requests are logged in MiB. */

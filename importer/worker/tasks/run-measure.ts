@@ -1,0 +1,80 @@
+/**
+ * Measures an import's disk. It runs the real import code without a target, so that it selects the same disk as the
+ * import will, and stops as soon as the size is known. IMPORTER_IMAGE_SIZE is a limit: a larger result may be only a
+ * lower bound.
+ */
+import type { WorkerConfig } from "../../contract/config.ts";
+import { requireSource } from "../../contract/config.ts";
+import { EXIT_OK, errorCode, workerExit } from "../../contract/outcome.ts";
+import type { TerminationMessage } from "../../contract/termination.ts";
+import { UsageError } from "../../errors.ts";
+import { systemClock } from "../../http/timing/clock.ts";
+import { importOf } from "../../processor/overlays/chain-import.ts";
+import type { RunOptions } from "../../processor/run-options.ts";
+import { Resources } from "../../system/resources.ts";
+import { openNullTarget } from "../../targets/null.ts";
+import { readingOptions } from "../import-image.ts";
+import { openWorkerSource, probeWorkerOverlays } from "../source/open-worker-source.ts";
+import { overlayUrls } from "../source/overlay-urls.ts";
+import { makeDoneFile, waitForReadyFile } from "../source/ready-file.ts";
+import type { Worker } from "../run-worker.ts";
+import { readSourceConfig } from "../source/source-secret.ts";
+
+/** The length of the first range request. This much of an image contains the headers of most formats. */
+const START_LENGTH = 256 * 1024;
+
+class SizeFound extends Error {
+  readonly size: number;
+
+  constructor(size: number) {
+    super("the size is known");
+    this.size = size;
+  }
+}
+
+export async function runMeasure(worker: Worker): Promise<TerminationMessage> {
+  const config = readSourceConfig(worker);
+  let restarts = false;
+  try {
+    const size = await measure(worker, config);
+    worker.log.info("measured the disk", { size });
+    return { message: String(size) };
+  } catch (error) {
+    restarts = workerExit(errorCode(error), true) !== EXIT_OK;
+    throw error;
+  } finally {
+    if (config.doneFile !== undefined && !restarts) makeDoneFile(config.doneFile);
+  }
+}
+
+async function measure({ env, engine, log, signal }: Worker, config: WorkerConfig): Promise<number> {
+  const kind = requireSource(config);
+  if (kind === "none") throw new UsageError("a blank disk cannot be measured");
+  const { readyFile, imageSize: limit = Infinity } = config;
+  const servedName = readyFile === undefined ? undefined : await waitForReadyFile(readyFile, systemClock, signal, true);
+  await using resources = new Resources();
+  const options = { config, servedName, env, decoding: engine, signal, log, resources, firstLength: START_LENGTH };
+  const [newest] = await probeWorkerOverlays(kind, overlayUrls(config).slice(-1), options, engine);
+  if (newest !== undefined) return newest.virtualSize;
+
+  const { source } = await openWorkerSource(kind, options);
+  const policy: RunOptions = {
+    ...readingOptions(config, engine),
+    checksum: undefined,
+    spillFolder: undefined,
+    finalSize(virtualSize) {
+      throw new SizeFound(virtualSize);
+    },
+    checkRoom(leastSize, known) {
+      if (known !== "so far") throw new SizeFound(source.size ?? leastSize);
+      if (leastSize > limit) throw new SizeFound(leastSize);
+    },
+  };
+  try {
+    const endpoints = { source, target: openNullTarget(), reopenTarget: openNullTarget };
+    return (await importOf(endpoints, policy, signal).run()).virtualSize;
+  } catch (error) {
+    if (error instanceof SizeFound) return error.size;
+    throw error;
+  }
+}

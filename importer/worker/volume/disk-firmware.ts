@@ -1,0 +1,24 @@
+/**
+ * Guesses from a finished disk's partition table whether it boots with UEFI or BIOS.
+ */
+import fs from "node:fs";
+import type { Firmware } from "../../../formats/partitions/firmware.ts";
+import { readFirmware } from "../../../formats/partitions/firmware.ts";
+import { unpacksArchive } from "../../contract/config.ts";
+import type { WorkerConfig } from "../../contract/config.ts";
+import type { WorkerPaths } from "../paths.ts";
+import { volumeKind } from "./volume.ts";
+import { diskPath } from "./worker-target.ts";
+
+/** Returns undefined for an archive. Also returns undefined under CDI's controller, which does not use the result. */
+export function diskFirmware(paths: WorkerPaths, config: WorkerConfig): Firmware | undefined {
+  if (!config.ownController || unpacksArchive(config)) return undefined;
+  try {
+    using cleanup = new DisposableStack();
+    const fd = cleanup.adopt(fs.openSync(diskPath(volumeKind(paths), paths, config), "r"), fs.closeSync);
+    return readFirmware((into, position) => fs.readSync(fd, into, { position }));
+  } catch {
+    // The firmware is only a hint, so failing to read it must not fail a finished import.
+    return "unknown";
+  }
+}
