@@ -12,6 +12,8 @@ export interface Budget {
   readonly memoryLimit: number;
   /** Bytes for blocks that are decoded in parallel. If two blocks do not fit, they are decoded serially. */
   readonly parallelMemory: number;
+  /** Lowers `parallelMemory` if other processes decode too. It is costly, so only a parallel decoder calls it. */
+  readonly fairShare?: (() => number) | undefined;
 }
 
 /** For reading only a header, where decoding ahead would be wasted. */
@@ -27,9 +29,9 @@ export interface Reservation {
 const reservations = new Set<Reservation>();
 
 /** The bytes of `parallelMemory` that no decoder has reserved. One thread has no use for any. */
-export function unreservedMemory({ threads, parallelMemory }: Budget): number {
+export function unreservedMemory({ threads, parallelMemory, fairShare }: Budget): number {
   const reserved = reservations.values().reduce((sum, { bytes }) => sum + bytes, 0);
-  return threads > 1 ? Math.max(0, parallelMemory - reserved) : 0;
+  return threads > 1 ? Math.max(0, Math.min(parallelMemory, fairShare?.() ?? Infinity) - reserved) : 0;
 }
 
 /** Reserves as much as is left, up to `most` bytes. Undefined if fewer than `least` are left. */

@@ -9,6 +9,7 @@ import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { Environment } from "../contract/config.ts";
 import { availableMemory } from "../system/available-memory.ts";
 import { cpuQuota } from "../system/cpu-quota.ts";
+import { countProcessCopies } from "../system/process-copies.ts";
 
 const MAX_THREADS = 8;
 const MAX_PARALLEL_MEMORY = GIB;
@@ -24,10 +25,13 @@ export function chooseBudget(
   // A generous limit that was only meant to admit a large dictionary must not get the process killed.
   const parallelMemory =
     memoryLimit === undefined ? Math.min(MAX_PARALLEL_MEMORY, available / 4) : Math.min(memoryLimit, available / 2);
+  let copies: number | undefined;
   return {
     threads: threads ?? defaultThreads(),
     memoryLimit: memoryLimit ?? defaultMemoryLimit(),
     parallelMemory: Math.floor(parallelMemory),
+    // Conversions that start together all see the same memory as available.
+    fairShare: () => ((copies ??= countProcessCopies()) === 1 ? Infinity : Math.floor(available / 4 / copies)),
   };
 }
 

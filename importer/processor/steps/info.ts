@@ -32,6 +32,7 @@ export async function info(context: Context): Promise<After<"Info">> {
     decoders: options.decoders,
     memoryLimit: options.memoryLimit,
     parallelMemory: options.parallelMemory,
+    fairShare: options.fairShare,
     threads: options.threads,
     format: isTree ? undefined : options.format,
     ...wantedWithin(context.source.selectedBy, options.member),

@@ -3,6 +3,7 @@ import fs from "node:fs";
 import os from "node:os";
 import { test } from "node:test";
 import { GIB, MIB } from "../../../formats/helpers/bytes.ts";
+import { unreservedMemory } from "../../../formats/codecs/budget.ts";
 import { chooseBudget } from "../../../importer/api/defaults.ts";
 
 test("parallel decoding gets a quarter of the available memory, and at most 1 GiB", () => {
@@ -16,7 +17,11 @@ test("a memory limit overrides that, up to half of the available memory", () => 
     [4 * GIB, 64 * GIB, 4 * GIB],
     [4 * GIB, 600e6, 300e6],
   ]) {
-    assert.deepEqual(chooseBudget({ memoryLimit, threads: 3 }, available), { threads: 3, memoryLimit, parallelMemory });
+    assert.partialDeepStrictEqual(chooseBudget({ memoryLimit, threads: 3 }, available), {
+      threads: 3,
+      memoryLimit,
+      parallelMemory,
+    });
   }
 });
 
@@ -36,4 +41,11 @@ test("the threads on a large node follow the CPU limit of cgroup v1", ({ mock })
     files["/sys/fs/cgroup/cpu/cpu.cfs_quota_us"] = quota;
     assert.equal(chooseBudget().threads, threads);
   }
+});
+
+test("processes that run at the same time share one quarter of the memory", ({ mock }) => {
+  mock.method(fs, "readdirSync", () => ["1", "2", "3", "4", "5", "self"]);
+  mock.method(fs, "readlinkSync", (file) => (file === "/proc/1/exe" ? "/sbin/init" : process.execPath));
+  mock.method(fs, "readFileSync", (file) => `node\0${file === "/proc/2/cmdline" ? "other.js" : process.argv[1]}\0`);
+  assert.equal(unreservedMemory(chooseBudget({ threads: 2 }, 1200e6)), 100e6);
 });
