@@ -19,8 +19,8 @@ export interface Throughput {
 export const MIN_REPORTED_SECONDS = 3;
 
 const WORDING: Readonly<Record<Bottleneck, { readonly cause: string; readonly remedy: Remedy }>> = {
-  source: { cause: "the source", remedy: "use a faster or nearer source, or a compressed image" },
-  cpu: { cause: "the CPU", remedy: "use more or faster cores, or a compression that costs less, such as zstd" },
+  source: { cause: "the source", remedy: "use a faster or nearer source, or raise any rate limit" },
+  cpu: { cause: "the CPU", remedy: "use more or faster cores, and avoid xz, 7z and bzip2" },
   "cpu-limit": {
     cause: "the CPU limit",
     remedy: {
