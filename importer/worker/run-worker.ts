@@ -55,6 +55,7 @@ import { runMeasured } from "./throughput-log.ts";
 import type { MeasuredReport } from "./throughput-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume/volume.ts";
 import { diskPath, openWorkerTarget } from "./volume/worker-target.ts";
+import { fillStaged } from "./volume/staged-directory.ts";
 
 export interface Worker {
   readonly env: Environment;
@@ -245,12 +246,19 @@ class Attempt {
     const open = (): Promise<WorkerSource> =>
       orInterrupted(openWorkerSource(kind, options), signal, ({ source }) => source.close());
     const opened = await open();
-    const transfer = (): Promise<MeasuredReport> =>
-      this.#transfer(opened.source, { overlays, reopenBase: async () => (await open()).source }, volume, config);
-    // If unpacking an archive fails, fillDirectory removes its files. Otherwise they would mix with those of the next
-    // archive, which decant's controller unpacks onto the same volume once the user has corrected the source.
+    const transfer = (directory = paths.data): Promise<MeasuredReport> =>
+      this.#transfer(
+        opened.source,
+        { overlays, reopenBase: async () => (await open()).source },
+        volume,
+        config,
+        directory,
+      );
+    // If unpacking an archive fails, its files are removed. Otherwise they would mix with those of the next
+    // archive, which is unpacked onto the same volume once the user has corrected the source.
     const fillsDirectory = audienceOf(config) !== "worker" && unpacksArchive(config) && volume.kind === "filesystem";
-    const { notes, throughput } = await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
+    const fill = config.standalone ? fillStaged : fillDirectory;
+    const { notes, throughput } = await (fillsDirectory ? fill(paths.data, transfer) : transfer());
     this.#sync(volume, config);
     const labels = await fetchLabels(opened.labels, log, signal);
     const disk = { ...diskFit(paths, config, "grown", notes), firmware: diskFirmware(paths, config) };
@@ -262,10 +270,16 @@ class Attempt {
     });
   }
 
-  async #transfer(source: Source, chain: Chain, volume: Volume, config: WorkerConfig): Promise<MeasuredReport> {
+  async #transfer(
+    source: Source,
+    chain: Chain,
+    volume: Volume,
+    config: WorkerConfig,
+    data: string,
+  ): Promise<MeasuredReport> {
     const { paths, engine, log, signal } = this.#worker;
     this.#stage = "Transfer";
-    const settings = { config, volume, paths, engine, log };
+    const settings = { config, volume, paths: { ...paths, data }, engine, log };
     this.#attempts = importInto(
       (aborted) => this.#openTarget(volume, config, aborted),
       source,

@@ -18,7 +18,7 @@ import { sourceTypeOf } from "../sources/registry.ts";
 import type { SourceTypeName } from "../sources/registry.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { BOOT_AREA } from "../targets/target.ts";
-import { holdsFiles } from "./volume/fill-directory.ts";
+import { holdsFiles } from "./volume/staged-directory.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
 import { requireDeviceAccess } from "./volume/volume.ts";
@@ -59,17 +59,19 @@ export function checkVolume(kind: Volume["kind"], paths: WorkerPaths, config: Wo
   const name = kind === "block" ? paths.device : paths.data;
   if (config.source === "file" && isSameStorage(config.endpoint, diskPath(kind, paths, config)))
     throw new UsageError(`the source ${config.endpoint} is the disk that would be written`);
-  if (config.standalone?.force === true || !targetCall("read", name, () => holdsData(kind, name, config))) return;
-  throw new UsageError(`${name} already holds ${unpacksArchive(config) ? "files" : "a disk"}, and was left unchanged`, {
+  if (kind === "filesystem" && unpacksArchive(config) && targetCall("read", name, () => holdsFiles(name)))
+    throw new UsageError(`${name} already holds files, and was left unchanged`, {
+      remedy: "An archive needs an empty volume.",
+    });
+  if (config.standalone?.force === true || !targetCall("read", name, () => holdsDisk(kind, name))) return;
+  throw new UsageError(`${name} already holds a disk, and was left unchanged`, {
     remedy: advise`Use a new volume. With ${OPTION.force} it is overwritten, and whatever a VM has written to it is lost.`,
   });
 }
 
-function holdsData(kind: Volume["kind"], name: string, config: WorkerConfig): boolean {
+function holdsDisk(kind: Volume["kind"], name: string): boolean {
   if (kind === "block") return !isZero(readHead(name));
-  // A disk counts even among the files of an unfinished archive, since it may have been imported later.
-  if (fs.lstatSync(path.join(name, DISK_NAME), { throwIfNoEntry: false }) !== undefined) return true;
-  return unpacksArchive(config) && holdsFiles(name);
+  return fs.lstatSync(path.join(name, DISK_NAME), { throwIfNoEntry: false }) !== undefined;
 }
 
 /** Bypasses the page cache, because another node may have written the volume. */

@@ -112,17 +112,29 @@ describe("a standalone worker", () => {
     withJob("filesystem", async ({ place, run }) => {
       const archive = { IMPORTER_CONTENTTYPE: "archive" };
       await run(3, "notes.tar");
+      await run(6, "notes.tar", { ...archive, ...WRONG_SUM });
+      assert.deepEqual(volumeFiles(place), []);
       await run(0, "notes.tar", archive);
-      await run(2, "notes.tar", { ...archive, ...WRONG_SUM });
+      await run(2, "notes.tar", { ...archive, ...WRONG_SUM }, "--force");
       assert.deepEqual(volumeFiles(place), ["a.txt", "b.txt"]);
     }));
 
-  it("keeps a disk that was imported after an archive was killed", () =>
-    withJob("filesystem", async ({ place, run, holds }) => {
-      fs.writeFileSync(`${place.data}/.decant-incomplete`, "");
-      await run(0, "disk");
-      await run(2, "notes.tar", { IMPORTER_CONTENTTYPE: "archive" });
-      assert.ok(holds(DISK));
+  it("retries a killed archive, and deletes only what that attempt unpacked", () =>
+    withJob("filesystem", async ({ place, server, start, run }) => {
+      const archive = { IMPORTER_CONTENTTYPE: "archive" };
+      server.once("request", (_, response) =>
+        response.write(buildTar([{ name: "disk.img", content: DISK }]).subarray(0, 8 * MIB)),
+      );
+      const killed = start("held", archive);
+      await until(() => fs.existsSync(`${place.data}/.decant-unpacking/disk.img`));
+      assert.match((await run(1, "notes.tar", archive)).message, /TARGET_BUSY/);
+      killed.child.kill("SIGKILL");
+      await killed.ended;
+      fs.writeFileSync(`${place.data}/mine`, "");
+      await run(2, "notes.tar", archive);
+      fs.rmSync(`${place.data}/mine`);
+      await run(0, "notes.tar", archive);
+      assert.deepEqual(volumeFiles(place), ["a.txt", "b.txt"]);
     }));
 
   it(

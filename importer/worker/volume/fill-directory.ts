@@ -14,12 +14,6 @@ import { storageFolders } from "../../extract/storage-folders.ts";
  */
 const MARKER = ".decant-incomplete";
 
-/** Whether the directory has files that do not come from an unfinished attempt. @throws errors of node:fs */
-export function holdsFiles(directory: string): boolean {
-  const [names, ignored] = [fs.readdirSync(directory), storageFolders(directory)];
-  return !names.includes(MARKER) && names.some((name) => !ignored.includes(name));
-}
-
 export async function fillDirectory<T>(directory: string, fill: () => Promise<T>): Promise<T> {
   const marker = path.join(directory, MARKER);
   const discardUnfinished = (): void => {
@@ -27,7 +21,8 @@ export async function fillDirectory<T>(directory: string, fill: () => Promise<T>
   };
   try {
     discardUnfinished();
-    if (!holdsFiles(directory)) fs.writeFileSync(marker, "");
+    const ignored = storageFolders(directory);
+    if (fs.readdirSync(directory).every((name) => ignored.includes(name))) fs.writeFileSync(marker, "");
   } catch (error) {
     throw toTargetError(error, "write to", directory);
   }
