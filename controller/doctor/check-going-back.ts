@@ -40,6 +40,7 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
     }),
     "DataVolumes without a size": dataVolumes.filter(isMeasured),
     "crons without a size": crons.filter(({ spec }) => isMeasured(spec.template)),
+    "disks that CDI may overwrite": dataVolumes.filter(isHeldBack),
   };
   return Object.entries(rows)
     .filter(([, objects]) => objects.length > 0)
@@ -51,12 +52,16 @@ function byName<T extends KubeObject>(objects: readonly T[]): Find<T> {
   return (key) => key && found.get(`${key.namespace}/${key.name}`);
 }
 
+/** decant does not fill this DataVolume's PVC, because it may hold a disk. CDI has no such check. */
+function isHeldBack({ status }: DataVolume): boolean {
+  return status?.conditions?.some(({ reason }) => reason === "ErrClaimNotFilled") === true;
+}
+
 /** The manual has these DataVolumes deleted, so a restored disk that waits for its VM must not count. */
 function lacksDisk(dataVolume: DataVolume, claim: Claim | undefined): boolean {
   if (dataVolume.status?.phase === "Succeeded") return false;
   if (claim === undefined) return annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] === undefined;
-  // This reason means that decant does not fill the PVC, because it may hold a disk.
-  if (dataVolume.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotFilled") === true) return false;
+  if (isHeldBack(dataVolume)) return false;
   return operationOf(claim) !== undefined && annotatedState(claim) === "unfinished" && !hasFinishedCondition(claim);
 }
 

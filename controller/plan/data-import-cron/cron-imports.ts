@@ -89,5 +89,8 @@ export function importProblem({ name, dataVolume, claim, isUnfinished }: CronImp
       (condition) =>
         condition?.status === "False" && condition.message !== undefined && !ordinary.includes(condition.reason),
     );
-  return failed && `DataVolume ${name}: ${failed.message}`;
+  // Raising only the DataVolume's size would leave the image's next version to fail again.
+  return (
+    failed && `DataVolume ${name}: ${failed.message?.replace("the DataVolume's size", "the DataImportCron's size")}`
+  );
 }

@@ -45,7 +45,7 @@ describe("checkGoingBack", () => {
     ]);
   });
 
-  it("lists no restored disk for deletion", async () => {
+  it("lists no restored disk for deletion, and names the one that CDI may overwrite", async () => {
     const restored = (name) =>
       claimIn(TEAM, name, claimSpec(WAITING_CSI_CLASS), { annotations: { [ANNOTATIONS.populatedFor]: name } });
     const rows = await rowsFor(
@@ -60,6 +60,6 @@ describe("checkGoingBack", () => {
       }),
       { apiVersion: "v1", kind: "PersistentVolume", metadata: { name: "old" }, spec: { capacity: { storage: "1Gi" } } },
     );
-    assert.deepEqual(rows, []);
+    assert.deepEqual(rows, [{ name: "disks that CDI may overwrite", found: "team/old-volume" }]);
   });
 });
