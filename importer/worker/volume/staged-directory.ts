@@ -37,15 +37,25 @@ export async function fillStaged<T>(volume: string, fill: (directory: string) =>
 
 function publish(staging: string, volume: string): void {
   if (holdsFiles(volume)) throw new TargetError("TARGET_BUSY", `another process has written to ${volume}`);
-  fs.chmodSync(staging, OWNER_ACCESS);
-  for (const name of fs.readdirSync(staging, "buffer")) {
-    const within = (directory: string): Buffer => Buffer.concat([Buffer.from(`${directory}/`), name]);
-    const stat = fs.lstatSync(within(staging));
+  moveEntries(Buffer.from(staging), Buffer.from(volume));
+}
+
+function moveEntries(source: Buffer, target: Buffer): void {
+  fs.chmodSync(source, OWNER_ACCESS);
+  for (const name of fs.readdirSync(source, "buffer")) {
+    const within = (directory: Buffer): Buffer => Buffer.concat([directory, Buffer.from("/"), name]);
+    const [from, to] = [within(source), within(target)];
+    const stat = fs.lstatSync(from);
+    // The volume may have a directory of its own under this name, such as lost+found.
+    if (stat.isDirectory() && fs.lstatSync(to, { throwIfNoEntry: false })?.isDirectory() === true) {
+      moveEntries(from, to);
+      continue;
+    }
     // Moving a directory needs write permission on it.
     const isReadOnly = stat.isDirectory() && (stat.mode & fs.constants.S_IWUSR) === 0;
-    if (isReadOnly) fs.chmodSync(within(staging), OWNER_ACCESS);
-    fs.renameSync(within(staging), within(volume));
-    if (isReadOnly) fs.chmodSync(within(volume), stat.mode);
+    if (isReadOnly) fs.chmodSync(from, OWNER_ACCESS);
+    fs.renameSync(from, to);
+    if (isReadOnly) fs.chmodSync(to, stat.mode);
   }
 }
 
