@@ -26,7 +26,10 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/package/**", "exhaustive"],
   ["test/formats/codecs/skipped-zeros.test.ts", "exhaustive"],
   ["test/oracle/{convert,map,builders,snapshots}.test.ts", "exhaustive"],
-  ["test/hostile/{prefixes,wrappers,path-and-stream,one-byte}.test.ts", "exhaustive"],
+  ["test/hostile/{prefixes,wrappers,path-and-stream,one-byte,mutations}.test.ts", "exhaustive"],
+  ["test/controller/{isolation,simulation,crashes}.test.ts", "exhaustive"],
+  ["test/controller/plan/data-volume/{crash,clone/crash,hostile-annotations}.test.ts", "exhaustive"],
+  ["test/bench/corpus.test.ts", "exhaustive"],
 ];
 
 export function tierOf(file: string): Tier {
