@@ -63,7 +63,8 @@ describe("errors reveal no secret", () => {
       await withServer(settings, async (server) => {
         origin.name = server.origin;
         const url = `${server.origin.replace("//", `//${SECRET}:${SECRET}@`)}/disk?sig=${SECRET}#${SECRET}`;
-        await withClient(OPTIONS, async (client) => {
+        // On a busy machine a short timeout would repeat the first request, and so skip the fault that is meant for it.
+        await withClient(what === "a stall" ? OPTIONS : { ...OPTIONS, stallMs: 60_000 }, async (client) => {
           const failure = await openHttp(url, client).then(
             async (source) =>
               await readAll(source.stream()).then(
