@@ -23,7 +23,7 @@ const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 } 
 const END_GRACE_MS = 10_000;
 
 /** Workers for jobs that only write. The kernel serializes buffered writes to one file, and direct ones share a queue. */
-const WRITING_THREADS = 2;
+const WRITING_THREADS = { buffered: 1, direct: 2 } as const;
 
 interface Slot {
   readonly worker: Worker;
@@ -59,7 +59,8 @@ export class WorkerPool implements JobPool {
       this.#counters.push(this.#startupThread.counters);
     }
     const onlyWrites = spec.read === undefined && spec.writer?.compression === undefined;
-    this.#copyingThreads = onlyWrites ? Math.min(threads, WRITING_THREADS) : threads;
+    const writers = WRITING_THREADS[spec.writer?.direct === true ? "direct" : "buffered"];
+    this.#copyingThreads = onlyWrites ? Math.min(threads, writers) : threads;
     if (!startsLate) this.#growTo(this.#copyingThreads);
   }
 

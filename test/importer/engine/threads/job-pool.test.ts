@@ -212,7 +212,7 @@ describe("job pool with workers", () => {
     });
   });
 
-  it("starts two workers for a stream, and the others for its first compressed job", async () => {
+  it("starts one worker for a stream, and the others for its first compressed job", async () => {
     const slab = new SharedArrayBuffer(MIB);
     new Uint8Array(slab).set(deflateRawSync(disk.subarray(0, 4 * KIB)));
     const encoded = (encoding) => {
@@ -226,8 +226,8 @@ describe("job pool with workers", () => {
       const pool = openJobPool({ ...spec, read: undefined }, 3);
       try {
         for (const [item, workers] of [
-          [plain(0, 512, 0), 2],
-          [encoded("vhd-block"), 2],
+          [plain(0, 512, 0), 1],
+          [encoded("vhd-block"), 1],
           [encoded("deflate"), 3],
         ]) {
           await pool.submit(jobOf({ kind: "slab" }, item));
