@@ -110,6 +110,13 @@ export function expectRunning(programs: readonly StartedProcess[]): void {
   if (ended !== undefined) throw new Error(`${ended.name} ended: ${endOf(ended.log)}`);
 }
 
+/** The last lines of the programs that have ended, or else of the kubelets, which can also hang. */
+export function describeFailure(programs: readonly StartedProcess[]): string {
+  const ended = programs.filter((program) => !isRunning(program));
+  const suspects = ended.length > 0 ? ended : programs.filter(({ name }) => name.endsWith("kubelet"));
+  return suspects.map((one) => `\n${one.name} ${isRunning(one) ? "runs" : "ended"}:${endOf(one.log)}`).join("");
+}
+
 /** The last lines that a program wrote. */
 function endOf(log: string): string {
   return `\n${fs.readFileSync(log, "utf8").trimEnd().split("\n").slice(-SHOWN_LINES).join("\n")}`;

@@ -7,6 +7,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { asError } from "../../../importer/errors.ts";
 import { installTools } from "../../runner/prepare.ts";
 import { makeAuthority } from "../../support/servers/certificates.ts";
 import { freePort } from "../../support/servers/server-process.ts";
@@ -21,7 +22,7 @@ import { startKubeProxy } from "./kube-proxy.ts";
 import { planNodes, planState, requireCluster, prepareHost } from "./machine.ts";
 import { CSI_DRIVER, startContainerd, startKubelet } from "./node.ts";
 import type { NodePlan } from "./node.ts";
-import { expectRunning, isRunning, processFacts, startProgram } from "./processes.ts";
+import { describeFailure, expectRunning, isRunning, processFacts, startProgram } from "./processes.ts";
 import type { StartedProcess } from "./processes.ts";
 import { clusterProgram } from "../programs.ts";
 import { startSnapshots } from "./snapshots.ts";
@@ -80,8 +81,10 @@ export async function startCluster(): Promise<boolean> {
     writeState(state);
     return true;
   } catch (error) {
+    // The logs are deleted with the cluster.
+    const logs = describeFailure(state.processes);
     await tearDown(state);
-    throw error;
+    throw new Error(`${asError(error).message}${logs}`, { cause: error });
   }
 }
 
@@ -131,23 +134,26 @@ async function startAll(folder: string, nodes: readonly NodePlan[], onStart: OnS
   const controlPlane = started.value;
   await startControllers(folder, controlPlane, onStart);
   onStart(await startProgram("dnsmasq", { command: "dnsmasq", args: DNS_ARGS, folder, outlives: true }));
-  for (const node of nodes) {
-    await startKubelet(node, {
-      kubeconfig: controlPlane.writeKubeconfig(nodeUser(node.name)),
-      kubeletClientsFile: path.join(folder, "ca.pem"),
-      dnsAddress: DNS_ADDRESS,
-      volumesFolder: path.join(folder, "volumes"),
-      onStart,
-    });
-  }
   const api = openApi(controlPlane.kubeconfig);
   try {
+    // One at a time: all kubelets of a machine replace the same socket in /var/lib/kubelet as they start.
+    for (const node of nodes) {
+      await startKubelet(node, {
+        kubeconfig: controlPlane.writeKubeconfig(nodeUser(node.name)),
+        kubeletClientsFile: path.join(folder, "ca.pem"),
+        dnsAddress: DNS_ADDRESS,
+        volumesFolder: path.join(folder, "volumes"),
+        onStart,
+      });
+      await untilUsable(api, node);
+    }
     // One of the provisioners ends if it does not find its own.
     for (const object of storageObjects()) await create(api, object);
     const options = { folder, kubeconfig: controlPlane.kubeconfig, nodes, onStart };
     await startSnapshots(api, options);
     await startProvisioners(options);
-    await untilUsable(api, nodes);
+    const account = "/api/v1/namespaces/default/serviceaccounts/default";
+    await api.until<object>(account, (object) => object !== undefined, READY_MS);
     await startKubeProxy(api, options);
   } finally {
     api.close();
@@ -197,17 +203,13 @@ interface CsiNodeObject {
   readonly spec: { readonly drivers: readonly { readonly name: string }[] | null };
 }
 
-/** Nodes ready, without the taints of new ones, and with the CSI driver; pods can have their service account. */
-async function untilUsable(api: Api, nodes: readonly NodePlan[]): Promise<void> {
-  for (const { name } of nodes) {
-    await api.until<NodeObject>(`/api/v1/nodes/${name}`, (node) => node !== undefined && isUsable(node), READY_MS);
-    const hasDriver = (object: CsiNodeObject | undefined): boolean => {
-      return object?.spec.drivers?.some((driver) => driver.name === CSI_DRIVER) ?? false;
-    };
-    await api.until<CsiNodeObject>(`/apis/storage.k8s.io/v1/csinodes/${name}`, hasDriver, READY_MS);
-  }
-  const account = "/api/v1/namespaces/default/serviceaccounts/default";
-  await api.until<object>(account, (object) => object !== undefined, READY_MS);
+/** Waits until the node is ready, has lost the taints of a new one, and has the CSI driver. */
+async function untilUsable(api: Api, { name }: NodePlan): Promise<void> {
+  await api.until<NodeObject>(`/api/v1/nodes/${name}`, (node) => node !== undefined && isUsable(node), READY_MS);
+  const hasDriver = (object: CsiNodeObject | undefined): boolean => {
+    return object?.spec.drivers?.some((driver) => driver.name === CSI_DRIVER) ?? false;
+  };
+  await api.until<CsiNodeObject>(`/apis/storage.k8s.io/v1/csinodes/${name}`, hasDriver, READY_MS);
 }
 
 function isUsable({ spec, status }: NodeObject): boolean {
