@@ -34,7 +34,10 @@ export const settings = {
   IMPORTER_ACCESS_KEY_ID: { meaning: "user name or access key", default: "none" },
   IMPORTER_SECRET_KEY: { meaning: "password or secret key", default: "none" },
   IMPORTER_SESSION_TOKEN: { meaning: "s3: session token of the access key", default: "none" },
-  GOOGLE_APPLICATION_CREDENTIALS: { meaning: "path of a service account's JSON key", default: "anonymous" },
+  GOOGLE_APPLICATION_CREDENTIALS: {
+    meaning: "path of a service account's JSON key",
+    default: "the node's identity if allowed, else anonymous",
+  },
   IMPORTER_CERT_DIR: { meaning: "directory of additional CA certificates", default: "none" },
   IMPORTER_PROXY_CERT_DIR: {
     meaning: "directory of CA certificates for proxies and servers",
@@ -75,7 +78,7 @@ export const settings = {
   },
   DECANT_ALLOW_NODE_IDENTITY: {
     meaning: "1: s3 and gcs may use the node's cloud identity",
-    default: "only s3, under CDI's controller",
+    default: "only s3, under CDI or with --standalone",
   },
   DECANT_SECRET_DIR: { meaning: "a mounted Secret with the credentials", default: "none" },
   DECANT_FORMAT: { meaning: "the disk format, named as for --format", default: "detected" },
