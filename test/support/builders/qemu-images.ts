@@ -4,14 +4,14 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import path from "node:path";
 import type { Extent } from "../../../formats/disk-format.ts";
+import { memoryFolder } from "../system/temporary-folder.ts";
 import { noise } from "./noise.ts";
 
-/** Runs `use` with the name of a folder that is removed afterwards. */
+/** Runs `use` with a folder that is removed afterwards. It is in memory, because QEMU's tools flush after most writes. */
 export function inTemporaryFolder<T>(use: (folder: string) => T): T {
-  const folder = mkdtempSync(path.join(tmpdir(), "decant-test-"));
+  const folder = mkdtempSync(path.join(memoryFolder(2 ** 30), "decant-test-"));
   try {
     return use(folder);
   } finally {
