@@ -10,8 +10,9 @@ import type { Claim, KubeObject, ObjectMeta } from "../api/kube.ts";
 import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS } from "../api/names.ts";
 import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
-import { annotatedState, hasFinishedCondition, operationOf } from "../plan/common/claim-state.ts";
+import { annotatedState, hasFinishedCondition, isFilled, operationOf } from "../plan/common/claim-state.ts";
 import { isMeasured } from "../plan/data-volume/size/measure.ts";
+import { mayBeRestored } from "../plan/data-volume/target/retained-volume.ts";
 import { listAll, namesOf } from "./check.ts";
 import type { Check, Client } from "./check.ts";
 
@@ -20,7 +21,8 @@ type Find<T> = (name: Pick<ObjectMeta, "namespace" | "name"> | undefined) => T |
 export async function checkGoingBack(client: Client): Promise<readonly Check[]> {
   const dataVolumes = await listAll<DataVolume>(client, CACHED_KINDS.DataVolume);
   const crons = await listAll<DataImportCron>(client, CACHED_KINDS.DataImportCron);
-  const findClaim = byName(await listAll<Claim>(client, CACHED_KINDS.PersistentVolumeClaim));
+  const claims = await listAll<Claim>(client, CACHED_KINDS.PersistentVolumeClaim);
+  const [findClaim, findDataVolume] = [byName(claims), byName(dataVolumes)];
   const findDataSource = byName(await listAll<DataSource>(client, CACHED_KINDS.DataSource));
   const unfinished = dataVolumes.filter((one) => lacksDisk(one, findClaim(one.metadata)));
   const rows = {
@@ -40,7 +42,7 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
     }),
     "DataVolumes without a size": dataVolumes.filter(isMeasured),
     "crons without a size": crons.filter(({ spec }) => isMeasured(spec.template)),
-    "disks that CDI may overwrite": dataVolumes.filter(isHeldBack),
+    "disks that CDI may overwrite": claims.filter((one) => mayBeOverwritten(one, findDataVolume(one.metadata))),
   };
   return Object.entries(rows)
     .filter(([, objects]) => objects.length > 0)
@@ -52,16 +54,26 @@ function byName<T extends KubeObject>(objects: readonly T[]): Find<T> {
   return (key) => key && found.get(`${key.namespace}/${key.name}`);
 }
 
-/** decant does not fill this DataVolume's PVC, because it may hold a disk. CDI has no such check. */
-function isHeldBack({ status }: DataVolume): boolean {
-  return status?.conditions?.some(({ reason }) => reason === "ErrClaimNotFilled") === true;
+/**
+ * Whether CDI would fill a PVC that may hold a disk. It fills every PVC whose annotations request that and show no
+ * succeeded pod, and ignores all other evidence, even `populatedFor`.
+ */
+function mayBeOverwritten(claim: Claim, dataVolume: DataVolume | undefined): boolean {
+  if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotFilled") === true) return true;
+  const { importSource, importEndpoint, uploadTarget, cloneRequest } = ANNOTATIONS;
+  const isRequested = [importSource, importEndpoint, uploadTarget, cloneRequest].some(
+    (name) => annotationsOf(claim)[name] !== undefined,
+  );
+  const isFinished =
+    annotatedState(claim) === "finished" || hasFinishedCondition(claim) || dataVolume?.status?.phase === "Succeeded";
+  return isRequested && !isFilled(claim) && (isFinished || mayBeRestored(claim, { dataVolume }));
 }
 
 /** The manual has these DataVolumes deleted, so a restored disk that waits for its VM must not count. */
 function lacksDisk(dataVolume: DataVolume, claim: Claim | undefined): boolean {
   if (dataVolume.status?.phase === "Succeeded") return false;
   if (claim === undefined) return annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] === undefined;
-  if (isHeldBack(dataVolume)) return false;
+  if (mayBeOverwritten(claim, dataVolume)) return false;
   return operationOf(claim) !== undefined && annotatedState(claim) === "unfinished" && !hasFinishedCondition(claim);
 }
 

@@ -62,4 +62,28 @@ describe("checkGoingBack", () => {
     );
     assert.deepEqual(rows, [{ name: "disks that CDI may overwrite", found: "team/old-volume" }]);
   });
+
+  for (const request of ["importSource", "importEndpoint", "uploadTarget", "cloneRequest"]) {
+    it(`names the restored or accepted PVCs that still have ${request}, until they are marked for CDI`, async () => {
+      const claim = (name, annotations) =>
+        claimIn(TEAM, name, claimSpec(WAITING_CSI_CLASS), {
+          annotations: { [ANNOTATIONS[request]]: "", ...annotations },
+        });
+      const restored = { [ANNOTATIONS.createdForDataVolume]: "an-earlier-uid" };
+      const objects = [
+        claim("new", {}),
+        claim("accepted", { [ANNOTATIONS.populatedFor]: "accepted" }),
+        claim("alone", restored),
+        claim("not-adopted", restored),
+        waiting("not-adopted", fromClaim("base")),
+        claim("marked", { ...restored, [ANNOTATIONS.populatedFor]: "marked", [ANNOTATIONS.podPhase]: "Succeeded" }),
+      ];
+      const rows = await checkGoingBack({
+        list: async ({ kind }) => ({ items: objects.filter((one) => one.kind === kind) }),
+      });
+      assert.deepEqual(rows, [
+        { name: "disks that CDI may overwrite", found: "team/accepted, team/alone, team/not-adopted" },
+      ]);
+    });
+  }
 });

@@ -43,7 +43,7 @@ export function mayHoldRetainedDisk(target: Claim, observed: ObservedDataVolume)
  * Whether the PVC may come from a backup. That includes a new PVC of a restored DataVolume, since the PVC inherits the
  * label that Velero puts on restored objects.
  */
-function mayBeRestored(target: Claim, { dataVolume }: ObservedDataVolume): boolean {
+export function mayBeRestored(target: Claim, { dataVolume }: Pick<ObservedDataVolume, "dataVolume">): boolean {
   const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.takenOver]: takenOver } = annotationsOf(target);
   if ((takenOver ?? target.metadata.labels?.[LABELS.restoreName]) !== undefined) return true;
   return madeFor !== undefined && madeFor !== dataVolume?.metadata.uid;
