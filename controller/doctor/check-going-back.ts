@@ -6,7 +6,7 @@
 import type { DataImportCron, DataSource, DataVolume } from "../api/cdi.ts";
 import { directSource, referencedDataSource, resolveDataSource } from "../api/clone-source.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
-import type { Claim, KubeObject, ObjectMeta } from "../api/kube.ts";
+import type { Claim, KubeObject, ObjectMeta, Volume } from "../api/kube.ts";
 import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS } from "../api/names.ts";
 import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
@@ -24,7 +24,10 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
   const claims = await listAll<Claim>(client, CACHED_KINDS.PersistentVolumeClaim);
   const [findClaim, findDataVolume] = [byName(claims), byName(dataVolumes)];
   const findDataSource = byName(await listAll<DataSource>(client, CACHED_KINDS.DataSource));
-  const unfinished = dataVolumes.filter((one) => lacksDisk(one, findClaim(one.metadata)));
+  const volumes = await listAll<Volume>(client, CACHED_KINDS.PersistentVolume);
+  const atRisk = claims.filter((one) => mayBeOverwritten(one, findDataVolume(one.metadata), volumes));
+  const findAtRisk = byName(atRisk);
+  const unfinished = dataVolumes.filter((one) => !findAtRisk(one.metadata) && lacksDisk(one, findClaim(one.metadata)));
   const rows = {
     "unfinished DataVolumes": unfinished.filter(selectsDisk),
     DataImportCrons: crons.filter(({ spec: { template, schedule } }) => {
@@ -42,7 +45,7 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
     }),
     "DataVolumes without a size": dataVolumes.filter(isMeasured),
     "crons without a size": crons.filter(({ spec }) => isMeasured(spec.template)),
-    "disks that CDI may overwrite": claims.filter((one) => mayBeOverwritten(one, findDataVolume(one.metadata))),
+    "disks that CDI may overwrite": atRisk,
   };
   return Object.entries(rows)
     .filter(([, objects]) => objects.length > 0)
@@ -58,7 +61,7 @@ function byName<T extends KubeObject>(objects: readonly T[]): Find<T> {
  * Whether CDI would fill a PVC that may hold a disk. It fills every PVC whose annotations request that and show no
  * succeeded pod, and ignores all other evidence, even `populatedFor`.
  */
-function mayBeOverwritten(claim: Claim, dataVolume: DataVolume | undefined): boolean {
+function mayBeOverwritten(claim: Claim, dataVolume: DataVolume | undefined, volumes: readonly Volume[]): boolean {
   if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotFilled") === true) return true;
   const { importSource, importEndpoint, uploadTarget, cloneRequest } = ANNOTATIONS;
   const isRequested = [importSource, importEndpoint, uploadTarget, cloneRequest].some(
@@ -66,14 +69,24 @@ function mayBeOverwritten(claim: Claim, dataVolume: DataVolume | undefined): boo
   );
   const isFinished =
     annotatedState(claim) === "finished" || hasFinishedCondition(claim) || dataVolume?.status?.phase === "Succeeded";
-  return isRequested && !isFilled(claim) && (isFinished || mayBeRestored(claim, { dataVolume }));
+  return (
+    isRequested &&
+    !isFilled(claim) &&
+    (isFinished || (mayBeRestored(claim, { dataVolume }) && mayGetData(claim, volumes)))
+  );
+}
+
+/** False if the PVC can only get a new, empty volume. */
+function mayGetData({ spec }: Claim, volumes: readonly Volume[]): boolean {
+  if (spec.volumeName || spec.dataSourceRef) return true;
+  const className = spec.storageClassName ?? "";
+  return volumes.some((one) => one.status?.phase !== "Bound" && (one.spec.storageClassName ?? "") === className);
 }
 
 /** The manual has these DataVolumes deleted, so a restored disk that waits for its VM must not count. */
 function lacksDisk(dataVolume: DataVolume, claim: Claim | undefined): boolean {
   if (dataVolume.status?.phase === "Succeeded") return false;
   if (claim === undefined) return annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] === undefined;
-  if (mayBeOverwritten(claim, dataVolume)) return false;
   return operationOf(claim) !== undefined && annotatedState(claim) === "unfinished" && !hasFinishedCondition(claim);
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { checkGoingBack } from "../../../controller/doctor/check-going-back.ts";
 import { WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
@@ -18,6 +18,9 @@ import {
 } from "../../support/cluster/simulation/objects.ts";
 
 const waiting = (name, from, annotations?) => dataVolumeIn(TEAM, name, from, WAITING_CSI_CLASS, annotations);
+
+const rowsOf = (objects) =>
+  checkGoingBack({ list: async ({ kind }) => ({ items: objects.filter((one) => one.kind === kind) }) });
 
 async function rowsFor(...objects) {
   const cluster = await goldenCluster();
@@ -63,6 +66,19 @@ describe("checkGoingBack", () => {
     assert.deepEqual(rows, [{ name: "disks that CDI may overwrite", found: "team/old-volume" }]);
   });
 
+  it("lists a restored DataVolume as unfinished if no volume can hold its disk", async () => {
+    const empty = waiting("empty", fromUrl("os"), {
+      [ANNOTATIONS.member]: "root.img",
+      [ANNOTATIONS.usePopulator]: "false",
+    });
+    empty.metadata.labels = { [LABELS.restoreName]: "restore" };
+    const claim = claimIn(TEAM, "empty", claimSpec(WAITING_CSI_CLASS), {
+      labels: empty.metadata.labels,
+      annotations: { [ANNOTATIONS.importSource]: "http" },
+    });
+    assert.deepEqual(await rowsOf([empty, claim]), [{ name: "unfinished DataVolumes", found: "team/empty" }]);
+  });
+
   for (const request of ["importSource", "importEndpoint", "uploadTarget", "cloneRequest"]) {
     it(`names the restored or accepted PVCs that still have ${request}, until they are marked for CDI`, async () => {
       const claim = (name, annotations) =>
@@ -71,6 +87,7 @@ describe("checkGoingBack", () => {
         });
       const restored = { [ANNOTATIONS.createdForDataVolume]: "an-earlier-uid" };
       const objects = [
+        { kind: "PersistentVolume", metadata: { name: "retained" }, spec: claimSpec(WAITING_CSI_CLASS) },
         claim("new", {}),
         claim("accepted", { [ANNOTATIONS.populatedFor]: "accepted" }),
         claim("alone", restored),
@@ -78,9 +95,7 @@ describe("checkGoingBack", () => {
         waiting("not-adopted", fromClaim("base")),
         claim("marked", { ...restored, [ANNOTATIONS.populatedFor]: "marked", [ANNOTATIONS.podPhase]: "Succeeded" }),
       ];
-      const rows = await checkGoingBack({
-        list: async ({ kind }) => ({ items: objects.filter((one) => one.kind === kind) }),
-      });
+      const rows = await rowsOf(objects);
       assert.deepEqual(rows, [
         { name: "disks that CDI may overwrite", found: "team/accepted, team/alone, team/not-adopted" },
       ]);
