@@ -35,7 +35,6 @@ import {
 import { allCrds } from "../crds/all-crds.ts";
 import { ownedByCdi } from "../crds/cdi-owner.ts";
 import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
-import { ApiError } from "../kube/api-error.ts";
 import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
 import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
 import { providesDisks } from "../plan/storage-profile/capabilities.ts";
@@ -45,7 +44,7 @@ import { checkGoingBack } from "./check-going-back.ts";
 import { checkImporter, findCdiController, usesDecant } from "./check-importer.ts";
 import { checkManagers } from "./check-managers.ts";
 import { checkSettings } from "./check-settings.ts";
-import { listAll, namesOf } from "./check.ts";
+import { listAll, namesOf, notPermitted } from "./check.ts";
 import type { Check, Client } from "./check.ts";
 
 export interface CheckSection {
@@ -110,11 +109,6 @@ export async function checkCluster(client: Client, now: Date): Promise<readonly 
 async function findTokenApi(client: Client): Promise<{ service?: ApiService; own?: ClientConfig["service"] }> {
   const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
   return defined({ service, own: service?.spec.service?.name === API_SERVICE_NAME ? service.spec.service : undefined });
-}
-
-function notPermitted(error: unknown): readonly Check[] {
-  if (!(error instanceof ApiError && error.status === 403)) throw error;
-  return [{ name: "not checked", found: error.message, remedy: "Run this as a cluster administrator" }];
 }
 
 async function findCrds(client: Client): Promise<readonly KubeObject[]> {

@@ -13,7 +13,7 @@ import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
 import { annotatedState, hasFinishedCondition, isFilled, operationOf } from "../plan/common/claim-state.ts";
 import { isMeasured } from "../plan/data-volume/size/measure.ts";
 import { mayBeRestored } from "../plan/data-volume/target/retained-volume.ts";
-import { listAll, namesOf } from "./check.ts";
+import { listAll, namesOf, notPermitted } from "./check.ts";
 import type { Check, Client } from "./check.ts";
 
 type Find<T> = (name: Pick<ObjectMeta, "namespace" | "name"> | undefined) => T | undefined;
@@ -24,7 +24,10 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
   const claims = await listAll<Claim>(client, CACHED_KINDS.PersistentVolumeClaim);
   const [findClaim, findDataVolume] = [byName(claims), byName(dataVolumes)];
   const findDataSource = byName(await listAll<DataSource>(client, CACHED_KINDS.DataSource));
-  const volumes = await listAll<Volume>(client, CACHED_KINDS.PersistentVolume);
+  // Without the right to list PVs, any restored PVC counts as one that may hold a disk.
+  const volumes = await listAll<Volume>(client, CACHED_KINDS.PersistentVolume).catch(
+    (error: unknown) => void notPermitted(error),
+  );
   const atRisk = claims.filter((one) => mayBeOverwritten(one, findDataVolume(one.metadata), volumes));
   const findAtRisk = byName(atRisk);
   const unfinished = dataVolumes.filter((one) => !findAtRisk(one.metadata) && lacksDisk(one, findClaim(one.metadata)));
@@ -61,7 +64,11 @@ function byName<T extends KubeObject>(objects: readonly T[]): Find<T> {
  * Whether CDI would fill a PVC that may hold a disk. It fills every PVC whose annotations request that and show no
  * succeeded pod, and ignores all other evidence, even `populatedFor`.
  */
-function mayBeOverwritten(claim: Claim, dataVolume: DataVolume | undefined, volumes: readonly Volume[]): boolean {
+function mayBeOverwritten(
+  claim: Claim,
+  dataVolume: DataVolume | undefined,
+  volumes: readonly Volume[] | undefined,
+): boolean {
   if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotFilled") === true) return true;
   const { importSource, importEndpoint, uploadTarget, cloneRequest } = ANNOTATIONS;
   const isRequested = [importSource, importEndpoint, uploadTarget, cloneRequest].some(
@@ -77,8 +84,8 @@ function mayBeOverwritten(claim: Claim, dataVolume: DataVolume | undefined, volu
 }
 
 /** False if the PVC can only get a new, empty volume. */
-function mayGetData({ spec }: Claim, volumes: readonly Volume[]): boolean {
-  if (spec.volumeName || spec.dataSourceRef) return true;
+function mayGetData({ spec }: Claim, volumes: readonly Volume[] | undefined): boolean {
+  if (spec.volumeName || spec.dataSourceRef || volumes === undefined) return true;
   const className = spec.storageClassName ?? "";
   return volumes.some((one) => one.status?.phase !== "Bound" && (one.spec.storageClassName ?? "") === className);
 }

@@ -37,3 +37,9 @@ export function namesOf(objects: readonly KubeObject[]): string {
     .map(({ metadata: { namespace, name } }) => (namespace === undefined ? name : `${namespace}/${name}`));
   return objects.length > MAX_NAMES ? `${names.join(", ")} and ${objects.length - MAX_NAMES} more` : names.join(", ");
 }
+
+/** Reports a 403 as a check, and throws any other error. */
+export function notPermitted(error: unknown): readonly Check[] {
+  if (!(error instanceof ApiError && error.status === 403)) throw error;
+  return [{ name: "not checked", found: error.message, remedy: "Run this as a cluster administrator" }];
+}

@@ -16,6 +16,7 @@ import {
   fromUrl,
   goldenCluster,
 } from "../../support/cluster/simulation/objects.ts";
+import { ApiError } from "../../../controller/kube/api-error.ts";
 
 const waiting = (name, from, annotations?) => dataVolumeIn(TEAM, name, from, WAITING_CSI_CLASS, annotations);
 
@@ -66,7 +67,7 @@ describe("checkGoingBack", () => {
     assert.deepEqual(rows, [{ name: "disks that CDI may overwrite", found: "team/old-volume" }]);
   });
 
-  it("lists a restored DataVolume as unfinished if no volume can hold its disk", async () => {
+  it("lists a restored DataVolume as unfinished only if it is known that no volume can hold its disk", async () => {
     const empty = waiting("empty", fromUrl("os"), {
       [ANNOTATIONS.member]: "root.img",
       [ANNOTATIONS.usePopulator]: "false",
@@ -77,6 +78,11 @@ describe("checkGoingBack", () => {
       annotations: { [ANNOTATIONS.importSource]: "http" },
     });
     assert.deepEqual(await rowsOf([empty, claim]), [{ name: "unfinished DataVolumes", found: "team/empty" }]);
+    const list = async ({ kind }) => {
+      if (kind === "PersistentVolume") throw new ApiError(403, "Forbidden", "no");
+      return { items: [empty, claim].filter((one) => one.kind === kind) };
+    };
+    assert.deepEqual(await checkGoingBack({ list }), [{ name: "disks that CDI may overwrite", found: "team/empty" }]);
   });
 
   for (const request of ["importSource", "importEndpoint", "uploadTarget", "cloneRequest"]) {
