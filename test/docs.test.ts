@@ -29,7 +29,9 @@ describe("the documentation", () => {
     const firstScreen = readme.split("\n").slice(0, 24).join("\n");
     const commands = [...firstScreen.matchAll(/`(npm ci && [^`]+)`/g)].map((found) => found[1]);
     assert.equal(commands.length, 2);
-    const sample = /^npm ci && npx decant convert (images\/qcow2\/\S+\.qcow2) disk\.raw$/.exec(commands[0] ?? "")?.[1];
+    const sample = /^npm ci && npx decant convert (images\/qcow2\/\S+\.qcow2) sample\.raw$/.exec(
+      commands[0] ?? "",
+    )?.[1];
     assert.ok(sample !== undefined && existsSync(path.join(ROOT, sample)), commands[0]);
     assert.equal(commands[1], "npm ci && npm test");
   });

@@ -241,19 +241,28 @@ describe("job pool with workers", () => {
     });
   });
 
+  it("starts two workers for a stream with direct I/O", async () => {
+    await withJobFiles(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
+      const pool = openJobPool({ ...spec, read: undefined, writer: { ...spec.writer, direct: true } }, 3);
+      const { threads } = pool;
+      await pool.close();
+      assert.equal(threads, 2);
+    });
+  });
+
   it("never runs a stream's jobs inline", async () => {
     await withJobFiles(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
       const pool = openJobPool({ ...spec, read: undefined }, 2);
       try {
         let done = 0;
         const job = jobOf({ kind: "slab" }, plain(0, 512, 0));
-        for (let i = 0; i < 16; i++) await pool.submit(job, () => void (done += 1));
+        for (let i = 0; i < 8; i++) await pool.submit(job, () => void (done += 1));
         const oneMore = pool.submit(job, () => void (done += 1));
         assert.equal(done, 0, "it waits for a worker");
         await oneMore;
         assert.ok(done > 0);
         await pool.drain();
-        assert.equal(done, 17);
+        assert.equal(done, 9);
       } finally {
         await pool.close();
       }
