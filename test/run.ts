@@ -14,10 +14,10 @@ import os from "node:os";
 import path from "node:path";
 import { CLUSTER_RANGE } from "./cluster/addresses.ts";
 import { readState } from "./cluster/state.ts";
+import { batchTests } from "./runner/batches.ts";
 import { fixturesOf, installTools } from "./runner/prepare.ts";
 import { testFiles } from "./runner/test-files.ts";
 import { tierOf, TIERS } from "./runner/tiers.ts";
-import { combineTests, isUnitTest } from "./runner/unit.ts";
 import { LOOPBACK, withNetworkGuard } from "./support/isolation.ts";
 import { withTemporaryFolder } from "./support/system/temporary-folder.ts";
 
@@ -45,11 +45,7 @@ async function main(args: readonly string[]): Promise<number> {
     return 2;
   }
   if (!args.includes("--unit")) await prepareFor(files, args);
-  const isUnit = (file: string): boolean => files.length > 1 && tierOf(file) === "fast" && isUnitTest(file);
-  const others = files.filter((file) => !isUnit(file));
-  return await withTemporaryFolder(async (folder) =>
-    run([...combineTests(files.filter(isUnit), folder), ...others], args),
-  );
+  return await withTemporaryFolder(async (folder) => run(batchTests(files, folder), args));
 }
 
 async function prepareFor(files: readonly string[], args: readonly string[]): Promise<void> {

@@ -1,9 +1,8 @@
 /**
  * Which files of the fast tier are unit tests. Their place and imports decide, so there is no list to maintain.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
-import { pathToFileURL } from "node:url";
 
 const TOOLS = new Set(["test/support/tools.ts", "node:child_process"]);
 const SOCKETS = /^node:(?:net|tls|https?|http2)$/;
@@ -29,17 +28,6 @@ export function* importsBelow(file: string): Generator<readonly [from: string, n
       if (name.endsWith(".ts")) reached.add(name);
     }
   }
-}
-
-/** Writes one test file for each part of a layer into `folder`: starting a process takes longer than most unit tests. */
-export function combineTests(files: readonly string[], folder: string): string[] {
-  const parts = Map.groupBy(files, (file) => path.dirname(file).split("/").slice(0, 3).join("-"));
-  return [...parts].map(([name, members]) => {
-    const suites = members.map((file) => `await describe("${file}", () => import("${pathToFileURL(file).href}"));`);
-    const combined = path.join(folder, `${name}.mjs`);
-    writeFileSync(combined, ['import { describe } from "node:test";', ...suites].join("\n"));
-    return combined;
-  });
 }
 
 function importsOf(file: string): string[] {
