@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { tierOf } from "./tiers.ts";
 import { importsBelow } from "./unit.ts";
 
-const LAYERS = /^test\/(?:bench|cmd|controller|formats|importer|inputs)\//;
+const LAYERS = /^test\/(?:bench|cmd|controller|formats|importer)\//;
 
 /** Such a test measures or changes its whole process. */
 const PROCESS_WIDE =

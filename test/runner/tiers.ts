@@ -22,13 +22,13 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
   // Slow whole processes.
   ["test/{hostile/bombs,regressions/{target,s3}-cases}.test.ts", "integration"],
+  // A sample of the collections of cases.
+  ["test/{inputs/user-input,regressions/vmdk-cases,oracle/tar-stream,hostile/aliasing}.test.ts", "fast"],
   // Slow, but indifferent to other load, so CI runs them while the cluster tests wait.
   ["test/package/**", "exhaustive"],
   ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "exhaustive"],
-  ["test/oracle/{convert,map,builders,snapshots,firmware}.test.ts", "exhaustive"],
-  ["test/inputs/{snapshots,multi-file,published-files,damaged,vm-folders,all-disks,indexed}.test.ts", "exhaustive"],
-  ["test/{importer/download/random-server,regressions/compression-cases}.test.ts", "exhaustive"],
-  ["test/hostile/{prefixes,wrappers,path-and-stream,one-byte,mutations}.test.ts", "exhaustive"],
+  ["test/{inputs,regressions,oracle,hostile}/**", "exhaustive"],
+  ["test/importer/download/random-server.test.ts", "exhaustive"],
   ["test/controller/{isolation,simulation,crashes}.test.ts", "exhaustive"],
   ["test/controller/plan/data-volume/{crash,clone/crash,hostile-annotations}.test.ts", "exhaustive"],
   ["test/{bench/corpus,cmd/bench/peers}.test.ts", "exhaustive"],
