@@ -12,7 +12,7 @@ it("batches run every file exactly once, and leave out those that measure their 
     const members = planned.flatMap((file) =>
       file.startsWith(folder) ? readFileSync(file, "utf8").match(/(?<=describe\(")[^"]+/g) : [file],
     );
-    assert.deepEqual(members.toSorted(), files.toSorted());
+    assert.deepEqual([new Set(members), members.length], [new Set(files), files.length]);
     assert.ok(planned.length < files.length / 2);
     assert.ok(planned.includes("test/importer/api/long-lived.test.ts"));
   }));
