@@ -152,7 +152,10 @@ describe("the controller", () => {
       server.create(storageDataVolume(WAITING_CSI_CLASS));
       await eventually(() => statusOf(server)?.phase === "PendingPopulation", "DataVolume");
       server.create(provisionedVolume(server.find("PersistentVolumeClaim", NAME, NAMESPACE)));
-      await eventually(() => /ErrClaimNotFilled.*usePopulator/.test(JSON.stringify(statusOf(server))), "DataVolume");
+      await eventually(
+        () => /ErrClaimNotFilled.*populatedFor=.*usePopulator/.test(JSON.stringify(statusOf(server))),
+        "DataVolume",
+      );
     });
   });
 });
