@@ -69,16 +69,13 @@ ${groups.join("\n")}
 
 type FullResults = BenchReport & { readonly verdicts: readonly Verdict[] };
 
-/** The results of the newest run that started every row, with the default target. */
+/** The results of the newest run that used the defaults and started every row. */
 function newestResults(): FullResults {
   const results = fs
     .globSync("results/*-full.json", { cwd: import.meta.dirname })
     .sort()
     .map((file) => JSON.parse(fs.readFileSync(path.join(import.meta.dirname, file), "utf8")) as FullResults)
-    .findLast(
-      ({ command, works, verdicts }) =>
-        /^npm run bench --(?: --runs \d+)?$/.test(command) && works.length === verdicts.length,
-    );
+    .findLast(({ command, works, verdicts }) => command === "npm run bench --" && works.length === verdicts.length);
   if (results === undefined) throw new Error("there are no results: run npm run bench");
   return results;
 }
