@@ -18,9 +18,50 @@ import type { Check, Client } from "./check.ts";
 
 type Find<T> = (name: Pick<ObjectMeta, "namespace" | "name"> | undefined) => T | undefined;
 
+/** What only the PVCs can show. */
+interface Disks {
+  /** DataVolumes that have no disk yet, and may therefore be deleted. */
+  readonly unfinished: readonly DataVolume[];
+  readonly clonesAcrossNamespaces: readonly DataVolume[];
+  readonly atRisk: readonly Claim[];
+}
+
+/** It has no remedy, which would fail the doctor on a healthy cluster that is not going back. */
+const DISKS_NOT_CHECKED: Check = {
+  name: "disks not checked",
+  found: "you may not list PVCs or DataSources; run this as a cluster administrator before going back to CDI",
+};
+
 export async function checkGoingBack(client: Client): Promise<readonly Check[]> {
   const dataVolumes = await listAll<DataVolume>(client, CACHED_KINDS.DataVolume);
   const crons = await listAll<DataImportCron>(client, CACHED_KINDS.DataImportCron);
+  const disks = await inspectDisks(client, dataVolumes).catch((error: unknown) => void notPermitted(error));
+  const rows = {
+    "unfinished DataVolumes": disks?.unfinished.filter(selectsDisk),
+    DataImportCrons: crons.filter(({ spec: { template, schedule } }) => {
+      const { registry, pvc } = template.spec.source ?? {};
+      // CDI copies the schedule into a CronJob, where Kubernetes refuses a time zone.
+      return (registry ?? pvc) === undefined || selectsDisk(template) || schedule.includes("TZ=");
+    }),
+    // CDI signs a clone's token only when the DataVolume is created. Even a token from before the switch may be void,
+    // since its key is deleted with the CDI object.
+    "clones across namespaces": disks?.clonesAcrossNamespaces,
+    // CDI polls from its own namespace, and looks for the Secret and the ConfigMap there.
+    "crons with a Secret or CA": crons.filter(({ spec }) => {
+      const { secretRef, certConfigMap, pullMethod } = spec.template.spec.source?.registry ?? {};
+      return pullMethod !== "node" && Boolean(secretRef || certConfigMap);
+    }),
+    "DataVolumes without a size": dataVolumes.filter(isMeasured),
+    "crons without a size": crons.filter(({ spec }) => isMeasured(spec.template)),
+    "disks that CDI may overwrite": disks?.atRisk,
+  };
+  const checks = Object.entries(rows).flatMap(([name, objects = []]) =>
+    objects.length > 0 ? [{ name, found: namesOf(objects) }] : [],
+  );
+  return disks === undefined ? [...checks, DISKS_NOT_CHECKED] : checks;
+}
+
+async function inspectDisks(client: Client, dataVolumes: readonly DataVolume[]): Promise<Disks> {
   const claims = await listAll<Claim>(client, CACHED_KINDS.PersistentVolumeClaim);
   const [findClaim, findDataVolume] = [byName(claims), byName(dataVolumes)];
   const findDataSource = byName(await listAll<DataSource>(client, CACHED_KINDS.DataSource));
@@ -31,28 +72,8 @@ export async function checkGoingBack(client: Client): Promise<readonly Check[]> 
   const atRisk = claims.filter((one) => mayBeOverwritten(one, findDataVolume(one.metadata), volumes));
   const findAtRisk = byName(atRisk);
   const unfinished = dataVolumes.filter((one) => !findAtRisk(one.metadata) && lacksDisk(one, findClaim(one.metadata)));
-  const rows = {
-    "unfinished DataVolumes": unfinished.filter(selectsDisk),
-    DataImportCrons: crons.filter(({ spec: { template, schedule } }) => {
-      const { registry, pvc } = template.spec.source ?? {};
-      // CDI copies the schedule into a CronJob, where Kubernetes refuses a time zone.
-      return (registry ?? pvc) === undefined || selectsDisk(template) || schedule.includes("TZ=");
-    }),
-    // CDI signs a clone's token only when the DataVolume is created. Even a token from before the switch may be void,
-    // since its key is deleted with the CDI object.
-    "clones across namespaces": unfinished.filter((one) => crossesNamespaces(one, findDataSource)),
-    // CDI polls from its own namespace, and looks for the Secret and the ConfigMap there.
-    "crons with a Secret or CA": crons.filter(({ spec }) => {
-      const { secretRef, certConfigMap, pullMethod } = spec.template.spec.source?.registry ?? {};
-      return pullMethod !== "node" && Boolean(secretRef || certConfigMap);
-    }),
-    "DataVolumes without a size": dataVolumes.filter(isMeasured),
-    "crons without a size": crons.filter(({ spec }) => isMeasured(spec.template)),
-    "disks that CDI may overwrite": atRisk,
-  };
-  return Object.entries(rows)
-    .filter(([, objects]) => objects.length > 0)
-    .map(([name, objects]) => ({ name, found: namesOf(objects) }));
+  const clonesAcrossNamespaces = unfinished.filter((one) => crossesNamespaces(one, findDataSource));
+  return { unfinished, clonesAcrossNamespaces, atRisk };
 }
 
 function byName<T extends KubeObject>(objects: readonly T[]): Find<T> {

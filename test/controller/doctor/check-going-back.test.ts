@@ -85,6 +85,35 @@ describe("checkGoingBack", () => {
     assert.deepEqual(await checkGoingBack({ list }), [{ name: "disks that CDI may overwrite", found: "team/empty" }]);
   });
 
+  for (const hidden of ["PersistentVolumeClaim", "DataSource"]) {
+    const objects = [
+      waiting("member", fromUrl("os"), { [ANNOTATIONS.member]: "root.img" }),
+      cdiObject("DataVolume", TEAM, "unsized", { ...fromUrl("os"), storage: {} }),
+    ];
+    const failingWith = (error) => ({
+      list: async ({ kind }) => {
+        if (kind === hidden) throw error;
+        return { items: objects.filter((one) => one.kind === kind) };
+      },
+    });
+
+    it(`warns a user who may not list ${hidden}s, and lists no DataVolume for deletion`, async () => {
+      const rows = await checkGoingBack(failingWith(new ApiError(403, "Forbidden", "no")));
+      assert.deepEqual(
+        rows.map(({ name, remedy }) => [name, remedy]),
+        [
+          ["DataVolumes without a size", undefined],
+          ["disks not checked", undefined],
+        ],
+      );
+    });
+
+    it(`fails if listing ${hidden}s fails for another reason`, async () => {
+      const error = new ApiError(500, "InternalError", "etcd is down");
+      await assert.rejects(checkGoingBack(failingWith(error)), error);
+    });
+  }
+
   for (const request of ["importSource", "importEndpoint", "uploadTarget", "cloneRequest"]) {
     it(`names the restored or accepted PVCs that still have ${request}, until they are marked for CDI`, async () => {
       const claim = (name, annotations) =>
