@@ -14,11 +14,13 @@ const TITLES = {
   "zlib.qcow2 http 100 ms": "Compressed qcow2, HTTP, 100 ms delay",
   "zlib.qcow2 https": "Compressed qcow2, HTTPS",
   "zlib.qcow2 local": "Compressed qcow2, local",
+  "zlib.qcow2 local zlib-ng": "The same, against zlib-ng",
   "plain.qcow2 http 100 ms": "Uncompressed qcow2, HTTP, 100 ms delay",
   "plain.qcow2 https": "Uncompressed qcow2, HTTPS",
   "plain.qcow2 local": "Uncompressed qcow2, local",
   "raw.gz http": "raw.gz, HTTP",
   "raw.zst http 100 ms": "raw.zst, HTTP, 100 ms delay",
+  "small-6.raw.xz http": "Small raw.xz, HTTP",
   "tiny.qcow2.bz2 local": "Small qcow2.bz2, local",
 };
 
