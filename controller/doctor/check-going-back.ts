@@ -26,7 +26,7 @@ interface Disks {
   readonly atRisk: readonly Claim[];
 }
 
-/** It has no remedy, which would fail the doctor on a healthy cluster that is not going back. */
+/** Only a warning: a `remedy` would make the doctor fail on a healthy cluster. */
 const DISKS_NOT_CHECKED: Check = {
   name: "disks not checked",
   found: "you may not list PVCs or DataSources; run this as a cluster administrator before going back to CDI",
