@@ -3,11 +3,12 @@
  * termination message, the exit status, a metrics endpoint and the log.
  */
 import { runWorker } from "../importer/worker/run-worker.ts";
+import { standalone } from "../importer/worker/modes/standalone.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { explainPhases } from "../importer/phases.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { parseGoFlags } from "./options/go-flags.ts";
-import { processWorker } from "./options/process-worker.ts";
+import { processWorker, withoutController } from "./options/process-worker.ts";
 import { wrapText } from "./output/wrap-text.ts";
 
 const HELP = `Usage: decant import [--standalone [--force]] [-v=N] [-alsologtostderr] [--explain]
@@ -41,7 +42,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     io.stdout.write(`${explainPhases()}\n`);
     return EXIT_OK;
   }
-  const { exit, phases } = await runWorker(processWorker(io, flags.verbosity, flags.standalone));
+  const worker = flags.standalone
+    ? processWorker({ ...io, env: withoutController(io.env) }, flags.verbosity, standalone(flags.standalone.force))
+    : processWorker(io, flags.verbosity);
+  const { exit, phases } = await runWorker(worker);
   if (flags.explain) io.stdout.write(`${explainPhases(phases)}\n`);
   return exit;
 }

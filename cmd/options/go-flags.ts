@@ -2,14 +2,13 @@
  * Parses the worker's flags in Go's syntax, as CDI's importer does: `-name=value`, `--name value`, `-switch`. CDI's
  * controller may set the pod's arguments, so its logging flags are accepted; all but the verbosity are ignored.
  */
-import type { Standalone } from "../../importer/contract/config.ts";
 import { UsageError } from "../../importer/errors.ts";
 
 export interface WorkerFlags {
   readonly verbosity: number;
   readonly explain: boolean;
   readonly help: boolean;
-  readonly standalone?: Standalone;
+  readonly standalone?: { readonly force: boolean };
 }
 
 const SWITCHES = [

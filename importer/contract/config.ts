@@ -7,7 +7,6 @@
  * be logged; `secretsOf` lists them for redaction.
  */
 import { orInJob } from "../../formats/remedy.ts";
-import type { Audience } from "../../formats/remedy.ts";
 import { decodePercents } from "../../formats/helpers/text.ts";
 import { parseChecksum } from "../io/checksum.ts";
 import type { Checksum } from "../io/checksum.ts";
@@ -88,15 +87,6 @@ export interface WorkerConfig {
   /** The idle timeout of a connection. */
   readonly stallMs: number;
   readonly outageSeconds: number;
-  /** Set under decant's controller, which distinguishes terminal errors from retryable ones. */
-  readonly ownController: boolean;
-  readonly standalone?: Standalone | undefined;
-}
-
-/** The flags of a worker that runs without a controller. */
-export interface Standalone {
-  /** Overwrite a volume that holds a disk. */
-  readonly force: boolean;
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -190,15 +180,8 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
     nbdkitSocket: given("DECANT_NBDKIT_SOCKET"),
     stallMs: (readSeconds(text("DECANT_STALL_SECONDS")) || Number(settings.DECANT_STALL_SECONDS.default)) * 1000,
     outageSeconds: readSeconds(text("DECANT_OUTAGE_SECONDS")) ?? Number(settings.DECANT_OUTAGE_SECONDS.default),
-    ownController: hasOwnController(env),
   };
   return Object.freeze(config);
-}
-
-/** Who reads the worker's advice. `worker` means that CDI's controller runs it. */
-export function audienceOf({ ownController, standalone }: WorkerConfig): Audience {
-  if (standalone !== undefined) return "job";
-  return ownController ? "cluster" : "worker";
 }
 
 /** Works even if the rest of the environment is malformed. */
@@ -208,11 +191,10 @@ export function hasOwnController(env: Environment): boolean {
 
 /**
  * Whether the worker may use the node's cloud identity. Allowing it lends that identity to everyone who can create a
- * PVC. Undefined under CDI's controller, which has no such setting.
+ * PVC.
  */
-export function allowsNodeIdentity(env: Environment): boolean | undefined {
-  if (env["DECANT_ALLOW_NODE_IDENTITY" satisfies SettingName] === "1") return true;
-  return hasOwnController(env) ? false : undefined;
+export function allowsNodeIdentity(env: Environment): boolean {
+  return env["DECANT_ALLOW_NODE_IDENTITY" satisfies SettingName] === "1";
 }
 
 /** The TLS profile as JSON, for `tlsProfileOptions`. Works even if the rest of the environment is malformed. */
@@ -223,17 +205,6 @@ export function tlsProfileOf(env: Environment): string | undefined {
 /** Whether an error that no restart can fix is reported with exit status 0. */
 export function reportsTerminalErrors(env: Environment): boolean {
   return hasOwnController(env) && env["DECANT_RESTART_ERRORS" satisfies SettingName] !== "1";
-}
-
-/**
- * Whether the controller recognises a checksum mismatch that is reported with exit status 0. CDI before 1.65 would take
- * it for success, so under it a damaged image layer or OVA must cause a non-zero exit. CDI sets every variable that it
- * knows, even to an empty value. So an older CDI is one that sets IMPORTER_FINAL_CHECKPOINT but not IMPORTER_CHECKSUM,
- * which 1.65 added.
- */
-export function controllerKnowsChecksums(env: Environment): boolean {
-  const defines = (name: SettingName): boolean => env[name] !== undefined;
-  return defines("IMPORTER_CHECKSUM") || !defines("IMPORTER_FINAL_CHECKPOINT") || hasOwnController(env);
 }
 
 /**

@@ -61,7 +61,7 @@ export const exitMeanings: readonly (readonly [exit: number, meaning: string])[]
  * The worker's exit status for a retryable failure. Terminal failures use it too if the controller cannot distinguish
  * them from retryable ones.
  */
-const WORKER_FAILED = 1;
+export const WORKER_FAILED = 1;
 
 /** 128 + SIGTERM. The worker cleans up before it exits. */
 const WORKER_TERMINATED = 143;

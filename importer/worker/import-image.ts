@@ -2,11 +2,9 @@
  * Runs an import with the worker's policy for disk size, spill location and logging.
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
-import type { Budget } from "../../formats/codecs/budget.ts";
-import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
-import { audienceOf, requireChecksum, unpacksArchive } from "../contract/config.ts";
+import { requireChecksum, unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
 import { importOf } from "../processor/overlays/chain-import.ts";
@@ -20,21 +18,12 @@ import type { Volume } from "../contract/target-size.ts";
 import type { Target } from "../targets/target.ts";
 import { CopyFit } from "./volume/copy-fit.ts";
 import { contractLines } from "./log.ts";
-import type { Log } from "./log.ts";
-import type { WorkerPaths } from "./paths.ts";
+import type { Worker } from "./worker.ts";
 import { openSpill } from "./volume/spill-location.ts";
 
-/** The machine's resources for the engine. */
-export interface EngineChoice extends Budget {
-  readonly decoders: DecoderChoice;
-}
-
-export interface ImportSettings {
+export interface ImportSettings extends Worker {
   readonly config: WorkerConfig;
   readonly volume: Volume;
-  readonly paths: WorkerPaths;
-  readonly engine: EngineChoice;
-  readonly log: Log;
 }
 
 /** Prepares the import. Running it closes the source and the target. */
@@ -59,11 +48,11 @@ export function importInto(
 export function blankInto(
   openTarget: () => Target,
   size: number,
-  { config, engine, log }: ImportSettings,
+  { config, engine, log, mode }: ImportSettings,
   signal: AbortSignal,
 ): Import {
   const options: RunOptions = {
-    ...readingOptions({ ...config, format: "raw", member: undefined }, { ...engine, threads: 1 }),
+    ...readingOptions({ ...config, format: "raw", member: undefined }, { ...engine, threads: 1 }, mode),
     finalSize: () => size,
     checksum: undefined,
     spillFolder: undefined,
@@ -83,12 +72,12 @@ function openTargetOrClose(openTarget: () => Target, source: Source): Target {
 
 function runOptions(
   source: Source,
-  { config, volume, paths, engine, log }: ImportSettings,
+  { config, volume, paths, engine, log, mode }: ImportSettings,
   requireFit: typeof requireRoom,
 ): RunOptions {
   let diskSize: number | undefined;
   return {
-    ...readingOptions(config, engine),
+    ...readingOptions(config, engine, mode),
     finalSize(virtualSize) {
       requireFit(virtualSize, volume);
       diskSize = finalDiskSize(virtualSize, volume);
@@ -105,17 +94,15 @@ function runOptions(
 /** The options that decide which disk is read, and how. */
 export function readingOptions(
   config: WorkerConfig,
-  engine: EngineChoice,
+  engine: Worker["engine"],
+  { keepsTar = false }: Worker["mode"],
 ): Omit<RunOptions, "finalSize" | "checksum" | "spillFolder"> {
-  const isUnderCdi = audienceOf(config) === "worker";
   return {
     ...engine,
     format: namedFormat(config),
     member: config.member,
-    // Under CDI's controller, a tar that contains no disk image is imported as a raw disk, since a raw disk may happen
-    // to begin with a tar. Otherwise the user must ask for that by setting the format to `raw`.
-    keepsTar: isUnderCdi && config.member === undefined,
-    archives: !isUnderCdi || config.member !== undefined || config.format !== "raw",
+    keepsTar: keepsTar && config.member === undefined,
+    archives: !keepsTar || config.member !== undefined || config.format !== "raw",
     verify: false,
     digest: false,
     strict: false,
@@ -134,17 +121,16 @@ export function namedFormat({ format }: WorkerConfig): RunOptions["format"] {
 
 export function logFindings(
   { warnings, notes }: Pick<Report, "warnings" | "notes">,
-  config: WorkerConfig,
-  log: Log,
+  { mode: { audience: to }, log }: Worker,
 ): void {
-  const to = audienceOf(config);
   for (const { code, message } of wordWarnings(warnings, to)) log.warn("warning", { code, text: message });
   for (const { code, message } of wordWarnings(notes, to)) log.info("note", { code, text: message });
 }
 
 /** Logs the result of a finished import. */
-export function logReport(report: Report, source: Source, config: WorkerConfig, log: Log): void {
-  logFindings(report, config, log);
+export function logReport(report: Report, source: Source, config: WorkerConfig, worker: Worker): void {
+  const { log } = worker;
+  logFindings(report, worker);
   if (report.resumes > 0) log.info("the connection was interrupted and resumed", { times: report.resumes });
   const checksum = requireChecksum(config);
   if (checksum !== undefined) log.info(contractLines.checksumPassed(checksum.algorithm, checksum.hex));

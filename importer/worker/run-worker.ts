@@ -5,23 +5,18 @@
  * The order of the steps follows CDI. This module never exits the process, and accesses it only through its parameters.
  */
 import {
-  audienceOf,
-  controllerKnowsChecksums,
-  hasOwnController,
   refuseContentType,
   refuseUnknownSelectors,
-  reportsTerminalErrors,
-  requireSource,
   secretsOf,
-  unpacksArchive,
   tlsProfileOf,
+  unpacksArchive,
 } from "../contract/config.ts";
-import type { Environment, Standalone, WorkerConfig } from "../contract/config.ts";
+import type { WorkerConfig } from "../contract/config.ts";
 import type { FailureSite, Stage } from "../contract/failure-text.ts";
 import { errorCode, EXIT_OK } from "../contract/outcome.ts";
 import { blankDiskSize, requireRoom, sizeWarning } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
-import { blankEnding, failureEnding, scratchEnding, standaloneEnding, successEnding } from "../contract/termination.ts";
+import { blankEnding, scratchEnding, successEnding } from "../contract/termination.ts";
 import type { Ending } from "../contract/termination.ts";
 import { reportableThroughput } from "../contract/throughput.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
@@ -38,17 +33,14 @@ import { diskFit } from "./volume/disk-fit.ts";
 import { fillDirectory } from "./volume/fill-directory.ts";
 import { fetchLabels } from "./source/image-labels.ts";
 import { blankInto, importInto, logReport } from "./import-image.ts";
-import type { EngineChoice } from "./import-image.ts";
-import type { Log } from "./log.ts";
 import { startMetricsServer } from "./metrics-server.ts";
 import type { MetricsServer } from "./metrics-server.ts";
 import { openWorkerSource, probeWorkerOverlays } from "./source/open-worker-source.ts";
 import type { ImageSourceKind, WorkerSource } from "./source/open-worker-source.ts";
 import { overlayUrls } from "./source/overlay-urls.ts";
-import type { WorkerPaths } from "./paths.ts";
 import { makeDoneFile, waitForReadyFile } from "./source/ready-file.ts";
 import { readSourceConfig } from "./source/source-secret.ts";
-import { checkVolume, standaloneEnvironment, standaloneError, standaloneSource } from "./standalone.ts";
+import { checkVolume } from "./volume/used-volume.ts";
 import { syncDisk } from "./volume/sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
 import { runMeasured } from "./throughput-log.ts";
@@ -56,22 +48,7 @@ import type { MeasuredReport } from "./throughput-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume/volume.ts";
 import { diskPath, openWorkerTarget } from "./volume/worker-target.ts";
 import { fillStaged } from "./volume/staged-directory.ts";
-
-export interface Worker {
-  readonly env: Environment;
-  readonly paths: WorkerPaths;
-  readonly log: Log;
-  /** Aborted by a termination signal. */
-  readonly signal: AbortSignal;
-  readonly engine: EngineChoice;
-  readonly standalone?: Standalone | undefined;
-}
-
-/** Used if the termination message cannot be written, so that its absence is not taken for success. */
-const EXIT_NO_MESSAGE = 1;
-
-const NO_CONTROLLER =
-  "no controller seems to run this worker: without --standalone it deletes an existing disk, and may exit with 0 without a new one";
+import type { Worker } from "./worker.ts";
 
 export interface WorkerEnd {
   readonly exit: number;
@@ -81,21 +58,20 @@ export interface WorkerEnd {
 
 /** Reports failures through the exit status instead of throwing. */
 export async function runWorker(worker: Worker): Promise<WorkerEnd> {
-  // Both controllers set OWNER_UID, and a standalone worker has a default.
-  if (!worker.env["OWNER_UID"] && !hasOwnController(worker.env)) worker.log.warn(NO_CONTROLLER);
-  const attempt = new Attempt(worker);
-  const metrics = serveMetrics(worker, attempt);
+  for (const warning of worker.mode.warnings ?? []) worker.log.warn(warning);
+  const run = new WorkerRun(worker);
+  const metrics = serveMetrics(worker, run);
   let ending: Ending;
   try {
-    ending = await attempt.run();
+    ending = await run.run();
   } catch (error) {
-    ending = attempt.failed(error);
+    ending = run.failed(error);
   }
-  const exit = attempt.reportEnding(ending);
+  const exit = run.reportEnding(ending);
   // Wait for the metrics server even if it is still starting: Node.js aborts if it exits while the server's certificate
   // thread is generating the key.
   await (await metrics)?.close();
-  return { exit, phases: attempt.phases };
+  return { exit, phases: run.phases };
 }
 
 /**
@@ -103,7 +79,7 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
  */
 export async function serveMetrics(
   { env, paths, log }: Worker,
-  attempt: Pick<Attempt, "progress"> & Partial<Pick<Attempt, "usage">>,
+  run: Pick<WorkerRun, "progress"> & Partial<Pick<WorkerRun, "usage">>,
   { isClone = false } = {},
 ): Promise<MetricsServer | undefined> {
   try {
@@ -112,8 +88,8 @@ export async function serveMetrics(
       ownerUid: env["OWNER_UID"] || undefined,
       isClone,
       tlsProfile: tlsProfileOf(env),
-      progress: () => attempt.progress,
-      usage: attempt.usage,
+      progress: () => run.progress,
+      usage: run.usage,
     });
   } catch (error) {
     log.error("cannot start the metrics server", error, { port: paths.metricsPort });
@@ -121,81 +97,66 @@ export async function serveMetrics(
   }
 }
 
-/**
- * Whether a failed import keeps its partial disk for resuming. It does not under other controllers, which may expect an
- * empty volume after a failure, nor with overlays, because a checkpoint covers only one image.
- */
-function resumes(config: WorkerConfig): boolean {
-  return config.ownController && config.source !== "none" && !unpacksArchive(config) && config.overlays === undefined;
-}
-
-class Attempt {
+class WorkerRun {
   readonly #worker: Worker;
   #stage: Stage = "start-up";
   #config: WorkerConfig | undefined;
-  #attempts: Import | undefined;
+  #import: Import | undefined;
 
   constructor(worker: Worker) {
     this.#worker = worker;
   }
 
   get phases(): readonly PhaseRecord[] {
-    return this.#attempts?.phases ?? [];
+    return this.#import?.phases ?? [];
   }
 
   get progress(): { readonly done: number; readonly total: number | undefined } {
-    return this.#attempts?.progress ?? { done: 0, total: undefined };
+    return this.#import?.progress ?? { done: 0, total: undefined };
   }
 
-  readonly usage = (): Usage | undefined => this.#attempts?.usage();
+  readonly usage = (): Usage | undefined => this.#import?.usage();
 
   async run(): Promise<Ending> {
-    const { paths, log, standalone } = this.#worker;
-    const env = standalone ? standaloneEnvironment(this.#worker.env) : this.#worker.env;
-    const config = { ...readSourceConfig({ env, paths, log }), standalone };
+    const { paths, log, mode } = this.#worker;
+    const env = mode.withDefaults?.(this.#worker.env) ?? this.#worker.env;
+    const config = readSourceConfig({ env, paths, log });
     this.#config = config;
     log.hide(secretsOf(config));
     const kind = volumeKind(paths);
     refuseContentType(config);
     refuseUnknownSelectors(env);
-    if (standalone) checkVolume(kind, paths, config);
-    this.#removeLeftovers(config);
-    const volume = probeVolume(kind, paths, config);
+    checkVolume(kind, this.#worker, config);
+    this.#removeLeftovers(kind, config);
+    const volume = probeVolume(kind, paths, config, mode.existingDisk === "replace");
     const warning = sizeWarning(volume, config.source === "none");
     if (warning !== undefined) log.warn(warning);
     this.#stage = "choice";
-    const source = standalone ? standaloneSource(config) : requireSource(config);
+    const source = mode.sourceOf(config);
     const overlays = overlayUrls(config);
     log.info("import started", { source, volume: kind });
     return source === "none"
       ? await this.#makeBlank(volume, config)
-      : await this.#import(source, overlays, volume, config);
+      : await this.#importImage(source, overlays, volume, config);
   }
 
   /** Logs an error and maps it to an ending. */
   failed(caught: unknown): Ending {
-    const { env, paths, log, standalone } = this.#worker;
-    const error = standalone ? standaloneError(caught, paths) : caught;
+    const { paths, log, mode } = this.#worker;
+    const error = (caught instanceof ScratchNeeded && mode.refuseScratch?.(caught, paths.scratch)) || caught;
     if (error instanceof ScratchNeeded) {
       log.info("scratch space is required, but none is mounted", { reason: error.message });
       return scratchEnding();
     }
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
-    // A rejected login is reported as terminal even if DECANT_RESTART_ERRORS asks for a restart after every error. Each
-    // restart would repeat the wrong password, which could lock the account.
-    const ownController = errorCode(error) === "SOURCE_LOGIN" ? hasOwnController(env) : reportsTerminalErrors(env);
-    const knowsChecksums = controllerKnowsChecksums(env);
-    const ending = standalone
-      ? standaloneEnding(error, secrets)
-      : failureEnding(error, this.#site(), { ownController, knowsChecksums, secrets });
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
-    return ending;
+    return mode.failure(error, this.#site(), secrets);
   }
 
   /** Writes the done file and the termination message. @returns the exit status */
   reportEnding({ exit, message, droppedLabels }: Ending): number {
-    const { log, paths, standalone } = this.#worker;
+    const { log, paths, mode } = this.#worker;
     if (exit === EXIT_OK) this.#writeDoneFile();
     if (droppedLabels.length > 0)
       log.warn("dropped labels that do not fit in the termination message", { keys: droppedLabels });
@@ -205,40 +166,57 @@ class Attempt {
       return exit;
     } catch (error) {
       log.error("cannot write the termination message", error, { path: paths.terminationLog });
-      return exit === EXIT_OK && !standalone ? EXIT_NO_MESSAGE : exit;
+      return exit === EXIT_OK ? mode.exitWithoutMessage : exit;
     }
   }
 
-  #removeLeftovers(config: WorkerConfig): void {
-    const { paths, log } = this.#worker;
+  /** Whether a failed import keeps its partial disk. A checkpoint covers one image, so overlays exclude that. */
+  #resumes(kind: Volume["kind"], config: WorkerConfig): boolean {
+    const isOneImage = config.source !== "none" && !unpacksArchive(config) && config.overlays === undefined;
+    return isOneImage && this.#worker.mode.resumesOn.includes(kind);
+  }
+
+  #removeLeftovers(kind: Volume["kind"], config: WorkerConfig): void {
+    const { paths, log, mode } = this.#worker;
     const keepsDisk =
-      config.standalone !== undefined || unpacksArchive(config) || config.checkpoint.previous !== undefined;
-    for (const path of removeLeftovers(paths, { keepsDisk, resumes: resumes(config), needed: config.imageSize }))
+      mode.existingDisk !== "delete" || unpacksArchive(config) || config.checkpoint.previous !== undefined;
+    for (const path of removeLeftovers(paths, {
+      keepsDisk,
+      resumes: this.#resumes(kind, config),
+      needed: config.imageSize,
+    }))
       log.info("removed a leftover of an earlier attempt", { path });
   }
 
   async #makeBlank(volume: Volume, config: WorkerConfig): Promise<Ending> {
-    const { paths, engine, log, signal } = this.#worker;
+    const { mode, signal } = this.#worker;
     this.#stage = "blank";
     // Under a controller a block volume is new, so only preallocation zeroes it.
-    const size = blankDiskSize(volume, config.preallocation || config.standalone !== undefined, config.imageSize);
+    const size = blankDiskSize(volume, config.preallocation || mode.existingDisk !== "delete", config.imageSize);
     if (volume.kind === "block" && size === 0) return blankEnding("block", false);
     if (size === 0) requireRoom(config.imageSize ?? 0, volume);
-    const settings = { config, volume, paths, engine, log };
-    this.#attempts = blankInto(() => this.#openTarget(volume, config), size, settings, signal);
-    await this.#attempts.run();
+    const settings = { ...this.#worker, config, volume };
+    this.#import = blankInto(() => this.#openTarget(volume, config), size, settings, signal);
+    await this.#import.run();
     this.#sync(volume, config);
-    return blankEnding(volume.kind, config.preallocation, diskFit(paths, config, "grown"));
+    return blankEnding(volume.kind, config.preallocation, diskFit(this.#worker, config, "grown"));
   }
 
-  async #import(kind: ImageSourceKind, urls: readonly string[], volume: Volume, config: WorkerConfig): Promise<Ending> {
-    const { env, paths, engine: decoding, log, signal } = this.#worker;
-    const { readyFile, ownController } = config;
+  async #importImage(
+    kind: ImageSourceKind,
+    urls: readonly string[],
+    volume: Volume,
+    config: WorkerConfig,
+  ): Promise<Ending> {
+    const { env, paths, engine: decoding, log, signal, mode } = this.#worker;
+    const { readyFile } = config;
     if (readyFile !== undefined) log.info("waiting for the node to pull and serve the image", { readyFile });
     const servedName =
-      readyFile === undefined ? undefined : await waitForReadyFile(readyFile, systemClock, signal, ownController);
+      readyFile === undefined
+        ? undefined
+        : await waitForReadyFile(readyFile, systemClock, signal, mode.waitsForSidecar);
     await using resources = new Resources();
-    const options = { config, servedName, env, decoding, signal, log, resources };
+    const options = { config, servedName, env, decoding, signal, log, resources, mode };
     // Check the overlays before the stage becomes "connect". Errors in that stage get CDI's wording, which would not
     // say which file is missing.
     const overlays = await probeWorkerOverlays(kind, urls, options, decoding);
@@ -256,17 +234,17 @@ class Attempt {
       );
     // If unpacking an archive fails, its files are removed. Otherwise they would mix with those of the next
     // archive, which is unpacked onto the same volume once the user has corrected the source.
-    const fillsDirectory = audienceOf(config) !== "worker" && unpacksArchive(config) && volume.kind === "filesystem";
-    const fill = config.standalone ? fillStaged : fillDirectory;
+    const fillsDirectory = mode.audience !== "worker" && unpacksArchive(config) && volume.kind === "filesystem";
+    const fill = mode.existingDisk === "delete" ? fillDirectory : fillStaged;
     const { notes, throughput } = await (fillsDirectory ? fill(paths.data, transfer) : transfer());
     this.#sync(volume, config);
     const labels = await fetchLabels(opened.labels, log, signal);
-    const disk = { ...diskFit(paths, config, "grown", notes), firmware: diskFirmware(paths, config) };
+    const disk = { ...diskFit(this.#worker, config, "grown", notes), firmware: diskFirmware(this.#worker, config) };
     return successEnding({
       preallocationApplied: config.preallocation && !unpacksArchive(config),
       labels,
       ...disk,
-      throughput: ownController ? reportableThroughput(throughput) : undefined,
+      throughput: mode.reportsDetails ? reportableThroughput(throughput) : undefined,
     });
   }
 
@@ -277,31 +255,24 @@ class Attempt {
     config: WorkerConfig,
     data: string,
   ): Promise<MeasuredReport> {
-    const { paths, engine, log, signal } = this.#worker;
+    const { paths, signal } = this.#worker;
     this.#stage = "Transfer";
-    const settings = { config, volume, paths: { ...paths, data }, engine, log };
-    this.#attempts = importInto(
-      (aborted) => this.#openTarget(volume, config, aborted),
-      source,
-      settings,
-      signal,
-      chain,
-    );
+    const settings = { ...this.#worker, config, volume, paths: { ...paths, data } };
+    this.#import = importInto((aborted) => this.#openTarget(volume, config, aborted), source, settings, signal, chain);
     try {
-      const report = await runMeasured(this.#attempts, config, log);
-      logReport(report, source, config, log);
+      const report = await runMeasured(this.#import, this.#worker);
+      logReport(report, source, config, this.#worker);
       return report;
     } finally {
-      this.#stage = this.#attempts.progress.phase;
+      this.#stage = this.#import.progress.phase;
     }
   }
 
   #openTarget({ kind }: Volume, config: WorkerConfig, aborted?: Target): Target {
-    const { paths } = this.#worker;
-    const target = openWorkerTarget(kind, paths, config, resumes(config), aborted);
+    const target = openWorkerTarget(kind, this.#worker, config, this.#resumes(kind, config), aborted);
     try {
       // Check again now that the target is locked: another pod may have finished while this one was connecting.
-      if (config.standalone) checkVolume(kind, paths, config);
+      checkVolume(kind, this.#worker, config);
       return target;
     } catch (error) {
       target.abort();
@@ -326,6 +297,6 @@ class Attempt {
   #site(): FailureSite {
     const { source = "", endpoint = "" } = this.#config ?? {};
     const contentType = this.#config !== undefined && unpacksArchive(this.#config) ? "archive" : "kubevirt";
-    return { stage: this.#stage, source, contentType, endpoint, leadsWithCause: hasOwnController(this.#worker.env) };
+    return { stage: this.#stage, source, contentType, endpoint };
   }
 }

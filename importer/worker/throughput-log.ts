@@ -2,15 +2,13 @@
  * Logs an import's rates, stage times and bottleneck, while it runs and at its end.
  */
 import { performance } from "node:perf_hooks";
-import { audienceOf } from "../contract/config.ts";
-import type { WorkerConfig } from "../contract/config.ts";
 import { throughputText } from "../contract/throughput.ts";
 import type { Throughput } from "../contract/throughput.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import { stagesOf, throughputOf } from "../processor/usage.ts";
 import type { Usage } from "../processor/usage.ts";
-import type { Log } from "./log.ts";
+import type { Worker } from "./worker.ts";
 
 const INTERVAL_MS = 10_000;
 
@@ -19,11 +17,11 @@ export interface MeasuredReport extends Report {
 }
 
 /** Runs the import. Each line's figures cover all the time since its start. */
-export async function runMeasured(attempts: Import, config: WorkerConfig, log: Log): Promise<MeasuredReport> {
+export async function runMeasured(attempts: Import, { mode, log }: Worker): Promise<MeasuredReport> {
   const started = performance.now();
   const write = (message: string, usage: Usage): Throughput => {
     const throughput = throughputOf(usage, performance.now() - started);
-    const text = throughputText(throughput, audienceOf(config));
+    const text = throughputText(throughput, mode.audience);
     log.info(message, { text, ...throughput, stages: stagesOf(usage) });
     return throughput;
   };

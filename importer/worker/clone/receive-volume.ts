@@ -14,7 +14,7 @@ import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { Target } from "../../targets/target.ts";
 import { CopyFit } from "../volume/copy-fit.ts";
 import { fillDirectory } from "../volume/fill-directory.ts";
-import type { Worker } from "../run-worker.ts";
+import type { Worker } from "../worker.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
 import { openWorkerTarget } from "../volume/worker-target.ts";
 import type { CloneManifest } from "./send-volume.ts";
@@ -53,7 +53,7 @@ export class VolumeReceiver {
     const fit = new CopyFit();
     const write = async (): Promise<void> => {
       if (diskSize !== undefined) fit.require(diskSize, probeVolume(kind, paths, this.#config));
-      const target = diskSize === undefined ? undefined : openWorkerTarget(kind, paths, this.#config);
+      const target = diskSize === undefined ? undefined : openWorkerTarget(kind, this.#worker, this.#config);
       try {
         if (target !== undefined) await writeDisk(this.#decode(wire), target, diskSize ?? 0, signal);
         if (filesSize !== undefined)

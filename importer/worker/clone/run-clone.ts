@@ -3,7 +3,7 @@
  * a sender pod and a receiver pod.
  */
 import { tlsProfileOptions } from "../../contract/tls-profile.ts";
-import type { Worker } from "../run-worker.ts";
+import type { Worker } from "../worker.ts";
 import type { TaskOptions } from "../tasks/task.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
 import { readConfig, tlsProfileOf } from "../../contract/config.ts";
@@ -46,10 +46,10 @@ export async function runClone(worker: Worker, options: TaskOptions): Promise<Te
   try {
     const manifest = await receiver.receive(wire);
     syncDisk(volumeKind(paths) === "block" ? paths.device : paths.data, log);
-    logFindings({ warnings: [], notes: receiver.notes }, config, log);
+    logFindings({ warnings: [], notes: receiver.notes }, worker);
     log.info("clone complete", { ...manifest, bytesReceived: connection?.received });
     const hasDisk = manifest.diskSize !== undefined;
-    const fit = hasDisk ? diskFit(paths, config, "cloned", receiver.notes) : {};
+    const fit = hasDisk ? diskFit(worker, config, "cloned", receiver.notes) : {};
     return { ...fit, preallocationApplied: config.preallocation && hasDisk, message: "Clone Complete" };
   } finally {
     signal.removeEventListener("abort", close);

@@ -24,6 +24,7 @@ import { readImageLabels } from "./image-info.ts";
 import { namedFormat } from "../import-image.ts";
 import { contractLines } from "../log.ts";
 import type { Log } from "../log.ts";
+import type { Mode } from "../modes/mode.ts";
 import { endpointOfDisk } from "./ready-file.ts";
 
 /** The source kinds that have an image to read, which excludes a blank disk. */
@@ -36,6 +37,7 @@ export interface WorkerSource {
 }
 
 export interface OpenWorkerSourceOptions {
+  readonly mode: Mode;
   readonly config: WorkerConfig;
   /** The disk's file name, if a sidecar serves it. */
   readonly servedName: Uint8Array | undefined;
@@ -132,11 +134,11 @@ function httpOptionsFor(kind: ImageSourceKind, config: WorkerConfig): HttpOption
 
 export function workerSourceOptions(
   kind: ImageSourceKind,
-  { config, env, decoding, signal, resources, firstLength }: OpenWorkerSourceOptions,
+  { config, mode, env, decoding, signal, resources, firstLength }: OpenWorkerSourceOptions,
 ): SourceOptions {
   const { accessKey, secretKey, checkpoint, thumbprint, uuid = "", backingFile = "", diskId = "" } = config;
   const usesNode = allowsNodeIdentity(env);
-  const anonymousRemedy = usesNode === false ? NO_NODE_IDENTITY : undefined;
+  const anonymousRemedy = mode.hidesNodeIdentity && !usesNode ? NO_NODE_IDENTITY : undefined;
   return {
     http: { ...httpOptionsFor(kind, config), firstLength },
     env,
@@ -146,7 +148,7 @@ export function workerSourceOptions(
     gcs: {
       credentialsFile: config.googleCredentials,
       isOwnFile: false,
-      usesMachine: usesNode === true,
+      usesMachine: usesNode,
       anonymousRemedy,
     },
     registry: {
@@ -158,8 +160,7 @@ export function workerSourceOptions(
       decoding,
     },
     imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, checkpoint },
-    // A vi:// URL names the VM itself.
-    ...(config.standalone && /^vi:/i.test(config.endpoint)
+    ...(mode.takesVmUrl && /^vi:/i.test(config.endpoint)
       ? { vsphere: { member: config.member ?? config.backingFile, snapshot: checkpoint.current, thumbprint } }
       : { vddk: { uuid, backingFile, thumbprint, checkpoint, socket: config.nbdkitSocket } }),
     ...(kind === "nbd" && { nbd: { format: namedFormat(config) } }),

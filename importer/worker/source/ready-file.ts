@@ -22,7 +22,7 @@ const PLACEHOLDER = "disk.img";
 
 /**
  * Waits for the file, which takes as long as the kubelet's pull of the image.
- * @param ownController if true, the wait has no limit. CDI's controller reports only the importer's failures, so under
+ * @param isUnlimited whether the wait has no limit. CDI's controller reports only the importer's failures, so under
  *   CDI a timeout has to reveal a failed sidecar
  * @returns its raw content, the disk's file name
  * @throws SourceError SOURCE_UNAVAILABLE, whose message is the whole termination message; Interrupted
@@ -31,13 +31,13 @@ export async function waitForReadyFile(
   path: string,
   clock: Pick<Clock, "delay">,
   signal: AbortSignal,
-  ownController = false,
+  isUnlimited = false,
 ): Promise<Buffer> {
   for (let poll = 1; ; poll++) {
     const name = readName(path);
     if (name !== undefined) return name;
     // The error is retryable, because the sidecar may be ready by the time that this container restarts.
-    if (!ownController && poll === MAX_POLLS)
+    if (!isUnlimited && poll === MAX_POLLS)
       throw new SourceError("SOURCE_UNAVAILABLE", `Timeout waiting for file ${path}`);
     try {
       await clock.delay(POLL_MS, signal);

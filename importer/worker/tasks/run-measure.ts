@@ -17,7 +17,7 @@ import { readingOptions } from "../import-image.ts";
 import { openWorkerSource, probeWorkerOverlays } from "../source/open-worker-source.ts";
 import { overlayUrls } from "../source/overlay-urls.ts";
 import { makeDoneFile, waitForReadyFile } from "../source/ready-file.ts";
-import type { Worker } from "../run-worker.ts";
+import type { Worker } from "../worker.ts";
 import { readSourceConfig } from "../source/source-secret.ts";
 
 /** The length of the first range request. This much of an image contains the headers of most formats. */
@@ -47,19 +47,29 @@ export async function runMeasure(worker: Worker): Promise<TerminationMessage> {
   }
 }
 
-async function measure({ env, engine, log, signal }: Worker, config: WorkerConfig): Promise<number> {
+async function measure({ env, engine, log, signal, mode }: Worker, config: WorkerConfig): Promise<number> {
   const kind = requireSource(config);
   if (kind === "none") throw new UsageError("a blank disk cannot be measured");
   const { readyFile, imageSize: limit = Infinity } = config;
   const servedName = readyFile === undefined ? undefined : await waitForReadyFile(readyFile, systemClock, signal, true);
   await using resources = new Resources();
-  const options = { config, servedName, env, decoding: engine, signal, log, resources, firstLength: START_LENGTH };
+  const options = {
+    config,
+    mode,
+    servedName,
+    env,
+    decoding: engine,
+    signal,
+    log,
+    resources,
+    firstLength: START_LENGTH,
+  };
   const [newest] = await probeWorkerOverlays(kind, overlayUrls(config).slice(-1), options, engine);
   if (newest !== undefined) return newest.virtualSize;
 
   const { source } = await openWorkerSource(kind, options);
   const policy: RunOptions = {
-    ...readingOptions(config, engine),
+    ...readingOptions(config, engine, mode),
     checksum: undefined,
     spillFolder: undefined,
     finalSize(virtualSize) {

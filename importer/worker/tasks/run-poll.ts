@@ -1,7 +1,7 @@
 /**
  * The poll of a DataImportCron: reports a digest that changes when the source's image does, without downloading it.
  */
-import type { Worker } from "../run-worker.ts";
+import type { Worker } from "../worker.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
 import { requireEndpoint, requireSource } from "../../contract/config.ts";
 import { UsageError } from "../../errors.ts";
@@ -14,11 +14,11 @@ export async function runPoll(worker: Worker): Promise<TerminationMessage> {
 }
 
 export async function pollDigest(worker: Worker): Promise<string> {
-  const { env, engine, log, signal } = worker;
+  const { env, engine, log, signal, mode } = worker;
   const config = readSourceConfig(worker);
   const kind = requireSource(config);
   if (kind === "none") throw new UsageError("a blank disk cannot be polled");
-  const options = { config, servedName: undefined, env, decoding: engine, signal, log };
+  const options = { config, servedName: undefined, env, decoding: engine, signal, log, mode };
   const digest = await sourceDigest(requireEndpoint(config), workerSourceOptions(kind, options), kind);
   log.info("polled the source", { digest });
   return digest;

@@ -2,7 +2,7 @@
  * What the workers other than the importer share: their options, and how they end.
  */
 import type { CloneContent, TlsCredentials } from "../../contract/transfer.ts";
-import type { Worker } from "../run-worker.ts";
+import type { Worker } from "../worker.ts";
 import type { Ending, TerminationMessage } from "../../contract/termination.ts";
 import { secretsOf } from "../../contract/config.ts";
 import { NO_SITE } from "../../contract/failure-text.ts";

@@ -3,7 +3,7 @@
  */
 import type { UploadOptions } from "../../contract/upload-http.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
-import type { Worker } from "../run-worker.ts";
+import type { Worker } from "../worker.ts";
 import { readConfig, requireChecksum, unpacksArchive } from "../../contract/config.ts";
 import { withAlgorithm } from "../../io/checksum.ts";
 import { importInto, logReport, namedFormat } from "../import-image.ts";
@@ -28,7 +28,7 @@ export interface UploadRequest extends UploadOptions {
 
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
 export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<Report> {
-  const { env, paths, engine, log, signal } = worker;
+  const { env, paths, log, signal } = worker;
   const base = readConfig(env);
   const { checksum, format = base.format, member = base.member } = request;
   const config = { ...base, format, member, checksum: checksum && withAlgorithm(checksum) };
@@ -40,10 +40,10 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   const convert = async (): Promise<Report> => {
     // If the volume already has a disk.img, keep it for now, so that a failed upload does not destroy it.
     removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
-    const settings = { config, volume: probeVolume(kind, paths, config), paths, engine, log };
-    const attempts = importInto(() => openWorkerTarget(kind, paths, config), source, settings, signal);
-    const written = await runMeasured(attempts, config, log).catch(explainScratch);
-    logReport(written, source, config, log);
+    const settings = { ...worker, config, volume: probeVolume(kind, paths, config) };
+    const attempts = importInto(() => openWorkerTarget(kind, worker, config), source, settings, signal);
+    const written = await runMeasured(attempts, worker).catch(explainScratch);
+    logReport(written, source, config, worker);
     return written;
   };
   const report = await (unpacksArchive(config) && kind === "filesystem"

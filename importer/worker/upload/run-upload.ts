@@ -3,7 +3,7 @@
  */
 import { tlsProfileOptions } from "../../contract/tls-profile.ts";
 import { diskFirmware } from "../volume/disk-firmware.ts";
-import type { Worker } from "../run-worker.ts";
+import type { Worker } from "../worker.ts";
 import type { TaskOptions } from "../tasks/task.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
 import { readConfig, unpacksArchive, tlsProfileOf } from "../../contract/config.ts";
@@ -67,8 +67,8 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
   server.closeAllConnections();
   if (!slot.isComplete) throw new Interrupted();
   const disk = {
-    ...diskFit(worker.paths, config, "grown", slot.report?.notes),
-    firmware: diskFirmware(worker.paths, config),
+    ...diskFit(worker, config, "grown", slot.report?.notes),
+    firmware: diskFirmware(worker, config),
   };
   return { ...disk, preallocationApplied: config.preallocation && !unpacksArchive(config), message: "Upload Complete" };
 }

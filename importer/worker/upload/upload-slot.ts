@@ -5,7 +5,7 @@ import { UploadFeed } from "./upload-feed.ts";
 import { ERROR_CODE_HEADER, HttpError } from "../../contract/upload-http.ts";
 import type { ErrorCode } from "../../contract/outcome.ts";
 import type { Report } from "../../processor/report.ts";
-import type { Worker } from "../run-worker.ts";
+import type { Worker } from "../worker.ts";
 import type { UploadRequest } from "./convert-upload.ts";
 import { SourceError } from "../../errors.ts";
 import { readConfig } from "../../contract/config.ts";

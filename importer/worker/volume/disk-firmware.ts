@@ -6,13 +6,13 @@ import type { Firmware } from "../../../formats/partitions/firmware.ts";
 import { readFirmware } from "../../../formats/partitions/firmware.ts";
 import { unpacksArchive } from "../../contract/config.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
-import type { WorkerPaths } from "../paths.ts";
+import type { Worker } from "../worker.ts";
 import { volumeKind } from "./volume.ts";
 import { diskPath } from "./worker-target.ts";
 
 /** Returns undefined for an archive. Also returns undefined under CDI's controller, which does not use the result. */
-export function diskFirmware(paths: WorkerPaths, config: WorkerConfig): Firmware | undefined {
-  if (!config.ownController || unpacksArchive(config)) return undefined;
+export function diskFirmware({ paths, mode }: Worker, config: WorkerConfig): Firmware | undefined {
+  if (!mode.reportsDetails || unpacksArchive(config)) return undefined;
   try {
     using cleanup = new DisposableStack();
     const fd = cleanup.adopt(fs.openSync(diskPath(volumeKind(paths), paths, config), "r"), fs.closeSync);

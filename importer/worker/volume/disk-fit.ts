@@ -8,7 +8,7 @@ import { unpacksArchive } from "../../contract/config.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { claimToFill, isShared, usableSpace } from "../../contract/target-size.ts";
 import type { DiskFit } from "../../contract/termination.ts";
-import type { WorkerPaths } from "../paths.ts";
+import type { Worker } from "../worker.ts";
 import { probeVolume, volumeKind } from "./volume.ts";
 import { diskPath } from "./worker-target.ts";
 
@@ -18,12 +18,12 @@ import { diskPath } from "./worker-target.ts";
  *   layer (`config.layer`) is grown, but is checked for both problems.
  */
 export function diskFit(
-  paths: WorkerPaths,
+  { paths, mode }: Worker,
   config: WorkerConfig,
   sizing: "grown" | "cloned",
   notes: readonly Warning[] = [],
 ): DiskFit {
-  if (!config.ownController || unpacksArchive(config)) return {};
+  if (!mode.reportsDetails || unpacksArchive(config)) return {};
   if (volumeKind(paths) === "block")
     return !config.unwrittenIsZero && notes.some(({ code }) => code === "ZEROS_WRITTEN") ? { zerosWritten: true } : {};
   const volume = probeVolume("filesystem", paths, config);

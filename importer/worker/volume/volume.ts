@@ -78,7 +78,12 @@ export function removeLeftovers(
  * Measures the volume's current capacity or free space.
  * @throws TargetError if that fails, or permission to the device is denied
  */
-export function probeVolume(kind: Volume["kind"], paths: WorkerPaths, config: WorkerConfig): Volume {
+export function probeVolume(
+  kind: Volume["kind"],
+  paths: WorkerPaths,
+  config: WorkerConfig,
+  replacesDisk = false,
+): Volume {
   if (kind === "block") return { kind, capacity: probeDevice(paths.device) };
   // If space is short, syncs first: the filesystem may not yet have freed the files that a failed attempt has just
   // removed.
@@ -87,7 +92,7 @@ export function probeVolume(kind: Volume["kind"], paths: WorkerPaths, config: Wo
   // continues that file or empties it.
   const partial = partialPath(path.join(paths.data, DISK_NAME));
   // So does the space of a disk that is being replaced, or the new disk would be made smaller than the volume allows.
-  const replaced = config.standalone?.force === true ? allocated(path.join(paths.data, DISK_NAME)) : 0;
+  const replaced = replacesDisk ? allocated(path.join(paths.data, DISK_NAME)) : 0;
   const { free, total } = filesystemSpace(paths.data);
   return {
     kind,

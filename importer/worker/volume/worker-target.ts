@@ -13,6 +13,7 @@ import { openBlockDevice } from "../../targets/device/open-device.ts";
 import type { Target } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
 import type { WorkerPaths } from "../paths.ts";
+import type { Worker } from "../worker.ts";
 
 /** The disk is group-writable, because the virtual machine runs as another user in the same group. */
 const DISK_MODE = 0o660;
@@ -26,7 +27,7 @@ export function diskPath(kind: Volume["kind"], paths: WorkerPaths, config: Worke
 /** @throws TargetError */
 export function openWorkerTarget(
   kind: Volume["kind"],
-  paths: WorkerPaths,
+  { paths, mode }: Worker,
   config: WorkerConfig,
   resume = false,
   aborted?: Target,
@@ -41,7 +42,7 @@ export function openWorkerTarget(
   }
   return openFileTarget(target, target, {
     ...common,
-    force: config.standalone?.force ?? true,
+    force: mode.existingDisk !== "refuse",
     resume,
     mode: DISK_MODE,
     owner: undefined,

@@ -67,7 +67,6 @@ describe("readConfig", () => {
       nbdkitSocket: undefined,
       stallMs: 60_000,
       outageSeconds: 300,
-      ownController: false,
     });
   });
 
@@ -158,7 +157,6 @@ describe("readConfig", () => {
       nbdkitSocket: "/nbd/vddk.sock",
       stallMs: 12_500,
       outageSeconds: 0,
-      ownController: true,
     });
   });
 

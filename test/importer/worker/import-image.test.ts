@@ -7,7 +7,12 @@ import { recordingTarget } from "../../support/fakes/recording-target.ts";
 const MIB = 1024 * 1024;
 
 function makeBlankDisk(target, size, signal) {
-  const settings = { config: {}, engine: { decoders: "auto", memoryLimit: MIB }, log: { info: () => undefined } };
+  const settings = {
+    config: {},
+    mode: {},
+    engine: { decoders: "auto", memoryLimit: MIB },
+    log: { info: () => undefined },
+  };
   return blankInto(() => target, size, settings, signal).run();
 }
 

@@ -10,7 +10,7 @@ describe("runMeasured", () => {
     const end = Promise.withResolvers();
     const lines = [];
     const log = { info: (message, { bottleneck, stages }) => lines.push([message, bottleneck, stages]) };
-    const running = runMeasured({ usage: () => usage, run: () => end.promise }, { ownController: true }, log);
+    const running = runMeasured({ usage: () => usage, run: () => end.promise }, { mode: { audience: "cluster" }, log });
     t.mock.timers.tick(10_000);
     end.resolve({ usage });
     await running;

@@ -70,7 +70,6 @@ describe("the environment of a worker", () => {
     const config = configOf(blank);
     assert.equal(config.source, "none");
     assert.equal(config.endpoint, "");
-    assert.equal(config.ownController, true);
   });
 
   it("turns off the reporting of terminal errors when restartsTerminalErrors is set", () => {
@@ -127,7 +126,6 @@ describe("the environment of a worker", () => {
       checksum: `sha256:${"a".repeat(64)}`,
       proxy: { http: "http://proxy:3128", https: "http://proxy:3129", none: "*.local" },
       nodePull: false,
-      ownController: true,
     });
     assert.deepEqual(
       config.extraHeaders.map(({ name, value }) => `${name}: ${value}`),

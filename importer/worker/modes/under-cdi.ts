@@ -1,0 +1,30 @@
+/**
+ * The worker under CDI's controller, which expects the behaviour of CDI's own importer.
+ */
+import { requireSource } from "../../contract/config.ts";
+import type { Environment } from "../../contract/config.ts";
+import { WORKER_FAILED } from "../../contract/outcome.ts";
+import type { SettingName } from "../../contract/settings.ts";
+import { failureEnding } from "../../contract/termination.ts";
+import type { Mode } from "./mode.ts";
+
+const NO_CONTROLLER =
+  "no controller seems to run this worker: without --standalone it deletes an existing disk, and may exit with 0 without a new one";
+
+export function underCdi(env: Environment): Mode {
+  // CDI before 1.65 would take a checksum mismatch with exit status 0 for success. CDI sets every variable that it
+  // knows, even to an empty value, and 1.65 added IMPORTER_CHECKSUM.
+  const defines = (name: SettingName): boolean => env[name] !== undefined;
+  const knowsChecksums = defines("IMPORTER_CHECKSUM") || !defines("IMPORTER_FINAL_CHECKPOINT");
+  return {
+    audience: "worker",
+    warnings: env["OWNER_UID"] ? [] : [NO_CONTROLLER],
+    sourceOf: requireSource,
+    keepsTar: true,
+    existingDisk: "delete",
+    // CDI may expect an empty volume after a failure.
+    resumesOn: [],
+    failure: (error, site, secrets) => failureEnding(error, site, { ownController: false, knowsChecksums, secrets }),
+    exitWithoutMessage: WORKER_FAILED,
+  };
+}

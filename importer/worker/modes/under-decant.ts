@@ -1,0 +1,26 @@
+/**
+ * The worker under decant's controller, which distinguishes terminal errors from retryable ones.
+ */
+import { reportsTerminalErrors, requireSource } from "../../contract/config.ts";
+import type { Environment } from "../../contract/config.ts";
+import { errorCode, WORKER_FAILED } from "../../contract/outcome.ts";
+import { failureEnding } from "../../contract/termination.ts";
+import type { Mode } from "./mode.ts";
+
+export function underDecant(env: Environment): Mode {
+  return {
+    audience: "cluster",
+    sourceOf: requireSource,
+    hidesNodeIdentity: true,
+    waitsForSidecar: true,
+    existingDisk: "delete",
+    resumesOn: ["filesystem", "block"],
+    reportsDetails: true,
+    failure(error, site, secrets) {
+      // A rejected login is always terminal: each restart would repeat the wrong password, and could lock the account.
+      const ownController = errorCode(error) === "SOURCE_LOGIN" || reportsTerminalErrors(env);
+      return failureEnding(error, { ...site, leadsWithCause: true }, { ownController, secrets });
+    },
+    exitWithoutMessage: WORKER_FAILED,
+  };
+}
