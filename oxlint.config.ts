@@ -21,7 +21,8 @@ const IMPORTER_LAYERS = [
   ["sources", "extract"],
   ["engine"],
   ["processor"],
-  ["api", "worker"],
+  ["api"],
+  ["worker"],
   ["index.ts"],
 ];
 const CONTROLLER_LAYERS = [

@@ -56,7 +56,17 @@ function isVirtualMachine(source: PendingSource): boolean {
   return typeof source === "string" && sourceTypeOf(source) === "vddk";
 }
 
+/** For a front end that has its own credentials and budget, as the worker has. */
+export interface SourceAccess {
+  readonly decoding: DecodeOptions;
+  /** The type of a name that must not choose its own, as a tenant's endpoint must not select a local file. */
+  typeOf(name: string): SourceTypeName | undefined;
+  /** Adds the front end's settings, just before a source is opened. */
+  optionsFor(name: string, type: SourceTypeName, options: SourceOptions): SourceOptions;
+}
+
 export class Call {
+  readonly access: SourceAccess | undefined;
   readonly options: ImageOptions;
   readonly resources: Resources;
   readonly signal: AbortSignal;
@@ -78,10 +88,12 @@ export class Call {
     rules: Rules<CommonOptions>,
     resources: Resources,
     target?: string,
+    access?: SourceAccess,
   ) {
     checkOptions(options, rules);
     throwIfInterrupted(options.signal);
     this.options = options;
+    this.access = access;
     this.followDirs = [options.followDir ?? []].flat();
     this.follows = options.follow ?? this.followDirs.length > 0;
     const invalid = this.followDirs.find((folder) => folder === "" || !fs.existsSync(`${folder}/`));
@@ -94,7 +106,7 @@ export class Call {
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
     this.env = options.env ?? process.env;
     this.#http = httpOptionsOf(options, this.env);
-    this.decoding = { decoders: decoderChoice(this.env), ...chooseBudget(options) };
+    this.decoding = access?.decoding ?? { decoders: decoderChoice(this.env), ...chooseBudget(options) };
   }
 
   /** Notes about how the sources were opened. */
@@ -143,9 +155,8 @@ export class Call {
       ...overrides,
     };
     if (typeof pending !== "string") return await this.#withSiblings(pending, join);
-    const type = sourceTypeOf(pending, service);
-    const common = await this.#sourceOptions(pending, type);
-    const options = { ...common, http: { ...common.http, ...http }, locks: new SourceLocks(locking) };
+    const type = this.access?.typeOf(pending) ?? sourceTypeOf(pending, service);
+    const options = { ...(await this.sourceOptions(pending, type, http)), locks: new SourceLocks(locking) };
     const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
     return await this.#withSiblings(source, join, allDisks);
@@ -154,17 +165,17 @@ export class Call {
   /** Lists the disks of a vSphere VM. Returns undefined for any other source. */
   async listDisks(pending: PendingSource): Promise<DiskList | undefined> {
     if (typeof pending !== "string" || !isVirtualMachine(pending)) return undefined;
-    return await orInterrupted(listDisks(pending, await this.#sourceOptions(pending, "vddk"), "vddk"), this.signal);
+    return await orInterrupted(listDisks(pending, await this.sourceOptions(pending, "vddk"), "vddk"), this.signal);
   }
 
-  async #sourceOptions(name: string, type: SourceTypeName): Promise<SourceOptions> {
+  async sourceOptions(name: string, type: SourceTypeName, http: Partial<HttpOptions> = {}): Promise<SourceOptions> {
     const { netrcFile, region, architecture, member, snapshot, thumbprint, format } = this.options;
     const { env, signal, resources, decoding } = this;
     await checkCertificates(this.#http.trust);
     const auth = type === "http" || type === "vddk" ? netrcCredentials(name, netrcFile, env, this.warnings) : undefined;
-    return {
+    const options = {
       env,
-      http: { ...this.#http, auth },
+      http: { ...this.#http, auth, ...http },
       signal,
       resources,
       directReads: this.#directReads,
@@ -173,6 +184,7 @@ export class Call {
       registry: { architecture, member, decoding },
       vsphere: { member, snapshot, thumbprint },
     };
+    return this.access?.optionsFor(name, type, options) ?? options;
   }
 
   /**

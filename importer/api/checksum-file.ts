@@ -42,7 +42,13 @@ export async function readChecksumFile(
   const isElsewhere = isOtherServer(name, [source, ...overlays]);
   const options = { ...call.options, ...(isElsewhere && { headers: undefined, service: undefined }), forceShare: true };
   // Reuse the call's client certificate instead of reading it again, because the key may have come from a pipe.
-  const own = new Call({ ...options, cert: undefined, key: undefined }, CONVERT_RULES, resources);
+  const own = new Call(
+    { ...options, cert: undefined, key: undefined },
+    CONVERT_RULES,
+    resources,
+    undefined,
+    call.access,
+  );
   const clientCertificate = certificateFor(name, [source, ...overlays], call);
   const opened = await own.open(name, { clientCertificate, ...call.withoutJoin });
   const bytes = Buffer.allocUnsafe(MAX_LIST_LENGTH + 1);

@@ -3,7 +3,7 @@ import { advise, OPTION } from "../../formats/remedy.ts";
 import { MAX_OVERLAYS } from "../contract/overlay-list.ts";
 import { UsageError } from "../errors.ts";
 import { probeOverlay } from "../processor/overlays/overlay.ts";
-import type { Decoding, Overlay } from "../processor/overlays/overlay.ts";
+import type { Overlay } from "../processor/overlays/overlay.ts";
 import { isFifo } from "../sources/file.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { NULL_TARGET } from "../targets/null.ts";
@@ -19,7 +19,6 @@ export async function probeOverlays(
   target: string,
   options: ConvertOptions,
   call: Call,
-  decoding: Decoding,
   list: ChecksumFile | undefined,
 ): Promise<Overlay[]> {
   const names = (options.overlays ?? []).map(nameOf);
@@ -31,7 +30,7 @@ export async function probeOverlays(
     const elsewhere = isOtherServer(name, [base, ...names]) && { headers: [], service: undefined };
     const clientCertificate = certificateFor(name, [base, ...names], call);
     const http = { allowsDowngrade: checksum !== undefined, clientCertificate, ...elsewhere, ...call.withoutJoin };
-    const overlay = await probeOverlay(() => call.open(name, http), decoding, call.signal);
+    const overlay = await probeOverlay(() => call.open(name, http), call.decoding, call.signal);
     overlays.push({ ...overlay, checksum });
   }
   return overlays;

@@ -1,14 +1,16 @@
 /**
  * Runs an import with the worker's policy for disk size, spill location and logging.
  */
-import { quoted } from "../../formats/archives/shown-names.ts";
-import { diskFormats } from "../../formats/registry.ts";
-import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
+import { wordWarnings } from "../../formats/remedy.ts";
 import { requireChecksum, unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
-import { UsageError } from "../errors.ts";
+import type { PendingSource } from "../api/call.ts";
+import { importSource } from "../api/import-source.ts";
+import type { Imported, Policy } from "../api/import-source.ts";
+import type { Throughput } from "../contract/throughput.ts";
+import { plainText } from "../http/redact.ts";
 import { importOf } from "../processor/overlays/chain-import.ts";
-import type { Chain, Import } from "../processor/overlays/chain-import.ts";
+import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
 import { blankSource } from "../sources/blank.ts";
@@ -19,6 +21,9 @@ import type { Target } from "../targets/target.ts";
 import { CopyFit } from "./volume/copy-fit.ts";
 import { contractLines } from "./log.ts";
 import type { Worker } from "./worker.ts";
+import type { WorkerCall } from "./source/worker-call.ts";
+import { runMeasured } from "./throughput-log.ts";
+import { diskPath } from "./volume/worker-target.ts";
 import { openSpill } from "./volume/spill-location.ts";
 
 export interface ImportSettings extends Worker {
@@ -26,33 +31,53 @@ export interface ImportSettings extends Worker {
   readonly volume: Volume;
 }
 
-/** Prepares the import. Running it closes the source and the target. */
-export function importInto(
+/** @param onStart gets the import just before it runs */
+export async function importInto(
   openTarget: (aborted?: Target) => Target,
-  source: Source,
+  { call, ...request }: WorkerCall<PendingSource>,
   settings: ImportSettings,
-  signal: AbortSignal,
-  chain?: Chain,
-): Import {
-  const target = openTargetOrClose(openTarget, source);
+  onStart?: (running: Import) => void,
+): Promise<Imported & { readonly throughput: Throughput | undefined }> {
+  const { config, volume, paths } = settings;
   // An OCI artifact's layer holds a volume that KubeVirt has exported, and the PVC for it requests exactly that
   // volume's size. So the disk gets the laxer size check of a copied volume, which ignores the filesystem overhead.
-  const isCopy = settings.config.layer !== undefined && !settings.config.preallocation;
+  const isCopy = config.layer !== undefined && !config.preallocation;
   const fit = new CopyFit();
-  const options = runOptions(source, settings, isCopy ? fit.require : requireRoom);
-  const attempts = importOf({ source, target, reopenTarget: openTarget }, options, signal, chain);
-  const run = attempts.run.bind(attempts);
-  return Object.assign(attempts, { run: async () => await run().catch(fit.explain) });
+  let throughput: Throughput | undefined;
+  const imported = await importSource(call, {
+    ...request,
+    targetName: diskPath(volume.kind, paths, config),
+    openTarget,
+    policy(source) {
+      logSource(source, settings);
+      return policyOf(source, settings, isCopy ? fit.require : requireRoom);
+    },
+    async run(running) {
+      onStart?.(running);
+      const report = await runMeasured(running, settings).catch(fit.explain);
+      ({ throughput } = report);
+      return report;
+    },
+  });
+  logReport(imported, settings);
+  return { ...imported, throughput };
 }
 
 export function blankInto(
   openTarget: () => Target,
   size: number,
-  { config, engine, log, mode }: ImportSettings,
+  { engine, log }: Worker,
   signal: AbortSignal,
 ): Import {
   const options: RunOptions = {
-    ...readingOptions({ ...config, format: "raw", member: undefined }, { ...engine, threads: 1 }, mode),
+    ...engine,
+    threads: 1,
+    format: "raw",
+    member: undefined,
+    archives: false,
+    verify: false,
+    digest: false,
+    strict: false,
     finalSize: () => size,
     checksum: undefined,
     spillFolder: undefined,
@@ -61,62 +86,31 @@ export function blankInto(
   return importOf({ source: blankSource(size), target: openTarget(), reopenTarget: openTarget }, options, signal);
 }
 
-function openTargetOrClose(openTarget: () => Target, source: Source): Target {
-  try {
-    return openTarget();
-  } catch (error) {
-    source.close();
-    throw error;
-  }
-}
-
-function runOptions(
+function policyOf(
   source: Source,
-  { config, volume, paths, engine, log, mode }: ImportSettings,
+  { config, volume, paths, log, mode }: ImportSettings,
   requireFit: typeof requireRoom,
-): RunOptions {
+): Policy {
   let diskSize: number | undefined;
   return {
-    ...readingOptions(config, engine, mode),
+    keepsTar: mode.keepsTar === true,
     finalSize(virtualSize) {
       requireFit(virtualSize, volume);
       diskSize = finalDiskSize(virtualSize, volume);
       return diskSize;
     },
     checkRoom: (leastSize, known) => requireFit(leastSize, volume, known ?? "at least"),
-    checksum: requireChecksum(config),
     onPhase: (phase) => log.info("phase started", { phase }),
     unpackInto: unpacksArchive(config) ? paths.data : undefined,
     spillFolder: () => openSpill({ paths, kind: volume.kind, diskSize: () => diskSize, storedSize: source.size, log }),
   };
 }
 
-/** The options that decide which disk is read, and how. */
-export function readingOptions(
-  config: WorkerConfig,
-  engine: Worker["engine"],
-  { keepsTar = false }: Worker["mode"],
-): Omit<RunOptions, "finalSize" | "checksum" | "spillFolder"> {
-  return {
-    ...engine,
-    format: namedFormat(config),
-    member: config.member,
-    keepsTar: keepsTar && config.member === undefined,
-    archives: !keepsTar || config.member !== undefined || config.format !== "raw",
-    verify: false,
-    digest: false,
-    strict: false,
-  };
-}
-
-/** @throws UsageError */
-export function namedFormat({ format }: WorkerConfig): RunOptions["format"] {
-  const names = diskFormats.map(({ name }) => name);
-  const known = names.find((name) => name === format);
-  if (format === undefined || known !== undefined) return known;
-  throw new UsageError(`unknown disk format ${quoted(format)}`, {
-    remedy: advise`Set ${OPTION.format} to one of ${names.join(", ")}.`,
-  });
+function logSource({ transport, download }: Source, { config, log }: ImportSettings): void {
+  if (transport !== undefined) log.info("transport chosen", { transport });
+  const contentType = download?.file.representation.contentType ?? "";
+  if (config.source === "http" && config.contentType === "kubevirt" && /^\s*text\//i.test(contentType))
+    log.warn(contractLines.contentType(plainText(contentType)));
 }
 
 export function logFindings(
@@ -128,9 +122,9 @@ export function logFindings(
 }
 
 /** Logs the result of a finished import. */
-export function logReport(report: Report, source: Source, config: WorkerConfig, worker: Worker): void {
-  const { log } = worker;
-  logFindings(report, worker);
+function logReport({ report, source }: Imported, settings: ImportSettings): void {
+  const { config, log } = settings;
+  logFindings(report, settings);
   if (report.resumes > 0) log.info("the connection was interrupted and resumed", { times: report.resumes });
   const checksum = requireChecksum(config);
   if (checksum !== undefined) log.info(contractLines.checksumPassed(checksum.algorithm, checksum.hex));

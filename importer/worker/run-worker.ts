@@ -22,29 +22,25 @@ import { reportableThroughput } from "../contract/throughput.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
 import { systemClock } from "../http/timing/clock.ts";
 import type { PhaseRecord } from "../phases.ts";
-import type { Chain, Import } from "../processor/overlays/chain-import.ts";
+import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Usage } from "../processor/usage.ts";
-import type { Source } from "../sources/source.ts";
-import { orInterrupted } from "../system/or-interrupted.ts";
+import type { SourceTypeName } from "../sources/registry.ts";
 import { Resources } from "../system/resources.ts";
 import type { Target } from "../targets/target.ts";
 import { diskFirmware } from "./volume/disk-firmware.ts";
 import { diskFit } from "./volume/disk-fit.ts";
 import { fillDirectory } from "./volume/fill-directory.ts";
-import { fetchLabels } from "./source/image-labels.ts";
-import { blankInto, importInto, logReport } from "./import-image.ts";
+import { fetchLabels, labelReader } from "./source/image-labels.ts";
+import { blankInto, importInto } from "./import-image.ts";
 import { startMetricsServer } from "./metrics-server.ts";
 import type { MetricsServer } from "./metrics-server.ts";
-import { openWorkerSource, probeWorkerOverlays } from "./source/open-worker-source.ts";
-import type { ImageSourceKind, WorkerSource } from "./source/open-worker-source.ts";
+import { workerCall } from "./source/worker-call.ts";
 import { overlayUrls } from "./source/overlay-urls.ts";
 import { makeDoneFile, waitForReadyFile } from "./source/ready-file.ts";
 import { readSourceConfig } from "./source/source-secret.ts";
 import { checkVolume } from "./volume/used-volume.ts";
 import { syncDisk } from "./volume/sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
-import { runMeasured } from "./throughput-log.ts";
-import type { MeasuredReport } from "./throughput-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume/volume.ts";
 import { diskPath, openWorkerTarget } from "./volume/worker-target.ts";
 import { fillStaged } from "./volume/staged-directory.ts";
@@ -133,11 +129,10 @@ class WorkerRun {
     if (warning !== undefined) log.warn(warning);
     this.#stage = "choice";
     const source = mode.sourceOf(config);
-    const overlays = overlayUrls(config);
+    // A malformed list of overlays is refused before any wait, and also for a blank disk.
+    overlayUrls(config);
     log.info("import started", { source, volume: kind });
-    return source === "none"
-      ? await this.#makeBlank(volume, config)
-      : await this.#importImage(source, overlays, volume, config);
+    return source === "none" ? await this.#makeBlank(volume, config) : await this.#importImage(source, volume, config);
   }
 
   /** Logs an error and maps it to an ending. */
@@ -195,20 +190,14 @@ class WorkerRun {
     const size = blankDiskSize(volume, config.preallocation || mode.existingDisk !== "delete", config.imageSize);
     if (volume.kind === "block" && size === 0) return blankEnding("block", false);
     if (size === 0) requireRoom(config.imageSize ?? 0, volume);
-    const settings = { ...this.#worker, config, volume };
-    this.#import = blankInto(() => this.#openTarget(volume, config), size, settings, signal);
+    this.#import = blankInto(() => this.#openTarget(volume, config), size, this.#worker, signal);
     await this.#import.run();
     this.#sync(volume, config);
     return blankEnding(volume.kind, config.preallocation, diskFit(this.#worker, config, "grown"));
   }
 
-  async #importImage(
-    kind: ImageSourceKind,
-    urls: readonly string[],
-    volume: Volume,
-    config: WorkerConfig,
-  ): Promise<Ending> {
-    const { env, paths, engine: decoding, log, signal, mode } = this.#worker;
+  async #importImage(kind: SourceTypeName, volume: Volume, config: WorkerConfig): Promise<Ending> {
+    const { paths, log, signal, mode } = this.#worker;
     const { readyFile } = config;
     if (readyFile !== undefined) log.info("waiting for the node to pull and serve the image", { readyFile });
     const servedName =
@@ -216,56 +205,43 @@ class WorkerRun {
         ? undefined
         : await waitForReadyFile(readyFile, systemClock, signal, mode.waitsForSidecar);
     await using resources = new Resources();
-    const options = { config, servedName, env, decoding, signal, log, resources, mode };
-    // Check the overlays before the stage becomes "connect". Errors in that stage get CDI's wording, which would not
-    // say which file is missing.
-    const overlays = await probeWorkerOverlays(kind, urls, options, decoding);
     this.#stage = "connect";
-    const open = (): Promise<WorkerSource> =>
-      orInterrupted(openWorkerSource(kind, options), signal, ({ source }) => source.close());
-    const opened = await open();
-    const transfer = (directory = paths.data): Promise<MeasuredReport> =>
-      this.#transfer(
-        opened.source,
-        { overlays, reopenBase: async () => (await open()).source },
-        volume,
-        config,
-        directory,
-      );
+    const request = workerCall(this.#worker, config, {
+      kind,
+      resources,
+      servedName,
+      targetName: diskPath(volume.kind, paths, config),
+      // Errors in the stage "connect" get CDI's wording, which would not say which overlay is missing.
+      onOpen: (isEndpoint) => (this.#stage = isEndpoint ? "connect" : "choice"),
+    });
+    const openTarget = (aborted?: Target): Target => {
+      this.#stage = "Transfer";
+      return this.#openTarget(volume, config, aborted);
+    };
+    const transfer = (data = paths.data): ReturnType<typeof importInto> =>
+      importInto(
+        openTarget,
+        request,
+        { ...this.#worker, config, volume, paths: { ...paths, data } },
+        (running) => (this.#import = running),
+      ).finally(() => (this.#stage = this.#import?.progress.phase ?? this.#stage));
     // If unpacking an archive fails, its files are removed. Otherwise they would mix with those of the next
     // archive, which is unpacked onto the same volume once the user has corrected the source.
     const fillsDirectory = mode.audience !== "worker" && unpacksArchive(config) && volume.kind === "filesystem";
     const fill = mode.existingDisk === "delete" ? fillDirectory : fillStaged;
-    const { notes, throughput } = await (fillsDirectory ? fill(paths.data, transfer) : transfer());
+    const { report, source, throughput } = await (fillsDirectory ? fill(paths.data, transfer) : transfer());
     this.#sync(volume, config);
-    const labels = await fetchLabels(opened.labels, log, signal);
-    const disk = { ...diskFit(this.#worker, config, "grown", notes), firmware: diskFirmware(this.#worker, config) };
+    const labels = await fetchLabels(labelReader(source, config), log, signal);
+    const disk = {
+      ...diskFit(this.#worker, config, "grown", report.notes),
+      firmware: diskFirmware(this.#worker, config),
+    };
     return successEnding({
       preallocationApplied: config.preallocation && !unpacksArchive(config),
       labels,
       ...disk,
-      throughput: mode.reportsDetails ? reportableThroughput(throughput) : undefined,
+      throughput: mode.reportsDetails && throughput ? reportableThroughput(throughput) : undefined,
     });
-  }
-
-  async #transfer(
-    source: Source,
-    chain: Chain,
-    volume: Volume,
-    config: WorkerConfig,
-    data: string,
-  ): Promise<MeasuredReport> {
-    const { paths, signal } = this.#worker;
-    this.#stage = "Transfer";
-    const settings = { ...this.#worker, config, volume, paths: { ...paths, data } };
-    this.#import = importInto((aborted) => this.#openTarget(volume, config, aborted), source, settings, signal, chain);
-    try {
-      const report = await runMeasured(this.#import, this.#worker);
-      logReport(report, source, config, this.#worker);
-      return report;
-    } finally {
-      this.#stage = this.#import.progress.phase;
-    }
   }
 
   #openTarget({ kind }: Volume, config: WorkerConfig, aborted?: Target): Target {

@@ -3,19 +3,19 @@
  * import will, and stops as soon as the size is known. IMPORTER_IMAGE_SIZE is a limit: a larger result may be only a
  * lower bound.
  */
+import { importSource } from "../../api/import-source.ts";
+import type { Policy } from "../../api/import-source.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { requireSource } from "../../contract/config.ts";
 import { EXIT_OK, errorCode, workerExit } from "../../contract/outcome.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
 import { UsageError } from "../../errors.ts";
 import { systemClock } from "../../http/timing/clock.ts";
-import { importOf } from "../../processor/overlays/chain-import.ts";
-import type { RunOptions } from "../../processor/run-options.ts";
+import { probeOverlay } from "../../processor/overlays/overlay.ts";
+import type { Source } from "../../sources/source.ts";
 import { Resources } from "../../system/resources.ts";
-import { openNullTarget } from "../../targets/null.ts";
-import { readingOptions } from "../import-image.ts";
-import { openWorkerSource, probeWorkerOverlays } from "../source/open-worker-source.ts";
-import { overlayUrls } from "../source/overlay-urls.ts";
+import { NULL_TARGET, openNullTarget } from "../../targets/null.ts";
+import { workerCall } from "../source/worker-call.ts";
 import { makeDoneFile, waitForReadyFile } from "../source/ready-file.ts";
 import type { Worker } from "../worker.ts";
 import { readSourceConfig } from "../source/source-secret.ts";
@@ -47,42 +47,43 @@ export async function runMeasure(worker: Worker): Promise<TerminationMessage> {
   }
 }
 
-async function measure({ env, engine, log, signal, mode }: Worker, config: WorkerConfig): Promise<number> {
+async function measure(worker: Worker, config: WorkerConfig): Promise<number> {
+  const { engine, signal, mode } = worker;
   const kind = requireSource(config);
   if (kind === "none") throw new UsageError("a blank disk cannot be measured");
   const { readyFile, imageSize: limit = Infinity } = config;
   const servedName = readyFile === undefined ? undefined : await waitForReadyFile(readyFile, systemClock, signal, true);
   await using resources = new Resources();
-  const options = {
-    config,
-    mode,
-    servedName,
-    env,
-    decoding: engine,
-    signal,
-    log,
+  const { call, source, options } = workerCall(worker, config, {
+    kind,
     resources,
+    servedName,
     firstLength: START_LENGTH,
-  };
-  const [newest] = await probeWorkerOverlays(kind, overlayUrls(config).slice(-1), options, engine);
-  if (newest !== undefined) return newest.virtualSize;
+  });
+  const newest = options.overlays?.at(-1);
+  if (newest !== undefined) return (await probeOverlay(() => call.open(String(newest)), engine, signal)).virtualSize;
 
-  const { source } = await openWorkerSource(kind, options);
-  const policy: RunOptions = {
-    ...readingOptions(config, engine, mode),
-    checksum: undefined,
+  const policy = ({ size }: Source): Policy => ({
+    keepsTar: mode.keepsTar === true,
     spillFolder: undefined,
     finalSize(virtualSize) {
       throw new SizeFound(virtualSize);
     },
     checkRoom(leastSize, known) {
-      if (known !== "so far") throw new SizeFound(source.size ?? leastSize);
+      if (known !== "so far") throw new SizeFound(size ?? leastSize);
       if (leastSize > limit) throw new SizeFound(leastSize);
     },
-  };
+  });
   try {
-    const endpoints = { source, target: openNullTarget(), reopenTarget: openNullTarget };
-    return (await importOf(endpoints, policy, signal).run()).virtualSize;
+    const { report } = await importSource(call, {
+      source,
+      options: { ...options, checksum: undefined },
+      targetName: NULL_TARGET,
+      openTarget: openNullTarget,
+      policy,
+      run: (running) => running.run(),
+    });
+    return report.virtualSize;
   } catch (error) {
     if (error instanceof SizeFound) return error.size;
     throw error;

@@ -3,10 +3,11 @@
  */
 import type { Worker } from "../worker.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
-import { requireEndpoint, requireSource } from "../../contract/config.ts";
+import { requireSource } from "../../contract/config.ts";
 import { UsageError } from "../../errors.ts";
 import { sourceDigest } from "../../sources/registry.ts";
-import { workerSourceOptions } from "../source/open-worker-source.ts";
+import { Resources } from "../../system/resources.ts";
+import { workerCall } from "../source/worker-call.ts";
 import { readSourceConfig } from "../source/source-secret.ts";
 
 export async function runPoll(worker: Worker): Promise<TerminationMessage> {
@@ -14,12 +15,12 @@ export async function runPoll(worker: Worker): Promise<TerminationMessage> {
 }
 
 export async function pollDigest(worker: Worker): Promise<string> {
-  const { env, engine, log, signal, mode } = worker;
   const config = readSourceConfig(worker);
   const kind = requireSource(config);
   if (kind === "none") throw new UsageError("a blank disk cannot be polled");
-  const options = { config, servedName: undefined, env, decoding: engine, signal, log, mode };
-  const digest = await sourceDigest(requireEndpoint(config), workerSourceOptions(kind, options), kind);
-  log.info("polled the source", { digest });
+  await using resources = new Resources();
+  const { call, source } = workerCall(worker, config, { kind, resources });
+  const digest = await sourceDigest(source, await call.sourceOptions(source, kind), kind);
+  worker.log.info("polled the source", { digest });
   return digest;
 }

@@ -4,15 +4,19 @@
 import type { UploadOptions } from "../../contract/upload-http.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { Worker } from "../worker.ts";
-import { readConfig, requireChecksum, unpacksArchive } from "../../contract/config.ts";
+import { readConfig, unpacksArchive } from "../../contract/config.ts";
 import { withAlgorithm } from "../../io/checksum.ts";
-import { importInto, logReport, namedFormat } from "../import-image.ts";
+import { importInto } from "../import-image.ts";
+import { Call } from "../../api/call.ts";
+import { CONVERT_RULES } from "../../api/check-options.ts";
+import { Resources } from "../../system/resources.ts";
+import { importOptions } from "../source/worker-call.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
 import { diskPath, openWorkerTarget } from "../volume/worker-target.ts";
 import { fillDirectory } from "../volume/fill-directory.ts";
 import { syncDisk } from "../volume/sync-disk.ts";
-import { runMeasured } from "../throughput-log.ts";
 import type { Report } from "../../processor/report.ts";
+import type { Target } from "../../targets/target.ts";
 import type { Source } from "../../sources/source.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { ScratchNeeded } from "../../engine/stream/spill-file.ts";
@@ -28,23 +32,22 @@ export interface UploadRequest extends UploadOptions {
 
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
 export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<Report> {
-  const { env, paths, log, signal } = worker;
+  const { env, paths, log } = worker;
   const base = readConfig(env);
   const { checksum, format = base.format, member = base.member } = request;
-  const config = { ...base, format, member, checksum: checksum && withAlgorithm(checksum) };
-  requireChecksum(config);
-  namedFormat(config);
-  const source = uploadSource(body, request);
+  const config = { ...base, format, member, overlays: undefined, checksum: checksum && withAlgorithm(checksum) };
+  const options = importOptions(worker, config);
+  await using resources = new Resources();
+  const call = new Call(options, CONVERT_RULES, resources);
+  const source = resources.use(uploadSource(body, request));
 
   const kind = volumeKind(paths);
   const convert = async (): Promise<Report> => {
     // If the volume already has a disk.img, keep it for now, so that a failed upload does not destroy it.
     removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
     const settings = { ...worker, config, volume: probeVolume(kind, paths, config) };
-    const attempts = importInto(() => openWorkerTarget(kind, worker, config), source, settings, signal);
-    const written = await runMeasured(attempts, worker).catch(explainScratch);
-    logReport(written, source, config, worker);
-    return written;
+    const openTarget = (): Target => openWorkerTarget(kind, worker, config);
+    return (await importInto(openTarget, { call, source, options }, settings).catch(explainScratch)).report;
   };
   const report = await (unpacksArchive(config) && kind === "filesystem"
     ? fillDirectory(paths.data, convert)

@@ -11,13 +11,11 @@ import type { Volume } from "../../contract/target-size.ts";
 import { targetCall, UsageError } from "../../errors.ts";
 import { DirectReads } from "../../io/direct-reads.ts";
 import { readSome } from "../../io/read-descriptor.ts";
-import { isSameStorage } from "../../system/same-storage.ts";
 import { BOOT_AREA } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
 import type { Worker } from "../worker.ts";
 import { holdsFiles } from "./staged-directory.ts";
 import { requireDeviceAccess } from "./volume.ts";
-import { diskPath } from "./worker-target.ts";
 
 /**
  * Refuses a volume that is missing or holds a disk. An unfinished import does not count, since the disk gets its name,
@@ -32,8 +30,6 @@ export function checkVolume(kind: Volume["kind"], { paths, mode }: Worker, confi
     });
   }
   const name = kind === "block" ? paths.device : paths.data;
-  if (config.source === "file" && isSameStorage(config.endpoint, diskPath(kind, paths, config)))
-    throw new UsageError(`the source ${config.endpoint} is the disk that would be written`);
   if (kind === "filesystem" && unpacksArchive(config) && targetCall("read", name, () => holdsFiles(name)))
     throw new UsageError(`${name} already holds files, and was left unchanged`, {
       remedy: "An archive needs an empty volume.",

@@ -1,0 +1,142 @@
+/**
+ * Opens, checks and imports one source. The command, the library and the worker all call this, so a check that is
+ * added here protects each of them.
+ */
+import path from "node:path";
+import { FormatError } from "../../formats/errors.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
+import { UsageError } from "../errors.ts";
+import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
+import { importOf } from "../processor/overlays/chain-import.ts";
+import type { Import } from "../processor/overlays/chain-import.ts";
+import type { Report } from "../processor/report.ts";
+import type { Role } from "../processor/role.ts";
+import type { RunOptions } from "../processor/run-options.ts";
+import { piecesAround } from "../sources/pieces-around.ts";
+import type { Source } from "../sources/source.ts";
+import { isSameStorage } from "../system/same-storage.ts";
+import type { Target } from "../targets/target.ts";
+import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
+import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
+import { nameOf } from "./call.ts";
+import type { Call, PendingSource } from "./call.ts";
+import { readChecksumFile } from "./checksum-file.ts";
+import { checkExclusive } from "./exclusive-options.ts";
+import { probeOverlays } from "./overlays.ts";
+import type { ConvertOptions } from "./types.ts";
+
+const JOIN_PIECES = advise`If the numbered files beside it are its other pieces, use ${OPTION.join}, else ${OPTION.noJoin}.`;
+
+/** The options of a run that depend on the front end. */
+export type Policy = Pick<
+  RunOptions,
+  "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar" | "unpackInto"
+>;
+
+export interface ImportPlan {
+  readonly source: PendingSource;
+  readonly options: ConvertOptions;
+  readonly targetName: string;
+  /** Called for each attempt. */
+  readonly openTarget: (aborted?: Target) => Target;
+  /** Opens the target before the source, so that a bad target does not waste a one-time download link. */
+  readonly opensTargetFirst?: boolean;
+  /** Called once the source is open. */
+  readonly policy: (source: Source) => Policy;
+  /** Runs the import, and reports its progress meanwhile. */
+  readonly run: (running: Import) => Promise<Report>;
+  readonly role?: Role | undefined;
+}
+
+export interface Imported {
+  readonly report: Report;
+  /** The first attempt's source and target, which are closed by now. */
+  readonly source: Source;
+  readonly target: Target;
+}
+
+/** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
+export async function importSource(call: Call, plan: ImportPlan): Promise<Imported> {
+  const { source: pending, options, targetName, openTarget, role } = plan;
+  checkExclusive(options, call.follows);
+  const given = options.checksum === undefined ? undefined : parseChecksum(withAlgorithm(options.checksum));
+  const early = plan.opensTargetFirst === true ? openTarget() : undefined;
+  if (early !== undefined && role?.followedBy === undefined) call.resources.use({ close: () => early.abort() });
+  const { checksumFile, overlays: names = [] } = options;
+  const listed =
+    checksumFile === undefined ? undefined : await readChecksumFile(checksumFile, pending, names.map(nameOf), call);
+  const overlays = names.length === 0 ? [] : await probeOverlays(pending, targetName, options, call, listed);
+  // A redirect from https to http is allowed if there is a checksum, which would reveal any tampering.
+  const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: (listed ?? given) !== undefined });
+  const source = await open();
+  const checksum = listed?.checksumOf(pending, source.pieces) ?? given;
+  const runOptions = { ...toRunOptions(options, call, plan.policy(source)), checksum };
+  const isPiece = await checkNeighbours(source, options, call);
+  refuseOwnInput(source, targetName, options);
+  const target = early ?? openTarget();
+  const endpoints = { source, target, reopenTarget: openTarget };
+  const running = importOf(endpoints, runOptions, call.signal, { overlays, reopenBase: open }, role);
+  const report = await plan.run(running).catch((error: unknown) => {
+    if (!isPiece || !(error instanceof FormatError) || "warnings" in error.context) throw error;
+    throw new FormatError(error.code, error.message, {
+      remedy: JOIN_PIECES,
+      context: error.context,
+      cause: error.cause,
+    });
+  });
+  return { source, target, report: { ...report, notes: [...(listed?.notes ?? []), ...call.notes, ...report.notes] } };
+}
+
+/**
+ * Refuses or warns of what the files beside a local source reveal about it.
+ * @returns whether it may be one piece of a split file
+ */
+async function checkNeighbours({ name, path: file }: Source, options: ConvertOptions, call: Call): Promise<boolean> {
+  if (file === undefined) return false;
+  if (options.format === undefined) await refuseEncryptedExtent(file);
+  const isPiece = !call.follows && options.join === undefined && (await mayBePiece(file));
+  if (isPiece)
+    call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${name} was read. `, advice: JOIN_PIECES });
+  call.warnings.push(...(await newerSnapshotWarnings(file, (options.overlays ?? []).length > 0)));
+  return isPiece;
+}
+
+async function mayBePiece(file: string): Promise<boolean> {
+  const found = piecesAround(file);
+  if (found === undefined) return false;
+  const { judgePieces } = await import("../sources/piece-evidence.ts");
+  const verdict = await judgePieces(path.dirname(file), found);
+  return verdict !== "whole" && (verdict !== "may-be-whole" || found.style === "split");
+}
+
+function refuseOwnInput(source: Source, targetName: string, options: ConvertOptions): void {
+  if (source.path !== undefined && isSameStorage(source.path, targetName)) {
+    throw new UsageError(`the target ${targetName} is the same as the source`);
+  }
+  const { checksumFile } = options;
+  const others = [...(source.paths?.() ?? []), ...(checksumFile === undefined ? [] : [nameOf(checksumFile)])];
+  const shared = others.find((file) => isSameStorage(file, targetName));
+  if (shared !== undefined) throw new UsageError(`the target ${targetName} is the same as ${shared}, which is read`);
+}
+
+function toRunOptions(options: ConvertOptions, call: Call, policy: Policy): Omit<RunOptions, "checksum"> {
+  const { format, member, configuration, unwrap } = options;
+  const keepsTar = policy.keepsTar === true && member === undefined;
+  return {
+    ...call.decoding,
+    ...policy,
+    format,
+    member,
+    configuration,
+    unwrap,
+    keepsTar,
+    archives: !keepsTar || format !== "raw",
+    follow: call.follows,
+    followDirs: call.followDirs,
+    verify: options.verify === true,
+    digest: options.digest === true,
+    reflink: options.reflink === true,
+    strict: options.strict === true,
+    warnings: call.warnings,
+  };
+}

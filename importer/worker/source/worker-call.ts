@@ -1,0 +1,144 @@
+/**
+ * Translates the worker's configuration into the options of the library, and adds the worker's credentials to each
+ * source that is opened.
+ */
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import { diskFormats } from "../../../formats/registry.ts";
+import { advise, OPTION } from "../../../formats/remedy.ts";
+import { Call } from "../../api/call.ts";
+import type { SourceAccess } from "../../api/call.ts";
+import { CONVERT_RULES } from "../../api/check-options.ts";
+import type { ConvertOptions } from "../../api/types.ts";
+import { allowsNodeIdentity, requireChecksum, requireEndpoint } from "../../contract/config.ts";
+import type { WorkerConfig } from "../../contract/config.ts";
+import { parseLayerSelector } from "../../contract/layer-selector.ts";
+import { UsageError } from "../../errors.ts";
+import type { HttpOptions } from "../../http/http-options.ts";
+import { isReconnecting } from "../../http/timing/outage.ts";
+import type { SourceOptions, SourceTypeName } from "../../sources/registry.ts";
+import type { OpenS3Options } from "../../sources/s3/s3.ts";
+import type { Resources } from "../../system/resources.ts";
+import type { Log } from "../log.ts";
+import type { Worker } from "../worker.ts";
+import { connectionOf } from "./connection.ts";
+import { overlayUrls } from "./overlay-urls.ts";
+import { endpointOfDisk } from "./ready-file.ts";
+
+const OUTAGE_LOG_INTERVAL_MS = 5000;
+
+/** The user agent of CONNECT requests for a registry. CDI's tests search their proxy's log for this text. */
+const REGISTRY_TUNNEL_USER_AGENT = "Go-http-client/1.1";
+
+const NO_NODE_IDENTITY =
+  "The request was anonymous. Set secretRef, or ask an administrator to allow the node's cloud identity with decant controller --allow-node-identity.";
+
+export interface SourceRequest {
+  readonly kind: SourceTypeName;
+  readonly resources: Resources;
+  readonly targetName?: string;
+  /** The disk's file name, if a sidecar serves it. */
+  readonly servedName?: Uint8Array | undefined;
+  /** The length of the first range request, for a caller that needs only the start of the file. */
+  readonly firstLength?: number;
+  readonly onOpen?: (isEndpoint: boolean) => void;
+}
+
+export interface WorkerCall<Pending = string> {
+  readonly call: Call;
+  readonly source: Pending;
+  readonly options: ConvertOptions;
+}
+
+/** Opens nothing yet. @throws UsageError, SourceError, Interrupted */
+export function workerCall(worker: Worker, config: WorkerConfig, request: SourceRequest): WorkerCall {
+  const { kind, resources, targetName, servedName, firstLength, onOpen } = request;
+  const named = requireEndpoint(config);
+  const options = importOptions(worker, config);
+  const connection = { ...connectionOf(config), firstLength };
+  const source = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
+  logOutages(connection, worker.log);
+  const access: SourceAccess = {
+    decoding: worker.engine,
+    typeOf: () => kind,
+    optionsFor(name, type, given) {
+      onOpen?.(name === source);
+      return { ...given, ...serviceOptions(worker, config, given), http: httpOptionsFor(type, connection) };
+    },
+  };
+  return { source, options, call: new Call(options, CONVERT_RULES, resources, targetName, access) };
+}
+
+/** The options that decide which disk is read, and how it is checked. @throws UsageError */
+export function importOptions({ env, signal }: Worker, config: WorkerConfig): ConvertOptions {
+  requireChecksum(config);
+  const { checksum, member, architecture } = config;
+  const options = { checksum, format: namedFormat(config), member, architecture, overlays: overlayUrls(config) };
+  // A netrc file in the worker's image must not lend its logins to tenants.
+  return { ...options, signal, env: { ...env, NETRC: "" } };
+}
+
+function namedFormat({ format }: WorkerConfig): ConvertOptions["format"] {
+  const names = diskFormats.map(({ name }) => name);
+  const known = names.find((name) => name === format);
+  if (format === undefined || known !== undefined) return known;
+  throw new UsageError(`unknown disk format ${quoted(format)}`, {
+    remedy: advise`Set ${OPTION.format} to one of ${names.join(", ")}.`,
+  });
+}
+
+/**
+ * Periodically logs that the source's server is unavailable or being waited for. It polls the shared `outage` state,
+ * because the requests are made in other threads.
+ */
+function logOutages({ outage }: HttpOptions, log: Log): void {
+  const check = (): void => {
+    if (isReconnecting(outage)) log.warn("the server is unavailable; retrying");
+    else if (outage?.waitingFor !== undefined) log.info("waiting", { for: outage.waitingFor });
+  };
+  setInterval(check, OUTAGE_LOG_INTERVAL_MS).unref();
+}
+
+function httpOptionsFor(kind: SourceTypeName, http: HttpOptions): HttpOptions {
+  if (kind === "http") return http;
+  // The user's extra HTTP headers are meant only for an http source, so other kinds of source do not send them.
+  return { ...http, headers: [], tunnelUserAgent: kind === "registry" ? REGISTRY_TUNNEL_USER_AGENT : undefined };
+}
+
+function serviceOptions(
+  { env, mode, engine }: Worker,
+  config: WorkerConfig,
+  given: SourceOptions,
+): Partial<SourceOptions> {
+  const { accessKey, secretKey, checkpoint, thumbprint, uuid = "", backingFile = "", diskId = "" } = config;
+  const usesNode = allowsNodeIdentity(env);
+  const anonymousRemedy = mode.hidesNodeIdentity && !usesNode ? NO_NODE_IDENTITY : undefined;
+  return {
+    s3: { ...given.s3, credentials: awsKeys(config), anonymousRemedy },
+    gcs: {
+      credentialsFile: config.googleCredentials,
+      isOwnFile: false,
+      usesMachine: usesNode,
+      anonymousRemedy,
+    },
+    registry: {
+      ...given.registry,
+      pullSecret: secretKey,
+      layer: config.layer === undefined ? undefined : parseLayerSelector(config.layer),
+      insecure: config.insecureTls,
+      decoding: engine,
+    },
+    imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, checkpoint },
+    ...(mode.takesVmUrl && /^vi:/i.test(config.endpoint)
+      ? { vsphere: { member: config.member ?? config.backingFile, snapshot: checkpoint.current, thumbprint } }
+      : { vddk: { uuid, backingFile, thumbprint, checkpoint, socket: config.nbdkitSocket } }),
+  };
+}
+
+/**
+ * Returns undefined without keys. S3 then uses the identity of the pod's service account, else the node's identity if
+ * that is allowed, else anonymous access.
+ */
+function awsKeys({ accessKey, secretKey, sessionToken }: WorkerConfig): OpenS3Options["credentials"] {
+  if (accessKey === undefined || secretKey === undefined) return undefined;
+  return { accessKeyId: accessKey, secretAccessKey: secretKey, sessionToken };
+}
