@@ -28,10 +28,7 @@ import type { ConvertOptions } from "./types.ts";
 const JOIN_PIECES = advise`If the numbered files beside it are its other pieces, use ${OPTION.join}, else ${OPTION.noJoin}.`;
 
 /** The options of a run that depend on the front end. */
-export type Policy = Pick<
-  RunOptions,
-  "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar" | "unpackInto"
->;
+export type Policy = Pick<RunOptions, "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar">;
 
 export interface ImportPlan {
   readonly source: PendingSource;

@@ -27,8 +27,9 @@ import { bytesOf, namesOf } from "./entry-path.ts";
 import { FileWriter } from "./file-writer.ts";
 import { openFilesystemSync } from "./filesystem-sync.ts";
 import type { FilesystemSync } from "./filesystem-sync.ts";
-import { FolderWalk } from "./folder-walk.ts";
+import { FolderWalk, visitFolder } from "./folder-walk.ts";
 import type { HeldFolder } from "./held-folder.ts";
+import { isOwnName } from "./own-names.ts";
 import { ReadAhead } from "./read-ahead.ts";
 
 export interface UnpackOptions {
@@ -37,6 +38,7 @@ export interface UnpackOptions {
   /** Without native calls, each file and directory is synced separately, and named pipes are rejected. */
   readonly kernel: Kernel | undefined;
   readonly signal: AbortSignal;
+  readonly beforeEntry?: ((entry: TarEntry) => void) | undefined;
 }
 
 /** Statistics of an unpacked archive. Sizes are in bytes. */
@@ -49,10 +51,10 @@ export interface Unpacked {
 }
 
 /** The limit on tar headers of any kind. It can be high, because entries that have been unpacked take no memory. */
-const MAX_ENTRIES = 64 * 1024 * 1024;
+export const MAX_ENTRIES = 64 * 1024 * 1024;
 
 /** Further warnings are dropped. */
-const MAX_WARNINGS = 20;
+export const MAX_WARNINGS = 20;
 
 const HEAD_LENGTH = 512;
 
@@ -140,7 +142,11 @@ class Unpacker {
 
   async #unpack(entry: TarEntry): Promise<void> {
     this.#entries += 1;
+    // The next run would take such an entry for the record of an unfinished import.
+    if (isOwnName(namesOf(entry.name)[0] ?? ""))
+      return this.#warn(`skipped ${quoted(entry.name)}: decant reserves that name`);
     try {
+      this.#options.beforeEntry?.(entry);
       await this.#unpackKind(entry);
     } catch (error) {
       // An error with an errno comes from the filesystem, and is wrapped. Any other comes from this module or the
@@ -202,7 +208,7 @@ class Unpacker {
   #makeHardLink(entry: TarEntry): void {
     const [fromName, fromFolder] = lastOf(namesOf(entry.link), entry);
     const { parent, name } = this.#place(entry);
-    this.#walk.visit(fromFolder, (from) => {
+    visitFolder(this.#walk.root, fromFolder, (from) => {
       const found = from.stat(fromName);
       if (found === undefined || found.isDirectory()) {
         const what = `the hard link ${quoted(entry.name)} points to ${quoted(entry.link)}, which is missing or a directory`;
@@ -247,9 +253,7 @@ class Unpacker {
     const { folder } = this.#options;
     try {
       this.#walk.leaveAll();
-      for (const name of this.#walk.keptFolders) {
-        this.#warn(`cannot set the mode and time of the directory ${quoted(name)}: it is owned by another user`);
-      }
+      for (const name of this.#walk.keptFolders) this.#warn(keptFolderWarning(name).message);
       this.#filesystem?.sync();
     } catch (error) {
       throw toTargetError(error, "finish", folder);
@@ -265,6 +269,11 @@ class Unpacker {
   #warn(message: string): void {
     if (this.#warnings.length < MAX_WARNINGS) this.#warnings.push({ code: "ARCHIVE_NOTE", message });
   }
+}
+
+export function keptFolderWarning(name: string): Warning {
+  const message = `cannot set the mode and time of the directory ${quoted(name)}: it is owned by another user`;
+  return { code: "ARCHIVE_NOTE", message };
 }
 
 /** Tries to create first, because most files are new. */

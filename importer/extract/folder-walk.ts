@@ -67,24 +67,6 @@ export class FolderWalk {
     this.#last.attributes = attributes;
   }
 
-  /**
-   * Calls `use` with any directory of the tree, without changing the current one.
-   * @throws FormatError if there is no such directory; any error of `use`
-   */
-  visit<T>(names: readonly string[], use: (folder: HeldFolder) => T): T {
-    const entered: HeldFolder[] = [];
-    try {
-      let folder = this.root;
-      for (const name of names) {
-        folder = enter(folder, name) ?? missing(name);
-        entered.push(folder);
-      }
-      return use(folder);
-    } finally {
-      for (const folder of entered) folder.close();
-    }
-  }
-
   /** Applies the mode and time of every open directory, and closes all but `root`. */
   leaveAll(): void {
     this.#leaveAllBut([]);
@@ -127,6 +109,24 @@ export class FolderWalk {
     if (attributes === undefined) return;
     // The volume's root and its lost+found often belong to root.
     if (refusalOf(() => folder.setAttributes(attributes)) !== undefined) this.keptFolders.add(name === "" ? "." : name);
+  }
+}
+
+/**
+ * Calls `use` with a directory below `root`.
+ * @throws FormatError if there is no such directory; any error of `use`
+ */
+export function visitFolder<T>(root: HeldFolder, names: readonly string[], use: (folder: HeldFolder) => T): T {
+  const entered: HeldFolder[] = [];
+  try {
+    let folder = root;
+    for (const name of names) {
+      folder = enter(folder, name) ?? missing(name);
+      entered.push(folder);
+    }
+    return use(folder);
+  } finally {
+    for (const folder of entered) folder.close();
   }
 }
 

@@ -10,6 +10,7 @@ import fs from "node:fs";
 import { errnoName } from "../errors.ts";
 import { kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
+import { refusalOf } from "../targets/file/refused-attributes.ts";
 import { syncFolder } from "../targets/sync-folder.ts";
 
 // From asm-generic/fcntl.h, the same on x86-64 and arm64. O_PATH needs no read permission.
@@ -51,6 +52,31 @@ export class HeldFolder {
     } catch (error) {
       if (errnoName(error) === "ENOENT") return undefined;
       throw error;
+    }
+  }
+
+  /** Calls `use` with a subdirectory, to which its owner has full access meanwhile. @throws ENOENT, ENOTDIR */
+  within<T>(name: Uint8Array, use: (folder: HeldFolder) => T): T {
+    using folder = new HeldFolder(fs.openSync(this.#entryPath(name), O_PATH | O_DIRECTORY | O_NOFOLLOW));
+    const { mode } = fs.statSync(folder.#self);
+    if ((mode & NEW_FOLDER_MODE) === NEW_FOLDER_MODE) return use(folder);
+    refusalOf(() => fs.chmodSync(folder.#self, mode | NEW_FOLDER_MODE));
+    try {
+      return use(folder);
+    } finally {
+      refusalOf(() => fs.chmodSync(folder.#self, mode));
+    }
+  }
+
+  /** Moves an entry into another directory. */
+  move(name: Uint8Array, into: HeldFolder): void {
+    const rename = (): void => fs.renameSync(this.#entryPath(name), into.#entryPath(name));
+    try {
+      rename();
+    } catch (error) {
+      // Moving a directory needs write permission on it.
+      if (errnoName(error) !== "EACCES" || this.stat(name)?.isDirectory() !== true) throw error;
+      this.within(name, rename);
     }
   }
 
@@ -120,6 +146,10 @@ export class HeldFolder {
 
   close(): void {
     fs.closeSync(this.#fd);
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   get #self(): string {

@@ -48,10 +48,4 @@ export interface RunOptions extends Budget {
    * @throws TargetError TARGET_TOO_SMALL as soon as the disk cannot fit
    */
   readonly checkRoom?: (leastSize: number, known?: "so far") => void;
-  /**
-   * An existing directory to unpack the source into. The source must be a plain or compressed tar. The target is unused
-   * (pass `null:`), and format, member, size, verification and digest are ignored. A checksum mismatch empties the
-   * directory. After other failures the unpacked files remain, and the next run replaces them.
-   */
-  readonly unpackInto?: string | undefined;
 }

@@ -6,6 +6,7 @@ import type { DiskImage } from "../../formats/disk-format.ts";
 import type { StreamCopier } from "../engine/stream/copy-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
 import type { DiskSums } from "../engine/disk-sums.ts";
+import type { DirectoryTarget } from "../extract/directory-target.ts";
 import type { Unpacked } from "../extract/extract-archive.ts";
 import type { ChecksummedStream } from "../io/checksum.ts";
 import type { RandomAccess } from "../io/random-access.ts";
@@ -24,7 +25,7 @@ export interface Context {
   readonly options: RunOptions;
   readonly role: Role;
   readonly source: Source;
-  readonly target: Target;
+  readonly target: Target | DirectoryTarget;
   readonly signal: AbortSignal;
   readonly meter: Meter;
   /** The run's threads, timers and requests. They are stopped first, before the target is aborted. */
@@ -84,7 +85,12 @@ export type State =
   | { readonly outcome: "stream"; readonly input: ImageInput; readonly copier: StreamCopier }
   | { readonly outcome: "random-access"; readonly input: ImageInput; readonly file: RandomAccess }
   | { readonly outcome: "blank"; readonly input: ImageInput; readonly file: RandomAccess }
-  | { readonly outcome: "archive"; readonly input: Input; readonly stream: ByteStream; readonly folder: string }
+  | {
+      readonly outcome: "archive";
+      readonly input: Input;
+      readonly stream: ByteStream;
+      readonly directory: DirectoryTarget;
+    }
   | { readonly outcome: "spilled"; readonly input: ImageInput; readonly output: Output; readonly copier: StreamCopier }
   | ({ readonly outcome: "on-target" } & Written)
   | ({ readonly outcome: "converted" } & Written)

@@ -88,7 +88,7 @@ export function blankInto(
 
 function policyOf(
   source: Source,
-  { config, volume, paths, log, mode }: ImportSettings,
+  { volume, paths, log, mode }: ImportSettings,
   requireFit: typeof requireRoom,
 ): Policy {
   let diskSize: number | undefined;
@@ -101,7 +101,6 @@ function policyOf(
     },
     checkRoom: (leastSize, known) => requireFit(leastSize, volume, known ?? "at least"),
     onPhase: (phase) => log.info("phase started", { phase }),
-    unpackInto: unpacksArchive(config) ? paths.data : undefined,
     spillFolder: () => openSpill({ paths, kind: volume.kind, diskSize: () => diskSize, storedSize: source.size, log }),
   };
 }

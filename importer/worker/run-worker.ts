@@ -29,7 +29,6 @@ import { Resources } from "../system/resources.ts";
 import type { Target } from "../targets/target.ts";
 import { diskFirmware } from "./volume/disk-firmware.ts";
 import { diskFit } from "./volume/disk-fit.ts";
-import { fillDirectory } from "./volume/fill-directory.ts";
 import { fetchLabels, labelReader } from "./source/image-labels.ts";
 import { blankInto, importInto } from "./import-image.ts";
 import { startMetricsServer } from "./metrics-server.ts";
@@ -43,7 +42,6 @@ import { syncDisk } from "./volume/sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume/volume.ts";
 import { diskPath, openWorkerTarget } from "./volume/worker-target.ts";
-import { fillStaged } from "./volume/staged-directory.ts";
 import type { Worker } from "./worker.ts";
 
 export interface WorkerEnd {
@@ -218,18 +216,10 @@ class WorkerRun {
       this.#stage = "Transfer";
       return this.#openTarget(volume, config, aborted);
     };
-    const transfer = (data = paths.data): ReturnType<typeof importInto> =>
-      importInto(
-        openTarget,
-        request,
-        { ...this.#worker, config, volume, paths: { ...paths, data } },
-        (running) => (this.#import = running),
-      ).finally(() => (this.#stage = this.#import?.progress.phase ?? this.#stage));
-    // If unpacking an archive fails, its files are removed. Otherwise they would mix with those of the next
-    // archive, which is unpacked onto the same volume once the user has corrected the source.
-    const fillsDirectory = mode.audience !== "worker" && unpacksArchive(config) && volume.kind === "filesystem";
-    const fill = mode.existingDisk === "delete" ? fillDirectory : fillStaged;
-    const { report, source, throughput } = await (fillsDirectory ? fill(paths.data, transfer) : transfer());
+    const settings = { ...this.#worker, config, volume };
+    const { report, source, throughput } = await importInto(openTarget, request, settings, (running) => {
+      this.#import = running;
+    }).finally(() => (this.#stage = this.#import?.progress.phase ?? this.#stage));
     this.#sync(volume, config);
     const labels = await fetchLabels(labelReader(source, config), log, signal);
     const disk = {

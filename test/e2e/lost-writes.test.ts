@@ -10,10 +10,10 @@ import { Readable } from "node:stream";
 import { describe, it } from "node:test";
 import { bytesStream } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
+import { openDirectoryTarget } from "../../importer/extract/directory-target.ts";
 import { unpackArchive } from "../../importer/extract/extract-archive.ts";
 import { convert } from "../../importer/index.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
-import { fillDirectory } from "../../importer/worker/volume/fill-directory.ts";
 import { noise } from "../support/builders/noise.ts";
 import { dataFirst, qemuImg } from "../support/builders/qcow2.ts";
 import { buildTar } from "../support/builders/tar.ts";
@@ -107,14 +107,21 @@ describe("a lost write", { skip: requireLoopDevices() || requireTools("mke2fs", 
       );
     }));
 
-  it("stays the reported cause if the filesystem then turns read-only", () =>
-    withTmpfs(MIB, (folder) => {
-      const lost = new Error("lost");
-      const fill = async () => {
-        execFileSync("mount", ["-o", "remount,ro", folder]);
-        throw lost;
-      };
-      return assert.rejects(fillDirectory(folder, fill), lost);
+  it("stays the reported cause if the filesystem then turns read-only", (context) =>
+    withFolder(async (folder) => {
+      const target = openDirectoryTarget(folder, true);
+      for (const call of ["rmdirSync", "unlinkSync"]) context.mock.method(fs, call, () => assert.fail("EROFS"));
+      assert.doesNotThrow(() => target.abort());
+      context.mock.restoreAll();
+    }));
+
+  it("fails an unpacked archive on overlayfs, whose syncfs reports no errors", () =>
+    withThinVolume((thin, sound) => {
+      for (const name of ["upper", "work"]) fs.mkdirSync(`${thin}/${name}`);
+      const layers = `lowerdir=${sound},upperdir=${thin}/upper,workdir=${thin}/work`;
+      return withMount(["-t", "overlay", "-o", layers, "none"], (volume) =>
+        assert.rejects(unpack(volume, loadKernel()), LOST),
+      );
     }));
 
   it("fails an unpacked archive on a kernel whose syncfs reports no errors", (context) =>

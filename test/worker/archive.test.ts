@@ -5,6 +5,8 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
+import http from "node:http";
+import { once } from "node:events";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
@@ -61,6 +63,35 @@ describe("importing an archive", { concurrency: 2 }, () => {
     });
   });
 
+  for (const [mode, env, args] of [
+    ["under CDI", {}, []],
+    ["under decant's controller", { DECANT_CONTROLLER: "1" }, []],
+    ["without a controller", {}, ["--standalone"]],
+  ]) {
+    it(`keeps only the new version of an archive that is replaced meanwhile, ${mode}`, async () => {
+      const old = buildTar([{ name: "old", content: Buffer.alloc(8 << 20, 1) }]);
+      let requests = 0;
+      await using server = http.createServer((_, response) => {
+        const bytes = requests++ === 0 ? old : archive;
+        response.writeHead(200, {
+          etag: `"${bytes.length}"`,
+          "accept-ranges": "bytes",
+          "content-length": bytes.length,
+        });
+        if (bytes === old) response.write(old.subarray(0, 6 << 20), () => response.socket.end());
+        else response.end(bytes);
+      });
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      await withPlace(async (place) => {
+        const IMPORTER_ENDPOINT = `http://127.0.0.1:${server.address().port}/x`;
+        const source = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT, IMPORTER_CONTENTTYPE: "archive" };
+        const { status, log } = await runWorker(place, { env: Object.assign(source, env), args });
+        assert.match(log, /SOURCE_RESTARTED/);
+        assert.deepEqual([status, volumeFiles(place)], [0, ["disk.img", "folder"]]);
+      });
+    });
+  }
+
   it("extracts a tar.gz, verifies its checksum and syncs the directory", async () => {
     await withPlace(async (place) => {
       const gzip = zlib.gzipSync(archive);
@@ -92,7 +123,7 @@ describe("importing an archive", { concurrency: 2 }, () => {
     });
   });
 
-  it("empties the volume and reports a terminal failure on a checksum mismatch", async () => {
+  it("leaves the volume unchanged and reports a terminal failure on a checksum mismatch", async () => {
     await withPlace(async (place) => {
       fs.writeFileSync(path.join(place.data, "old"), "old");
       const { status, message } = await importArchive(place, archive, { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` });
@@ -101,7 +132,7 @@ describe("importing an archive", { concurrency: 2 }, () => {
         message ?? "",
         /^\{"message":"Unable to process data: .*target directory: .*checksum mismatch: expected md5:000/,
       );
-      assert.deepEqual(volumeFiles(place), []);
+      assert.deepEqual(volumeFiles(place), ["old"]);
     });
   });
 

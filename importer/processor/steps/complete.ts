@@ -21,15 +21,23 @@ import { checkWarnings, imageWarnings, notesOf, reflinkWarnings, uncertainEndWar
 import { givesSameDisk } from "../same-disk.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
-  const { source, options, role, target, signal, meter } = context;
+  const { source, role } = context;
   // `role.sums` marks a run that only computes checksums. It need not check whether the source changed meanwhile.
   const check = role.sums === undefined ? changeCheck(context, state) : undefined;
-  if (state.outcome === "unpacked") {
-    if (check !== undefined && options.checksum === undefined) await confirmUnchanged(source, check);
-    return unpackedCompletion(state);
-  }
-  const { input, output, virtualSize, finalSize, spilledBytes } = state;
+  const { input } = state;
   const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
+  return state.outcome === "unpacked"
+    ? await completeArchive(context, state, ofSource)
+    : await completeDisk(context, state, ofSource);
+}
+
+async function completeDisk(
+  context: Context,
+  state: StateOf<"resized">,
+  ofSource: readonly Warning[],
+): Promise<Completion> {
+  const { options, role, target, signal, meter } = context;
+  const { input, output, virtualSize, finalSize, spilledBytes } = state;
   const totals = output.outlet.pool.totals();
   const warnings = [
     // Collect the image's warnings again, because a streamed archive reveals some only at its end.
@@ -119,10 +127,14 @@ function firmwareOn(target: Target, virtualSize: number): Firmware {
   );
 }
 
-/**
- * Builds the result for an unpacked archive. The Transfer phase has already verified the checksum and synced the files.
- */
-function unpackedCompletion({ input, unpacked }: StateOf<"unpacked">): Completion {
+async function completeArchive(
+  context: Context,
+  { input, unpacked }: StateOf<"unpacked">,
+  ofSource: readonly Warning[],
+): Promise<Completion> {
+  const warnings = [...input.unwrapped.warnings, ...ofSource, ...unpacked.warnings];
+  checkWarnings(context, warnings);
+  await context.meter.timeTarget("flush", () => commit([context.target], context.signal));
   const { bytesWritten } = unpacked;
   return {
     wrappers: input.unwrapped.wrappers,
@@ -134,7 +146,7 @@ function unpackedCompletion({ input, unpacked }: StateOf<"unpacked">): Completio
     notes: [],
     spilledBytes: 0,
     resumedBytes: 0,
-    warnings: [...input.unwrapped.warnings, ...unpacked.warnings],
+    warnings,
     totals: { ...new Counters().totals(), bytesWritten },
     digest: undefined,
   };

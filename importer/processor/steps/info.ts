@@ -26,8 +26,8 @@ import { trace } from "../../system/trace.ts";
 const SLOTS = 12;
 
 export async function info(context: Context): Promise<After<"Info">> {
-  const { options, role, meter, activities } = context;
-  const isTree = options.unpackInto !== undefined;
+  const { options, role, target, meter, activities } = context;
+  const isTree = "unpack" in target;
   const unwrapping: UnwrapOptions = {
     decoders: options.decoders,
     memoryLimit: options.memoryLimit,
@@ -45,9 +45,9 @@ export async function info(context: Context): Promise<After<"Info">> {
   };
   const opened = await openInput(context, unwrapping);
   const { unwrapped } = opened;
-  if (options.unpackInto !== undefined) {
+  if (isTree) {
     const stream = unwrapped.file === undefined ? unwrapped.stream : new FileStream(unwrapped.file);
-    return { outcome: "archive", input: opened, stream, folder: options.unpackInto };
+    return { outcome: "archive", input: opened, stream, directory: target };
   }
   const secondReading = await openSecondReading(context, unwrapped, unwrapping);
   const inputOf = (image: DiskImage): ImageInput => {
@@ -95,7 +95,7 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
   const unwrapped = await unwrapSource(source, {
     ...unwrapping,
     // A checksum covers the stored bytes, so they must be read in order.
-    inOrder: options.checksum !== undefined || options.unpackInto !== undefined,
+    inOrder: options.checksum !== undefined || unwrapping.isTree === true,
     asOneStream: role.ranges === "unusable",
     waitsForRanges: role.ranges === "needed" || target.checkpoints?.exists === true,
     openSpill: options.spillFolder === undefined ? undefined : () => spillInto(options.spillFolder),

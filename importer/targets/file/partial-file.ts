@@ -39,6 +39,11 @@ export function checkpointPath(finalPath: string): string {
   return hiddenPath(finalPath, CHECKPOINT_SUFFIX);
 }
 
+/** Whether this is the file name of a partial file or of its checkpoint. */
+export function isPartialName(name: string): boolean {
+  return name.startsWith(".") && [SUFFIX, CHECKPOINT_SUFFIX, `${CHECKPOINT_SUFFIX}~`].some((end) => name.endsWith(end));
+}
+
 function hiddenPath(finalPath: string, suffix: string): string {
   const name = path.basename(finalPath);
   const partial = `.${name}${suffix}`;

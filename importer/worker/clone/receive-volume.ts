@@ -1,5 +1,5 @@
 /**
- * Writes what send-volume.ts encodes to the worker's volume. The disk keeps its exact size, and is committed last.
+ * Writes what send-volume.ts encodes to the worker's volume. The disk keeps its exact size.
  */
 import { readFully } from "../../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
@@ -7,13 +7,11 @@ import { MIB, alignUp } from "../../../formats/helpers/bytes.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { SourceError, UsageError } from "../../errors.ts";
-import { unpackArchive } from "../../extract/extract-archive.ts";
+import { openDirectoryTarget } from "../../extract/directory-target.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
-import { loadKernel } from "../../system/kernel.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { Target } from "../../targets/target.ts";
 import { CopyFit } from "../volume/copy-fit.ts";
-import { fillDirectory } from "../volume/fill-directory.ts";
 import type { Worker } from "../worker.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
 import { openWorkerTarget } from "../volume/worker-target.ts";
@@ -51,20 +49,25 @@ export class VolumeReceiver {
 
     removeLeftovers(paths, { needed: this.#total });
     const fit = new CopyFit();
-    const write = async (): Promise<void> => {
-      if (diskSize !== undefined) fit.require(diskSize, probeVolume(kind, paths, this.#config));
-      const target = diskSize === undefined ? undefined : openWorkerTarget(kind, this.#worker, this.#config);
-      try {
-        if (target !== undefined) await writeDisk(this.#decode(wire), target, diskSize ?? 0, signal);
-        if (filesSize !== undefined)
-          await unpackArchive(this.#decode(wire), { folder: paths.data, kernel: loadKernel(), signal });
-        target?.commit();
-        this.notes = target?.findings.of("note") ?? [];
-      } finally {
-        target?.abort();
+    const directory = kind === "block" ? undefined : openDirectoryTarget(paths.data, true);
+    let target: Target | undefined;
+    try {
+      if (diskSize !== undefined) {
+        fit.require(diskSize, probeVolume(kind, paths, this.#config));
+        // A disk that comes with other files is moved into place with them, so that one commit covers both.
+        const data = directory === undefined || filesSize === undefined ? paths.data : directory.staging;
+        target = openWorkerTarget(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
+        await writeDisk(this.#decode(wire), target, diskSize, signal);
       }
-    };
-    await (kind === "block" ? write() : fillDirectory(paths.data, write)).catch(fit.explain);
+      if (filesSize !== undefined) await directory?.unpack(this.#decode(wire), signal);
+      target?.commit();
+      directory?.commit();
+      this.notes = target?.findings.of("note") ?? [];
+    } catch (error) {
+      target?.abort();
+      directory?.abort();
+      fit.explain(error);
+    }
     return manifest;
   }
 

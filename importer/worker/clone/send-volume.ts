@@ -10,11 +10,11 @@ import type { Source } from "../../sources/source.ts";
 import { openFile } from "../../sources/file.ts";
 import { SourceLocks } from "../../sources/source-locks.ts";
 import { SourceError, errnoName } from "../../errors.ts";
+import { isOwnName } from "../../extract/own-names.ts";
 import { storageFolders } from "../../extract/storage-folders.ts";
 import { packTree, walkTree } from "./pack-tree.ts";
 import { encodeSparse, errorFrame } from "../../io/sparse-stream.ts";
 import { sparseChunks } from "../../sources/sparse-chunks.ts";
-import { partialPath } from "../../targets/file/partial-file.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
 export interface CloneManifest {
@@ -44,13 +44,11 @@ export async function* encodeVolume(volume: string, content: CloneContent): Asyn
       disk = openFile(path.join(volume, DISK_NAME), locks);
     else if (content === "disk") throw new SourceError("SOURCE_NOT_FOUND", `it has no file ${DISK_NAME}`);
 
-    // The disk is sent separately from the tar of the other files. A partial disk that an earlier worker left on the
-    // source is excluded too: the receiver writes its own disk under that temporary name, and unpacking would overwrite
-    // it.
-    const excluded = disk === undefined ? [] : [DISK_NAME, partialPath(DISK_NAME)];
+    // The disk is sent separately from the tar of the other files.
+    const excluded = disk === undefined ? [] : [DISK_NAME];
     let filesSize: number | undefined;
     if (isDirectory && content !== "disk") {
-      excluded.push(...storageFolders(volume));
+      excluded.push(...storageFolders(volume), ...fs.readdirSync(volume).filter(isOwnName));
       for (const { stat } of walkTree(volume, excluded)) filesSize = (filesSize ?? 0) + Number(stat.size);
     }
     const manifest: CloneManifest = { diskSize: disk?.size, filesSize };

@@ -4,7 +4,7 @@
 import type { UploadOptions } from "../../contract/upload-http.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { Worker } from "../worker.ts";
-import { readConfig, unpacksArchive } from "../../contract/config.ts";
+import { readConfig } from "../../contract/config.ts";
 import { withAlgorithm } from "../../io/checksum.ts";
 import { importInto } from "../import-image.ts";
 import { Call } from "../../api/call.ts";
@@ -13,7 +13,6 @@ import { Resources } from "../../system/resources.ts";
 import { importOptions } from "../source/worker-call.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
 import { diskPath, openWorkerTarget } from "../volume/worker-target.ts";
-import { fillDirectory } from "../volume/fill-directory.ts";
 import { syncDisk } from "../volume/sync-disk.ts";
 import type { Report } from "../../processor/report.ts";
 import type { Target } from "../../targets/target.ts";
@@ -42,16 +41,11 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   const source = resources.use(uploadSource(body, request));
 
   const kind = volumeKind(paths);
-  const convert = async (): Promise<Report> => {
-    // If the volume already has a disk.img, keep it for now, so that a failed upload does not destroy it.
-    removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
-    const settings = { ...worker, config, volume: probeVolume(kind, paths, config) };
-    const openTarget = (): Target => openWorkerTarget(kind, worker, config);
-    return (await importInto(openTarget, { call, source, options }, settings).catch(explainScratch)).report;
-  };
-  const report = await (unpacksArchive(config) && kind === "filesystem"
-    ? fillDirectory(paths.data, convert)
-    : convert());
+  // If the volume already has a disk.img, keep it for now, so that a failed upload does not destroy it.
+  removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
+  const settings = { ...worker, config, volume: probeVolume(kind, paths, config) };
+  const openTarget = (): Target => openWorkerTarget(kind, worker, config);
+  const { report } = await importInto(openTarget, { call, source, options }, settings).catch(explainScratch);
   syncDisk(diskPath(kind, paths, config), log);
   return report;
 }

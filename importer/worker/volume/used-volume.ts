@@ -9,12 +9,12 @@ import { unpacksArchive } from "../../contract/config.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { targetCall, UsageError } from "../../errors.ts";
+import { userFiles } from "../../extract/directory-target.ts";
 import { DirectReads } from "../../io/direct-reads.ts";
 import { readSome } from "../../io/read-descriptor.ts";
 import { BOOT_AREA } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
 import type { Worker } from "../worker.ts";
-import { holdsFiles } from "./staged-directory.ts";
 import { requireDeviceAccess } from "./volume.ts";
 
 /**
@@ -30,7 +30,7 @@ export function checkVolume(kind: Volume["kind"], { paths, mode }: Worker, confi
     });
   }
   const name = kind === "block" ? paths.device : paths.data;
-  if (kind === "filesystem" && unpacksArchive(config) && targetCall("read", name, () => holdsFiles(name)))
+  if (kind === "filesystem" && unpacksArchive(config) && targetCall("read", name, () => userFiles(name).length > 0))
     throw new UsageError(`${name} already holds files, and was left unchanged`, {
       remedy: "An archive needs an empty volume.",
     });

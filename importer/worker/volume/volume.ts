@@ -9,6 +9,8 @@ import path from "node:path";
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { errnoName, SourceError, TargetError, toTargetError } from "../../errors.ts";
+import { removeUnfinishedArchive } from "../../extract/directory-target.ts";
+import { STAGING } from "../../extract/own-names.ts";
 import { deviceSize, loadKernel } from "../../system/kernel.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { removeCheckpoint } from "../../targets/checkpoint-store.ts";
@@ -52,6 +54,7 @@ export function removeLeftovers(
   paths: WorkerPaths,
   { keepsDisk = false, resumes = false, needed = Infinity }: LeftoverOptions = {},
 ): readonly string[] {
+  const archive = removeUnfinishedArchive(paths.data) ? [path.join(paths.data, STAGING)] : [];
   const disk = path.join(paths.data, DISK_NAME);
   const partial = partialPath(disk);
   const temporary = [paths.data, paths.scratch].flatMap(temporaryFilesIn);
@@ -71,7 +74,7 @@ export function removeLeftovers(
     }
   }
   if (expected !== undefined) waitForSpace(paths.data, Math.min(expected, needed + MIB));
-  return leftovers;
+  return [...archive, ...leftovers];
 }
 
 /**

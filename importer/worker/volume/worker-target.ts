@@ -1,14 +1,14 @@
 /**
- * The worker's target: disk.img on a filesystem volume, or the whole block volume. An archive needs no target.
+ * The worker's target: disk.img on a filesystem volume, the whole block volume, or the volume's directory for an archive.
  */
 import path from "node:path";
 import { unpacksArchive } from "../../contract/config.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { UsageError } from "../../errors.ts";
+import { openDirectoryTarget } from "../../extract/directory-target.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { openFileTarget } from "../../targets/file/file.ts";
-import { openNullTarget } from "../../targets/null.ts";
 import { openBlockDevice } from "../../targets/device/open-device.ts";
 import type { Target } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
@@ -32,7 +32,12 @@ export function openWorkerTarget(
   resume = false,
   aborted?: Target,
 ): Target {
-  if (unpacksArchive(config)) return openForTree(kind);
+  if (unpacksArchive(config)) {
+    if (kind === "filesystem") return openDirectoryTarget(paths.data, mode.existingDisk === "delete");
+    throw new UsageError("cannot unpack an archive to a block volume", {
+      remedy: "Use a PVC with volumeMode Filesystem.",
+    });
+  }
   const target = diskPath(kind, paths, config);
   const kernel = loadKernel();
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
@@ -46,13 +51,5 @@ export function openWorkerTarget(
     resume,
     mode: DISK_MODE,
     owner: undefined,
-  });
-}
-
-/** An archive is unpacked straight into the directory, so it gets a placeholder target that discards all writes. */
-function openForTree(kind: Volume["kind"]): Target {
-  if (kind === "filesystem") return openNullTarget();
-  throw new UsageError("cannot unpack an archive to a block volume", {
-    remedy: "Use a PVC with volumeMode Filesystem.",
   });
 }

@@ -6,12 +6,12 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { failureText } from "../../../../importer/contract/failure-text.ts";
+import { openDirectoryTarget } from "../../../../importer/extract/directory-target.ts";
 import { parseChecksum } from "../../../../importer/io/checksum.ts";
 import { DataProcessor } from "../../../../importer/processor/data-processor.ts";
 import type { Report } from "../../../../importer/processor/report.ts";
 import type { RunOptions } from "../../../../importer/processor/run-options.ts";
 import { openFile } from "../../../../importer/sources/file.ts";
-import { openNullTarget } from "../../../../importer/targets/null.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { sampleBytes } from "../../../support/builders/sample-images.ts";
 import { buildTar } from "../../../support/builders/tar.ts";
@@ -39,12 +39,8 @@ async function run(bytes: Uint8Array, folder: string, options: Partial<RunOption
     fs.writeFileSync(file, bytes);
     const processor = new DataProcessor(
       openFile(file),
-      openNullTarget(),
-      {
-        ...plainRun,
-        unpackInto: folder,
-        ...options,
-      },
+      openDirectoryTarget(folder, true),
+      { ...plainRun, ...options },
       new AbortController().signal,
     );
     try {
@@ -110,7 +106,7 @@ describe("DataProcessor with contentType: archive", { skip: requireTools("gzip",
     });
   });
 
-  it("empties the directory, including earlier files, after a checksum mismatch", async () => {
+  it("keeps only the earlier files after a checksum mismatch", async () => {
     await withFolder(async (folder) => {
       fs.mkdirSync(path.join(folder, "there", "before"), { recursive: true });
       const { failure } = await run(archive, folder, { checksum: WRONG });
@@ -120,7 +116,7 @@ describe("DataProcessor with contentType: archive", { skip: requireTools("gzip",
         "Unable to process data: Unable to transfer source data to target directory: checksum validation failed: " +
           `checksum mismatch: expected md5:${"0".repeat(32)}, calculated md5:${actual}`,
       );
-      assert.deepEqual(fs.readdirSync(folder), []);
+      assert.deepEqual(fs.readdirSync(folder, { recursive: true }), ["there", "there/before"]);
     });
   });
 
@@ -136,7 +132,7 @@ describe("DataProcessor with contentType: archive", { skip: requireTools("gzip",
       const { failure } = await run(buildTar([{ name: "../victim", content }]), folder);
       assert.match(failure ?? "", untar);
       assert.match(failure ?? "", /"\.\.\/victim" contains "\.\."/);
-      assert.match((await run(archive, path.join(folder, "missing"))).failure ?? "", /cannot open the directory/);
+      await assert.rejects(run(archive, path.join(folder, "missing")), /cannot open the directory/);
     });
   });
 
