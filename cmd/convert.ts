@@ -15,7 +15,7 @@ import { addConnectionOptions, libraryOptions, printWarnings } from "./options/c
 import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { exitCodesHelp, memoryLimitOption, threadsOption } from "./options/image-options.ts";
-import { addSourceOptions } from "./options/source-options.ts";
+import { addSourceOptions, addVerificationOptions } from "./options/source-options.ts";
 import type { ProgressStyle } from "./output/progress-display.ts";
 import { progressDisplay } from "./output/progress-display.ts";
 import { summaryText } from "./output/summary.ts";
@@ -81,16 +81,8 @@ export function define(io: CommandIo): Command {
       "--unwritten-is-zero",
       "keep a device thin; only if its unwritten blocks always stay zero, as in a thin pool with zeroing on",
     )
-    .option("--assume-zero", "trust that all of a device is zero and stays so, without reading it")
-    .optionsGroup("Verification options:")
-    .option(
-      "--checksum <sum|list>",
-      "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS; " +
-        "for a container image it covers the disk file, for an artifact the blob",
-    )
-    .option("--verify", "read the target back from its storage and compare it with the source")
-    .option("--digest", "print the SHA-256 of the disk as its guest sees it")
-    .option("--strict", "treat warnings as errors")
+    .option("--assume-zero", "trust that all of a device is zero and stays so, without reading it");
+  addVerificationOptions(command)
     .optionsGroup("Resource options:")
     .addOption(threadsOption())
     .addOption(memoryLimitOption())

@@ -2,50 +2,80 @@
  * decant import: the program of an importer pod. It is configured by the environment, and reports through the
  * termination message, the exit status, a metrics endpoint and the log.
  */
+import type { Command } from "commander";
+import { withoutSecrets } from "../importer/contract/without-secrets.ts";
+import { UsageError } from "../importer/errors.ts";
+import { onTrace } from "../importer/system/trace.ts";
+import type { Worker } from "../importer/worker/worker.ts";
+import { newCommand, parseCommand } from "./options/command-line.ts";
+import { addConnectionOptions } from "./options/connection-options.ts";
+import type { WorkerFlags } from "./options/go-flags.ts";
+import { adviceFor } from "./options/other-tools.ts";
+import { addSourceOptions, addVerificationOptions } from "./options/source-options.ts";
+import { secretsIn, standaloneOptions } from "./options/standalone-options.ts";
 import { runWorker } from "../importer/worker/run-worker.ts";
 import { standalone } from "../importer/worker/modes/standalone.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { explainPhases } from "../importer/phases.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { parseGoFlags } from "./options/go-flags.ts";
-import { processWorker, withoutController } from "./options/process-worker.ts";
-import { wrapText } from "./output/wrap-text.ts";
+import { processWorker } from "./options/process-worker.ts";
 
-const HELP = `Usage: decant import [--standalone [--force]] [-v=N] [-alsologtostderr] [--explain]
+const HELP = `docs/worker.md lists the environment variables. The source argument and all options except --explain need --standalone.
+-v=N sets the log's verbosity, from 0 to 9. CDI's other logging flags, such as -alsologtostderr, are ignored.
 
-Imports one image into one volume, configured by environment variables. docs/worker.md lists them; these are enough to try it:
+Examples:
+  decant import --standalone https://example.org/disk.qcow2
+  decant import --standalone --keep-existing --checksum https://example.org/SHA256SUMS https://example.org/disk.qcow2
+  IMPORTER_ENDPOINT=disk.qcow2 DECANT_DATA_DIR=volume decant import --standalone
 
-  mkdir -p /tmp/volume
-  IMPORTER_ENDPOINT=https://example.org/disk.qcow2 \\
-    DECANT_DATA_DIR=/tmp/volume decant import --standalone
-
-  --standalone      run without a controller, as in a Job: keep an existing disk, and exit with the codes of convert
-  --force           with --standalone, overwrite an existing disk; its contents are lost
-  -v=N              log verbosity, 0 to 9
-  -alsologtostderr  ignored; the log always goes to standard error
-  --explain         print the phases, and after a run the path that it took
-
-Exit codes without --standalone:
+With --standalone, the exit codes are those of convert. Exit codes without it:
   0    finished; the termination message has the result
   1    failed; a restart retries the import
   2    unknown flag
   143  terminated by a signal, after cleanup
 `;
 
+export function define(io: CommandIo): Command {
+  const command = newCommand("import", "Imports one image into the volume of a pod.", HELP, io)
+    .argument("[source]", "image to read, as for convert; default: $IMPORTER_ENDPOINT")
+    .option("--standalone", "run without a controller, as in a Job; a volume that holds a disk is refused")
+    .option("--keep-existing", "succeed without an import if the volume holds a disk, as an init container must")
+    .option("--force", "overwrite an existing disk; its contents are lost")
+    .option("--size <size>", "grow the disk on a filesystem volume to this size, in whole MiB, as far as there is room")
+    .option("--explain", "print the phases, and after a run the path that it took");
+  return addConnectionOptions(addVerificationOptions(addSourceOptions(command)));
+}
+
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const flags = parseGoFlags(args);
   if (flags.help) {
-    io.stdout.write(wrapText(HELP, io.stdout.columns));
+    parseCommand(define(io), [args.includes("-h") ? "-h" : "--help"]);
     return EXIT_OK;
   }
   if (flags.explain && !flags.standalone && (io.env["IMPORTER_SOURCE"] ?? "") === "") {
     io.stdout.write(`${explainPhases()}\n`);
     return EXIT_OK;
   }
-  const worker = flags.standalone
-    ? processWorker({ ...io, env: withoutController(io.env) }, flags.verbosity, standalone(flags.standalone.force))
-    : processWorker(io, flags.verbosity);
-  const { exit, phases } = await runWorker(worker);
+  const { exit, phases } = await runWorker(workerOf(flags, io));
   if (flags.explain) io.stdout.write(`${explainPhases(phases)}\n`);
   return exit;
+}
+
+function workerOf({ standalone: given, verbosity }: WorkerFlags, io: CommandIo): Worker {
+  if (given === undefined) return processWorker(io, verbosity);
+  const secrets = secretsIn([...given.rest, io.env["IMPORTER_CHECKSUM"] ?? ""]);
+  try {
+    const command = define(io);
+    parseCommand(command, given.rest, adviceFor);
+    const { env, options } = standaloneOptions(command, io);
+    const mode = standalone({ existingDisk: given.existingDisk, options, secrets });
+    const worker = processWorker({ ...io, env }, verbosity, mode);
+    worker.log.hide(secrets);
+    if (command.getOptionValue("verbose") === true) onTrace((text) => worker.log.info("trace", { text }));
+    return worker;
+  } catch (error) {
+    if (error instanceof UsageError) error.message = withoutSecrets(error.message, secrets);
+    throw error;
+  }
 }

@@ -51,11 +51,13 @@ export const REMEDY = {
  * @param subject what to convert, if not this file
  */
 export function followOr(merge: string, subject = ""): Remedy {
-  const convert = { command: "run decant convert --follow", library: advise`use ${OPTION.follow}` };
-  return {
-    local: advise`With its files local and uncompressed, ${convert}${subject}, or ${merge}`,
-    pod: `First ${merge}`,
+  const convert = {
+    command: "run decant convert --follow",
+    library: advise`use ${OPTION.follow}`,
+    job: advise`pass ${OPTION.follow}`,
   };
+  const follow = advise`With its files local and uncompressed, ${convert}${subject}, or ${merge}`;
+  return { local: follow, job: follow, pod: `First ${merge}` };
 }
 
 /** An error that the user can act on. */

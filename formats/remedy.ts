@@ -20,6 +20,9 @@ const option = (command: string, library: string, inPods: Choice = {}): Choice =
   ...inPods,
 });
 
+/** An option that a standalone worker takes too. */
+const shared = (command: string, library: string): Choice => option(command, library, { job: command });
+
 const override = (name: string): Choice =>
   option(`--${name}`, name, {
     cluster: `the annotation decant.dev/${name}`,
@@ -34,17 +37,17 @@ export const OPTION = {
   allDisks: { command: "--all-disks", library: "convertAllDisks()" },
   assumeZero: option("--assume-zero", "assumeZero"),
   cacert: option("--cacert", "cacert", { pod: "certConfigMap", job: "IMPORTER_CERT_DIR" }),
-  cert: option("--cert", "cert"),
-  certAndKey: { command: "--cert and --key", library: "the options cert and key" },
+  cert: shared("--cert", "cert"),
+  certAndKey: { command: "--cert and --key", job: "--cert and --key", library: "the options cert and key" },
   checksum: option("--checksum", "checksum", { job: "IMPORTER_CHECKSUM" }),
-  checksumFile: option("--checksum", "checksumFile"),
+  checksumFile: shared("--checksum", "checksumFile"),
   compress: option("-c", "compression"),
   compressionLevel: option("--compression-level", "compressionLevel"),
-  digest: option("--digest", "digest"),
-  follow: option("--follow", "follow"),
-  followDir: option("--follow-dir", "followDir"),
-  force: option("--force", "force", { job: "--force" }),
-  forceShare: option("--force-share", "forceShare"),
+  digest: shared("--digest", "digest"),
+  follow: shared("--follow", "follow"),
+  followDir: shared("--follow-dir", "followDir"),
+  force: shared("--force", "force"),
+  forceShare: shared("--force-share", "forceShare"),
   format: override("format"),
   ignoreExcess: option("--ignore-excess", "ignoreExcess"),
   insecure: option("--insecure", "insecure", { job: "INSECURE_TLS=true" }),
@@ -52,13 +55,13 @@ export const OPTION = {
     pod: "insecureRegistries in the CDI object",
     job: "INSECURE_TLS=true",
   }),
-  join: option("--join", "join"),
-  key: option("--key", "key"),
+  join: shared("--join", "join"),
+  key: shared("--key", "key"),
   member: override("member"),
   memoryLimit: option("--memory-limit", "memoryLimit"),
-  noJoin: option("--no-join", "join: false"),
-  noUnwrap: option("--no-unwrap", "unwrap: false"),
-  overlay: option("--overlay", "overlays"),
+  noJoin: shared("--no-join", "join: false"),
+  noUnwrap: shared("--no-unwrap", "unwrap: false"),
+  overlay: shared("--overlay", "overlays"),
   preallocate: option("--preallocate", "preallocate"),
   qcow2: option("-O qcow2", 'outputFormat: "qcow2"'),
   reflink: option("--reflink", "reflink"),
@@ -70,7 +73,7 @@ export const OPTION = {
     cluster: "the annotation decant.dev/stall-timeout",
     job: "DECANT_STALL_SECONDS",
   }),
-  strict: option("--strict", "strict"),
+  strict: shared("--strict", "strict"),
   thumbprint: option("--thumbprint", "thumbprint", {
     pod: "the source's field thumbprint",
     job: "IMPORTER_THUMBPRINT",
@@ -80,7 +83,7 @@ export const OPTION = {
     job: "DECANT_UNWRITTEN_IS_ZERO=true",
     upload: UNWRITTEN_IS_ZERO,
   }),
-  verify: option("--verify", "verify"),
+  verify: shared("--verify", "verify"),
 } as const satisfies Readonly<Record<string, Choice>>;
 
 /** Builds a remedy from a template: advise`Raise ${OPTION.stallTimeout}.` */

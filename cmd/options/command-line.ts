@@ -45,6 +45,7 @@ export function parseCommand(
     const sentence = error.message
       .replace(/^error: /, "")
       .replace(/\.$/, "")
+      .replace(/^(unknown option '--[^=']*)=.*'/s, "$1'")
       .replace("\n(Did", " (did");
     const seeHelp = `See ${command.name()} --help.`;
     // Without an attached value, which may be a secret: -Htoken, --header=token.

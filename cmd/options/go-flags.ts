@@ -3,12 +3,14 @@
  * controller may set the pod's arguments, so its logging flags are accepted; all but the verbosity are ignored.
  */
 import { UsageError } from "../../importer/errors.ts";
+import type { StandaloneSettings } from "../../importer/worker/modes/standalone.ts";
 
 export interface WorkerFlags {
   readonly verbosity: number;
   readonly explain: boolean;
   readonly help: boolean;
-  readonly standalone?: { readonly force: boolean };
+  /** `rest` has the arguments that are not in Go's syntax. */
+  readonly standalone?: Pick<StandaloneSettings, "existingDisk"> & { readonly rest: readonly string[] };
 }
 
 const SWITCHES = [
@@ -28,31 +30,44 @@ const TRUE = ["", "1", "t", "T", "true", "TRUE", "True"];
 
 /** @throws UsageError (exit 2) for an unknown flag or an invalid value */
 export function parseGoFlags(args: readonly string[]): WorkerFlags {
-  const given = readGoFlags(args, [], ["standalone", "force"]);
-  const [standalone, force] = [isOn(given, "standalone"), isOn(given, "force")];
+  const rest: string[] = [];
+  // Without a level, -v is convert's --verbose.
+  const isStandalone = args.some((arg) => /^--?standalone(?:=|$)/.test(arg));
+  const spelt = args.map((arg, at) =>
+    isStandalone && arg === "-v" && !/^\d+$/.test(args[at + 1] ?? "") ? "--verbose" : arg,
+  );
+  const given = readGoFlags(spelt, [], ["standalone", "force", "keep-existing"], isStandalone ? rest : undefined);
+  const [standalone, force, keeps] = [isOn(given, "standalone"), isOn(given, "force"), isOn(given, "keep-existing")];
   // Taking a value such as "yes" for false would choose the rules that delete an existing disk.
   if (!standalone && given.has("standalone")) throw new UsageError("--standalone takes no value");
-  if (force && !standalone) throw new UsageError("--force needs --standalone");
-  return { ...workerFlags(given), ...(standalone && { standalone: { force } }) };
+  if (!standalone && (force || given.has("keep-existing")))
+    throw new UsageError(`${force ? "--force" : "--keep-existing"} needs --standalone`);
+  if (force && given.has("keep-existing")) throw new UsageError("--force and --keep-existing are mutually exclusive");
+  const existingDisk = force ? "replace" : keeps ? "keep" : "refuse";
+  return { ...workerFlags(given), ...(standalone && { standalone: { existingDisk, rest } }) };
 }
 
 /**
  * @param more the names of further flags that take a value
  * @param switches the names of further flags that take none
+ * @param others receives all other arguments, which are refused without it
  * @throws UsageError
  */
 export function readGoFlags(
   args: readonly string[],
   more: readonly string[] = [],
   switches: readonly string[] = [],
+  others?: string[],
 ): ReadonlyMap<string, string> {
   const given = new Map<string, string>();
   const rest = [...args];
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
-    const [, name = "", , value] = /^--?([a-z][a-z_]*)(=(.*))?$/is.exec(arg) ?? [];
+    const [, name = "", , value] = /^--?([a-z][a-z_-]*)(=(.*))?$/is.exec(arg) ?? [];
     if ([...SWITCHES, ...switches].includes(name)) given.set(name, value ?? "");
     else if ([...WITH_VALUE, ...more].includes(name)) given.set(name, value ?? rest.shift() ?? missing(name));
-    else throw new UsageError(`flag provided but not defined: ${arg.slice(0, 100)}`);
+    else if (others !== undefined) others.push(arg);
+    // Show no value and no URL, since they may hold secrets.
+    else throw new UsageError(`flag provided but not defined: ${arg.replace(/[=:?].*/s, "…").slice(0, 100)}`);
   }
   return given;
 }

@@ -1,9 +1,6 @@
 /**
  * Sets this process up as a worker.
  */
-import fs from "node:fs";
-import os from "node:os";
-import { nameOf } from "../../importer/api/call.ts";
 import { allowsNodeIdentity, hasOwnController } from "../../importer/contract/config.ts";
 import type { Environment } from "../../importer/contract/config.ts";
 import { NO_SITE } from "../../importer/contract/failure-text.ts";
@@ -48,15 +45,4 @@ export function processWorker(io: CommandIo, verbosity: number, mode = controlle
 
 function controllerMode(env: Environment): Mode {
   return hasOwnController(env) ? underDecant(env) : underCdi(env);
-}
-
-export function withoutController(env: Environment): Environment {
-  // The kubelet creates the termination log. Outside a pod there is none, and none should appear in /dev.
-  const hasTerminationLog = env["DECANT_TERMINATION_LOG"] || fs.existsSync(workerPaths(env).terminationLog);
-  return {
-    ...env,
-    IMPORTER_ENDPOINT: nameOf(env["IMPORTER_ENDPOINT"] ?? ""),
-    OWNER_UID: env["OWNER_UID"] || os.hostname(),
-    ...(!hasTerminationLog && { DECANT_TERMINATION_LOG: os.devNull }),
-  };
 }

@@ -1,10 +1,10 @@
 /**
- * The options that say what a conversion reads, which convert and bench share.
+ * The options that say what a conversion reads and how it is checked, which convert shares with import and bench.
  */
 import type { Command } from "commander";
 import { addChoiceOptions, addFileOptions, forceShareOption } from "./image-options.ts";
 
-/** Starts a help group with them. */
+/** Adds the source options under their own help heading. */
 export function addSourceOptions(command: Command): Command {
   addChoiceOptions(command.optionsGroup("Source options:"));
   command.option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one");
@@ -15,4 +15,17 @@ export function addSourceOptions(command: Command): Command {
       (name: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), name],
     )
     .addOption(forceShareOption());
+}
+
+export function addVerificationOptions(command: Command): Command {
+  return command
+    .optionsGroup("Verification options:")
+    .option(
+      "--checksum <sum|list>",
+      "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS; " +
+        "for a container image it covers the disk file, for an artifact the blob",
+    )
+    .option("--verify", "read the target back from its storage and compare it with the source")
+    .option("--digest", "print the SHA-256 of the disk as its guest sees it")
+    .option("--strict", "treat warnings as errors");
 }

@@ -2,19 +2,16 @@
  * Shows progress: a bar on a terminal, a line every five seconds elsewhere, or ten JSON lines per second.
  */
 import { createRequire } from "node:module";
-import { performance } from "node:perf_hooks";
 import type { Progress } from "../../importer/phases.ts";
 import { barLine } from "./bar-line.ts";
 import type { ProgressText } from "./bar-line.ts";
 import type { CommandIo } from "./command-io.ts";
-import { showBytes, showSeconds } from "./units.ts";
+import { showBytes } from "./units.ts";
+import { Rate, showSeconds } from "../../importer/contract/time-left.ts";
 
 export type ProgressStyle = "auto" | "bar" | "plain" | "json" | "none";
 
 const LINE_MS = 5000;
-
-/** Rates are averaged over this many samples. */
-const WINDOW = 50;
 
 export interface ProgressDisplay {
   readonly update: (progress: Progress) => void;
@@ -74,18 +71,4 @@ function describe(progress: Progress, rate: Rate): ProgressText {
     rate: speed > 0 ? `${showBytes(speed)}/s` : (wait ?? ""),
     eta: known && speed > 0 ? `${showSeconds((total - done) / speed)} left` : "",
   };
-}
-
-class Rate {
-  readonly #samples: [ms: number, done: number][] = [];
-
-  /** Returns bytes per second over the window. */
-  sample(done: number): number {
-    this.#samples.push([performance.now(), done]);
-    if (this.#samples.length > WINDOW) this.#samples.shift();
-    const [first] = this.#samples;
-    const last = this.#samples.at(-1);
-    if (first === undefined || last === undefined || last[0] === first[0]) return 0;
-    return Math.max(0, (1000 * (last[1] - first[1])) / (last[0] - first[0]));
-  }
 }

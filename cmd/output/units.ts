@@ -1,5 +1,5 @@
 /**
- * Formats sizes and durations for people.
+ * Formats sizes for people.
  */
 
 /** `1.5 GiB`; exact bytes below 1 KiB. */
@@ -15,13 +15,4 @@ export function showBytes(bytes: number): string {
   }
   const digits = value >= 100 || Number.isInteger(value) ? 0 : value >= 10 ? 1 : 2;
   return `${value.toFixed(digits)} ${unit}`;
-}
-
-/** `1 h 02 min`, `3 min 20 s`, `12 s`. */
-export function showSeconds(seconds: number): string {
-  const whole = Math.max(0, Math.round(seconds));
-  if (whole < 60) return `${whole} s`;
-  const two = (value: number): string => String(value).padStart(2, "0");
-  if (whole < 3600) return `${Math.floor(whole / 60)} min ${two(whole % 60)} s`;
-  return `${Math.floor(whole / 3600)} h ${two(Math.floor((whole % 3600) / 60))} min`;
 }

@@ -194,6 +194,7 @@ export const TEXT_SIGNATURES: readonly Signature[] = [
   ),
   other("an OVF descriptor", /^(?=<).*<(?:\w+:)?Envelope\b.*ovf/s, {
     local: advise`Use ${OPTION.follow} to read the local disk file that it names, or ${OPTION.allDisks} if it has several.`,
+    job: advise`Use ${OPTION.follow} to read the local disk file that it names, or import the whole OVA.`,
     pod: "Use the disk file that it names, or the whole OVA.",
   }),
   other(

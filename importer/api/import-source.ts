@@ -50,6 +50,8 @@ export interface Imported {
   /** The first attempt's source and target, which are closed by now. */
   readonly source: Source;
   readonly target: Target;
+  /** The checksum that the source matched. */
+  readonly checksum: RunOptions["checksum"];
 }
 
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
@@ -81,7 +83,12 @@ export async function importSource(call: Call, plan: ImportPlan): Promise<Import
       cause: error.cause,
     });
   });
-  return { source, target, report: { ...report, notes: [...(listed?.notes ?? []), ...call.notes, ...report.notes] } };
+  return {
+    source,
+    target,
+    checksum,
+    report: { ...report, notes: [...(listed?.notes ?? []), ...call.notes, ...report.notes] },
+  };
 }
 
 /**

@@ -94,11 +94,12 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 /** Headers with these names are secret even if they come from the environment. */
 const SECRET_NAME = /auth|cookie|token|secret|key/i;
 
-const EXTRA_HEADER_PREFIX = "IMPORTER_EXTRA_HEADER_";
+export const EXTRA_HEADER_PREFIX = "IMPORTER_EXTRA_HEADER_";
+const DIRECT_IO = "TRYNONE";
 const REGISTRY_PREFIX = "IMPORTER_REGISTRY_";
 
 /** The variables that the kubelet adds for each Service of the namespace, such as one named importer-registry. */
-const SERVICE_LINK = /_(?:SERVICE_HOST|PORT)(?:_|$)/;
+export const SERVICE_LINK = /_(?:SERVICE_HOST|PORT)(?:_|$)/;
 
 /** The values that Go's strconv.ParseBool accepts. */
 const TRUTHS: Readonly<Record<string, boolean>> = {
@@ -141,10 +142,10 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
     contentType: text("IMPORTER_CONTENTTYPE"),
     imageSize: readSize(text("IMPORTER_IMAGE_SIZE")),
     ownerUid: given("OWNER_UID"),
-    filesystemOverhead: readOverhead(text("FILESYSTEM_OVERHEAD")),
+    filesystemOverhead: readOverhead(text("FILESYSTEM_OVERHEAD")) ?? 0,
     insecureTls: readTruth(text("INSECURE_TLS")) ?? false,
     preallocation: readPreallocation(env["PREALLOCATION" satisfies SettingName]),
-    directIo: text("CACHE_MODE") === "TRYNONE",
+    directIo: text("CACHE_MODE") === DIRECT_IO,
     unwrittenIsZero: readTruth(text("DECANT_UNWRITTEN_IS_ZERO")) ?? false,
     accessKey: credential("IMPORTER_ACCESS_KEY_ID"),
     secretKey: credential("IMPORTER_SECRET_KEY"),
@@ -182,6 +183,23 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
     outageSeconds: readSeconds(text("DECANT_OUTAGE_SECONDS")) ?? Number(settings.DECANT_OUTAGE_SECONDS.default),
   };
   return Object.freeze(config);
+}
+
+/** The variables whose value `readConfig` does not understand, and replaces with the default. */
+export function malformedSettings(env: Environment): string[] {
+  const readers: Partial<Record<SettingName, (text: string) => unknown>> = {
+    INSECURE_TLS: readTruth,
+    DECANT_UNWRITTEN_IS_ZERO: readTruth,
+    FILESYSTEM_OVERHEAD: readOverhead,
+    DECANT_STALL_SECONDS: (text) => readSeconds(text) || undefined,
+    DECANT_OUTAGE_SECONDS: readSeconds,
+    CACHE_MODE: (text) => text === DIRECT_IO || undefined,
+  };
+  return Object.keys(env).filter((name) => {
+    const text = env[name] ?? "";
+    if (name.startsWith(EXTRA_HEADER_PREFIX)) return readHeader(text, false).length === 0;
+    return Object.hasOwn(readers, name) && readers[name as SettingName]?.(text) === undefined;
+  });
 }
 
 /** Works even if the rest of the environment is malformed. */
@@ -307,9 +325,9 @@ function readSize(text: string): number | undefined {
   return Math.min(size, Number.MAX_SAFE_INTEGER);
 }
 
-function readOverhead(text: string): number {
-  const overhead = /^\+?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/.test(text) ? Number(text) : 0;
-  return Number.isFinite(overhead) ? overhead : 0;
+function readOverhead(text: string): number | undefined {
+  const overhead = /^\+?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/.test(text) ? Number(text) : NaN;
+  return Number.isFinite(overhead) ? overhead : undefined;
 }
 
 function readPreallocation(text: string | undefined): boolean {
@@ -325,11 +343,11 @@ function readSeconds(text: string): number | undefined {
   return /^\d{1,5}(\.\d{1,3})?$/.test(text) && Number(text) <= 86_400 ? Number(text) : undefined;
 }
 
-function readTruth(text: string): boolean | undefined {
+export function readTruth(text: string): boolean | undefined {
   return Object.hasOwn(TRUTHS, text) ? TRUTHS[text] : undefined;
 }
 
-function readHeaders(env: Environment, secretHeaders: readonly string[]): ExtraHeader[] {
+export function readHeaders(env: Environment, secretHeaders: readonly string[]): ExtraHeader[] {
   const open = Object.keys(env).filter((name) => name.startsWith(EXTRA_HEADER_PREFIX));
   return [
     ...open.flatMap((name) => readHeader(env[name] ?? "", false)),
@@ -345,7 +363,7 @@ function readHeader(text: string, secret: boolean): ExtraHeader[] {
   return [Object.freeze({ name, value: text.slice(colon + 1).trim(), secret: secret || SECRET_NAME.test(name) })];
 }
 
-function urlSecrets(text: string): string[] {
+export function urlSecrets(text: string): string[] {
   if (!URL.canParse(text)) return [];
   const { password, search } = new URL(text);
   return [...new Set([password, decodePercents(password)]), search.slice(1)];

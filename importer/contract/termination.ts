@@ -82,6 +82,10 @@ export function successEnding(result: ImportResult): Ending {
   return jsonEnding({ scratchSpaceRequired: false, ...result, message: COMPLETE });
 }
 
+export function keptEnding(): Ending {
+  return jsonEnding({ message: "Existing Data Kept" });
+}
+
 /** Requests a restart with a scratch volume. */
 export function scratchEnding(): Ending {
   return jsonEnding({ scratchSpaceRequired: true, preallocationApplied: false, message: COMPLETE });

@@ -2,7 +2,7 @@
  * Runs an import with the worker's policy for disk size, spill location and logging.
  */
 import { wordWarnings } from "../../formats/remedy.ts";
-import { requireChecksum, unpacksArchive } from "../contract/config.ts";
+import { unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import type { PendingSource } from "../api/call.ts";
 import { importSource } from "../api/import-source.ts";
@@ -22,6 +22,7 @@ import { CopyFit } from "./volume/copy-fit.ts";
 import { contractLines } from "./log.ts";
 import type { Worker } from "./worker.ts";
 import type { WorkerCall } from "./source/worker-call.ts";
+import { logProgress } from "./progress-log.ts";
 import { runMeasured } from "./throughput-log.ts";
 import { diskPath } from "./volume/worker-target.ts";
 import { openSpill } from "./volume/spill-location.ts";
@@ -54,6 +55,7 @@ export async function importInto(
     },
     async run(running) {
       onStart?.(running);
+      using _ = logProgress(running, settings.log);
       const report = await runMeasured(running, settings).catch(fit.explain);
       ({ throughput } = report);
       return report;
@@ -121,11 +123,10 @@ export function logFindings(
 }
 
 /** Logs the result of a finished import. */
-function logReport({ report, source }: Imported, settings: ImportSettings): void {
+function logReport({ report, source, checksum }: Imported, settings: ImportSettings): void {
   const { config, log } = settings;
   logFindings(report, settings);
   if (report.resumes > 0) log.info("the connection was interrupted and resumed", { times: report.resumes });
-  const checksum = requireChecksum(config);
   if (checksum !== undefined) log.info(contractLines.checksumPassed(checksum.algorithm, checksum.hex));
   const { wrappers, format, virtualSize, bytesRead, bytesWritten, bytesZeroed, spilledBytes, phases } = report;
   for (const { phase, outcome, seconds } of phases) log.detail(2, "phase finished", { phase, outcome, seconds });
@@ -135,6 +136,8 @@ function logReport({ report, source }: Imported, settings: ImportSettings): void
     format,
     virtualSize,
     size: report.size,
+    verified: settings.mode.options?.verify,
+    digest: report.digest,
     bytesRead,
     bytesWritten,
     bytesZeroed,

@@ -13,16 +13,17 @@ import {
 } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import type { FailureSite, Stage } from "../contract/failure-text.ts";
-import { errorCode, EXIT_OK } from "../contract/outcome.ts";
+import { consequences, errorCode, EXIT_OK } from "../contract/outcome.ts";
 import { blankDiskSize, requireRoom, sizeWarning } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
-import { blankEnding, scratchEnding, successEnding } from "../contract/termination.ts";
+import { blankEnding, keptEnding, scratchEnding, successEnding } from "../contract/termination.ts";
 import type { Ending } from "../contract/termination.ts";
 import { reportableThroughput } from "../contract/throughput.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
 import { systemClock } from "../http/timing/clock.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
+import type { Report } from "../processor/report.ts";
 import type { Usage } from "../processor/usage.ts";
 import type { SourceTypeName } from "../sources/registry.ts";
 import { Resources } from "../system/resources.ts";
@@ -31,13 +32,14 @@ import { diskFirmware } from "./volume/disk-firmware.ts";
 import { diskFit } from "./volume/disk-fit.ts";
 import { fetchLabels, labelReader } from "./source/image-labels.ts";
 import { blankInto, importInto } from "./import-image.ts";
+import { logProgress } from "./progress-log.ts";
 import { startMetricsServer } from "./metrics-server.ts";
 import type { MetricsServer } from "./metrics-server.ts";
 import { workerCall } from "./source/worker-call.ts";
 import { overlayUrls } from "./source/overlay-urls.ts";
 import { makeDoneFile, waitForReadyFile } from "./source/ready-file.ts";
 import { readSourceConfig } from "./source/source-secret.ts";
-import { checkVolume } from "./volume/used-volume.ts";
+import { checkVolume, dataOn, VolumeKept } from "./volume/used-volume.ts";
 import { syncDisk } from "./volume/sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume/volume.ts";
@@ -120,6 +122,7 @@ class WorkerRun {
     const kind = volumeKind(paths);
     refuseContentType(config);
     refuseUnknownSelectors(env);
+    for (const text of mode.unusedSettings?.(env, config, kind) ?? []) log.warn("unused setting", { text });
     checkVolume(kind, this.#worker, config);
     this.#removeLeftovers(kind, config);
     const volume = probeVolume(kind, paths, config, mode.existingDisk === "replace");
@@ -136,6 +139,10 @@ class WorkerRun {
   /** Logs an error and maps it to an ending. */
   failed(caught: unknown): Ending {
     const { paths, log, mode } = this.#worker;
+    if (caught instanceof VolumeKept) {
+      log.info("kept what the volume holds, and imported nothing", { text: caught.message });
+      return keptEnding();
+    }
     const error = (caught instanceof ScratchNeeded && mode.refuseScratch?.(caught, paths.scratch)) || caught;
     if (error instanceof ScratchNeeded) {
       log.info("scratch space is required, but none is mounted", { reason: error.message });
@@ -144,6 +151,8 @@ class WorkerRun {
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
+    if (mode.cleansUp && this.#stage !== "start-up" && consequences[errorCode(error)].retry === "terminal")
+      this.#removePartialDisk();
     return mode.failure(error, this.#site(), secrets);
   }
 
@@ -165,7 +174,10 @@ class WorkerRun {
 
   /** Whether a failed import keeps its partial disk. A checkpoint covers one image, so overlays exclude that. */
   #resumes(kind: Volume["kind"], config: WorkerConfig): boolean {
-    const isOneImage = config.source !== "none" && !unpacksArchive(config) && config.overlays === undefined;
+    const isOneImage =
+      config.source !== "none" &&
+      !unpacksArchive(config) &&
+      (config.overlays ?? this.#worker.mode.options?.overlays) === undefined;
     return isOneImage && this.#worker.mode.resumesOn.includes(kind);
   }
 
@@ -181,6 +193,14 @@ class WorkerRun {
       log.info("removed a leftover of an earlier attempt", { path });
   }
 
+  #removePartialDisk(): void {
+    try {
+      removeLeftovers(this.#worker.paths, { keepsDisk: true, needed: 0 });
+    } catch (error) {
+      this.#worker.log.error("cannot remove the partial disk", error);
+    }
+  }
+
   async #makeBlank(volume: Volume, config: WorkerConfig): Promise<Ending> {
     const { mode, signal } = this.#worker;
     this.#stage = "blank";
@@ -189,8 +209,8 @@ class WorkerRun {
     if (volume.kind === "block" && size === 0) return blankEnding("block", false);
     if (size === 0) requireRoom(config.imageSize ?? 0, volume);
     this.#import = blankInto(() => this.#openTarget(volume, config), size, this.#worker, signal);
-    await this.#import.run();
-    this.#sync(volume, config);
+    using _ = logProgress(this.#import, this.#worker.log);
+    this.#finish(volume, config, await this.#import.run());
     return blankEnding(volume.kind, config.preallocation, diskFit(this.#worker, config, "grown"));
   }
 
@@ -220,7 +240,7 @@ class WorkerRun {
     const { report, source, throughput } = await importInto(openTarget, request, settings, (running) => {
       this.#import = running;
     }).finally(() => (this.#stage = this.#import?.progress.phase ?? this.#stage));
-    this.#sync(volume, config);
+    this.#finish(volume, config, report);
     const labels = await fetchLabels(labelReader(source, config), log, signal);
     const disk = {
       ...diskFit(this.#worker, config, "grown", report.notes),
@@ -254,10 +274,14 @@ class WorkerRun {
     if (failure !== undefined) this.#worker.log.error("cannot create the done file", failure, { path: doneFile });
   }
 
-  #sync({ kind }: Volume, config: WorkerConfig): void {
-    const { paths, log } = this.#worker;
+  #finish({ kind }: Volume, config: WorkerConfig, { size }: Report): void {
+    const { paths, log, mode } = this.#worker;
     this.#stage = "Complete";
     syncDisk(diskPath(kind, paths, config), log);
+    const advice = kind === "filesystem" && !unpacksArchive(config) ? mode.sizeAdvice?.(size) : undefined;
+    if (advice !== undefined) log.warn(advice, { size });
+    if (kind === "block" && mode.existingDisk === "keep" && dataOn(paths.device) === undefined)
+      log.warn("the disk's first MiB is all zeros; until a VM writes there, every start overwrites the volume");
   }
 
   #site(): FailureSite {

@@ -5,7 +5,18 @@ import { exitCodesHelp } from "../../cmd/options/image-options.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 import { runDecant } from "./process/run-decant.ts";
 
-const COMMANDS = ["convert", "inspect", "map", "compare", "upload", "bench", "doctor", "controller", "upload-proxy"];
+const COMMANDS = [
+  "convert",
+  "inspect",
+  "map",
+  "compare",
+  "import",
+  "upload",
+  "bench",
+  "doctor",
+  "controller",
+  "upload-proxy",
+];
 const OPTION = /^ {2}(?:-\w, )?(-[\w-]+).*\n(?: {8}.*\n)*/gm;
 
 export async function generatedCommands(): Promise<string> {

@@ -67,7 +67,7 @@ describe("importing an archive", { concurrency: 2 }, () => {
     ["under CDI", {}, []],
     ["under decant's controller", { DECANT_CONTROLLER: "1" }, []],
     ["without a controller", {}, ["--standalone"]],
-  ]) {
+  ] as const) {
     it(`keeps only the new version of an archive that is replaced meanwhile, ${mode}`, async () => {
       const old = buildTar([{ name: "old", content: Buffer.alloc(8 << 20, 1) }]);
       let requests = 0;

@@ -2,6 +2,7 @@
  * decant import --standalone, with none of the variables that a controller sets.
  */
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
 import { once } from "node:events";
@@ -13,6 +14,7 @@ import { dataFirst } from "../support/builders/qcow2.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import { until } from "../support/process/start-decant.ts";
 import { runWorker, startWorker, volumeFiles, workerPlace } from "../support/process/worker.ts";
+import { startHaltingServer } from "../support/servers/halting-server.ts";
 import { withFolder, withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices } from "../support/tools.ts";
 
@@ -70,12 +72,27 @@ for (const kind of ["filesystem", "block"]) {
         killed.child.kill("SIGKILL");
         await killed.ended;
         assert.doesNotMatch((await run(0, "disk")).log, /--standalone/);
-        assert.match((await run(2, "missing")).message, /already holds a disk.*--force/);
+        assert.match((await run(2, "missing")).message, /already holds a disk.*--keep-existing.*--force/);
         await run(5, "missing", {}, "--force");
         await run(2, "", { IMPORTER_ENDPOINT: disk }, "--force");
         assert.ok(holds(DISK));
         await run(0, "", { IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "20Mi" }, "--force");
         assert.ok(holds(Buffer.alloc(DISK.length)));
+      }));
+
+    it("keeps a guest's writes with --keep-existing, without asking the server", () =>
+      withJob(kind, async ({ place, server, run, disk, holds }) => {
+        const unfinished = kind === "block" ? disk : `${place.data}/.disk.img.decant-partial`;
+        fs.writeFileSync(unfinished, `decant-partial ${"0".repeat(32)}`);
+        assert.doesNotMatch((await run(0, "disk", {}, "--keep-existing")).log, /"warn"/);
+        assert.ok(holds(DISK));
+        fs.writeFileSync(disk, "guest", { flag: "r+", flush: true });
+        let connections = 0;
+        server.on("connection", () => connections++);
+        assert.match((await run(0, "disk", {}, "--keep-existing")).log, /16777216 bytes|no partition table/);
+        assert.deepEqual([holds(Buffer.from("guest")), connections], [true, 0]);
+        fs.writeFileSync(disk, kind === "block" ? `decant-partial ${"0".repeat(32)}` : "", { flush: true });
+        assert.doesNotMatch((await run(2, "disk", {}, "--keep-existing")).message, /keep-existing/);
       }));
 
     it("keeps a disk that appears while it connects", () =>
@@ -116,6 +133,7 @@ describe("a standalone worker", () => {
       assert.deepEqual(volumeFiles(place), []);
       await run(0, "notes.tar", archive);
       await run(2, "notes.tar", { ...archive, ...WRONG_SUM }, "--force");
+      await run(0, "missing", archive, "--keep-existing");
       assert.deepEqual(volumeFiles(place), ["a.txt", "b.txt"]);
     }));
 
@@ -131,7 +149,7 @@ describe("a standalone worker", () => {
       killed.child.kill("SIGKILL");
       await killed.ended;
       fs.writeFileSync(`${place.data}/mine`, "");
-      await run(2, "notes.tar", archive);
+      await run(2, "notes.tar", archive, "--keep-existing");
       fs.rmSync(`${place.data}/mine`);
       await run(0, "notes.tar", archive);
       assert.deepEqual(volumeFiles(place), ["a.txt", "b.txt"]);
@@ -158,6 +176,64 @@ describe("a standalone worker", () => {
         }),
       ),
   );
+
+  it("continues a killed download only for the same image, and discards it after a terminal error", () =>
+    withJob("filesystem", async ({ place, start, run, disk, holds }) => {
+      const image = Buffer.concat(Array(6).fill(DISK));
+      using server = await startHaltingServer(image);
+      const env = { IMPORTER_ENDPOINT: `http://127.0.0.1:${server.port}/disk` };
+      const killHalfway = async () => {
+        fs.rmSync(disk, { force: true });
+        server.state.limit = 64 * MIB;
+        const killed = start("", env);
+        await until(() => fs.existsSync(`${place.data}/.disk.img.decant-resume`));
+        killed.child.kill("SIGKILL");
+        await killed.ended;
+        server.state.limit = Infinity;
+      };
+      await killHalfway();
+      const { log } = await run(0, "", env, "--keep-existing");
+      const [, kept, written] = /kept ([1-9]\d*) bytes.*"bytesWritten":(\d+)/s.exec(log);
+      assert.equal(Number(kept) + Number(written), image.length);
+      assert.ok(holds(image));
+      await killHalfway();
+      image.fill(7, 8 * MIB, 9 * MIB);
+      server.state.etag = '"2"';
+      await run(0, "", env);
+      assert.ok(holds(image));
+      await killHalfway();
+      await run(3, "", env, "--format=qcow2");
+      assert.deepEqual(volumeFiles(place), []);
+    }));
+
+  it("sends its login and headers only to the image's server, and logs no secret of an argument", () =>
+    withJob("filesystem", async ({ server, run }) => {
+      const seen = new Set();
+      const note = ({ url, headers }) => seen.add(`${url} ${headers.authorization} ${headers["x-own"]}`);
+      await using other = http.createServer((_, response) => response.end(`${hash("md5", DISK)}  disk\n`));
+      await once(other.listen(0, "127.0.0.1"), "listening");
+      for (const one of [server, other]) one.on("request", note);
+      const list = `http://127.0.0.1:${other.address().port}/SUMS?hunter2`;
+      const env = { IMPORTER_ACCESS_KEY_ID: "a", IMPORTER_SECRET_KEY: "b", IMPORTER_EXTRA_HEADER_0: "X-Own: 1" };
+      const { log } = await run(0, "disk", env, "--checksum", list, "-v", "--digest");
+      assert.deepEqual([...seen], ["/SUMS?hunter2 undefined undefined", "/disk Basic YTpi 1"]);
+      assert.match(log, new RegExp(`verification passed.*"digest":"[^"]*${hash("sha256", DISK)}`, "s"));
+      assert.doesNotMatch(log, /hunter/);
+      for (const args of [["--format", list], ["--token=hunter2"], ["--force", "--cacert", list]]) {
+        const refused = await run(2, "disk", {}, ...args);
+        assert.doesNotMatch(refused.log + refused.message, /hunter/);
+      }
+    }));
+
+  it("warns of a misspelt variable, and of a size that needs small sectors", () =>
+    withJob("filesystem", async ({ run }) => {
+      const blank = { IMPORTER_ENDPOINT: "blank:4608" };
+      assert.match(
+        (await run(0, "", { ...blank, IMPORTER_CHEKSUM: "x" })).log,
+        /IMPORTER_CHEKSUM.*IMPORTER_IMAGE_SIZE/s,
+      );
+      assert.doesNotMatch((await run(0, "", { ...blank, IMPORTER_IMAGE_SIZE: "1MiB" }, "--force")).log, /"warn"/);
+    }));
 
   it("hides the secrets of a URL that lacks its scheme", () =>
     withJob("filesystem", async ({ run }) => {
@@ -187,9 +263,22 @@ describe("a worker without --standalone", () => {
       }
     }));
 
+  it("takes no login from a netrc file, and no path for an HTTP source", () =>
+    withJob("filesystem", async ({ place, server }) => {
+      fs.writeFileSync(`${place.folder}/.netrc`, "default login me password mine");
+      const logins = new Set();
+      server.on("request", ({ headers }) => logins.add(headers.authorization));
+      const run = (IMPORTER_ENDPOINT) =>
+        runWorker(place, { env: { HOME: place.folder, IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT } });
+      await run(`http://127.0.0.1:${server.address().port}/disk`);
+      assert.deepEqual([...logins], [undefined]);
+      fs.renameSync(`${place.data}/disk.img`, `${place.folder}/image`);
+      assert.equal((await run(`${place.folder}/image`)).status, 1);
+    }));
+
   it("refuses --force, and a value that would turn --standalone off", () =>
     withFolder(async (folder) => {
-      for (const flag of ["--force", "--standalone=yes"])
+      for (const flag of ["--force", "--keep-existing", "--standalone=yes"])
         assert.equal((await runWorker(workerPlace(folder), { args: [flag] })).status, 2);
     }));
 });

@@ -9,6 +9,7 @@ import type { TerminationMessage } from "../../contract/termination.ts";
 import { readConfig, tlsProfileOf } from "../../contract/config.ts";
 import { diskFit } from "../volume/disk-fit.ts";
 import { logFindings } from "../import-image.ts";
+import { logProgress } from "../progress-log.ts";
 import { VolumeReceiver } from "./receive-volume.ts";
 import { KEEP_ALIVE_MS, SenderConnection } from "./sender-connection.ts";
 import { isPeer, workerIdentity } from "../../contract/transfer.ts";
@@ -44,6 +45,7 @@ export async function runClone(worker: Worker, options: TaskOptions): Promise<Te
   const metrics = serveMetrics(worker, receiver, { isClone: true });
   log.info("clone started", { from: host ?? options.source });
   try {
+    using _ = logProgress(receiver, log);
     const manifest = await receiver.receive(wire);
     syncDisk(volumeKind(paths) === "block" ? paths.device : paths.data, log);
     logFindings({ warnings: [], notes: receiver.notes }, worker);

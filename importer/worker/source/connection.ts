@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { UsageError } from "../../errors.ts";
+import type { TrustSettings } from "../../http/connection/tls-trust.ts";
 import type { Credentials } from "../../http/request/authorization.ts";
 import { defaultHttpOptions } from "../../http/http-options.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
@@ -16,7 +17,7 @@ const WORKER_USER_AGENT = "cdi-golang-importer";
 export function connectionOf(config: WorkerConfig): HttpOptions {
   return {
     ...defaultHttpOptions,
-    trust: { folders: certificateFolders(config), insecure: config.insecureTls },
+    trust: trustOf(config),
     proxies: { http: config.proxy.http, https: config.proxy.https, except: config.proxy.none ?? "" },
     userAgent: WORKER_USER_AGENT,
     auth: basicAuth(config),
@@ -28,6 +29,23 @@ export function connectionOf(config: WorkerConfig): HttpOptions {
   };
 }
 
+/** Adds what a standalone worker's options say to what its variables say. */
+export function mergeHttp(own: HttpOptions, given: HttpOptions): HttpOptions {
+  const { clientCertificate, rateLimit, headers } = given;
+  const { files = [], folders } = given.trust;
+  const isGiven = ([name]: readonly string[]): boolean =>
+    headers.some(([one]) => one.toLowerCase() === name?.toLowerCase());
+  return {
+    ...own,
+    clientCertificate,
+    rateLimit,
+    trust: { ...own.trust, files: [...(own.trust.files ?? []), ...files], folders: [...own.trust.folders, ...folders] },
+    auth: own.auth ?? given.auth,
+    headers: [...own.headers.filter((header) => !isGiven(header)), ...headers],
+    allowsDowngrade: own.allowsDowngrade || given.allowsDowngrade,
+  };
+}
+
 /** Returns undefined unless both a user name and a password are set. */
 function basicAuth({ accessKey, secretKey }: WorkerConfig): Credentials | undefined {
   if (accessKey === undefined || secretKey === undefined) return undefined;
@@ -35,12 +53,25 @@ function basicAuth({ accessKey, secretKey }: WorkerConfig): Credentials | undefi
 }
 
 /** The proxy's certificate directory is optional: it is mounted only if there are certificates. */
-function certificateFolders({ certDir, proxyCertDir, insecureTls }: WorkerConfig): readonly string[] {
+function trustOf(config: WorkerConfig): TrustSettings {
+  const { certDir, proxyCertDir, insecureTls } = config;
   if (certDir !== undefined && !insecureTls && !fs.existsSync(certDir)) {
     throw new UsageError(`the certificate directory ${certDir} does not exist`, {
       remedy: "Mount it, or unset IMPORTER_CERT_DIR.",
     });
   }
-  const own = certDir === undefined ? [] : [certDir];
-  return fs.existsSync(proxyCertDir) ? [proxyCertDir, ...own] : own;
+  const own = ownCertificates(config);
+  return {
+    ...own,
+    folders: [...(fs.existsSync(proxyCertDir) ? [proxyCertDir] : []), ...own.folders],
+    insecure: insecureTls,
+  };
+}
+
+/** Like --cacert, IMPORTER_CERT_DIR may name one file. */
+export function ownCertificates({ certDir }: WorkerConfig): Pick<TrustSettings, "files" | "folders"> {
+  if (certDir === undefined) return { folders: [] };
+  return fs.existsSync(certDir) && fs.statSync(certDir).isFile()
+    ? { files: [certDir], folders: [] }
+    : { folders: [certDir] };
 }

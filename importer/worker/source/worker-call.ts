@@ -8,6 +8,7 @@ import { advise, OPTION } from "../../../formats/remedy.ts";
 import { Call } from "../../api/call.ts";
 import type { SourceAccess } from "../../api/call.ts";
 import { CONVERT_RULES } from "../../api/check-options.ts";
+import { isOtherServer } from "../../api/checksum-file.ts";
 import type { ConvertOptions } from "../../api/types.ts";
 import { allowsNodeIdentity, requireChecksum, requireEndpoint } from "../../contract/config.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
@@ -15,12 +16,13 @@ import { parseLayerSelector } from "../../contract/layer-selector.ts";
 import { UsageError } from "../../errors.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { isReconnecting } from "../../http/timing/outage.ts";
+import { URL_KINDS } from "../../sources/registry.ts";
 import type { SourceOptions, SourceTypeName } from "../../sources/registry.ts";
 import type { OpenS3Options } from "../../sources/s3/s3.ts";
 import type { Resources } from "../../system/resources.ts";
 import type { Log } from "../log.ts";
 import type { Worker } from "../worker.ts";
-import { connectionOf } from "./connection.ts";
+import { connectionOf, mergeHttp } from "./connection.ts";
 import { overlayUrls } from "./overlay-urls.ts";
 import { endpointOfDisk } from "./ready-file.ts";
 
@@ -57,24 +59,40 @@ export function workerCall(worker: Worker, config: WorkerConfig, request: Source
   const connection = { ...connectionOf(config), firstLength };
   const source = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
   logOutages(connection, worker.log);
+  const configured = [source, ...overlayUrls(config)];
+  const images = [source, ...(options.overlays ?? []).map(String)];
   const access: SourceAccess = {
     decoding: worker.engine,
-    typeOf: () => kind,
+    // Only a standalone worker's arguments can name other files.
+    typeOf: (name) => (worker.mode.options === undefined || configured.includes(name) ? kind : undefined),
     optionsFor(name, type, given) {
       onOpen?.(name === source);
-      return { ...given, ...serviceOptions(worker, config, given), http: httpOptionsFor(type, connection) };
+      if (!configured.includes(name) && isOtherServer(name, images))
+        return { ...given, http: mergeHttp({ ...connection, auth: undefined, headers: [] }, given.http) };
+      const http = mergeHttp(httpOptionsFor(type, connection), given.http);
+      return { ...given, ...serviceOptions(worker, config, given), http };
     },
   };
   return { source, options, call: new Call(options, CONVERT_RULES, resources, targetName, access) };
 }
 
 /** The options that decide which disk is read, and how it is checked. @throws UsageError */
-export function importOptions({ env, signal }: Worker, config: WorkerConfig): ConvertOptions {
+export function importOptions({ env, signal, mode }: Worker, config: WorkerConfig): ConvertOptions {
   requireChecksum(config);
   const { checksum, member, architecture } = config;
-  const options = { checksum, format: namedFormat(config), member, architecture, overlays: overlayUrls(config) };
+  const service = URL_KINDS.find((kind) => kind === config.source && /^https?:/i.test(config.endpoint));
   // A netrc file in the worker's image must not lend its logins to tenants.
-  return { ...options, signal, env: { ...env, NETRC: "" } };
+  const given = mode.options ?? { env: { ...env, NETRC: "" } };
+  return {
+    ...given,
+    checksum,
+    format: namedFormat(config),
+    member,
+    architecture,
+    service,
+    overlays: given.overlays ?? overlayUrls(config),
+    signal,
+  };
 }
 
 function namedFormat({ format }: WorkerConfig): ConvertOptions["format"] {

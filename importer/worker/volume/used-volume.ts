@@ -3,6 +3,8 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import { readPartitionTable } from "../../../formats/partitions/partition-table.ts";
 import { isZero } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { unpacksArchive } from "../../contract/config.ts";
@@ -10,17 +12,30 @@ import type { WorkerConfig } from "../../contract/config.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { targetCall, UsageError } from "../../errors.ts";
 import { userFiles } from "../../extract/directory-target.ts";
+import { UNFINISHED } from "../../extract/own-names.ts";
 import { DirectReads } from "../../io/direct-reads.ts";
 import { readSome } from "../../io/read-descriptor.ts";
+import { markLength } from "../../targets/device/partial-mark.ts";
 import { BOOT_AREA } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
 import type { Worker } from "../worker.ts";
 import { requireDeviceAccess } from "./volume.ts";
 
+const SHOWN_NAMES = 5;
+
+interface Content {
+  /** What was found, for the log. */
+  readonly found: string;
+  /** False if it cannot be the result of a finished import. */
+  readonly isFinished: boolean;
+}
+
+/** Ends a run with success, because the volume holds a finished disk or archive. Its message says what was found. */
+export class VolumeKept extends Error {}
+
 /**
- * Refuses a volume that is missing or holds a disk. An unfinished import does not count, since the disk gets its name,
- * or a device its first MiB, only when it is complete.
- * @throws UsageError, TargetError
+ * Ends the run if the volume is missing or holds data. The leftovers of an unfinished import are no such data.
+ * @throws UsageError, TargetError, VolumeKept
  */
 export function checkVolume(kind: Volume["kind"], { paths, mode }: Worker, config: WorkerConfig): void {
   if (mode.existingDisk === "delete") return;
@@ -30,19 +45,51 @@ export function checkVolume(kind: Volume["kind"], { paths, mode }: Worker, confi
     });
   }
   const name = kind === "block" ? paths.device : paths.data;
-  if (kind === "filesystem" && unpacksArchive(config) && targetCall("read", name, () => userFiles(name).length > 0))
-    throw new UsageError(`${name} already holds files, and was left unchanged`, {
-      remedy: "An archive needs an empty volume.",
-    });
-  if (mode.existingDisk === "replace" || !targetCall("read", name, () => holdsDisk(kind, name))) return;
-  throw new UsageError(`${name} already holds a disk, and was left unchanged`, {
-    remedy: advise`Use a new volume. With ${OPTION.force} it is overwritten, and whatever a VM has written to it is lost.`,
+  const isArchive = unpacksArchive(config);
+  // An archive on a block volume is refused when the target is opened.
+  if (isArchive ? kind === "block" : mode.existingDisk === "replace") return;
+  const content = targetCall("read", name, () => (isArchive ? filesIn : kind === "block" ? dataOn : diskIn)(name));
+  if (content === undefined) return;
+  if (content.isFinished && mode.existingDisk === "keep") throw new VolumeKept(content.found);
+  const keep = content.isFinished ? "To keep that and succeed, pass --keep-existing. " : "";
+  const what = content.isFinished ? `${isArchive ? "files" : "a disk"} (${content.found})` : content.found;
+  throw new UsageError(`${name} already holds ${what}, and was left unchanged`, {
+    remedy: isArchive
+      ? `${keep}An archive needs an empty volume.`
+      : advise`${keep}To import, use a new volume. With ${OPTION.force} this one is overwritten, and whatever a VM has written to it is lost.`,
   });
 }
 
-function holdsDisk(kind: Volume["kind"], name: string): boolean {
-  if (kind === "block") return !isZero(readHead(name));
-  return fs.lstatSync(path.join(name, DISK_NAME), { throwIfNoEntry: false }) !== undefined;
+function filesIn(directory: string): Content | undefined {
+  const names = userFiles(directory);
+  if (names.length === 0) return undefined;
+  const shown = names
+    .slice(0, SHOWN_NAMES)
+    .map((name) => quoted(name))
+    .join(", ");
+  const found = names.length > SHOWN_NAMES ? `${shown} and ${names.length - SHOWN_NAMES} more` : shown;
+  const isFinished = !UNFINISHED.some((name) => fs.existsSync(path.join(directory, name)));
+  return { found: isFinished ? found : `files beside an unfinished archive (${found})`, isFinished };
+}
+
+function diskIn(directory: string): Content | undefined {
+  const file = path.join(directory, DISK_NAME);
+  if (fs.lstatSync(file, { throwIfNoEntry: false }) === undefined) return undefined;
+  const stat = fs.statSync(file, { throwIfNoEntry: false });
+  if (stat?.isFile() !== true || stat.size === 0)
+    return { found: `a ${DISK_NAME} that is empty or not a file`, isFinished: false };
+  return { found: `${DISK_NAME} of ${stat.size} bytes, modified at ${stat.mtime.toISOString()}`, isFinished: true };
+}
+
+/** A device gets its first MiB only when the disk is complete. */
+export function dataOn(device: string): Content | undefined {
+  const head = readHead(device);
+  const marked = markLength(head);
+  if (isZero(head.subarray(marked))) return undefined;
+  if (marked > 0) return { found: "data behind the mark of an unfinished import", isFinished: false };
+  const table = readPartitionTable(head);
+  const layout = table === undefined ? "no partition table" : `a partition table of type ${table.scheme}`;
+  return { found: `data of unknown origin in the first MiB, with ${layout}`, isFinished: true };
 }
 
 /** Bypasses the page cache, because another node may have written the volume. */

@@ -47,7 +47,7 @@ export function openWorkerTarget(
   }
   return openFileTarget(target, target, {
     ...common,
-    force: mode.existingDisk !== "refuse",
+    force: mode.existingDisk === "delete" || mode.existingDisk === "replace",
     resume,
     mode: DISK_MODE,
     owner: undefined,

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { showBytes, showSeconds } from "../../../cmd/output/units.ts";
+import { showBytes } from "../../../cmd/output/units.ts";
+import { showSeconds } from "../../../importer/contract/time-left.ts";
 import { parseQuantity } from "../../../importer/api/size.ts";
 import { UsageError } from "../../../importer/errors.ts";
 

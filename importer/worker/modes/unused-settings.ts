@@ -1,0 +1,96 @@
+/**
+ * Finds the settings of a standalone worker that have no effect. A person typed them, and a misspelt checksum would
+ * otherwise give an unchecked disk in silence. Values are never shown, since they may be secrets.
+ */
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import { EXTRA_HEADER_PREFIX, malformedSettings, SERVICE_LINK, unpacksArchive } from "../../contract/config.ts";
+import type { Environment, WorkerConfig } from "../../contract/config.ts";
+import { settings } from "../../contract/settings.ts";
+import type { SettingName } from "../../contract/settings.ts";
+import type { Volume } from "../../contract/target-size.ts";
+import { readOwnCertificates } from "../../http/connection/tls-trust.ts";
+import { ownCertificates } from "../source/connection.ts";
+
+type Job = WorkerConfig & { readonly volume: Volume["kind"] };
+type Rule = readonly [names: readonly SettingName[], needs: string, applies: (job: Job) => boolean];
+
+/** Variables of the launcher, of every command, and of the tests' network guard. */
+const OTHER_VARIABLES = /^DECANT_(?:SIGHUP_IGNORED$|DECODERS$|TEST_)/;
+
+const from =
+  (...kinds: readonly string[]) =>
+  ({ source }: Job): boolean =>
+    kinds.includes(source);
+const hasServer = from("http", "s3", "gcs", "registry", "imageio", "vddk", "nbd");
+const takesLogin = from("http", "s3", "registry", "imageio", "vddk");
+
+const RULES: readonly Rule[] = [
+  [["DECANT_CONTROLLER", "DECANT_RESTART_ERRORS", "DECANT_STATE_DIR"], "a controller", () => false],
+  [["IMPORTER_ENDPOINT", "IMPORTER_CHECKSUM"], "an IMPORTER_SOURCE other than none", (job) => job.source !== "none"],
+  [["DECANT_FORMAT", "DECANT_MEMBER"], "a disk image", (job) => job.source !== "none" && !unpacksArchive(job)],
+  [["PREALLOCATION"], "a disk", (job) => !job.preallocation || !unpacksArchive(job)],
+  [
+    ["IMPORTER_IMAGE_SIZE"],
+    "a disk on a filesystem volume",
+    (job) => job.source === "none" || (job.volume === "filesystem" && !unpacksArchive(job)),
+  ],
+  [
+    ["FILESYSTEM_OVERHEAD"],
+    "IMPORTER_IMAGE_SIZE and a filesystem volume",
+    (job) =>
+      job.filesystemOverhead === 0 ||
+      (job.volume === "filesystem" && (job.source === "none" || job.imageSize !== undefined)),
+  ],
+  [["DECANT_UNWRITTEN_IS_ZERO"], "a block volume", (job) => job.volume === "block"],
+  [["IMPORTER_ACCESS_KEY_ID", "IMPORTER_SECRET_KEY", "DECANT_SECRET_DIR"], "a source that takes a login", takesLogin],
+  [["IMPORTER_ACCESS_KEY_ID"], "IMPORTER_SECRET_KEY", (job) => job.secretKey !== undefined],
+  [
+    ["IMPORTER_SECRET_KEY"],
+    "IMPORTER_ACCESS_KEY_ID",
+    (job) => job.accessKey !== undefined || job.source === "registry",
+  ],
+  [
+    ["IMPORTER_ACCESS_KEY_ID", "IMPORTER_SECRET_KEY"],
+    "DECANT_SECRET_DIR to be unset",
+    (job) => job.secretDir === undefined,
+  ],
+  [["IMPORTER_CERT_DIR"], "a server whose certificate is verified", (job) => hasServer(job) && !job.insecureTls],
+  [
+    ["IMPORTER_CERT_DIR"],
+    "certificates in PEM or DER format",
+    (job) => readOwnCertificates(ownCertificates(job)).certificates.length > 0,
+  ],
+  [["IMPORTER_EXTRA_HEADER_<n>"], "a plain HTTP source", from("http")],
+  [["IMPORTER_SESSION_TOKEN"], "an S3 source", from("s3")],
+  [["IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", "DECANT_LAYER"], "a container image", from("registry")],
+  [["IMPORTER_DISK_ID"], "an oVirt source", from("imageio")],
+  [
+    ["IMPORTER_UUID", "IMPORTER_BACKING_FILE", "IMPORTER_THUMBPRINT", "DECANT_NBDKIT_SOCKET"],
+    "a VMware source",
+    from("vddk"),
+  ],
+  [
+    ["IMPORTER_CURRENT_CHECKPOINT", "IMPORTER_PREVIOUS_CHECKPOINT", "IMPORTER_FINAL_CHECKPOINT"],
+    "a VMware source",
+    from("vddk"),
+  ],
+];
+
+export function unusedSettings(env: Environment, job: Job): string[] {
+  const malformed = malformedSettings(env);
+  const reasonFor = (name: string): string | undefined => {
+    const setting = name.startsWith(EXTRA_HEADER_PREFIX) ? `${EXTRA_HEADER_PREFIX}<n>` : name;
+    if (!Object.hasOwn(settings, setting)) return isMeantForUs(name) ? "decant has no such setting" : undefined;
+    if (malformed.includes(name)) return `its value is malformed (${settings[setting as SettingName].meaning})`;
+    const [, needs] = RULES.find(([names, , applies]) => names.some((one) => one === setting) && !applies(job)) ?? [];
+    return needs && `it needs ${needs}`;
+  };
+  return Object.keys(env).flatMap((name) => {
+    const reason = env[name] ? reasonFor(name) : undefined;
+    return reason === undefined ? [] : `the variable ${quoted(name)} has no effect: ${reason}`;
+  });
+}
+
+function isMeantForUs(name: string): boolean {
+  return /^(?:IMPORTER|DECANT)_/i.test(name) && !SERVICE_LINK.test(name) && !OTHER_VARIABLES.test(name);
+}

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { define } from "../../../cmd/import.ts";
+import { parseGoFlags } from "../../../cmd/options/go-flags.ts";
+import { standaloneOptions } from "../../../cmd/options/standalone-options.ts";
+
+const MD5 = "a".repeat(32);
+
+function merge(args, env = {}) {
+  const io = { env, stdout: { columns: 80 } };
+  const { rest } = parseGoFlags(["-v", "3", "-standalone", ...args]).standalone;
+  return standaloneOptions(define(io).parse(rest, { from: "user" }), io);
+}
+
+describe("standaloneOptions", () => {
+  for (const [args, variable, same, other, expected] of [
+    [["/a"], "IMPORTER_ENDPOINT", "file:///a", "/b", "/a"],
+    [["--size", "16Mi"], "IMPORTER_IMAGE_SIZE", "16MiB", "16M", "16777216"],
+    [["--checksum", `md5:${MD5}`], "IMPORTER_CHECKSUM", MD5.toUpperCase(), "b".repeat(32), `md5:${MD5}`],
+    [["-f", "vpc"], "DECANT_FORMAT", "vhd", "raw", "vpc"],
+    [["--insecure"], "INSECURE_TLS", "1", "false", "true"],
+    [["--outage-timeout=0"], "DECANT_OUTAGE_SECONDS", "0.0", "1", "0"],
+  ] as const) {
+    it(`takes ${variable} in either way or in both, unless they differ`, () => {
+      const env = { [variable]: `${same}\n` };
+      for (const merged of [merge(args), merge([], env), merge(args, env)])
+        assert.equal(merged.env[variable], expected);
+      assert.throws(() => merge(args, { [variable]: other }), new RegExp(`${variable} have different values`));
+    });
+  }
+
+  it("refuses lists that differ from their variables", () => {
+    assert.throws(() => merge(["--cacert", "/a"], { IMPORTER_CERT_DIR: "/b" }), /different values/);
+    assert.throws(() => merge(["--overlay", "/a"], { DECANT_OVERLAYS: "b" }), /different values/);
+  });
+
+  it("passes on a size that only Kubernetes understands, and a malformed checksum", () => {
+    const env = { IMPORTER_IMAGE_SIZE: "1181116006400m", IMPORTER_CHECKSUM: "sha256:0" };
+    assert.partialDeepStrictEqual(merge([], env).env, env);
+  });
+
+  it("refuses an empty checksum, a relative size, and --force with --keep-existing", () => {
+    for (const args of [
+      ["--checksum", ""],
+      ["--size", "+1Gi"],
+      ["--force", "--keep-existing"],
+    ])
+      assert.throws(() => merge(args), { code: "USAGE" });
+  });
+});
