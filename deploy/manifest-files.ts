@@ -19,6 +19,7 @@ const VERSION_PLACES = {
   "deploy/chart/Chart.yaml": /(?<=^(?:version|appVersion): ).+/gm,
   "deploy/examples/job/block.yaml": /(?<=image: decant:).+/g,
   "deploy/examples/job/filesystem.yaml": /(?<=image: decant:).+/g,
+  "deploy/examples/job/init-container.yaml": /(?<=image: decant:).+/g,
   "deploy/kustomization.yaml": /(?<=newTag: ).+/g,
 };
 

@@ -50,6 +50,17 @@ spec:
           env:
             - name: IMPORTER_ENDPOINT
               value: https://download.cirros-cloud.net/0.6.2/cirros-0.6.2-x86_64-disk.img
+            # A checksum, or the URL of a list such as SHA256SUMS. A download with a checksum cannot be continued.
+            # - name: IMPORTER_CHECKSUM
+            #   value: https://example.org/SHA256SUMS
+            # A login, from: kubectl create secret generic image-login --from-literal=username=… --from-literal=password=…
+            # - name: IMPORTER_ACCESS_KEY_ID
+            #   valueFrom: { secretKeyRef: { name: image-login, key: username } }
+            # - name: IMPORTER_SECRET_KEY
+            #   valueFrom: { secretKeyRef: { name: image-login, key: password } }
+            # A private CA, from: kubectl create configmap image-ca --from-file=ca.pem. Uncomment its mount and volume too.
+            # - name: IMPORTER_CERT_DIR
+            #   value: /certs
           resources:
             requests:
               cpu: 100m
@@ -64,13 +75,12 @@ spec:
           volumeDevices:
             - name: disk
               devicePath: /dev/cdi-block-volume
-          volumeMounts:
-            - name: scratch
-              mountPath: /scratch
+          # volumeMounts:
+          #   - name: ca
+          #     mountPath: /certs
       volumes:
         - name: disk
           persistentVolumeClaim:
             claimName: block-disk
-        # It stays empty unless the image cannot be converted in one pass.
-        - name: scratch
-          emptyDir: {}
+        # - name: ca
+        #   configMap: { name: image-ca }

@@ -9,6 +9,7 @@ import { MIB } from "../../../formats/helpers/bytes.ts";
 import { noise } from "../../support/builders/noise.ts";
 import { DECANT_IMAGE } from "../../support/process/decant-tarball.ts";
 import { ROOT } from "../../support/process/run-decant.ts";
+import { startHaltingServer } from "../../support/servers/halting-server.ts";
 import { openCluster, requireRunningCluster } from "../cluster.ts";
 import { volumeFile } from "../objects.ts";
 import { CSI_IMMEDIATE } from "../setup/storage.ts";
@@ -38,6 +39,16 @@ describe("the example Job", { skip: requireRunningCluster(), concurrency: true }
     const { name } = job.metadata;
     return {
       claim: claim.metadata.name,
+      workload: job,
+      async runningPod() {
+        let pod;
+        await eventually(async () => {
+          const { items } = await api.get(`${core}/pods`);
+          pod = items.find(({ metadata, status }) => !metadata.deletionTimestamp && status.phase === "Running");
+          assert.ok(pod);
+        });
+        return pod;
+      },
       async start(url: string, ...variables) {
         await kubectl(["-n", namespace, "delete", "job", name, "--ignore-not-found", "--cascade=foreground"]);
         const copy = structuredClone(job);
@@ -83,6 +94,47 @@ describe("the example Job", { skip: requireRunningCluster(), concurrency: true }
         assert.ok((await disk.read(Buffer.alloc(DISK.length))).buffer.equals(DISK));
       }));
   }
+
+  async function withServer(image, use) {
+    using server = await startHaltingServer(image);
+    const url = `http://${cluster.hostName}:${server.port}/disk`;
+    await cluster.expose(server.port, () => cluster.withNamespace((namespace) => use(server, url, namespace)));
+  }
+
+  it("continues the download after an eviction", () =>
+    withServer(Buffer.concat(Array(16).fill(DISK)), async ({ state }, url, namespace) => {
+      const example = await openExample("filesystem", namespace);
+      state.limit = 160 * MIB;
+      await example.start(url);
+      const pod = await example.runningPod();
+      const partial = (await diskFile(cluster, pod, example.claim)).replace(/disk\.img$/, ".$&.decant-partial");
+      await eventually(async () => assert.ok(fs.existsSync(partial) && fs.statSync(partial).blocks * 512 >= 144 * MIB));
+      const { name } = pod.metadata;
+      const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name } };
+      await cluster.api.request("POST", `/api/v1/namespaces/${namespace}/pods/${name}/eviction`, eviction);
+      Object.assign(state, { limit: Infinity, sent: 0 });
+      assert.equal((await example.end())[0], "Complete");
+      assert.ok(state.sent < 224 * MIB, `the server sent ${state.sent} bytes`);
+      assert.ok(fs.readFileSync(await diskOf("filesystem", { namespace }, example.claim)).equals(state.image));
+    }));
+
+  it("keeps a guest's write when a pod with the init container is replaced, and the server is off", () =>
+    withServer(DISK, async (server, url, namespace) => {
+      const example = await openExample("init-container", namespace);
+      const { initContainers, containers } = example.workload.spec.template.spec;
+      for (const container of [...initContainers, ...containers]) container.image = DECANT_IMAGE;
+      initContainers[0].env[0].value = url;
+      await cluster.api.request(
+        "POST",
+        `/apis/apps/v1/namespaces/${namespace}/deployments?fieldValidation=Strict`,
+        example.workload,
+      );
+      const disk = async () => await diskFile(cluster, await example.runningPod(), example.claim);
+      fs.writeFileSync(await disk(), "guest", { flag: "r+", flush: true });
+      server.stop();
+      await cluster.kubectl(["-n", namespace, "delete", "pods", "--all"]);
+      assert.ok(fs.readFileSync(await disk()).equals(Buffer.concat([Buffer.from("guest"), DISK.subarray(5)])));
+    }));
 
   it("fails without a retry if the checksum is wrong", () =>
     withHeldImages(cluster, IMAGES, async ({ imports, urlOf, release }) => {
