@@ -255,7 +255,7 @@ describe("an upgrade from 4cb5162", () => {
   }
 
   it("the security notice's command lists the forged and restored grants", { skip: requireTools("jq") }, () => {
-    const [, filter] = /\| jq -r '([^']+)'/.exec(fs.readFileSync(path.join(ROOT, "CHANGELOG.md"), "utf8"));
+    const [, filter] = /\| jq -r '([^']+)'/.exec(fs.readFileSync(path.join(ROOT, "docs/advisories.md"), "utf8"));
     const items = storedBy("4cb5162").filter(({ kind }) => kind === "DataVolume");
     const lines = execFileSync("jq", ["-r", filter], { input: JSON.stringify({ items }), encoding: "utf8" });
     assert.deepEqual(
