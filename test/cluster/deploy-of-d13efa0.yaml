@@ -717,7 +717,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        image: decant:0.6.0
+        image: decant:0.7.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -796,7 +796,7 @@ spec:
         command:
         - /usr/bin/decant
         - upload-proxy
-        image: decant:0.6.0
+        image: decant:0.7.0
         livenessProbe:
           httpGet:
             path: /healthz
