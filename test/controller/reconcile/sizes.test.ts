@@ -461,7 +461,8 @@ describe("a DataImportCron", () => {
 });
 
 describe("a corrected size", () => {
-  const warnings = (cluster) => cluster.events.filter((event) => event.includes("SizeNotValid"));
+  const warnings = (cluster) =>
+    cluster.events.map((event) => event.split(":")[0]).filter((event) => event.includes("SizeNotValid"));
 
   it("has an image that did not fit measured, if the size is removed", async () => {
     const cluster = await importing("large");

@@ -345,3 +345,32 @@ describe("an upgrade from 0.6.0", () => {
     assert.doesNotMatch(JSON.stringify(cluster.find(PVC, TEAM, "full-pool")), /the pool is full/);
   });
 });
+
+describe("an upgrade from 0.7.0", () => {
+  const upgraded = async () => await upgradedFrom("d13efa0");
+
+  it("imports nothing again and restarts no pod", async () => {
+    const cluster = await upgraded();
+    const uids = ["DataVolume", PVC].map((kind) => cluster.find(kind, TEAM, "handing-over").metadata.uid);
+    const expected = new RegExp(`^(patch|delete) .*(CDI|handing-over|${uids.join("|")}|PersistentVolume )`);
+    assert.deepEqual(
+      cluster.writes.filter((one) => !expected.test(one)),
+      [],
+    );
+  });
+
+  it("finishes a handover, and reports the throughput that was recorded for it", async () => {
+    const cluster = await upgraded();
+    assert.deepEqual(outcome(cluster, "handing-over"), ["Succeeded", `${TEAM} http://images.example.org/os`]);
+    assert.match(
+      cluster.events.join("\n"),
+      /handing-over in 20 s: read 10.0 MB\/s, wrote 25.0 MB\/s; limited by the CPU/,
+    );
+  });
+
+  it("finishes a waiting clone with its grant", async () => {
+    const cluster = await upgraded();
+    await consume(cluster, "waiting");
+    assert.deepEqual(outcome(cluster, "waiting"), ["Succeeded", BASE]);
+  });
+});

@@ -68,7 +68,7 @@ export class SimulatedCluster {
   settings = settings();
   /** `<verb> <kind> <name>` of the controller's writes. */
   readonly writes: string[] = [];
-  /** `<type> <reason> <kind>` of the controller's events. */
+  /** `<type> <reason> <kind>: <message>` of the controller's events. */
   readonly events: string[] = [];
   /** Called before the controller deletes an object. */
   onDelete: (object: any) => void = () => undefined;
@@ -175,7 +175,10 @@ export class SimulatedCluster {
       cache,
       log,
       now: () => this.model.now.getTime(),
-      events: { write: async ({ type, reason, on }) => void this.events.push(`${type} ${reason} ${on.kind}`) },
+      events: {
+        write: async ({ type, reason, on, message }) =>
+          void this.events.push(`${type} ${reason} ${on.kind}: ${message}`),
+      },
       namespace: "decant",
       settings: this.settings,
       keyring: this.keyring,
