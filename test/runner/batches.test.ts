@@ -5,14 +5,13 @@ import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { batchTests } from "./batches.ts";
 import { testFiles } from "./test-files.ts";
 
-it("batches run every file exactly once, and leave out those that measure their process", () =>
+it("batches run every file exactly once, and isolate those that measure their process", () =>
   withTemporaryFolder(async (folder) => {
     const files = testFiles([]);
     const planned = batchTests(files, folder);
-    const members = planned.flatMap((file) =>
-      file.startsWith(folder) ? readFileSync(file, "utf8").match(/(?<=describe\(")[^"]+/g) : [file],
-    );
+    const batches = planned.map((file) => JSON.parse(/runBatch\((.*)\)/.exec(readFileSync(file, "utf8"))[1]));
+    const members = batches.flat();
     assert.deepEqual([new Set(members), members.length], [new Set(files), files.length]);
     assert.ok(planned.length < files.length / 2);
-    assert.ok(planned.includes("test/importer/api/long-lived.test.ts"));
+    assert.ok(batches.map(String).includes("test/importer/api/long-lived.test.ts"));
   }));

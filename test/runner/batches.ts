@@ -3,7 +3,6 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { pathToFileURL } from "node:url";
 import { tierOf } from "./tiers.ts";
 import { importsBelow } from "./unit.ts";
 
@@ -16,26 +15,28 @@ const PROCESS_WIDE =
 /** Keeps the last batches short, so that no core idles. */
 const MAX_FILES = 24;
 
-/** Writes the batches into `folder`. @returns them, and the files that need a process of their own */
+/** Writes the fast tier's batches into `folder`. @returns them, and the files of other tiers */
 export function batchTests(files: readonly string[], folder: string): string[] {
-  const shared = files.length > 1 ? files.filter(canShareProcess) : [];
-  const layers = Map.groupBy(shared, (file) => file.split("/")[1]);
+  const fast = files.filter((file) => tierOf(file) === "fast");
+  const shared = fast.filter(canShareProcess);
   const batches: string[] = [];
-  for (const [layer, members] of layers) {
-    for (let number = 1; members.length > 0; number++) {
-      const suites = members
-        .splice(0, MAX_FILES)
-        .map((file) => `await describe("${file}", () => import("${pathToFileURL(file).href}"));`);
-      const batch = path.join(folder, `${layer}-${number}.mjs`);
-      writeFileSync(batch, ['import { describe } from "node:test";', ...suites].join("\n"));
-      batches.push(batch);
-    }
+  for (const [layer, members] of Map.groupBy(shared, (file) => file.split("/")[1])) {
+    for (let number = 1; members.length > 0; number++)
+      batches.push(writeBatch(folder, `${layer}-${number}`, members.splice(0, MAX_FILES)));
   }
-  return [...batches, ...files.filter((file) => !shared.includes(file))];
+  const alone = fast.filter((file) => !shared.includes(file)).map((file) => writeBatch(folder, file, [file]));
+  return [...batches, ...alone, ...files.filter((file) => !fast.includes(file))];
+}
+
+export function writeBatch(folder: string, name: string, files: readonly string[]): string {
+  const batch = path.join(folder, `${encodeURIComponent(name)}.mjs`);
+  const runner = JSON.stringify(import.meta.resolve("./run-batch.ts"));
+  writeFileSync(batch, `import { runBatch } from ${runner};\nawait runBatch(${JSON.stringify(files)});\n`);
+  return batch;
 }
 
 function canShareProcess(file: string): boolean {
-  if (!LAYERS.test(file) || tierOf(file) !== "fast") return false;
+  if (!LAYERS.test(file)) return false;
   const helpers = importsBelow(file)
     .map(([, name]) => name)
     .filter((name) => name.startsWith("test/"));

@@ -13,7 +13,7 @@ export default async function* progressReporter(events: AsyncIterable<TestEvent>
     if (type === "test:enqueue" && isFile(data)) files += 1;
     if (type === "test:complete" && isFile(data)) {
       const { passed, duration_ms: ms } = data.details;
-      const name = path.isAbsolute(data.name) ? `batch ${path.basename(data.name, ".mjs")}` : data.name;
+      const name = path.isAbsolute(data.name) ? decodeURIComponent(path.basename(data.name, ".mjs")) : data.name;
       yield `${passed ? "✔" : "✖"} ${++done}/${files} ${name} (${(ms / 1000).toFixed(1)} s)\n`;
     }
     if (type === "test:fail" && data.details.error.failureType !== "subtestsFailed") {
