@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KubeObject } from "../../controller/api/kube.ts";
-import type { FakeApiServer, Stored } from "../support/cluster/fake-api-server.ts";
+import type { Stored } from "../support/cluster/fake-api-server.ts";
 import { IMMEDIATE, isWrite, shownCall, storageDataVolume, withFakeCluster } from "../support/cluster/fake-cluster.ts";
 import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/cluster/objects.ts";
 import { startController, until } from "../support/cluster/run-controller.ts";
@@ -197,8 +197,8 @@ describe("a controller among malformed objects", () => {
   let copy: Stored | undefined;
 
   before(async () => {
-    const useCluster = async ({ server }: { readonly server: FakeApiServer }): Promise<void> => {
-      for (const object of MALFORMED_OBJECTS) server.create(object as unknown as KubeObject);
+    const useCluster = async ({ server, nodes }): Promise<void> => {
+      for (const object of MALFORMED_OBJECTS) server.create(object);
       const controller = startController(server.connect());
       await controller.started;
       for (const { object } of ROWS) server.create(object);
@@ -214,7 +214,7 @@ describe("a controller among malformed objects", () => {
         () => ROWS.every(isDone) && server.find("DataVolume", NAME, NAMESPACE)?.["status"]?.phase === "Succeeded",
         () => JSON.stringify(ROWS.filter((row) => !isDone(row)).map((row) => [row.what, stateOf(row)["status"]])),
       );
-      await sleep(300);
+      await nodes.untilQuiet();
       const from = server.calls.length;
       await sleep(700);
       idleWrites = server.calls.slice(from).filter(isWrite).map(shownCall);

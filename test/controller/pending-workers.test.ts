@@ -19,8 +19,9 @@ describe("a worker whose ConfigMap is missing", () => {
   for (const storageClass of [CSI_CLASS, LOCAL_CLASS]) {
     it(`has its FailedMount event listed only after a grace period, and shown on the DataVolume: ${storageClass}`, async () => {
       let isThere = false;
-      const useCluster = async ({ server }: { readonly server: FakeApiServer }): Promise<void> => {
-        const clock = manualClock();
+      const useCluster = async ({ server, nodes }): Promise<void> => {
+        // The Lease must not expire, however fast the test moves the clock.
+        const clock = { ...manualClock(), monotonic: () => 0 };
         const controller = startController(server.connect(), { clock });
         await controller.started;
         server.create(storageDataVolume(storageClass, IMMEDIATE));
@@ -34,7 +35,8 @@ describe("a worker whose ConfigMap is missing", () => {
           () => "no worker waits",
         );
         server.create(warningOf(worker() ?? assert.fail()));
-        assert.deepEqual(eventLists(server), []);
+        await nodes.untilQuiet();
+        assert.equal(areEventsListed(server, worker()), false);
         await until(
           () => {
             clock.advance(GRACE_MS / 10);
@@ -43,6 +45,7 @@ describe("a worker whose ConfigMap is missing", () => {
           () => JSON.stringify(running()),
         );
         assert.deepEqual([running().status, running().reason], ["False", "ContainerCreating"]);
+        assert.equal(areEventsListed(server, worker()), true);
         isThere = true;
         server.update(worker() ?? assert.fail(), { metadata: { annotations: { "example.org/seen": "" } } });
         await untilSucceeded(server);
@@ -54,8 +57,9 @@ describe("a worker whose ConfigMap is missing", () => {
   }
 });
 
-function eventLists(server: FakeApiServer): string[] {
-  return server.calls.flatMap(({ verb, kind }) => (verb === "list" && kind === "Event" ? [verb] : []));
+/** Other lists do not count: a prime PVC's events are listed as soon as it is bound. */
+function areEventsListed(server: FakeApiServer, { metadata }: Stored): boolean {
+  return server.calls.some(({ fieldSelector }) => fieldSelector === `involvedObject.uid=${metadata.uid}`);
 }
 
 function warningOf({ metadata: { namespace, name, uid } }: Stored): KubeObject {

@@ -153,11 +153,15 @@ describe("a controller beside another controller", () => {
       const first = startController(server.connect(), { identity: "first", clock });
       await first.started;
       const second = startController(server.connect(), { identity: "second", clock });
+      const waiting = () => second.lines.filter(({ msg }) => msg === "waiting for leader lease");
+      await until(
+        () => waiting().length > 0,
+        () => shownCalls(server),
+      );
       await passTime(server, clock, () => renewals(server) >= RENEWALS);
       assert.equal(holder(server), "first");
-      const waiting = second.lines.filter(({ msg }) => msg === "waiting for leader lease");
       assert.deepEqual(
-        waiting.map(({ holder: who }) => who),
+        waiting().map(({ holder: who }) => who),
         ["first"],
         "it says once whom it waits for",
       );

@@ -143,7 +143,10 @@ describe("inspect(), map() and compare()", () => {
   });
 
   it("can be aborted while the source is stalled", async () => {
-    const options = { signal: AbortSignal.timeout(50) };
+    // AbortSignal.timeout would let the event loop end, since a stalled stream does not keep it alive either.
+    const stop = new AbortController();
+    setTimeout(() => stop.abort(), 50);
+    const options = { signal: stop.signal };
     const calls = [
       inspect(new PassThrough(), options),
       map(stalled(), options),

@@ -11,7 +11,7 @@ const BYTES = Buffer.from("a small answer");
 
 async function read(fault: Fault | undefined, maxLength = 100, statuses: readonly number[] = [200]) {
   return await withServer({ bytes: BYTES, fault: () => fault }, async (server) => {
-    return await withClient({ stallMs: 200 }, async (client) => {
+    return await withClient(fault?.stallAfter === undefined ? {} : { stallMs: 200 }, async (client) => {
       return await readDocument(client, SourceLocation.parse(`${server.origin}/list?secret`), { statuses }, maxLength);
     });
   });

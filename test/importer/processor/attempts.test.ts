@@ -342,7 +342,7 @@ describe("ImportAttempts", () => {
       while (server.served() < 20 * MIB && attempts.progress.phase !== "Complete") {
         const { done, total } = attempts.progress;
         seen.push([done, total]);
-        await new Promise((resolve) => setTimeout(resolve, 2));
+        await new Promise((resolve) => setImmediate(resolve));
       }
     };
     await importToFile({ ...failOnResume({ status: 416 }), whileRunning });

@@ -23,6 +23,8 @@ export interface Call {
   readonly name: string;
   /** Of a creation or a patch. */
   readonly body: Stored | undefined;
+  /** Of a list. */
+  readonly fieldSelector?: string | null;
   /** It left the object as it was. */
   isEmpty?: boolean;
 }
@@ -57,6 +59,7 @@ export class FakeApiServer {
   readonly #changes = new Map<string, Change[]>();
   readonly #watchers = new Set<(kind: string, change: Change) => void>();
   readonly #server = http.createServer((request, response) => void this.#serve(request, response));
+  readonly #stopping = new AbortController();
   /** Changes before it are forgotten: a watch from there has expired. */
   #oldest = 0;
   #version = 100;
@@ -66,13 +69,14 @@ export class FakeApiServer {
   }
 
   async stop(): Promise<void> {
+    this.#stopping.abort();
     this.#server.closeAllConnections();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
   /** As a controller connects to it. */
-  connect(): Connection {
-    return connectionTo(this.#server);
+  connect(): Connection & { readonly serverStopped: AbortSignal } {
+    return { ...connectionTo(this.#server), serverStopped: this.#stopping.signal };
   }
 
   all(kind: string): Stored[] {
@@ -222,7 +226,13 @@ export class FakeApiServer {
   ): void {
     if (searchParams.get("watch") === "1")
       return this.#watch(kind, Number(searchParams.get("resourceVersion")), response);
-    this.calls.push({ verb: "list", kind: kind.kind, name: "", body: undefined });
+    this.calls.push({
+      verb: "list",
+      kind: kind.kind,
+      name: "",
+      body: undefined,
+      fieldSelector: searchParams.get("fieldSelector"),
+    });
     const selected = this.all(kind.kind).filter((one) => {
       return (namespace ?? one.metadata.namespace) === one.metadata.namespace && matches(one, searchParams);
     });

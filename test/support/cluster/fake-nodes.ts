@@ -23,6 +23,7 @@ const NODE = "node-1";
 const PROTECTION = "kubernetes.io/pvc-protection";
 /** Event loop turns without an API call after which the controller counts as idle. */
 const QUIET_TURNS = 100;
+const MAX_CALLS = 10_000;
 
 export class FakeNodes {
   /** Names of volumes that hold a whole disk. */
@@ -52,7 +53,7 @@ export class FakeNodes {
 
   async #act(): Promise<void> {
     this.#isDue = true;
-    await (this.#oneStepAtATime ? this.#untilQuiet() : nextTurn());
+    await (this.#oneStepAtATime ? this.untilQuiet() : nextTurn());
     this.#isDue = false;
     for (const part of this.#parts()) {
       const before = this.#changes;
@@ -61,12 +62,14 @@ export class FakeNodes {
     }
   }
 
-  async #untilQuiet(): Promise<void> {
+  /** Waits until the controller makes no more calls. It counts turns, so the speed of the machine does not matter. */
+  async untilQuiet(): Promise<void> {
     let calls = -1;
     for (let turns = 0; turns < QUIET_TURNS; turns++) {
       await nextTurn();
       if (this.#server.calls.length === calls) continue;
       calls = this.#server.calls.length;
+      if (calls > MAX_CALLS) throw new Error("the controller does not come to rest");
       turns = 0;
     }
   }

@@ -35,8 +35,13 @@ export interface StartControllerOptions {
   readonly onCall?: CallObserver;
 }
 
-export function startController(connection: Connection, options: StartControllerOptions = {}): StartedController {
+/** The controller also stops with its fake API server, so that a failed test does not leave it running. */
+export function startController(
+  connection: Connection & { readonly serverStopped?: AbortSignal },
+  options: StartControllerOptions = {},
+): StartedController {
   const stopping = new AbortController();
+  connection.serverStopped?.addEventListener("abort", () => stopping.abort());
   const lines: Record<string, unknown>[] = [];
   let isDead = false;
   const { promise: started, resolve: onStarted } = Promise.withResolvers<void>();

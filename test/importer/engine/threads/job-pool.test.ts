@@ -287,19 +287,21 @@ describe("job pool with workers", () => {
   it("rejects a pending submit on close, and writes nothing afterwards", async () => {
     await withPool(disk, 2, async (pool, { target }) => {
       await waitForWorkers(pool);
+      // Too long for any machine to finish. Only its last item makes the target larger than the disk.
       const long = jobOf(
         { kind: "file", offset: 0, length: disk.length },
-        ...Array.from({ length: 40 }, (_, i) => plain(i * disk.length, disk.length, 0)),
+        ...Array.from({ length: 50_000 }, () => plain(0, disk.length, 0)),
+        plain(disk.length, disk.length, 0),
       );
       for (let i = 0; i < 4; i++) await pool.submit(long);
       const waiting = assert.rejects(pool.submit(long), Interrupted);
-      await sleep(30);
+      while (target().length < disk.length) await sleep(1);
       await pool.close();
-      const size = target().length;
-      assert.ok(size < 40 * disk.length, "closed in the middle");
+      const { writes } = pool.totals();
+      assert.equal(target().length, disk.length, "closed in the middle");
       await waiting;
       await sleep(50);
-      assert.equal(target().length, size);
+      assert.equal(pool.totals().writes, writes);
     });
   });
 

@@ -43,7 +43,7 @@ function chunk(type: number, payload: Buffer, flags = 1): Buffer {
 /** A server that sends the next of `answers` for each request. */
 async function withAnswers<T>(
   answers: readonly Buffer[],
-  use: (connect: (signal?: AbortSignal) => Promise<NbdClient>) => Promise<T>,
+  use: (connect: (options?: { signal?: AbortSignal; stallMs?: number }) => Promise<NbdClient>) => Promise<T>,
 ): Promise<T> {
   return await withTemporaryFolder(async (folder) => {
     const socket = path.join(folder, "nbd.sock");
@@ -68,8 +68,8 @@ async function withAnswers<T>(
     await new Promise<void>((resolve) => server.listen(socket, resolve));
     const clients: NbdClient[] = [];
     try {
-      return await use(async (signal = new AbortController().signal) => {
-        const client = await NbdClient.connect({ path: socket }, { stallMs: 300, signal });
+      return await use(async ({ signal = new AbortController().signal, stallMs = 60_000 } = {}) => {
+        const client = await NbdClient.connect({ path: socket }, { stallMs, signal });
         clients.push(client);
         return client;
       });
@@ -161,7 +161,6 @@ describe("NbdClient", () => {
         "SOURCE_UNAVAILABLE",
         /minimum block size 3 is invalid/,
       ],
-      [[Buffer.from("NBDM")], "SOURCE_UNAVAILABLE", /no data for 0.3 seconds/],
       [handshake().with(1, reply(8, 1, Buffer.alloc(70_000))), "SOURCE_UNAVAILABLE", /invalid option reply/],
       [handshake().with(1, reply(9, 1)), "SOURCE_UNAVAILABLE", /invalid option reply/],
       [
@@ -217,7 +216,6 @@ describe("NbdClient", () => {
       [chunk(5, numbers([32, 9], [32, 0], [32, 0])), /zero-length extent/],
       [numbers([32, 0x67446698], [32, 0], [64, 2]), /reply to an unknown request/],
       [numbers([32, 0x67446698], [32, 5], [64, 1]), /error 5/],
-      [chunk(0, Buffer.alloc(0), 0), /no data for/],
     ];
     for (const [answer, words] of cases) {
       await withAnswers(handshake(answer), async (connect) => {
@@ -236,12 +234,21 @@ describe("NbdClient", () => {
     });
   });
 
+  it("times out if the greeting or a reply stays incomplete", async () => {
+    for (const answers of [[Buffer.from("NBDM")], handshake(chunk(0, Buffer.alloc(0), 0))]) {
+      await withAnswers(answers, async (connect) => {
+        const reading = connect({ stallMs: 300 }).then((client) => client.read(0, Buffer.alloc(512, 9)));
+        await assert.rejects(reading, fails("SOURCE_UNAVAILABLE", /no data for 0.3 seconds/));
+      });
+    }
+  });
+
   it("fails with Interrupted if aborted while connecting", async () => {
     const stop = new AbortController();
     await withAnswers([GREETING.subarray(0, 4)], async (connect) => {
       setTimeout(() => stop.abort(), 30);
-      await assert.rejects(connect(stop.signal), Interrupted);
-      await assert.rejects(connect(stop.signal), Interrupted);
+      await assert.rejects(connect({ signal: stop.signal }), Interrupted);
+      await assert.rejects(connect({ signal: stop.signal }), Interrupted);
     });
   });
 
