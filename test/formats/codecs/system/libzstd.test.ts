@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import zlib from "node:zlib";
 import { openLibzstd } from "../../../../formats/codecs/system/libzstd.ts";
 import { samplePlain } from "../../../suites/codec.ts";
+import { isolatedEnv } from "../../../support/isolation.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireLibraries } from "../../../support/tools.ts";
 
 const libzstd = openLibzstd();
@@ -28,11 +31,19 @@ it(
   },
 );
 
-it("libzstd calls its own functions, not those of the zstd in Node.js", { skip: requireLibraries("libzstd1") }, () => {
-  const module = import.meta.resolve("../../../../formats/codecs/system/libzstd.ts");
-  const program = `(await import(${JSON.stringify(module)})).openLibzstd()`;
-  const options = { env: { LD_DEBUG: "bindings" }, encoding: "utf8", maxBuffer: 2 ** 26 } as const;
-  const { stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], options);
-  const bindings = stderr.matchAll(/binding file \S+\/libzstd\.so\.1 .* to .*\/(\S+) .* `ZSTD_/g);
-  assert.deepEqual([...new Set(Array.from(bindings, ([, owner]) => owner))], ["libzstd.so.1"]);
-});
+it(
+  "libzstd calls its own functions, not those of the zstd in Node.js",
+  { skip: requireLibraries("libzstd1") },
+  async () => {
+    const module = import.meta.resolve("../../../../formats/codecs/system/libzstd.ts");
+    const program = `(await import(${JSON.stringify(module)})).openLibzstd()`;
+    // Not to stderr: Node.js makes that pipe non-blocking, and the loader drops what does not fit.
+    const log = await withTemporaryFolder(async (folder) => {
+      const env = { ...isolatedEnv(), LD_DEBUG: "bindings", LD_DEBUG_OUTPUT: `${folder}/log` };
+      const { pid } = spawnSync(process.execPath, ["--input-type=module", "-e", program], { env });
+      return readFileSync(`${folder}/log.${pid}`, "utf8");
+    });
+    const bindings = log.matchAll(/binding file \S+\/libzstd\.so\.1 .* to .*\/(\S+) .* `ZSTD_/g);
+    assert.deepEqual([...new Set(Array.from(bindings, ([, owner]) => owner))], ["libzstd.so.1"]);
+  },
+);

@@ -142,8 +142,10 @@ describe("job pool without workers", () => {
     await withPool(disk, 1, async (pool) => {
       let ticks = 0;
       const timer = setInterval(() => (ticks += 1), 1);
-      const until = Date.now() + 200;
-      while (Date.now() < until) await pool.submit(copy(0, MIB));
+      for (let jobs = 0; jobs < 10_000; jobs++) {
+        await pool.submit(copy(0, MIB));
+        if (ticks > 0) break;
+      }
       clearInterval(timer);
       assert.ok(ticks > 0);
     });
