@@ -4,7 +4,6 @@
 import { createHash, randomUUID } from "node:crypto";
 import { FormatError } from "../../formats/errors.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
-import { SELECT_MEMBER } from "../../formats/remedy.ts";
 import { inspectOr } from "../../importer/api/inspect.ts";
 import { errorText } from "../../importer/contract/outcome.ts";
 import type { UploadOptions } from "../../importer/contract/upload-http.ts";
@@ -69,7 +68,7 @@ export class LocalImage implements Disposable {
     const { format, member, archive } = this.#flags;
     if (archive) return;
     const { virtualSize } = await inspectOr(this.#path, { format, member, signal }, (error) => {
-      const hasMembers = [error.advice].flat().includes(SELECT_MEMBER);
+      const hasMembers = error.code === "FORMAT_UNSUPPORTED" && "members" in error.context;
       const advice = hasMembers ? " To unpack a tar of files instead, pass --archive." : "";
       throw new FormatError(error.code, errorText(error) + advice);
     });

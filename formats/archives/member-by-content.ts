@@ -3,11 +3,12 @@
  * disk (unless member-doubts.ts objects).
  */
 import { FormatError } from "../errors.ts";
+import { differInCounter } from "../identify/piece-names.ts";
 import { mayBeDisk } from "./classify-member.ts";
 import type { MemberClass } from "./classify-member.ts";
 import { describedDisk, isPackageFile } from "./member-by-descriptor.ts";
-import { doubtAbout, misnamedOf, rivalOf } from "./member-doubts.ts";
-import { ambiguous, MemberIndex } from "./member-index.ts";
+import { doubtAbout, isRootFilesystem, misnamedOf, rivalOf } from "./member-doubts.ts";
+import { ambiguous, listedMembers, MemberIndex } from "./member-index.ts";
 import type { IndexedMember } from "./member-index.ts";
 import { isCalled } from "./member-names.ts";
 import { MAX_KEPT_MEMBER } from "./member-rule.ts";
@@ -55,7 +56,8 @@ export class MemberByContent implements MemberRule {
   }
 
   decide(): Decision {
-    if (this.#ova.hasDescriptor) return { member: describedDisk(this.#ova, this.#members) };
+    if (this.#ova.hasDescriptor)
+      return { member: describedDisk(this.#ova, this.#members, () => this.#undescribedDisk()) };
     const all = this.#members.all();
     if (all[0] === undefined)
       throw new FormatError("FORMAT_INVALID", "the archive contains no regular file", { context: NO_DISK });
@@ -66,6 +68,7 @@ export class MemberByContent implements MemberRule {
     const members = all.filter(({ name }) => !ignored.has(name));
     const best = members.reduce<number>((rank, member) => Math.max(rank, this.#rankOf(member)), RANK.companion);
     const disks = members.filter((member) => this.#rankOf(member) === best);
+    if (best !== RANK.preferred && isRootFilesystem(members)) throw rootFilesystem(all, disks);
     if (disks.length > 1) throw ambiguous(`the archive contains ${disks.length} disks`, disks);
     const [disk] = disks;
     if (disk === undefined)
@@ -78,6 +81,16 @@ export class MemberByContent implements MemberRule {
     if (rival === undefined) return { member: disk };
     const message = `chose ${quoted(disk.name)} as the disk, and ignored the unidentified ${quoted(rival.name)}`;
     return { member: disk, warnings: [{ code: "ARCHIVE_MEMBER_IGNORED", message }] };
+  }
+
+  /** The name of the only disk that the descriptor does not mention, if nothing casts doubt on it. */
+  #undescribedDisk(): string | undefined {
+    const members = this.#members.all().filter(({ name }) => !this.#ova.declares(name));
+    const [disk, second] = members.filter((member) => this.#rankOf(member) >= RANK.disk);
+    if (disk === undefined || second !== undefined) return undefined;
+    const rest = members.filter((member) => member !== disk);
+    const isPiece = rest.some(({ name }) => differInCounter(disk.name, name));
+    return isPiece || doubtAbout(disk, rest) !== undefined ? undefined : disk.name;
   }
 
   #rankOf(member: IndexedMember): number {
@@ -95,4 +108,14 @@ export class MemberByContent implements MemberRule {
       this.#members.get(folder + extent.name) ?? this.#members.get(folder + (extent.otherName ?? extent.name));
     return found?.kind === "raw" && found.size === extent.size;
   }
+}
+
+/** A boot loader's sectors and compressed files pass for disks, so only unmistakable disks are offered. */
+function rootFilesystem(all: readonly IndexedMember[], candidates: readonly IndexedMember[]): FormatError {
+  const message = "the archive is a root filesystem, not a disk image";
+  const disks = candidates.filter(({ kind, isCertain }) => kind === "image" || isCertain === true);
+  if (disks.length > 0) return ambiguous(`${message}; the disks among its files are`, disks);
+  // NO_DISK lets a worker import the tar itself, so it is not claimed while any member may be a disk.
+  const context = { members: listedMembers(all), ...(candidates.length === 0 && NO_DISK) };
+  return new FormatError("FORMAT_UNSUPPORTED", message, { context });
 }

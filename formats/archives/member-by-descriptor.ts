@@ -21,9 +21,14 @@ export function isPackageFile({ name, size }: IndexedMember): boolean {
 
 /**
  * Requires a descriptor.
+ * @param findOther names a member that the error offers instead of a missing disk
  * @throws FormatError FORMAT_INVALID if its disk is missing, FORMAT_UNSUPPORTED if the chunks are
  */
-export function describedDisk(ova: OvaPackage, members: MemberIndex): IndexedMember {
+export function describedDisk(
+  ova: OvaPackage,
+  members: MemberIndex,
+  findOther?: () => string | undefined,
+): IndexedMember {
   const { href, chunkSize } = ova.onlyDisk();
   const found = members.all().find(({ name }) => ova.refersTo(href, name));
   if (found !== undefined) return found;
@@ -33,7 +38,7 @@ export function describedDisk(ova: OvaPackage, members: MemberIndex): IndexedMem
       remedy: "Extract the OVA and concatenate the chunks first.",
     });
   }
-  throw missingDisk(href);
+  throw missingDisk(href, findOther?.());
 }
 
 /** A descriptor that matches only by its base name is provisional, and so are its errors: the exact name may follow. */

@@ -14,7 +14,6 @@ export interface ClassifiedMember extends MemberClass {
 
 /** Returns a reason to doubt that `disk` is the whole disk, or undefined. */
 export function doubtAbout(disk: ClassifiedMember, others: readonly ClassifiedMember[]): string | undefined {
-  if (isRootFilesystem([disk, ...others])) return "the archive is a root filesystem, not a disk image";
   const misnamed = disk.isCompanion === true ? misnamedOf(others) : undefined;
   if (misnamed !== undefined) return `${quoted(misnamed.name)} is named like a disk, but does not look like one`;
   // An image needs no such check: its tables reveal missing parts.
@@ -41,7 +40,7 @@ export function misnamedOf(others: readonly ClassifiedMember[]): ClassifiedMembe
   return others.find((other) => isDiskName(other.name) && !mayBeDisk(other));
 }
 
-function isRootFilesystem(members: readonly ClassifiedMember[]): boolean {
+export function isRootFilesystem(members: readonly ClassifiedMember[]): boolean {
   return [/^(?:[^/]+\/)?etc\//, /^(?:[^/]+\/)?(?:usr|s?bin)\//].every((folder) =>
     members.some(({ name }) => folder.test(name)),
   );

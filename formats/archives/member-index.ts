@@ -91,10 +91,15 @@ export class OtherNames {
   }
 }
 
+/** The names for an error's context. */
+export function listedMembers(members: readonly IndexedMember[]): string[] {
+  return members.slice(0, MAX_LISTED).map(({ name }) => name);
+}
+
 export function ambiguous(what: string, members: readonly IndexedMember[], context: object = {}): FormatError {
   const names = members.map(({ name }) => name);
   return new FormatError("FORMAT_UNSUPPORTED", `${what}: ${listed(names)}`, {
     remedy: SELECT_MEMBER,
-    context: { members: names.slice(0, MAX_LISTED), ...context },
+    context: { members: listedMembers(members), ...context },
   });
 }

@@ -61,10 +61,8 @@ export class OvaDisks {
     return drives;
   }
 
-  /** Whether the descriptor has a Disk or a drive for the member. */
   declares(name: string): boolean {
-    const all = [...this.#ova.machines.declared, ...this.#ova.machines.declined, ...this.#drives];
-    return all.some((disk) => hasFile(disk) && this.#ova.refersTo(disk.href, name));
+    return this.#ova.declares(name);
   }
 
   /** As in `MemberChoice`. */

@@ -14,7 +14,7 @@ import type { OvfDisk } from "./ova.ts";
 import { NO_MACHINES, readMachines } from "./ovf-machine.ts";
 import type { OvfMachines } from "./ovf-machine.ts";
 import { listed, quoted } from "./shown-names.ts";
-import { SELECT_MEMBER } from "../remedy.ts";
+import { advise, OPTION, orUnderCdi, SELECT_MEMBER } from "../remedy.ts";
 
 /** Returns the digest in lower-case hex. It is injected because formats/ may not import node:crypto. */
 export type HashBytes = (algorithm: DigestAlgorithm, bytes: Uint8Array) => string;
@@ -128,6 +128,14 @@ export class OvaPackage {
     return spellingsOf(href).some((path) => folder + path === name || images + path === name);
   }
 
+  /** Whether the descriptor has a Disk or a drive for the member. */
+  declares(name: string): boolean {
+    const { declared, declined, disks, cdroms } = this.machines;
+    return [...declared, ...declined, ...disks, ...cdroms].some(
+      (disk) => hasFile(disk) && this.refersTo(disk.href, name),
+    );
+  }
+
   /** True if a manifest has been read that applies, or may apply once the descriptor arrives. */
   get hasManifest(): boolean {
     return this.#manifestBytes() !== undefined;
@@ -212,9 +220,12 @@ export function refuseDelta(disk: OvfDisk): void {
   }
 }
 
-export function missingDisk(href: string): FormatError {
-  return new FormatError("FORMAT_INVALID", `the OVA's disk ${quoted(href)} is not in the archive`, {
-    remedy: "Download or export the OVA again; its descriptor refers to a missing file.",
+/** @param other the archive's only disk, which the descriptor does not mention */
+export function missingDisk(href: string, other?: string): FormatError {
+  const message = `the OVA's disk ${quoted(href)} is not in the archive`;
+  if (other === undefined) return new FormatError("FORMAT_INVALID", message);
+  return new FormatError("FORMAT_INVALID", `${message}, whose only disk is ${quoted(other)}`, {
+    remedy: orUnderCdi(advise`Select it with ${OPTION.member}.`, "Extract the OVA, and import its disk."),
   });
 }
 

@@ -95,7 +95,7 @@ export const KINDS: readonly Case[] = [
     "mkdir Ref:7; split -b 1M -d -a 8 disk.img Ref:7/; echo '<value/>' > ova.xml; tar -czf out ova.xml Ref:7/*",
     /XVA/,
   ],
-  ["root filesystem", `${ROOTFS}; gzip < README > usr/changelog.gz; tar -czf out etc usr`, /none of the 2 files/],
+  ["root filesystem", `${ROOTFS}; gzip < README > usr/changelog.gz; tar -czf out etc usr`, /root filesystem/],
   ["S3 error body", latin1('<?xml version="1.0"?><Error><Code>AccessDenied</Code></Error>'), /XML error/],
   ["Git LFS pointer", latin1("version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 1\n"), /git lfs pull/],
   ["checksum list", "sha256sum disk.img > out", /list of checksums/],
