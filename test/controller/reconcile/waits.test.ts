@@ -446,3 +446,24 @@ it("a waiting clone follows a DataSource of its namespace whose earlier source i
   await cluster.annotate(vm(cluster), IMMEDIATE);
   assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
 });
+
+describe("a DataVolume with an external data source", () => {
+  for (const [what, source] of Object.entries({
+    "another populator": { dataSourceRef: { apiGroup: "populator.example.org", kind: "Slow", name: "s" } },
+    "the driver": { dataSourceRef: { kind: PVC, name: "missing" } },
+  })) {
+    it(`asks for a consumer only until it has one, while it waits for ${what}`, async () => {
+      const cluster = await goldenCluster();
+      await cluster.api.create(
+        ADMIN,
+        cdiObject("DataVolume", TEAM, "vm", { pvc: claimSpec(WAITING_CSI_CLASS, source) }),
+      );
+      await cluster.settle();
+      assert.match(messages(cluster), /start a VM or pod/);
+      await cluster.annotate(target(cluster), { [ANNOTATIONS.selectedNode]: "node-1" });
+      await cluster.settle();
+      assert.equal(vm(cluster).status.phase, "PendingPopulation");
+      assert.doesNotMatch(messages(cluster), /start a VM or pod/);
+    });
+  }
+});

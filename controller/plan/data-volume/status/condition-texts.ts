@@ -44,6 +44,7 @@ export function consumerText(
   phase: DataVolumePhase,
 ): string | undefined {
   if (phase !== "WaitForFirstConsumer" && phase !== "PendingPopulation") return undefined;
+  if (annotations[ANNOTATIONS.selectedNode] !== undefined) return undefined;
   // There is a consumer already: provisioning failed on its node, and the scheduler is trying another.
   if (annotations[ANNOTATIONS.provisioningError] !== undefined) return undefined;
   const text = "Waiting for a first consumer, which decides the node: start a VM or pod that uses the PVC";
