@@ -139,7 +139,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   }
   for (const disk of "disks" in result ? [...result.disks, ...(result.cdroms ?? [])] : [result]) {
     if (quiet) printWarnings(disk.warnings, io);
-    else io.stderr.write(summaryText(disk, io.maxRss(), flags.verbose));
+    else io.stderr.write(summaryText(disk, io.maxRss(), flags.verbose, options));
     if (disk.digest !== undefined) io.stdout.write(`${disk.digest}  ${disk.target}\n`);
   }
   if ("disks" in result) {

@@ -2,6 +2,7 @@
  * Shows progress: a bar on a terminal, a line every five seconds elsewhere, or ten JSON lines per second.
  */
 import { createRequire } from "node:module";
+import { showRate } from "../../importer/contract/throughput.ts";
 import type { Progress } from "../../importer/phases.ts";
 import { barLine } from "./bar-line.ts";
 import type { ProgressText } from "./bar-line.ts";
@@ -68,7 +69,7 @@ function describe(progress: Progress, rate: Rate): ProgressText {
     phase: progress.disk === undefined ? phase : `Disk ${progress.disk}`,
     percent: known ? `${((100 * done) / total).toFixed(1)} %` : "",
     done: known ? `${showBytes(done)} of ${showBytes(total)}` : showBytes(done),
-    rate: speed > 0 ? `${showBytes(speed)}/s` : (wait ?? ""),
+    rate: speed > 0 ? showRate(speed) : (wait ?? ""),
     eta: known && speed > 0 ? `${showSeconds((total - done) / speed)} left` : "",
   };
 }

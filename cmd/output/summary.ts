@@ -2,15 +2,16 @@
  * The summary that convert prints after a run.
  */
 import { MIN_REPORTED_SECONDS, throughputText } from "../../importer/contract/throughput.ts";
-import type { ConvertedDisk, ConvertResult } from "../../importer/index.ts";
+import type { ConvertedDisk, ConvertOptions, ConvertResult } from "../../importer/index.ts";
 import { showBytes } from "./units.ts";
 import { stagesText } from "./stages.ts";
 
-/** A few lines, the last one ending in a newline. */
+/** A few lines, the last one ending in a newline. The checks that were asked for have passed, since there is a result. */
 export function summaryText(
   result: ConvertResult & Partial<ConvertedDisk>,
   maxRssBytes: number,
   isVerbose = false,
+  { checksum, checksumFile, verify }: ConvertOptions = {},
 ): string {
   const unwrapped = [...result.wrappers, result.format].join(" → ");
   const lines = [
@@ -37,6 +38,8 @@ export function summaryText(
       `  the connection was interrupted and resumed ${result.resumes === 1 ? "once" : `${result.resumes} times`}`,
     );
   }
+  if ((checksum ?? checksumFile) !== undefined) lines.push("  checksum: the source matches");
+  if (verify === true) lines.push("  verified: the disk was read back, and matches the source");
   if (result.firmware !== "unknown") lines.push(`  firmware: ${result.firmware}`);
   for (const { code, message } of result.notes) lines.push(`  note: ${message} [${code}]`);
   for (const { code, message } of result.warnings) lines.push(`  warning: ${message} [${code}]`);

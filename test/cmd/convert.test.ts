@@ -150,3 +150,24 @@ describe("decant convert", () => {
     }
   });
 });
+
+it("the summary names the checks that passed, and no others", async () => {
+  const sum = createHash("sha256").update(sampleBytes("qcow2/zlib.qcow2")).digest("hex");
+  for (const [flags, checks] of [
+    [[], null],
+    [["--verify"], ["verified"]],
+    [["--checksum", sum], ["checksum"]],
+    [
+      ["--verify", "--checksum", "FOLDER/SHA256SUMS"],
+      ["checksum", "verified"],
+    ],
+    [["--verify", "--checksum", "0".repeat(64)], null],
+  ]) {
+    const { stderr } = await inFolder(
+      "qcow2/zlib.qcow2",
+      (image, folder) => [...flags, image, "FOLDER/disk.raw"].map((arg) => arg.replace("FOLDER", folder)),
+      (folder) => fs.writeFileSync(path.join(folder, "SHA256SUMS"), `${sum}  image\n`),
+    );
+    assert.deepEqual(stderr.match(/(?<=^ {2})(?:checksum|verified)(?=:)/gm), checks);
+  }
+});

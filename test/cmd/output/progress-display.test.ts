@@ -46,7 +46,7 @@ describe("progressDisplay", () => {
       const lines = linesOf(context, style, 16, () => ({ phase: "Transfer", done: (done += MIB), total: 20 * MIB }));
       assert.equal(lines.length, 3);
       assert.match(lines[0] ?? "", /^Transfer {2}25\.0 % {2}5 MiB of 20 MiB\n$/);
-      assert.match(lines[2] ?? "", /^Transfer {2}75\.0 % {2}15 MiB of 20 MiB {2}.* [KMGTP]iB\/s {2}.* left\n$/);
+      assert.match(lines[2] ?? "", /^Transfer {2}75\.0 % {2}15 MiB of 20 MiB {2}.* MB\/s {2}.* left\n$/);
     }
   });
 
