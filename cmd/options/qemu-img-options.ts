@@ -6,6 +6,7 @@ import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
+import { storageRemedy } from "../../importer/api/storage-names.ts";
 import { UsageError } from "../../importer/errors.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
 import { osPath } from "../../importer/system/os-path.ts";
@@ -93,6 +94,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   if ((n === true || format === "host_device") && target !== "null:" && !isDevice(target)) {
     throw new UsageError(`${n === true ? "-n" : "-O host_device"} needs a block device, which ${target} is not`, {
       remedy:
+        storageRemedy(target) ??
         "Check the name. To write a file, omit that option; --force replaces an existing one, whose contents and size are lost.",
     });
   }

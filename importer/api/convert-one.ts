@@ -26,6 +26,7 @@ import { defaultThreads } from "./defaults.ts";
 import { importSource } from "./import-source.ts";
 import type { Policy } from "./import-source.ts";
 import { growthTo } from "./size.ts";
+import { storageNameWarnings } from "./storage-names.ts";
 import type { ConvertOptions, ConvertResult } from "./types.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
@@ -174,6 +175,7 @@ async function runWithProgress(
 }
 
 function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call): Policy {
+  warnings.push(...storageNameWarnings(targetName));
   if (options.outputFormat !== "qcow2" && NOT_RAW_SUFFIX.test(targetName)) {
     warnings.push({
       code: "TARGET_IS_RAW",

@@ -12,6 +12,7 @@ import { isEndUnconfirmed } from "../sources/source-facts.ts";
 /** These warnings concern the options and cast no doubt on the disk, so they do not fail strict mode. */
 const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
   "SIZE_IS_DECIMAL",
+  "TARGET_IS_LOCAL",
   "TARGET_IS_RAW",
   "NO_CHECKPOINT",
   "NETRC_OPEN",
