@@ -68,7 +68,7 @@ Usage: decant <command> [options]
 
 ${rows.join("\n")}
 
-  decant <command> --help   options, examples and exit codes of a command
+  decant <command> --help   all options and exit codes; -h shows a summary
   decant --version
 
 Example: decant convert disk.qcow2 disk.raw

@@ -5,6 +5,7 @@ import { Command, CommanderError } from "commander";
 import { UsageError } from "../../importer/errors.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { wrapText } from "../output/wrap-text.ts";
+import { shortHelp } from "./short-help.ts";
 
 const MIN_DESCRIPTION_WIDTH = 20;
 
@@ -28,7 +29,7 @@ export function newCommand(name: string, description: string, example: string, i
 
 /**
  * @param adviceFor what to do instead of an unknown option
- * @returns HELP_SHOWN if `args` contains `--help`
+ * @returns HELP_SHOWN if `args` contains `-h` or `--help`
  * @throws UsageError with commander's message
  */
 export function parseCommand(
@@ -36,6 +37,7 @@ export function parseCommand(
   args: readonly string[],
   adviceFor?: (option: string) => string | undefined,
 ): typeof HELP_SHOWN | undefined {
+  if (!args.includes("--help")) shortenHelp(command);
   try {
     command.parse(args, { from: "user" });
     return undefined;
@@ -53,4 +55,14 @@ export function parseCommand(
     const advice = adviceFor?.(option);
     throw new UsageError(advice === undefined ? sentence : `unknown option '${option}'`, { remedy: advice ?? seeHelp });
   }
+}
+
+/** commander treats `-h` and `--help` alike. */
+function shortenHelp(command: Command): void {
+  const outputFullHelp = command.outputHelp.bind(command);
+  command.outputHelp = () => {
+    const text = shortHelp(command);
+    if (text === undefined) outputFullHelp();
+    else command.configureOutput().writeOut?.(wrapText(text, command.configureHelp().helpWidth ?? Infinity));
+  };
 }

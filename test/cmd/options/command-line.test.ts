@@ -3,12 +3,17 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import * as bench from "../../../cmd/bench/bench.ts";
 import * as compare from "../../../cmd/compare.ts";
 import * as controller from "../../../cmd/controller.ts";
 import * as convert from "../../../cmd/convert.ts";
 import * as doctor from "../../../cmd/doctor.ts";
+import * as importCommand from "../../../cmd/import.ts";
 import * as inspect from "../../../cmd/inspect.ts";
 import * as map from "../../../cmd/map.ts";
+import * as uploadProxy from "../../../cmd/upload-proxy.ts";
+import * as upload from "../../../cmd/upload/upload.ts";
+import * as worker from "../../../cmd/worker.ts";
 import { exitMeanings } from "../../../importer/contract/outcome.ts";
 import { runCommand } from "../../support/process/command-io.ts";
 
@@ -29,6 +34,7 @@ const wrong: readonly [command: keyof typeof commands, args: readonly string[], 
   ["convert", ["--checksum", "crc:1", "a", "b"], /md5\|sha1\|sha256\|sha512/],
   ["convert", ["ftp://example.org/a", "b"], /unsupported source scheme ftp:\/\//],
   ["convert", ["-pn", "a", "b"], /-n needs a block device.*--force/],
+  ["convert", ["-n", "a", "rbd:pool/b"], /-n needs a block device.*rbd map/],
   ["convert", ["-O", "host_device", "a", "b"], /-O host_device needs a block device/],
   ["convert", ["-t", "some", "a", "b"], /Allowed choices are none/],
   ["convert", ["-S", "some", "a", "b"], /not a quantity/],
@@ -72,15 +78,31 @@ describe("the command line", () => {
 
   for (const [name, command] of Object.entries(commands)) {
     it(`shows the help of ${name}, with its exit codes`, async () => {
-      for (const flag of ["--help", "-h"]) {
-        const { status, stdout, stderr } = await runCommand(command, [flag]);
-        assert.deepEqual([status, stderr], [0, ""]);
-        assert.ok(stdout.startsWith(`Usage: decant ${name} `), stdout.slice(0, 60));
-        assert.match(stdout, /Exit codes:/);
-        assert.doesNotMatch(stdout, /^.{81}/m);
-        if (["compare", "controller", "doctor"].includes(name)) continue; // they have their own exit codes
-        for (const [exit, meaning] of exitMeanings) assert.match(stdout, new RegExp(`^ +${exit} +${meaning}`, "m"));
-      }
+      const { status, stdout, stderr } = await runCommand(command, ["--help"]);
+      assert.deepEqual([status, stderr], [0, ""]);
+      assert.ok(stdout.startsWith(`Usage: decant ${name} `), stdout.slice(0, 60));
+      assert.match(stdout, /Exit codes:/);
+      assert.doesNotMatch(stdout, /^.{81}/m);
+      if (["compare", "controller", "doctor"].includes(name)) return; // they have their own exit codes
+      for (const [exit, meaning] of exitMeanings) assert.match(stdout, new RegExp(`^ +${exit} +${meaning}`, "m"));
+    });
+  }
+
+  for (const [name, command] of Object.entries({
+    ...commands,
+    bench,
+    import: importCommand,
+    upload,
+    "upload-proxy": uploadProxy,
+    worker,
+  })) {
+    it(`fits -h of ${name} on one screen, with examples that parse`, async () => {
+      const { status, stdout, stderr } = await runCommand(command, ["-h"]);
+      assert.deepEqual([status, stderr], [0, ""]);
+      assert.ok(stdout.startsWith(`Usage: decant ${name} `));
+      assert.match(stdout, /^(?:.{0,80}\n){1,24}$/);
+      for (const [, args] of stdout.matchAll(/^ {2}decant \S+ (.*)/gm))
+        assert.deepEqual(command.define({ stdout: {}, env: {} }).parseOptions(args.split(" ")).unknown, []);
     });
   }
 });
