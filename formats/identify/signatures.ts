@@ -197,11 +197,7 @@ export const TEXT_SIGNATURES: readonly Signature[] = [
     job: advise`Use ${OPTION.follow} to read the local disk file that it names, or import the whole OVA.`,
     pod: "Use the disk file that it names, or the whole OVA.",
   }),
-  other(
-    "an XML error response",
-    /^(?=<).*<Error>/s,
-    "Check the URL and the credentials; the server sent this instead of the image.",
-  ),
+  other("an XML error response", /^(?=<).*<Error>/s),
   other("an XML document", /^<(?:\?xml|!|[A-Za-z][\w:.-]*[\s>])/),
   other("a JSON document", /^(?:\{\s*["}]|\[\s*["{])/),
   other("a list of checksums", /^(?:[\da-f]{32,128} [ *]\S|(?:MD5|SHA[\d-]+) ?\()/im),
@@ -210,11 +206,7 @@ export const TEXT_SIGNATURES: readonly Signature[] = [
 ];
 
 export const PLAIN_TEXT: FileType = other("a text file", /^/);
-export const WEB_PAGE: FileType = other(
-  "a web page",
-  /^/,
-  "Use the URL of the image itself; the page may ask for a login, or link to the download.",
-);
+export const WEB_PAGE: FileType = other("a web page", /^/);
 export const BROTLI_STREAM: FileType = container("Brotli-compressed data", /^/, "brotli -d FILE");
 export const ZLIB_STREAM: FileType = container(
   "zlib-compressed data or an Apple DMG image",

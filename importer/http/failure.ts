@@ -79,18 +79,20 @@ export function causeOf(error: unknown): Error {
   return Object.assign(new Error(reasonOf(error)), code === undefined ? {} : { code });
 }
 
-function tlsRemedy(code: string, reason: string, isOfProxy: boolean): Remedy {
+function tlsRemedy(code: string, reason: string, isOfProxy: boolean): Remedy | undefined {
   if (code === UNKNOWN_THUMBPRINT) return THUMBPRINT_REMEDY;
   if (/wrong.version.number|packet.length.too.long/i.test(`${code} ${reason}`))
     return isOfProxy ? "The proxy does not use TLS: begin its URL with http://." : NO_TLS_REMEDY;
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return NAME_REMEDY;
   if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID") return DATE_REMEDY;
-  return CLIENT_REFUSED.test(code) ? CLIENT_REMEDY : TLS_REMEDY;
+  if (CLIENT_REFUSED.test(code)) return CLIENT_REMEDY;
+  return UNKNOWN_ISSUER.test(code) ? ISSUER_REMEDY : undefined;
 }
 
 const NO_TLS_REMEDY = advise`That port does not use TLS. Correct it, or connect unencrypted with http://, or to a registry with ${OPTION.insecureRegistry}.`;
 
-const TLS_REMEDY = advise`Pass the certificate of its issuing CA with ${OPTION.cacert}, or disable TLS certificate verification.`;
+const UNKNOWN_ISSUER = /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)|^CERT_(?:UNTRUSTED|SIGNATURE_FAILURE)/;
+const ISSUER_REMEDY = advise`Pass the certificate of its issuing CA with ${OPTION.cacert}, or disable TLS certificate verification.`;
 
 const NAME_REMEDY = "Use a host name that the certificate lists, or have it issued for this name or address.";
 
@@ -108,7 +110,7 @@ const THUMBPRINT_REMEDY = advise`If the server's console shows that thumbprint, 
 export function stallFailure(location: SourceLocation, limitMs: number, proxy?: URL): Failure {
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
   const message = `${location.nameWithMirror} timed out: no data for ${limitMs / 1000} seconds${by}`;
-  const remedy = advise`If the server needs longer, as a proxy does that fetches the whole file first, raise ${OPTION.stallTimeout}.`;
+  const remedy = advise`To wait longer, raise ${OPTION.stallTimeout}.`;
   return failureOf(location, true, "SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } });
 }
 
@@ -196,11 +198,14 @@ function remedyFor(
     return CLIENT_REMEDY;
   if (codeFor(status) === "SOURCE_UNAVAILABLE") return undefined;
   const challenge = headers.get("www-authenticate") ?? "";
-  const isRegistry = /^\s*bearer\b.*\bservice=/i.test(challenge) || /^\/v2(\/|$)/.test(location.first.pathname);
+  const isRegistry =
+    /^\s*bearer\b.*\bservice=/i.test(challenge) || Boolean(headers.get("docker-distribution-api-version"));
   if (isRegistry && !asRegistry)
     return advise`This looks like a container registry: specify the image${{ local: "", job: "", pod: " in source.registry" }} as docker://${location.first.host}/NAME:TAG.`;
   if (codeFor(status) !== "SOURCE_DENIED") return undefined;
-  return location.isTrusted || asRegistry
-    ? "Check the credentials, or whether a signed URL has expired."
-    : "Credentials and headers do not follow a redirect to another server. If that server needs them, use its URL. Otherwise check whether a signed URL has expired.";
+  if (!location.isTrusted && !asRegistry)
+    return "Credentials and headers do not follow a redirect to another server. If that server needs them, use its URL.";
+  return location.current.search === ""
+    ? "Check the credentials."
+    : "Check the credentials, including any in the URL's query.";
 }

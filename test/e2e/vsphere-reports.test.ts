@@ -116,7 +116,7 @@ it("a vCenter that behaves as reported", { skip }, async (t) => {
 
     for (const [user, code, remedy] of [
       ["free-licence", "SOURCE_DENIED", /RestrictedVersion.* stale\. The host's licence/],
-      ["vtpm", "SOURCE_DENIED", /NotSupported.* stale\. If the VM has a vTPM/],
+      ["vtpm", "SOURCE_DENIED", /NotSupported.* stale(?!\. \w)/],
       ["backed-up", "SOURCE_DENIED", /MethodDisabled.* stale\. Another program/],
       ["missing-iso", "SOURCE_UNAVAILABLE", /FileNotFound.* stale\. If that file is an ISO .* eject it/],
     ] as const) {
@@ -160,7 +160,10 @@ it("a vCenter that behaves as reported", { skip }, async (t) => {
       on(vsphere, "flat", 8, answer(503, ""));
       assert.match(await transportOf(vsphere, "reader"), /^datastore file/);
       on(vsphere, "flat", 8, answer(500, ""));
-      await assert.rejects(transportOf(vsphere, "reader"), { remedy: /locked by a running VM/ });
+      await assert.rejects(transportOf(vsphere, "reader"), {
+        message: /returned 500/,
+        remedy: /VApp.Export on the VM\.$/,
+      });
     });
 
     await t.test("trusts the certificate in a lease without a thumbprint, unless it is invalid", async () => {
@@ -177,7 +180,7 @@ it("an ESXi host that exports no snapshot and locks the flat file points to vCen
   await withVsphere(simulator.path, { kind: "ESXi", vms: VMS }, async (vsphere) => {
     on(vsphere, "flat", Infinity, answer(500, ""));
     await assert.rejects(transportOf(vsphere, "standalone", "live", "s"), {
-      remedy: /^Export the snapshot through vCenter.* locked by a running VM/,
+      remedy: /^Export the snapshot through vCenter.* without a snapshot\.$/,
     });
   });
 });

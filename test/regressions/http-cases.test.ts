@@ -227,7 +227,11 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
   it("suggests docker:// when the URL is a registry's manifest", async () => {
     const challenge = 'Bearer realm="https://auth.example/token",service="registry.example"';
     for (const status of [401, 403]) {
-      const fault = (): Fault => ({ status, headers: status === 401 ? { "www-authenticate": challenge } : {} });
+      const fault = (): Fault => ({
+        status,
+        headers:
+          status === 401 ? { "www-authenticate": challenge } : { "docker-distribution-api-version": "registry/2.0" },
+      });
       await withServer({ bytes: disk, fault }, async ({ origin }) => {
         const host = origin.slice("http://".length);
         const words = new RegExp(`looks like a container registry: specify the image as docker://${host}/NAME:TAG`);

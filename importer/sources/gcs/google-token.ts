@@ -160,8 +160,5 @@ function unavailable(error: unknown, credentialsFile: string | undefined): Sourc
     });
   }
   const whose = credentialsFile === undefined ? "of this machine" : `in ${credentialsFile}`;
-  return new SourceError("SOURCE_DENIED", `cannot get an access token with the Google credentials ${whose}${reason}`, {
-    remedy:
-      "Check that they are a service account's JSON key, that the key has not been revoked, and that the system clock is correct.",
-  });
+  return new SourceError("SOURCE_DENIED", `cannot get an access token with the Google credentials ${whose}${reason}`);
 }

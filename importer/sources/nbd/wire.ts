@@ -57,7 +57,6 @@ export class Wire {
       if (signal.aborted) throw new Interrupted();
       const message = `cannot connect to ${wire.name}`;
       throw new SourceError("SOURCE_UNAVAILABLE", message, {
-        remedy: { local: "Check that it is running: without --persistent, qemu-nbd exits after its first client." },
         context: { ...server, errno: codeOf(error) },
         cause: error,
       });
@@ -87,10 +86,7 @@ export class Wire {
     } catch (error) {
       if (this.#hasStalled) {
         const message = `${this.name} timed out: no data for ${this.#limitMs / 1000} seconds`;
-        throw new SourceError("SOURCE_UNAVAILABLE", message, {
-          remedy: { local: "Check whether it has another client: without --shared, qemu-nbd serves one at a time." },
-          context: { stalled: true },
-        });
+        throw new SourceError("SOURCE_UNAVAILABLE", message, { context: { stalled: true } });
       }
       if (this.#isClosed) throw new Interrupted();
       const details = codeOf(error) === "ERR_STREAM_PREMATURE_CLOSE" ? {} : { cause: error };

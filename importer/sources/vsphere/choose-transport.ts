@@ -31,7 +31,7 @@ interface OpenTransport {
 /** The error code and remedy for whatever prevents the export. */
 interface Obstacle {
   readonly code: SourceErrorCode;
-  readonly remedy: Remedy;
+  readonly remedy: Remedy | undefined;
 }
 
 /**
@@ -60,8 +60,8 @@ export async function chooseTransport(chosen: ChosenDisk): Promise<OpenTransport
  * which may mean that the VM is changing.
  */
 function obstacleOf(error: SourceError, { scope, state }: ChosenDisk): Obstacle | undefined {
-  const denied = (remedy: string): Obstacle => ({ code: "SOURCE_DENIED", remedy });
-  if (error.context["hostUnreachable"] === true) return { code: error.code, remedy: error.advice ?? "" };
+  const denied = (remedy: string | undefined): Obstacle => ({ code: "SOURCE_DENIED", remedy });
+  if (error.context["hostUnreachable"] === true) return { code: error.code, remedy: error.advice };
   switch (faultType(error) ?? "") {
     case "NoPermission":
       return denied("Allow the export, which needs the privilege VApp.Export on the VM.");
@@ -77,7 +77,7 @@ function obstacleOf(error: SourceError, { scope, state }: ChosenDisk): Obstacle 
       return denied(
         scope.session.service.isEsxi && state.snapshot !== undefined
           ? "Export the snapshot through vCenter, or power the VM off and import it without a snapshot."
-          : "If the VM has a vTPM or is encrypted, import a clone without them.",
+          : undefined,
       );
     case "FileNotFound":
       return { code: error.code, remedy: "If that file is an ISO or floppy image, eject it from the VM's drive." };
@@ -101,7 +101,9 @@ async function openFromDatastore(chosen: ChosenDisk, why: string, obstacle: Obst
     // failure must be reported as such, so that the password is not tried again.
     const code = obstacle.code === "SOURCE_DENIED" || error.code === "SOURCE_LOGIN" ? error.code : obstacle.code;
     const remedies =
-      remedy === undefined ? obstacle.remedy : advise`${obstacle.remedy} As for the datastore: ${remedy}`;
+      remedy === undefined || obstacle.remedy === undefined
+        ? (obstacle.remedy ?? remedy)
+        : advise`${obstacle.remedy} As for the datastore: ${remedy}`;
     throw new SourceError(code, `${why}, and ${message}`, { remedy: remedies, context, cause });
   }
 }

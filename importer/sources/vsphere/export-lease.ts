@@ -171,7 +171,6 @@ export function deviceOf(info: XmlNode, slot: string, all: readonly string[]): X
   if (device !== undefined) return device;
   const offered = slots.length === 0 ? "no disk" : listed(slots);
   throw new SourceError("SOURCE_NOT_FOUND", `cannot identify the disk at ${quoted(slot)} in an export of ${offered}`, {
-    remedy:
-      "vSphere does not export physical raw device mappings. For other disks, export the VM as an OVA and import that.",
+    remedy: "Export the VM as an OVA and import that.",
   });
 }

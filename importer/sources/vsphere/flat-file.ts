@@ -33,13 +33,6 @@ const MAX_CONNECTIONS = 4;
 
 const PRIVILEGES = "Give the user Datastore.Browse and Datastore.FileManagement on the datastore and its datacenter.";
 
-const REMEDIES: Readonly<Record<string, string>> = {
-  401: PRIVILEGES,
-  403: PRIVILEGES,
-  404: "vSAN and vVols have no flat files.",
-  500: "The file may be locked by a running VM.",
-};
-
 /**
  * The reason why the flat file cannot be used. Undefined if it holds the disk in the given VM state, and nothing writes
  * to it.
@@ -84,9 +77,8 @@ export async function openFlatFile(
     if (size === disk.capacity) return reader;
     throw unusable(disk, `has a capacity of ${disk.capacity} bytes, but a flat file of ${size ?? "unknown length"}`);
   }).catch((error: unknown) => {
-    const remedy = error instanceof SourceError ? REMEDIES[String(error.context["status"])] : undefined;
-    if (!(error instanceof SourceError) || remedy === undefined) throw error;
-    throw new SourceError(error.code, error.message, { remedy, context: error.context });
+    if (!(error instanceof SourceError) || ![401, 403].includes(Number(error.context["status"]))) throw error;
+    throw new SourceError(error.code, error.message, { remedy: PRIVILEGES, context: error.context });
   });
   const download = new Download(first);
   return {

@@ -175,7 +175,7 @@ describe("a DataVolume without a size", () => {
     cluster.model.sizeOf = () => GIB;
     await cluster.api.create(ADMIN, userPod(TEAM, "guest", "vm"));
     await cluster.settle();
-    assert.match(messages(cluster), /may have grown since it was measured. Give the DataVolume a size/);
+    assert.match(messages(cluster), /TARGET_TOO_SMALL\]\. Give the DataVolume a size/);
     await edit(cluster, "1Gi");
     assert.deepEqual(await outcome(cluster), done("os"));
   });

@@ -16,11 +16,13 @@ describe("connectionFailure", () => {
       "ERR_TLS_CERT_ALTNAME_INVALID",
       "CERT_HAS_EXPIRED",
       "CERT_NOT_YET_VALID",
+      "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION",
+      "CERT_REVOKED",
     ];
     const advised = codes.map(
       (code) => /cacert|host name|clock/.exec(connectionFailure(systemError(code), PLACE).error.remedy)?.[0],
     );
-    assert.deepEqual(advised, ["cacert", "host name", "clock", "clock"]);
+    assert.deepEqual(advised, ["cacert", "host name", "clock", "clock", undefined, undefined]);
   });
 
   for (const [error, code, mayRetry] of [

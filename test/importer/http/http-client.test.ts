@@ -242,9 +242,21 @@ describe("HttpClient", () => {
       fails("SOURCE_DENIED", /401/, /^This looks like a container registry: specify the image as docker:\/\/127/),
     );
     await assert.rejects(
-      get("/v2/a/blobs/b", () => ({ status: 403 })),
+      get("/v2/a/blobs/b", () => ({ status: 403, headers: { "docker-distribution-api-version": "registry/2.0" } })),
       fails("SOURCE_DENIED", /403/, /docker:\/\//),
     );
+  });
+
+  it("does not take OpenStack's Glance for a registry, and mentions only a query that exists", async () => {
+    for (const [query, status, remedy] of [
+      ["", 401, "Check the credentials."],
+      ["?sig=1", 403, "Check the credentials, including any in the URL's query."],
+      ["", 404, undefined],
+    ] as const)
+      await assert.rejects(
+        get(`/v2/images/1/file${query}`, () => ({ status })),
+        { remedy },
+      );
   });
 
   it("names the URL if the connection is refused or the host is unknown", async () => {

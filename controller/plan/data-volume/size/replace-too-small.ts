@@ -39,8 +39,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   };
   const edit = raisedSize(observed) ?? (hasStarted(observed) ? undefined : loweredSize(observed));
   const target = (edit ?? (isTooSmall ? removedSize(observed) : undefined))?.target;
-  if (target === undefined)
-    return isMeasured(dataVolume) && advise(`The image may have grown since it was measured. ${SIZE_REMEDY}`);
+  if (target === undefined) return isMeasured(dataVolume) && advise(SIZE_REMEDY);
   if (!isTooSmall && !mayRestart(observed, target, code)) return false;
   const isNew = wasProvisionedFor(target, volume) && annotationsOf(target)[ANNOTATIONS.takenOver] === undefined;
   if (target.spec.volumeName && !isNew)

@@ -119,6 +119,7 @@ async function assertDenied(file: string, http: HttpOptions = defaultHttpOptions
   await assert.rejects(findGoogleToken(file, http), (error) => {
     assert.ok(error instanceof SourceError && error.code === "SOURCE_DENIED");
     assert.ok(!inspect(error, { depth: 9 }).includes(SECRET));
+    if (error.message.startsWith("cannot get an access token")) assert.equal(error.remedy, undefined);
     return true;
   });
 }

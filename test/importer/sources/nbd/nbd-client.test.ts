@@ -238,7 +238,11 @@ describe("NbdClient", () => {
     for (const answers of [[Buffer.from("NBDM")], handshake(chunk(0, Buffer.alloc(0), 0))]) {
       await withAnswers(answers, async (connect) => {
         const reading = connect({ stallMs: 300 }).then((client) => client.read(0, Buffer.alloc(512, 9)));
-        await assert.rejects(reading, fails("SOURCE_UNAVAILABLE", /no data for 0.3 seconds/));
+        await assert.rejects(reading, {
+          code: "SOURCE_UNAVAILABLE",
+          message: /no data for 0.3 seconds/,
+          remedy: undefined,
+        });
       });
     }
   });
@@ -256,8 +260,12 @@ describe("NbdClient", () => {
     await withTemporaryFolder(async (folder) => {
       const socket = path.join(folder, "none.sock");
       await assert.rejects(
-        NbdClient.connect({ path: socket }, { stallMs: 1000, signal: new AbortController().signal }),
-        fails("SOURCE_UNAVAILABLE", /^cannot connect to the NBD server at .*none\.sock$/),
+        NbdClient.connect({ path: socket }, { stallMs: 60_000, signal: new AbortController().signal }),
+        {
+          code: "SOURCE_UNAVAILABLE",
+          message: /^cannot connect to the NBD server at .*none\.sock$/,
+          remedy: undefined,
+        },
       );
     });
   });
