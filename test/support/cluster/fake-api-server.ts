@@ -13,6 +13,7 @@ import type { Kind } from "../../../controller/api/kinds.ts";
 import type { KubeObject, ObjectMeta } from "../../../controller/api/kube.ts";
 import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import type { Connection } from "../../../controller/kube/cluster.ts";
+import { NO_IDLE_TIMEOUT } from "../servers/keep-alive.ts";
 
 /** Anything: tests look into objects of all kinds. */
 export type Stored = KubeObject & Record<string, any>;
@@ -58,7 +59,7 @@ export class FakeApiServer {
   readonly #objects = new Map<string, Stored>();
   readonly #changes = new Map<string, Change[]>();
   readonly #watchers = new Set<(kind: string, change: Change) => void>();
-  readonly #server = http.createServer((request, response) => void this.#serve(request, response));
+  readonly #server = http.createServer(NO_IDLE_TIMEOUT, (request, response) => void this.#serve(request, response));
   readonly #stopping = new AbortController();
   /** Changes before it are forgotten: a watch from there has expired. */
   #oldest = 0;

@@ -22,6 +22,7 @@ import { listeningPort, withTransferSite } from "../process/transfer-workers.ts"
 import type { Identity, TransferSite, UploadWorker } from "../process/transfer-workers.ts";
 import type { WorkerPlace } from "../process/worker.ts";
 import { freePort } from "../servers/server-process.ts";
+import { NO_IDLE_TIMEOUT } from "../servers/keep-alive.ts";
 
 const NAMESPACE = "images";
 export const NAME = "disk";
@@ -60,7 +61,7 @@ export class UploadCluster {
   workerPort = 0;
   readonly #kubeconfig: string;
   readonly #launched: Launched[] = [];
-  readonly #server = http.createServer((request, response) => void this.#serve(request, response));
+  readonly #server = http.createServer(NO_IDLE_TIMEOUT, (request, response) => void this.#serve(request, response));
 
   constructor(site: TransferSite) {
     this.site = site;

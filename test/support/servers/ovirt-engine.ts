@@ -6,6 +6,7 @@
 import http from "node:http";
 import https from "node:https";
 import type { AddressInfo, Socket } from "node:net";
+import { NO_IDLE_TIMEOUT } from "./keep-alive.ts";
 
 export interface EngineSettings {
   readonly disk: Buffer;
@@ -92,7 +93,9 @@ export async function withOvirt<T>(settings: EngineSettings, use: (stub: OvirtSt
     request.on("end", () => stub.answer(request, Buffer.concat(pieces).toString(), response));
   };
   const server =
-    settings.tls === undefined ? http.createServer(onRequest) : https.createServer(settings.tls, onRequest);
+    settings.tls === undefined
+      ? http.createServer(NO_IDLE_TIMEOUT, onRequest)
+      : https.createServer({ ...settings.tls, ...NO_IDLE_TIMEOUT }, onRequest);
   server.on("connection", (socket: Socket) => {
     sockets.add(socket);
     socket.on("error", () => undefined);

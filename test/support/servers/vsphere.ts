@@ -16,6 +16,7 @@ import { withTemporaryFolder } from "../system/temporary-folder.ts";
 import { makeAuthority } from "./certificates.ts";
 import type { Authority } from "./certificates.ts";
 import { withServerProcess } from "./server-process.ts";
+import { NO_IDLE_TIMEOUT } from "./keep-alive.ts";
 
 /** Of every user. `reader` may not export; vsphere-simulator/export.go has other users with a fault or a quirk. */
 export const PASSWORD = `hunter2 <&>"'%é`;
@@ -181,7 +182,7 @@ function storeDisk(folder: string, { content, ...disk }: DiskConfig): object {
 }
 
 async function listen(keys: https.ServerOptions): Promise<Disposable & { server: https.Server; port: number }> {
-  const server = https.createServer(keys);
+  const server = https.createServer({ ...keys, ...NO_IDLE_TIMEOUT });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as AddressInfo;
   return { server, port, [Symbol.dispose]: () => server.close().closeAllConnections() };
