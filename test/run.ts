@@ -45,6 +45,8 @@ async function main(args: readonly string[]): Promise<number> {
     return 2;
   }
   if (!args.includes("--unit")) await prepareFor(files, args);
+  // node:test would filter out the later files of a batch before it has seen their tests.
+  if (args.some((arg) => /^--test-(?:name-pattern|only)/.test(arg))) return run(files, args);
   return await withTemporaryFolder(async (folder) => run(batchTests(files, folder), args));
 }
 
