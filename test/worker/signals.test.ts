@@ -164,7 +164,8 @@ describe("SIGTERM to the worker", { concurrency: 2 }, () => {
     const stage = {
       server: { bytes, fault: () => ({ stallAfter: 3 * MIB, ignoresRange: true }) },
       env: (server: MisbehavingServer) => ({ ...web(server), IMPORTER_CONTENTTYPE: "archive" }),
-      reached: (_: MisbehavingServer, place: WorkerPlace) => volumeFiles(place).includes("first"),
+      reached: (_: MisbehavingServer, place: WorkerPlace) =>
+        fs.readdirSync(place.data, { recursive: true }).some((name) => path.basename(String(name)) === "first"),
     };
     await atStage(stage, terminate, checkStopped);
   });
