@@ -2,7 +2,7 @@
  * Maps request failures to error codes, and decides whether to retry.
  */
 import { STATUS_CODES } from "node:http";
-import { advise, OPTION } from "../../formats/remedy.ts";
+import { advise, JOB_CREDENTIALS, OPTION } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { SourceError } from "../errors.ts";
 import type { SourceErrorCode, SourceErrorDetails } from "../errors.ts";
@@ -15,6 +15,14 @@ import { UNKNOWN_THUMBPRINT } from "./connection/thumbprint.ts";
 export interface Failure {
   readonly error: SourceError;
 }
+
+const SENT = {
+  login: "Check the credentials that were sent.",
+  headers: "No login was sent, only the extra headers.",
+  nothing: "No credentials were sent.",
+} as const;
+
+export type Sent = keyof typeof SENT;
 
 /** Certificate errors of OpenSSL and Node.js, and handshake failures. */
 const TLS_CODES =
@@ -103,7 +111,8 @@ const DATE_REMEDY = "Check this machine's clock. If that is right, the server's 
  * certificate, so the generic handshake failure is included.
  */
 const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;
-const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: advise`pass one that it accepts with ${OPTION.certAndKey}`, job: "download the image yourself and give its path", pod: "download the image yourself and upload it" }}.`;
+const PASS_CERTIFICATE = advise`pass one that it accepts with ${OPTION.certAndKey}`;
+const CLIENT_REMEDY = advise`If the server requires a client certificate, ${{ local: PASS_CERTIFICATE, job: PASS_CERTIFICATE, pod: "download the image yourself and upload it" }}.`;
 
 const THUMBPRINT_REMEDY = advise`If the server's console shows that thumbprint, pass it with ${OPTION.thumbprint}; or pass the CA certificate with ${OPTION.cacert}.`;
 
@@ -130,13 +139,13 @@ const PROXY_REMEDY = "Give the right user name and password in the proxy URL.";
  * @param proxy named in the message for plain http, where the response may come from the proxy itself
  */
 export function statusFailure(
-  { status, headers }: { readonly status: number; readonly headers: ResponseHeaders },
+  { status, headers, sent }: { readonly status: number; readonly headers: ResponseHeaders; readonly sent?: Sent },
   location: SourceLocation,
   nowMs: number,
   asRegistry = false,
   proxy?: URL,
 ): Failure {
-  const remedy = remedyFor(status, headers, location, asRegistry);
+  const remedy = remedyFor(status, headers, location, asRegistry, sent);
   const isTransient = isTransientStatus(status);
   const retryAfterMs = isTransient ? parseRetryAfter(headers.get("retry-after"), nowMs) : undefined;
   const via = location.current.protocol === "http:" ? proxy?.host : undefined;
@@ -191,6 +200,7 @@ function remedyFor(
   headers: ResponseHeaders,
   location: SourceLocation,
   asRegistry: boolean,
+  sent: Sent | undefined,
 ): Remedy | undefined {
   if (status === 407) return PROXY_REMEDY;
   // nginx reports a missing client certificate with status 400, after the TLS handshake has succeeded.
@@ -205,7 +215,13 @@ function remedyFor(
   if (codeFor(status) !== "SOURCE_DENIED") return undefined;
   if (!location.isTrusted && !asRegistry)
     return "Credentials and headers do not follow a redirect to another server. If that server needs them, use its URL.";
-  return location.current.search === ""
-    ? "Check the credentials."
-    : "Check the credentials, including any in the URL's query.";
+  const hasQuery = location.current.search !== "";
+  const check = hasQuery ? "Check the credentials, including any in the URL's query." : "Check the credentials.";
+  if (status !== 401 || sent === undefined || asRegistry) return check;
+  const fact = sent === "nothing" && hasQuery ? "No login was sent, only the URL's query." : SENT[sent];
+  return {
+    local: `${fact} A login goes into ~/.netrc.`,
+    job: `${fact} A login goes into ${JOB_CREDENTIALS}, and a token's header into IMPORTER_EXTRA_HEADER_0.`,
+    pod: check,
+  };
 }

@@ -14,7 +14,7 @@ import { BodyReader } from "./response/body-reader.ts";
 import type { Throttle } from "./response/body-reader.ts";
 import { BulkTransport } from "./connection/bulk-transport.ts";
 import { connectionFailure, stallFailure, statusFailure } from "./failure.ts";
-import type { Failure } from "./failure.ts";
+import type { Failure, Sent } from "./failure.ts";
 import type { HttpOptions } from "./http-options.ts";
 import { markWaiting } from "./timing/outage.ts";
 import { pause, systemClock } from "./timing/clock.ts";
@@ -66,6 +66,8 @@ export interface HttpResponse {
   readonly headers: ResponseHeaders;
   /** The caller must close the body. */
   readonly body: BodyReader;
+  /** What the request had that may identify the user: an Authorization header, or only other headers of theirs. */
+  readonly sent?: Sent;
 }
 
 type Response = Omit<HttpResponse, "body"> & { readonly body: ByteStream };
@@ -303,7 +305,9 @@ export class HttpClient {
       watch.stop();
       traceResponse(number, response.status, response.headers);
       const body = new BodyReader(response.body, watch, this.#throttle);
-      return { status: response.status, headers: response.headers, body };
+      const hasLogin = headers.some(([name]) => name.toLowerCase() === "authorization");
+      const sent = hasLogin ? "login" : this.options.headers.length > 0 ? "headers" : "nothing";
+      return { status: response.status, headers: response.headers, body, sent };
     } catch (error) {
       const { stalled, limitMs } = watch;
       watch.abort();

@@ -225,6 +225,17 @@ describe("a standalone worker", () => {
       }
     }));
 
+  it("says after a 401 whether it sent a login, and which variables take one", () =>
+    withJob("filesystem", async ({ server, run }) => {
+      server.on("request", ({ headers }, response) =>
+        response.writeHead(headers.authorization === "Basic YTpi" ? 200 : 401).end(DISK),
+      );
+      assert.match((await run(5, "held")).message, /No credentials were sent.*IMPORTER_ACCESS_KEY_ID/);
+      const login = (IMPORTER_SECRET_KEY) => ({ IMPORTER_ACCESS_KEY_ID: "a", IMPORTER_SECRET_KEY });
+      assert.match((await run(5, "held", login("c"))).message, /credentials that were sent/);
+      await run(0, "held", login("b"));
+    }));
+
   it("warns of a misspelt variable, and of a size that needs small sectors", () =>
     withJob("filesystem", async ({ run }) => {
       const blank = { IMPORTER_ENDPOINT: "blank:4608" };

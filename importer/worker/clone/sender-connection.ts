@@ -38,8 +38,10 @@ export class SenderConnection implements ByteStream {
     const options = { ...credentials, host, port, servername: identity, timeout: CONNECT_TIMEOUT_MS, onread };
     const socket = tls.connect(options, () => socket.setTimeout(0).setKeepAlive(true, KEEP_ALIVE_MS));
     socket.on("timeout", () => socket.destroy(new Error("timed out")));
+    // Once a connection exists, no network policy has blocked it.
+    let remedy: string | undefined = `Network policies must allow TCP port ${port} between the two pods.`;
+    socket.on("connect", () => (remedy = undefined));
     socket.on("error", (cause) => {
-      const remedy = `Network policies must allow TCP port ${port} between the two pods.`;
       this.#error = new SourceError("SOURCE_UNAVAILABLE", `cannot read from the source pod at ${host}`, {
         cause,
         remedy,

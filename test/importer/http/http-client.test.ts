@@ -208,7 +208,7 @@ describe("HttpClient", () => {
   it("maps each error status to its error code", async () => {
     await assert.rejects(
       get("/x", () => ({ status: 401 })),
-      fails("SOURCE_DENIED", /returned 401 Unauthorized$/, /Check the credentials/),
+      fails("SOURCE_DENIED", /returned 401 Unauthorized$/, /No credentials were sent/),
     );
     await assert.rejects(
       get("/x", () => ({ status: 407 })),
@@ -249,7 +249,7 @@ describe("HttpClient", () => {
 
   it("does not take OpenStack's Glance for a registry, and mentions only a query that exists", async () => {
     for (const [query, status, remedy] of [
-      ["", 401, "Check the credentials."],
+      ["", 401, "No credentials were sent. A login goes into ~/.netrc."],
       ["?sig=1", 403, "Check the credentials, including any in the URL's query."],
       ["", 404, undefined],
     ] as const)
