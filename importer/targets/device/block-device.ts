@@ -6,7 +6,6 @@
  * nothing past the end of the disk is written, except the header of an old backup GPT. All writes are whole logical
  * sectors.
  */
-import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { alignUp, hex, MIB } from "../../../formats/helpers/bytes.ts";
@@ -20,6 +19,7 @@ import { CheckpointStore } from "../checkpoint-store.ts";
 import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { dataFinder } from "./old-content.ts";
+import { newMark } from "./partial-mark.ts";
 import { dropCache } from "../page-cache.ts";
 import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
@@ -59,14 +59,6 @@ export interface BlockDeviceOptions {
 
 /** The ZEROS_WRITTEN note appears only if at least this many bytes of zeros were written. */
 const MANY_ZEROS = 16 * MIB;
-
-/**
- * Returns a random marker that ties a checkpoint to this device. A resumable import stores the marker in the checkpoint
- * and, until commit, at the start of the device.
- */
-function newMark(): string {
-  return `decant-partial ${randomBytes(16).toString("hex")}`;
-}
 
 export class BlockDeviceTarget implements Target {
   readonly kind = "block-device";
@@ -203,12 +195,17 @@ export class BlockDeviceTarget implements Target {
   }
 
   commit(): void {
+    const head = this.#head.subarray(0, this.#end);
+    // A crash can tear a long write. So the first block is written last, and holds a mark until then.
+    const firstBlock = alignUp(MAX_SECTOR_SIZE, this.sectorSize);
+    if (head.length > firstBlock) this.#writeMark(newMark());
     this.flush();
     this.#writer.close();
     this.#discardCheckpoint();
-    const head = this.#head.subarray(0, this.#end);
     this.#settleBackupGpt(head);
-    this.#unheld.write(head, 0);
+    if (head.length > firstBlock) this.#unheld.write(head.subarray(firstBlock), firstBlock);
+    this.flush();
+    this.#unheld.write(head.subarray(0, firstBlock), 0);
     this.flush();
     if (this.#isVerifying) this.#verifyHead(head);
     this.#noteZeros();
@@ -328,8 +325,8 @@ export class BlockDeviceTarget implements Target {
     throw new TargetError("TARGET_IO", message, { context: { offset } });
   }
 
-  #writeMark(): void {
-    this.#unheld.write(Buffer.from(this.#mark, "latin1"), 0);
+  #writeMark(mark = this.#mark): void {
+    this.#unheld.write(Buffer.from(mark, "latin1"), 0);
   }
 
   #discardCheckpoint(): void {

@@ -32,6 +32,21 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
+    it("is marked as unfinished until the rest of its first MiB is flushed", async (context) => {
+      await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
+        const target = openTarget(device);
+        target.begin(DISK_SIZE);
+        target.writeAt(Buffer.alloc(MIB, "x"), 0);
+        const flushed = [];
+        context.mock.method(fs, "fsyncSync", () => {
+          const bytes = Buffer.from(readDevice(device));
+          flushed.push(bytes.toString("latin1", 0, 6) + bytes.toString("latin1", MIB - 1, MIB));
+        });
+        target.commit();
+        assert.deepEqual(flushed, ["decant\0", "decantx", "xxxxxxx"]);
+      });
+    });
+
     it("rejects an oversized disk with both sizes before writing anything", async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         const before = readDevice(device);
@@ -65,7 +80,7 @@ for (const sectorSize of [512, 4096] as const) {
           assert.equal(offset % sectorSize, 0, `${length} bytes at ${offset}`);
         }
         // The first MiB is zeroed at the start and written last, in one call.
-        assert.deepEqual(calls.at(-1), [MIB, 0]);
+        assert.deepEqual(calls.at(-1), [4096, 0]);
         assert.equal(calls.slice(0, -1).filter(([, offset]) => offset < MIB).length, 1);
       });
     });
