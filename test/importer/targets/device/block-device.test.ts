@@ -79,9 +79,9 @@ for (const sectorSize of [512, 4096] as const) {
           assert.equal(length % sectorSize, 0, `${length} bytes at ${offset}`);
           assert.equal(offset % sectorSize, 0, `${length} bytes at ${offset}`);
         }
-        // The first MiB is zeroed at the start and written last, in one call.
+        // The first MiB is zeroed at the start. The commit writes the mark, the rest of that MiB, and the first block.
         assert.deepEqual(calls.at(-1), [4096, 0]);
-        assert.equal(calls.slice(0, -1).filter(([, offset]) => offset < MIB).length, 1);
+        assert.equal(calls.slice(0, -3).filter(([, offset]) => offset < MIB).length, 1);
       });
     });
 
