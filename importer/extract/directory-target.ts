@@ -130,11 +130,10 @@ function discardAttempt(directory: string, volume: HeldFolder): void {
 function removeStaging(directory: string, volume: HeldFolder): void {
   if (volume.stat(Buffer.from(STAGING))?.isDirectory() === true)
     volume.within(Buffer.from(STAGING), () => clearFolder(path.join(directory, STAGING)));
-  for (const name of [STAGING, JOURNAL].map((one) => Buffer.from(one))) {
-    if (volume.stat(name) === undefined) continue;
-    volume.remove(name);
-    volume.sync();
-  }
+  volume.remove(Buffer.from(STAGING));
+  if (volume.stat(Buffer.from(JOURNAL)) === undefined) return;
+  volume.remove(Buffer.from(JOURNAL));
+  volume.sync();
 }
 
 function discardOldAttempt(directory: string, volume: HeldFolder): void {

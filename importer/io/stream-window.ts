@@ -13,6 +13,8 @@ export class StreamWindow {
   readonly #stream: ByteStream;
   readonly #yielder = new EventLoopYielder();
   #ahead: Uint8Array = new Uint8Array(0);
+  /** Receives skipped bytes. It is kept, since a tar has padding after every file. */
+  #skipped = new Uint8Array(0);
   #ended = false;
 
   constructor(stream: ByteStream) {
@@ -51,7 +53,9 @@ export class StreamWindow {
   async skipTo(offset: number): Promise<void> {
     if (offset < this.position) throw new Error(`cannot go back from ${this.position} to ${offset}`);
     if (offset === this.position) return;
-    const rest = new Uint8Array(Math.min(SKIP_LENGTH, offset - this.position));
+    const length = Math.min(SKIP_LENGTH, offset - this.position);
+    if (this.#skipped.length < length) this.#skipped = new Uint8Array(length);
+    const rest = this.#skipped;
     while (this.position < offset) {
       if ((await this.read(rest.subarray(0, Math.min(rest.length, offset - this.position)))) === 0) return;
     }

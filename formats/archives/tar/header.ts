@@ -137,8 +137,7 @@ function checksumHolds(block: Uint8Array): boolean {
   const expected = readNumber(block, CHECKSUM, "the checksum");
   const field = block.subarray(CHECKSUM[0], CHECKSUM[0] + CHECKSUM[1]);
   const unsigned = sum(block) - sum(field) + 0x20 * CHECKSUM[1];
-  const signed = unsigned - 0x100 * (countHigh(block) - countHigh(field));
-  return expected === unsigned || expected === signed;
+  return expected === unsigned || expected === unsigned - 0x100 * (countHigh(block) - countHigh(field));
 }
 
 function sum(bytes: Uint8Array): number {
