@@ -49,6 +49,11 @@ const ENDPOINT_INTERNALS = folders(
   "The state machine knows no download and no device: ask the source or the target.",
 );
 
+const ASK_THE_READING = "Use readMachine of importer/system/machine/machine.ts.";
+const MACHINE_CALLS = ["availableParallelism", "cpus", "totalmem", "freemem", "availableMemory", "constrainedMemory"];
+const MACHINE_PROPERTIES = MACHINE_CALLS.map((property) => ({ property, message: ASK_THE_READING }));
+const MACHINE_INTERNALS: Ban = { group: ["**/machine/*", "!**/machine/machine.ts"], message: ASK_THE_READING };
+
 const FORMATS: Ban[] = [
   TERMINAL,
   KUBERNETES,
@@ -85,7 +90,15 @@ function folders(names: string, message: string): Ban {
 
 /** A later override replaces an earlier one's list, so each must be complete. */
 function restrict(files: string, patterns: Ban[]): OxlintOverride {
-  return { files: [files], rules: { "eslint/no-restricted-imports": ["error", { patterns }] } };
+  const paths = ["node:os", "node:process"].map((name) => ({
+    name,
+    importNames: MACHINE_CALLS,
+    message: ASK_THE_READING,
+  }));
+  return {
+    files: [files],
+    rules: { "eslint/no-restricted-imports": ["error", { paths, patterns: [...patterns, MACHINE_INTERNALS] }] },
+  };
 }
 
 function layers(top: string, rows: string[][], bans: (layer: string) => Ban[]): OxlintOverride[] {
@@ -161,9 +174,18 @@ export default defineConfig({
       ...(layer === "processor" ? [ENDPOINT_INTERNALS] : []),
     ]),
     {
+      files: ["{cmd,controller,formats,importer}/**"],
+      rules: { "eslint/no-restricted-properties": ["error", ...MACHINE_PROPERTIES] },
+    },
+    { files: ["importer/system/machine/**"], rules: { "eslint/no-restricted-properties": "off" } },
+    {
       files: ["importer/processor/**"],
       rules: {
-        "eslint/no-restricted-properties": ["error", { property: "download", message: ENDPOINT_INTERNALS.message }],
+        "eslint/no-restricted-properties": [
+          "error",
+          ...MACHINE_PROPERTIES,
+          { property: "download", message: ENDPOINT_INTERNALS.message },
+        ],
       },
     },
     restrict("controller/**", CONTROLLER),

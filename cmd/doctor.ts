@@ -4,18 +4,17 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
-import { listDecoders } from "../formats/codecs/system/inventory.ts";
-import { chooseBudget, decoderChoice } from "../importer/api/defaults.ts";
+import { listDecoders, listParallelFormats } from "../formats/codecs/system/inventory.ts";
+import { budgetOf, decoderChoice, outputsOf } from "../importer/api/defaults.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { UsageError } from "../importer/errors.ts";
 import { parseProxy, proxySettings } from "../importer/http/connection/proxies.ts";
 import { systemBundle } from "../importer/http/connection/tls-trust.ts";
 import { openUnnamed } from "../importer/targets/temporary-file.ts";
-import { availableMemory } from "../importer/system/available-memory.ts";
-import { cpuQuota } from "../importer/system/cpu-quota.ts";
 import { canAlignBuffers } from "../importer/system/direct-io.ts";
 import { deviceGeometry, loadKernel } from "../importer/system/kernel.ts";
 import type { Kernel } from "../importer/system/kernel.ts";
+import { readMachine } from "../importer/system/machine/machine.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import type { KubectlFlags } from "./options/kubectl-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
@@ -61,7 +60,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const sections: [string, Row[]][] = [
     ["Program", programRows(kernel)],
     ["Decoders", decoderRows(io)],
-    ["Budget", budgetRows()],
+    ["Budget", budgetRows(target, io)],
     ["Network", networkRows(io)],
     ...(target === undefined ? [] : ([[target, targetRows(target, kernel)]] as [string, Row[]][])),
   ];
@@ -88,13 +87,25 @@ function decoderRows(io: CommandIo): Row[] {
   });
 }
 
-function budgetRows(): Row[] {
-  const [available, quota] = [availableMemory(), cpuQuota()];
-  const { threads, parallelMemory, memoryLimit } = chooseBudget({}, available);
+/** The budget of a conversion to `place` that starts now. */
+function budgetRows(place: string | undefined, io: CommandIo): Row[] {
+  const isFolder = place !== undefined && fs.existsSync(`${place}/`);
+  const machine = readMachine({ outputs: outputsOf(isFolder ? path.join(place, "disk") : place) });
+  const { cpuQuota, freeMemory, memoryShare } = machine;
+  const { threads, parallelMemory, memoryLimit, dictionaryRoom } = budgetOf(machine);
+  const formats = decoderChoice(io.env) === "portable" ? [] : listParallelFormats();
+  const usable = threads > 1 && formats.length > 0 ? parallelMemory : 0;
+  const lack = formats.includes("xz") ? "" : "; xz and 7z need liblzma 5.4 or later";
+  const claimed: Row = ["left for tmpfs and other conversions", showBytes(freeMemory - memoryShare)];
   return [
-    ["threads (--threads)", `${threads}${quota === undefined ? "" : ` (CPU limit: ${Math.round(quota * 1000)}m)`}`],
-    ["parallel decoding (--memory-limit)", `${showBytes(parallelMemory)} of ${showBytes(available)} available memory`],
-    ["largest dictionary (--memory-limit)", showBytes(memoryLimit)],
+    [
+      "threads (--threads)",
+      `${threads}${cpuQuota === undefined ? "" : ` (CPU limit: ${Math.round(cpuQuota * 1000)}m)`}`,
+    ],
+    ["parallel decoding (--memory-limit)", `${showBytes(usable)} of ${showBytes(freeMemory)} available memory`],
+    ...(memoryShare < freeMemory ? [claimed] : []),
+    ["decoded in parallel if two blocks fit", `${usable === 0 ? "nothing" : formats.join(", ")}${lack}`],
+    ["largest dictionary (--memory-limit)", showBytes(Math.min(memoryLimit, dictionaryRoom?.most ?? Infinity))],
   ];
 }
 

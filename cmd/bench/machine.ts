@@ -4,18 +4,19 @@
 import { execFileSync } from "node:child_process";
 import os from "node:os";
 import path from "node:path";
-import { cpuQuota } from "../../importer/system/cpu-quota.ts";
 import { isExecutable } from "../../importer/system/executable-file.ts";
+import { readMachine } from "../../importer/system/machine/machine.ts";
 import type { BenchReport } from "./bench-report.ts";
 
 /** @param place the directory that is written to; undefined if nothing is written */
 export function describeMachine(place: string | undefined): BenchReport["machine"] {
-  const cpuLimit = cpuQuota();
+  const { cores, cpuQuota: cpuLimit, totalMemory } = readMachine();
   return {
+    // oxlint-disable-next-line no-restricted-properties -- only the name of the model
     cpu: os.cpus()[0]?.model ?? "unknown",
-    cores: os.availableParallelism(),
+    cores,
     ...(cpuLimit !== undefined && { cpuLimit }),
-    memoryBytes: os.totalmem(),
+    memoryBytes: totalMemory,
     kernel: `${os.type()} ${os.release()} ${os.arch()}`,
     ...(place === undefined ? {} : { filesystem: firstLine("stat", ["-f", "-c", "%T", place]) }),
     load: os

@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
+import type { Machine } from "../../importer/system/machine/machine.ts";
 
 export interface MemoryGroup {
   /** Path of cgroup.procs. A process joins by writing its ID there. */
@@ -16,45 +17,25 @@ export interface MemoryGroup {
   close(): void;
 }
 
-interface ParentGroup {
-  readonly folder: string;
-  readonly peakFile: string;
-}
-
-const ROOT = "/sys/fs/cgroup";
-
-/** @returns undefined if no cgroup can be created */
-export function openMemoryGroup(): MemoryGroup | undefined {
-  for (const { folder, peakFile } of parentGroups(readOrNothing("/proc/self/cgroup"), ROOT)) {
-    const group = path.join(folder, `decant-bench-${randomUUID()}`);
-    try {
-      fs.mkdirSync(group);
-    } catch {
-      continue;
-    }
-    if (fs.existsSync(path.join(group, peakFile))) return openedGroup(group, peakFile);
-    remove(group);
-  }
-  return undefined;
-}
+const PEAK_FILES = ["memory.max_usage_in_bytes", "memory.peak"];
 
 /**
- * Candidate parent cgroups, in order of preference.
- * @param own the content of /proc/self/cgroup
+ * The group is a child of the benchmark's own, since anywhere else a run would escape that group's limits.
+ * @returns undefined if no child with memory accounting can be created. Under cgroup v2, only the root group can have
+ *   both processes and such a child.
  */
-export function parentGroups(own: string, root: string): ParentGroup[] {
-  const found: ParentGroup[] = [];
-  for (const line of own.split("\n")) {
-    const [, controllers, inside] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
-    if (controllers === undefined || inside === undefined) continue;
-    if (controllers.split(",").includes("memory")) {
-      found.push({ folder: path.join(root, "memory", inside), peakFile: "memory.max_usage_in_bytes" });
-    } else if (controllers === "") {
-      // In cgroup v2, only the root may have both processes and children with controllers, so use the parent.
-      found.push({ folder: path.join(root, path.dirname(inside)), peakFile: "memory.peak" });
-    }
+export function openMemoryGroup({ memoryGroup }: Machine): MemoryGroup | undefined {
+  if (memoryGroup === undefined) return undefined;
+  const group = path.join(memoryGroup, `decant-bench-${randomUUID()}`);
+  try {
+    fs.mkdirSync(group);
+  } catch {
+    return undefined;
   }
-  return found;
+  const peakFile = PEAK_FILES.find((name) => fs.existsSync(path.join(group, name)));
+  if (peakFile !== undefined) return openedGroup(group, peakFile);
+  remove(group);
+  return undefined;
 }
 
 function openedGroup(folder: string, peakFile: string): MemoryGroup {

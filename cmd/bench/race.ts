@@ -4,7 +4,8 @@
  * its row.
  */
 import path from "node:path";
-import { cpuQuota } from "../../importer/system/cpu-quota.ts";
+import { readMachine } from "../../importer/system/machine/machine.ts";
+import type { Machine } from "../../importer/system/machine/machine.ts";
 import type { BenchCase } from "./bench-case.ts";
 import { figuresOf } from "./bench-report.ts";
 import type { Entry, Run, Verdict, Work } from "./bench-report.ts";
@@ -142,10 +143,11 @@ class CaseRunner {
     using scratch = temporaryDirectory(this.#options.scratch);
     try {
       sink.prepare();
+      const machine = readMachine();
       const { file, isUncached } = this.#benchCase;
-      if (file !== undefined) (isUncached === true ? dropPageCache : warmPageCache)(file);
-      warmMemory(this.#mostMemory);
-      const { run, measured } = await this.#measure(tally.contender, sink, scratch.path);
+      if (file !== undefined) (isUncached === true ? dropPageCache : warmPageCache)(file, machine);
+      warmMemory(this.#mostMemory, machine);
+      const { run, measured } = await this.#measure(tally.contender, sink, scratch.path, machine);
       const own = tally.contender.peer === "decant" ? ownFigures(measured.stdout) : null;
       if (tally.contender.writesDisk) this.virtualSize ??= own?.virtualSize ?? null;
       if (tally.contender.writesDisk) await this.#compare(tally, sink);
@@ -164,11 +166,10 @@ class CaseRunner {
     { line, fileLine }: Contender,
     sink: Sink,
     scratch: string,
+    machine: Machine,
   ): Promise<{ run: Omit<Run, "own">; measured: Measurement }> {
     const { env, signal, decant } = this.#options;
-    // Under a CPU limit, a command would escape the limit in a new v2 cgroup, and polling would use up its share.
-    const isLimited = cpuQuota() !== undefined;
-    const group = isLimited ? undefined : openMemoryGroup();
+    const group = openMemoryGroup(machine);
     let scratchBytes = 0;
     const watch = (): number => {
       scratchBytes = Math.max(scratchBytes, allocatedBelow(scratch));
@@ -187,7 +188,8 @@ class CaseRunner {
     const heard = keeps ? undefined : (text: string, at: number): void => readProgress(text, at, progress);
     const chosen = sink === this.#options.sink ? line : fileLine;
     try {
-      const settings = { env, signal, watch, heard, group, pollsRarely: isLimited };
+      // Frequent polling would use up a part of a CPU limit.
+      const settings = { env, signal, watch, heard, group, pollsRarely: machine.cpuQuota !== undefined };
       // The command stays in the working directory, since the user's options may hold relative paths.
       const measured = await measure(chosen, variables, undefined, settings);
       const { seconds, cpuSeconds, peakRssBytes, groupPeakBytes = null } = measured;

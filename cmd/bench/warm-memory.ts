@@ -4,24 +4,21 @@
  */
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
+import type { Machine } from "../../importer/system/machine/machine.ts";
 
 /** Touches and frees so much memory, but at most half of what is available. The kernel hands out those pages first. */
-export function warmMemory(bytes: number): void {
-  const length = Math.floor(Math.min(bytes, spareMemory()));
+export function warmMemory(bytes: number, { freeMemory }: Machine): void {
+  const length = Math.floor(Math.min(bytes, freeMemory / 2));
   if (length === 0) return;
   spawnSync("dd", ["if=/dev/zero", "of=/dev/null", `bs=${length}`, "count=1", "iflag=fullblock"], { stdio: "ignore" });
 }
 
 /** Reads a regular file into the page cache, unless it is too large to stay there. */
-export function warmPageCache(file: string): void {
+export function warmPageCache(file: string, { freeMemory }: Machine): void {
   const stats = fs.statSync(file, { throwIfNoEntry: false });
-  if (stats?.isFile() === true && stats.size <= spareMemory()) spawnSync("cat", ["--", file], { stdio: "ignore" });
+  if (stats?.isFile() === true && stats.size <= freeMemory / 2) spawnSync("cat", ["--", file], { stdio: "ignore" });
 }
 
 export function dropPageCache(file: string): void {
   spawnSync("dd", [`if=${file}`, "iflag=nocache", "count=0"], { stdio: "ignore" });
-}
-
-function spareMemory(): number {
-  return process.availableMemory() / 2;
 }

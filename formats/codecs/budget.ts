@@ -10,9 +10,14 @@ export interface Budget {
    * FORMAT_OUT_OF_BOUNDS.
    */
   readonly memoryLimit: number;
+  /**
+   * What a hard memory limit leaves for a dictionary, in bytes. A dictionary above `most` cannot fit, and is refused
+   * once it holds more than `safe`.
+   */
+  readonly dictionaryRoom?: { readonly most: number; readonly safe: number } | undefined;
   /** Bytes for blocks that are decoded in parallel. If two blocks do not fit, they are decoded serially. */
   readonly parallelMemory: number;
-  /** Lowers `parallelMemory` if other processes decode too. It is costly, so only a parallel decoder calls it. */
+  /** Lowers `parallelMemory` for other conversions and for output to tmpfs. It is costly, so only a parallel decoder calls it. */
   readonly fairShare?: (() => number) | undefined;
 }
 

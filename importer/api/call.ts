@@ -23,7 +23,7 @@ import type { Rules } from "./check-options.ts";
 import { checkOptions } from "./check-options.ts";
 import { checkCertificates, httpOptionsOf, netrcCredentials } from "./connection.ts";
 import type { CommonOptions, ConvertOptions, ImageOptions, ImageSource } from "./types.ts";
-import { chooseBudget, decoderChoice } from "./defaults.ts";
+import { chooseBudget, decoderChoice, outputsOf } from "./defaults.ts";
 
 /** A path or URL that has yet to be opened, or a stream from the caller. */
 export type PendingSource = string | Source;
@@ -84,7 +84,7 @@ export class Call {
 
   /** @throws UsageError, Interrupted */
   constructor(
-    options: ImageOptions & Pick<ConvertOptions, "directSource">,
+    options: ImageOptions & Pick<ConvertOptions, "directSource" | "scratch">,
     rules: Rules<CommonOptions>,
     resources: Resources,
     target?: string,
@@ -106,7 +106,10 @@ export class Call {
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
     this.env = options.env ?? process.env;
     this.#http = httpOptionsOf(options, this.env);
-    this.decoding = access?.decoding ?? { decoders: decoderChoice(this.env), ...chooseBudget(options) };
+    this.decoding = access?.decoding ?? {
+      decoders: decoderChoice(this.env),
+      ...chooseBudget(options, outputsOf(target, options.scratch)),
+    };
   }
 
   /** Notes about how the sources were opened. */

@@ -2,8 +2,6 @@
  * Runs one conversion, for convert() and convertAllDisks(). This module's types depend on Node.js's typings, so the
  * package's public declarations must not import it.
  */
-import os from "node:os";
-import path from "node:path";
 import { performance } from "node:perf_hooks";
 import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
@@ -22,7 +20,7 @@ import type { Target } from "../targets/target.ts";
 import { Call, nameOf } from "./call.ts";
 import type { PendingSource } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
-import { defaultThreads } from "./defaults.ts";
+import { defaultThreads, spillFolderOf } from "./defaults.ts";
 import { importSource } from "./import-source.ts";
 import type { Policy } from "./import-source.ts";
 import { growthTo } from "./size.ts";
@@ -185,8 +183,6 @@ function policyOf(targetName: string, options: ConvertOptions, { warnings }: Cal
   }
   return {
     finalSize: growthTo(options.size, warnings),
-    spillFolder:
-      options.scratch ??
-      (targetName === "null:" || targetName.startsWith("/dev/") ? os.tmpdir() : path.dirname(targetName)),
+    spillFolder: spillFolderOf(targetName, options.scratch),
   };
 }

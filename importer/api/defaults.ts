@@ -2,51 +2,71 @@
  * Engine settings that follow from the machine and the environment.
  */
 import os from "node:os";
-import { GIB } from "../../formats/helpers/bytes.ts";
+import path from "node:path";
+import { GIB, MIB } from "../../formats/helpers/bytes.ts";
 import type { Budget } from "../../formats/codecs/budget.ts";
 import { DEFAULT_MEMORY_LIMIT } from "../../formats/codecs/codec.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { Environment } from "../contract/config.ts";
-import { availableMemory } from "../system/available-memory.ts";
-import { cpuQuota } from "../system/cpu-quota.ts";
-import { countProcessCopies } from "../system/process-copies.ts";
+import { readMachine } from "../system/machine/machine.ts";
+import type { Machine } from "../system/machine/machine.ts";
+import { NULL_TARGET } from "../targets/null.ts";
 
 const MAX_THREADS = 8;
 const MAX_PARALLEL_MEMORY = GIB;
 
+/** The memory that a conversion allocates besides its stream decoder: at least, with few threads, and at most. */
+const BASE_MEMORY = { least: 24 * MIB, usual: 80 * MIB, most: 256 * MIB };
+
+/** The part of the machine's or the container's memory that a dictionary may take by default. */
+const DICTIONARY_SHARE = 0.4;
+
 /** A larger `threads` option is rejected as a likely typo. */
 export const MAX_THREADS_ASKED = 64;
 
-/** The budget of one conversion, from the user's options and the machine. */
-export function chooseBudget(
-  { threads, memoryLimit }: { readonly threads?: number | undefined; readonly memoryLimit?: number | undefined } = {},
-  available = availableMemory(),
-): Budget {
-  // A generous limit that was only meant to admit a large dictionary must not get the process killed.
-  const parallelMemory =
-    memoryLimit === undefined ? Math.min(MAX_PARALLEL_MEMORY, available / 4) : Math.min(memoryLimit, available / 2);
-  let copies: number | undefined;
+interface BudgetOptions {
+  readonly threads?: number | undefined;
+  readonly memoryLimit?: number | undefined;
+}
+
+/** The budget of one conversion on this machine. @param outputs the paths that it may write to */
+export function chooseBudget(options: BudgetOptions, outputs: readonly string[]): Budget {
+  let share: number | undefined;
   return {
-    threads: threads ?? defaultThreads(),
-    memoryLimit: memoryLimit ?? defaultMemoryLimit(),
-    parallelMemory: Math.floor(parallelMemory),
-    // Conversions that start together all see the same memory as available.
-    fairShare: () => ((copies ??= countProcessCopies()) === 1 ? Infinity : Math.floor(available / 4 / copies)),
+    ...budgetOf(readMachine(), options),
+    fairShare: () => (share ??= budgetOf(readMachine({ outputs }), options).parallelMemory),
   };
 }
 
-export function defaultThreads(): number {
-  return Math.min(MAX_THREADS, os.availableParallelism(), Math.ceil(cpuQuota() ?? Infinity));
+export function budgetOf(machine: Machine, { threads, memoryLimit }: BudgetOptions = {}): Budget {
+  const { memoryShare, ownMemoryLimit, hardMemoryLimit } = machine;
+  // A generous limit that was only meant to admit a large dictionary must not get the process killed.
+  const wanted =
+    memoryLimit === undefined ? Math.min(MAX_PARALLEL_MEMORY, memoryShare / 4) : Math.min(memoryLimit, memoryShare / 2);
+  const roomBeside = (base: number): number =>
+    Math.max(hardMemoryLimit - base, Math.floor(hardMemoryLimit * DICTIONARY_SHARE));
+  return {
+    threads: threads ?? defaultThreads(machine),
+    memoryLimit: memoryLimit ?? Math.min(DEFAULT_MEMORY_LIMIT, Math.floor(ownMemoryLimit * DICTIONARY_SHARE)),
+    dictionaryRoom: { most: roomBeside(BASE_MEMORY.least), safe: roomBeside(BASE_MEMORY.usual) },
+    parallelMemory: Math.max(0, Math.floor(Math.min(wanted, memoryShare - BASE_MEMORY.most))),
+  };
+}
+
+export function defaultThreads({ cores, cpuQuota = Infinity }: Machine = readMachine()): number {
+  return Math.min(MAX_THREADS, cores, Math.ceil(cpuQuota));
+}
+
+export function spillFolderOf(target: string, scratch?: string): string {
+  return scratch ?? (target === NULL_TARGET || target.startsWith("/dev/") ? os.tmpdir() : path.dirname(target));
+}
+
+/** The paths that a call with this target may write to. */
+export function outputsOf(target: string = NULL_TARGET, scratch?: string): string[] {
+  return [...(target === NULL_TARGET ? [] : [target]), spillFolderOf(target, scratch)];
 }
 
 /** With `DECANT_DECODERS=portable`, the system's decoder libraries are not used. */
 export function decoderChoice(env: Environment): DecoderChoice {
   return env["DECANT_DECODERS"] === "portable" ? "portable" : "auto";
-}
-
-/** The default limit for a decoder's window or dictionary: at most 40 % of the machine's or the container's memory. */
-function defaultMemoryLimit(): number {
-  const constrained = process.constrainedMemory();
-  const available = constrained > 0 && constrained < os.totalmem() ? constrained : os.totalmem();
-  return Math.min(DEFAULT_MEMORY_LIMIT, Math.floor(available * 0.4));
 }

@@ -4,6 +4,7 @@
  * The CPU is judged first, because a process that is short of CPU time also seems to wait for its source and target.
  */
 import type { Bottleneck } from "../contract/throughput.ts";
+import type { Machine } from "../system/machine/machine.ts";
 
 /** Milliseconds. They overlap, and only `cpuMs` is summed over threads. */
 export interface Times {
@@ -11,6 +12,8 @@ export interface Times {
   readonly cpuMs: number;
   /** How long the busiest thread ran or waited for a core. */
   readonly busiestThreadMs: number;
+  /** The length of the periods in which a cgroup used up its CPU quota. */
+  readonly throttledMs: number;
   /** Decompressing a stream, which may move from thread to thread. */
   readonly unwrapMs: number;
   /** Reading the source, or waiting for it. */
@@ -19,12 +22,6 @@ export interface Times {
   readonly targetMs: number;
   /** The part of `targetMs` after the last write, when no work is left for the CPU. */
   readonly flushMs: number;
-}
-
-export interface CpuCapacity {
-  readonly cores: number;
-  /** The cgroup's limit in cores, if it is below the machine's. */
-  readonly quota?: number | undefined;
 }
 
 /** Start-up and buffers dominate a shorter run. */
@@ -42,10 +39,11 @@ const LEAD = 0.15;
 /** @param elapsedMs the whole import, with the connecting and the failed attempts that `times` does not cover */
 export function bottleneckOf(
   times: Times,
-  { cores, quota }: CpuCapacity,
+  { cores, totalCores, cpuQuota = Infinity }: Machine,
   elapsedMs = times.wallMs,
 ): Bottleneck | undefined {
-  const { wallMs, cpuMs, sourceMs, targetMs } = times;
+  const { wallMs, cpuMs, sourceMs, targetMs, throttledMs } = times;
+  const quota = cpuQuota < totalCores ? cpuQuota : undefined;
   if (wallMs < MIN_JUDGED_MS || wallMs < MAJORITY * elapsedMs) return undefined;
   const isMost = (ms: number): boolean => ms >= MAJORITY * wallMs;
   const isSaturated = (ms: number): boolean => isMost(ms) && ms >= SATURATED * (wallMs - times.flushMs);
@@ -54,9 +52,10 @@ export function bottleneckOf(
   const busyMs = Math.max(capacityMs, times.busiestThreadMs, Math.min(times.unwrapMs, cpuMs));
   if (isSaturated(busyMs)) {
     if (quota === undefined) return "cpu";
-    if (quota >= 1) return isSaturated(capacityMs) ? "cpu-limit" : "cpu";
-    // Such a limit holds back even one thread. If little of it was used, other processes took the time, and they may
-    // be inside or outside the cgroup.
+    // Throttling also shows a limit that this process used up together with others.
+    if (isSaturated(capacityMs) || isMost(throttledMs)) return "cpu-limit";
+    if (quota >= 1) return throttledMs < LEAD * wallMs ? "cpu" : undefined;
+    // A limit below one core holds back even one thread. If little of it was used, other processes took the cores.
     return isMost(capacityMs) ? "cpu-limit" : undefined;
   }
 

@@ -1,12 +1,11 @@
 /**
  * The bytes that an import has moved so far, and where its time went.
  */
-import os from "node:os";
 import type { Throughput } from "../contract/throughput.ts";
 import type { Stages } from "../phases.ts";
-import { cpuQuota } from "../system/cpu-quota.ts";
+import { readMachine } from "../system/machine/machine.ts";
 import { bottleneckOf } from "./bottleneck.ts";
-import type { CpuCapacity, Times } from "./bottleneck.ts";
+import type { Times } from "./bottleneck.ts";
 
 export interface Usage {
   readonly bytesRead: number;
@@ -34,16 +33,8 @@ export function stagesOf({ stages }: Pick<Usage, "stages">): Stages {
 
 /** @param elapsedMs see `bottleneckOf` */
 export function throughputOf({ bytesRead, bytesWritten, times }: Usage, elapsedMs: number): Throughput {
-  const bottleneck = bottleneckOf(times, cpuCapacity(), elapsedMs);
+  const bottleneck = bottleneckOf(times, readMachine(), elapsedMs);
   return { bytesRead, bytesWritten, seconds: Math.ceil(elapsedMs) / 1000, bottleneck };
-}
-
-function cpuCapacity(): CpuCapacity {
-  const quota = cpuQuota();
-  return {
-    cores: os.availableParallelism(),
-    quota: quota !== undefined && quota < os.cpus().length ? quota : undefined,
-  };
 }
 
 function mapValues<Key extends string>(

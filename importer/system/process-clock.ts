@@ -4,6 +4,7 @@
  */
 import fs from "node:fs";
 import { performance } from "node:perf_hooks";
+import { readMachine } from "./machine/machine.ts";
 
 export interface ProcessTimes {
   readonly wallMs: number;
@@ -11,6 +12,8 @@ export interface ProcessTimes {
   readonly cpuMs: number;
   /** The longest time that any living thread ran or waited for a core; 0 if the kernel does not say. */
   readonly busiestThreadMs: number;
+  /** The length of the periods in which a cgroup used up its CPU quota, with this process or others. */
+  readonly throttledMs: number;
   /** The time in which the calling thread's event loop had nothing to do. */
   readonly idleMs: number;
 }
@@ -21,13 +24,16 @@ export function startProcessClock(): () => ProcessTimes {
   const cpu = process.cpuUsage();
   const loop = performance.eventLoopUtilization();
   const before = runnableMsByThread();
+  const machineBefore = readMachine();
   return () => {
+    const machine = readMachine();
     const { user, system } = process.cpuUsage(cpu);
     const threads = [...runnableMsByThread()].map(([id, ms]) => ms - (before.get(id) ?? 0));
     return {
       wallMs: performance.now() - started,
       cpuMs: (user + system) / 1000,
       busiestThreadMs: Math.max(0, ...threads),
+      throttledMs: machine.throttledMs - machineBefore.throttledMs,
       idleMs: performance.eventLoopUtilization(loop).idle,
     };
   };

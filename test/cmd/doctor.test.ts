@@ -9,6 +9,15 @@ import { runCommand } from "../support/process/command-io.ts";
 import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices } from "../support/tools.ts";
 
+/** Hides this machine's cores, cgroups, processes and tmpfs. */
+function hideLimits(mock) {
+  const { readFileSync } = fs;
+  mock.method(fs, "readFileSync", (file, ...rest) =>
+    String(file).startsWith("/proc/") ? "" : readFileSync(file, ...rest),
+  );
+  mock.method(fs, "statfsSync", () => ({}));
+}
+
 describe("decant doctor", () => {
   it("lists each decoder with the library or fallback in use", async () => {
     const { status, stdout } = await runCommand(doctor, []);
@@ -25,10 +34,22 @@ describe("decant doctor", () => {
 
   it("shows the budget of threads and memory", async ({ mock }) => {
     mock.method(os, "freemem", () => 400 * 2 ** 20);
-    mock.method(os, "availableParallelism", () => 1);
+    mock.method(os, "availableParallelism", () => 4);
+    hideLimits(mock);
     const { stdout } = await runCommand(doctor, []);
-    assert.match(stdout, /^Budget\n +threads \(--threads\) +1\b/m);
+    assert.match(stdout, /^Budget\n +threads \(--threads\) +4$/m);
     assert.match(stdout, /^ +parallel decoding \(--memory-limit\) +100 MiB of 400 MiB available memory$/m);
+  });
+
+  it("shows no parallel decoding with one core, or with the portable decoders", async ({ mock }) => {
+    hideLimits(mock);
+    for (const [cores, env] of [
+      [1, {}],
+      [4, { DECANT_DECODERS: "portable" }],
+    ]) {
+      mock.method(os, "availableParallelism", () => cores);
+      assert.match((await runCommand(doctor, [], { env })).stdout, / 0 B of .*\n +decoded in parallel.* nothing/);
+    }
   });
 
   it("lists the portable decoders when DECANT_DECODERS=portable", async () => {

@@ -30,8 +30,9 @@ export function decodeInParallel(
   const dictionary = (2 + (property & 1)) * 2 ** ((property >> 1) + 11);
   const part = partLength(dictionary);
   if (size <= part || options.decoders !== "auto") return undefined;
-  const decoder = openLiblzma()?.streamDecoder(options, "7z");
-  if (decoder === undefined) return undefined;
+  const liblzma = openLiblzma();
+  if (liblzma?.hasThreads !== true) return undefined;
+  const decoder = liblzma.streamDecoder(options, "7z");
   // A part is held until its sizes are known, so two threads mean three packed parts. Random data grows a little.
   const room = Math.floor((unreservedMemory(options) - 2 * (DECODER_OVERHEAD + dictionary + part)) / 3);
   const decoded = Math.max(SHORT_PART, part);

@@ -61,6 +61,11 @@ export function listDecoders(): readonly DecoderEntry[] {
   ];
 }
 
+/** The formats whose blocks the installed libraries can decode in parallel. */
+export function listParallelFormats(): readonly string[] {
+  return [...(openLiblzma()?.hasThreads ? ["xz", "7z"] : []), ...(openLibbz2() ? ["bzip2"] : [])];
+}
+
 /** Returns the version of an opened library and closes it. */
 function versionOf<T extends object>(opened: T | undefined, version: (opened: T) => string): string | undefined {
   if (opened === undefined) return undefined;

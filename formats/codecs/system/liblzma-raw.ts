@@ -5,6 +5,7 @@
 import { viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { DecodeOptions } from "../codec.ts";
+import { DictionaryGuard } from "../dictionary-guard.ts";
 import { corruptData, memoryLimitExceeded, missingLibrary } from "../errors.ts";
 import type { Stepper } from "../step-decoder.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
@@ -78,9 +79,10 @@ export function openRawLzma(filters: readonly LzmaFilter[], size: number | undef
   const knowsSize = functions.supports(LZMA1EXT) !== 0;
   // One buffer for the stream and the options, so that all of it stays referenced.
   const stream = new Uint8Array(STREAM_LENGTH + filters.length * OPTIONS_LENGTH);
+  const dictionary = new DictionaryGuard("lzma", options);
   const chain = filters.flatMap((filter, index) => {
     const struct = stream.subarray(STREAM_LENGTH + index * OPTIONS_LENGTH);
-    writeOptions(viewOf(struct), filter, size, options.memoryLimit);
+    writeOptions(viewOf(struct), filter, size, options.memoryLimit, dictionary);
     return [filter.name === "lzma" && knowsSize ? LZMA1EXT : FILTER_IDS[filter.name], library.address(struct)];
   });
   if (functions.open(stream, BigUint64Array.from([...chain, END_OF_FILTERS, 0n])) !== LZMA_OK) {
@@ -105,6 +107,7 @@ export function openRawLzma(filters: readonly LzmaFilter[], size: number | undef
         throw corruptData("lzma", `liblzma error ${status}`);
       const produced = room - fields.getUint32(AVAIL_OUT, true);
       remaining -= produced;
+      dictionary.fill(produced);
       return { consumed: input.length - fields.getUint32(AVAIL_IN, true), produced, ended: status === LZMA_STREAM_END };
     },
     close: () => functions.end(stream),
@@ -129,6 +132,7 @@ function writeOptions(
   { name, properties }: LzmaFilter,
   size: number | undefined,
   allowed: number,
+  dictionary: DictionaryGuard,
 ): void {
   const [first = 0] = properties;
   if (name === "delta") return struct.setUint32(DELTA_DISTANCE, first + 1, true);
@@ -142,6 +146,7 @@ function writeOptions(
     name === "lzma" ? viewOf(properties).getUint32(1, true) : (2 + (first & 1)) * 2 ** ((first >> 1) + 11);
   const required = Math.min(declared, size ?? Infinity, 0xffff_ffff);
   if (required > allowed) throw memoryLimitExceeded("lzma", required, allowed);
+  dictionary.begin(required);
   struct.setUint32(DICT_SIZE, required, true);
   if (name === "lzma2") return;
   struct.setUint32(LC, first % 9, true);

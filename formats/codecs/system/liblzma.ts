@@ -8,6 +8,7 @@ import { viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { Budget, Reservation } from "../budget.ts";
 import type { Decoder } from "../decoding-stream.ts";
+import { DictionaryGuard } from "../dictionary-guard.ts";
 import { corruptData, memoryLimitExceeded, truncatedOrTrailingData } from "../errors.ts";
 import type { InputWindow } from "../input-window.ts";
 import { DECODER_OVERHEAD, firstBlock, reserveForBlocks } from "../xz/block-memory.ts";
@@ -58,6 +59,8 @@ interface Functions {
 
 export interface Liblzma {
   readonly version: string;
+  /** False before version 5.4. */
+  readonly hasThreads: boolean;
   /** @param name what errors call the data */
   streamDecoder(budget: Budget, name?: string): Decoder;
 }
@@ -79,6 +82,7 @@ export function openLiblzma(): Liblzma | undefined {
   if (functions === undefined) return undefined;
   return {
     version: functions.version(),
+    hasThreads: functions.decoderMt !== undefined,
     streamDecoder: (budget, name = "xz") => new LiblzmaStream(library, functions, budget, name),
   };
 }
@@ -91,10 +95,12 @@ class LiblzmaStream implements Decoder {
   readonly #functions: Functions;
   readonly #budget: Budget;
   readonly #name: string;
+  readonly #dictionary: DictionaryGuard;
   readonly #stream = new Uint8Array(new ArrayBuffer(STREAM_LENGTH));
   readonly #fields = viewOf(this.#stream);
   // liblzma's own limit must admit the whole reservation, which may exceed the limit on one dictionary.
-  readonly #walker = new XzWalker(({ dictionaryLength }) => {
+  readonly #walker = new XzWalker(({ dictionaryLength, decoded }) => {
+    this.#dictionary.begin(dictionaryLength, decoded || undefined);
     const required = dictionaryLength + DECODER_OVERHEAD;
     if (required > this.#budget.memoryLimit) throw memoryLimitExceeded(this.#name, required, this.#budget.memoryLimit);
   });
@@ -107,6 +113,7 @@ class LiblzmaStream implements Decoder {
     this.#library = library;
     this.#functions = functions;
     this.#budget = budget;
+    this.#dictionary = new DictionaryGuard(name, budget);
   }
 
   run(window: InputWindow, into: Uint8Array): number {
@@ -139,6 +146,7 @@ class LiblzmaStream implements Decoder {
     if (status === LZMA_OK || status === LZMA_MEMLIMIT_ERROR) this.#walker.walk(window.bytes().subarray(0, taken));
     window.consume(taken);
     const produced = into.length - fields.getUint32(AVAIL_OUT, true);
+    this.#dictionary.fill(produced);
     if (status === LZMA_STREAM_END) this.finished = true;
     else if (status === LZMA_BUF_ERROR && !window.ended) return produced; // not an error: more input is needed
     else if (status !== LZMA_OK) throw this.#failure(status);

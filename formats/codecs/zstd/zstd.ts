@@ -12,6 +12,7 @@ import type { FrameDecoder } from "../backends.ts";
 import type { Codec, DecodeOptions } from "../codec.ts";
 import { DecodingStream } from "../decoding-stream.ts";
 import type { Decoder } from "../decoding-stream.ts";
+import { DictionaryGuard } from "../dictionary-guard.ts";
 import { trailingData, truncatedData } from "../errors.ts";
 import type { InputWindow } from "../input-window.ts";
 import { openLibzstd } from "../system/libzstd.ts";
@@ -30,6 +31,7 @@ export const zstd: Codec = {
 class ZstdDecoder implements Decoder {
   finished = false;
   readonly #options: DecodeOptions;
+  readonly #dictionary: DictionaryGuard;
   #decoder: FrameDecoder | undefined;
   #frame: ZstdFrame | undefined; // the one being decoded
   #size = 0; // its output so far
@@ -39,6 +41,7 @@ class ZstdDecoder implements Decoder {
 
   constructor(options: DecodeOptions) {
     this.#options = options;
+    this.#dictionary = new DictionaryGuard("zstd", options);
   }
 
   run(window: InputWindow, into: Uint8Array): number | Promise<number> {
@@ -73,6 +76,7 @@ class ZstdDecoder implements Decoder {
 
   #account(decoder: FrameDecoder, frame: ZstdFrame, window: InputWindow, produced: number): void {
     this.#size += Math.abs(produced);
+    this.#dictionary.fill(Math.max(0, produced)); // skipped zeros are negative, and take no memory
     const { contentSize } = frame;
     if (decoder.done) {
       if (contentSize !== undefined && contentSize !== this.#size) throw wrongSize(contentSize, this.#size);
@@ -110,6 +114,7 @@ class ZstdDecoder implements Decoder {
       return true;
     }
     checkWindow(frame, this.#options.memoryLimit);
+    this.#dictionary.begin(frame.windowLength, frame.contentSize);
     this.#decoder ??= this.#openDecoder();
     this.#decoder.begin(frame);
     this.#frame = frame;

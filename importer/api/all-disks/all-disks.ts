@@ -26,7 +26,7 @@ export async function convertAllDisks(
   const pending = adoptSource(source, resources);
   if (typeof directory !== "string" && !(directory instanceof URL))
     throw new UsageError("the directory must be a path");
-  const call = new Call(options, CONVERT_RULES, resources);
+  const call = new Call(options, CONVERT_RULES, resources, nameOf(directory));
   refuseSingleDiskOptions(options);
   checkExclusive(options, call.follows);
   if (

@@ -31,6 +31,7 @@ export async function info(context: Context): Promise<After<"Info">> {
   const unwrapping: UnwrapOptions = {
     decoders: options.decoders,
     memoryLimit: options.memoryLimit,
+    dictionaryRoom: options.dictionaryRoom,
     parallelMemory: options.parallelMemory,
     fairShare: options.fairShare,
     threads: options.threads,

@@ -4,27 +4,25 @@ import os from "node:os";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { measure } from "../../../cmd/bench/measure.ts";
-import { openMemoryGroup, parentGroups } from "../../../cmd/bench/memory-group.ts";
-
-describe("places", () => {
-  it("finds the process's memory cgroup under cgroup v1 and v2", () => {
-    const v1 = "9:cpu,cpuacct:/a\n4:memory:/docker/one\n1:name=systemd:/x\n0::/";
-    assert.deepEqual(parentGroups(v1, "/cg"), [
-      { folder: "/cg/memory/docker/one", peakFile: "memory.max_usage_in_bytes" },
-      { folder: "/cg/", peakFile: "memory.peak" },
-    ]);
-    const v2 = "0::/user.slice/user-0.slice/session.scope";
-    assert.deepEqual(parentGroups(v2, "/cg"), [{ folder: "/cg/user.slice/user-0.slice", peakFile: "memory.peak" }]);
-  });
-
-  it("finds no cgroup in malformed text", () => {
-    for (const text of ["", "nonsense", "1:2", "x:memory:/"]) assert.deepEqual(parentGroups(text, "/cg"), []);
-  });
-});
+import { openMemoryGroup } from "../../../cmd/bench/memory-group.ts";
+import { readMachine } from "../../../importer/system/machine/machine.ts";
+import { cgroupFiles } from "../../support/system/cgroup-files.ts";
 
 describe("openMemoryGroup", () => {
+  it("tries only a child of the own group, and removes it if it has no memory accounting", ({ mock }) => {
+    using root = cgroupFiles("0::/a/b", { "a/b/memory.max": 6e8 });
+    const own = `${root.path}/sys/fs/cgroup/a/b`;
+    const mkdir = mock.method(fs, "mkdirSync");
+    assert.equal(openMemoryGroup(readMachine({ root: root.path })), undefined);
+    assert.deepEqual(
+      mkdir.mock.calls.map((call) => path.dirname(call.arguments[0])),
+      [own],
+    );
+    assert.deepEqual(fs.readdirSync(own), ["memory.max"]);
+  });
+
   it("measures a command's peak memory, and removes the cgroup on close", async (test) => {
-    const group = openMemoryGroup();
+    const group = openMemoryGroup(readMachine());
     if (group === undefined) {
       test.skip("no control group can be made here");
       return;

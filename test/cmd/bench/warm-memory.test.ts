@@ -7,12 +7,11 @@ import { warmMemory, warmPageCache } from "../../../cmd/bench/warm-memory.ts";
 /** The page faults of this process's finished children. */
 const childFaults = (): number => Number(fs.readFileSync("/proc/self/stat", "latin1").split(") ")[1].split(" ")[8]);
 
-it("warmMemory touches memory in another process, but at most half of what is available", (t) => {
+it("warmMemory touches memory in another process, but at most half of what is available", () => {
   const before = childFaults();
-  warmMemory(0);
+  warmMemory(0, { freeMemory: 2 ** 24 });
   assert.equal(childFaults(), before);
-  t.mock.method(process, "availableMemory", () => 2 ** 24);
-  warmMemory(os.totalmem());
+  warmMemory(os.totalmem(), { freeMemory: 2 ** 24 });
   const faults = childFaults() - before;
   assert.ok(faults > 0 && faults < 2 ** 24 / 4096, `${faults} faults`);
 });
@@ -20,12 +19,11 @@ it("warmMemory touches memory in another process, but at most half of what is av
 /** The bytes that this process and its finished children have read. */
 const bytesRead = (): number => Number(/^rchar: (\d+)/.exec(fs.readFileSync("/proc/self/io", "latin1"))?.[1]);
 
-it("warmPageCache reads a regular file whole, unless it exceeds half of the available memory", (t) => {
+it("warmPageCache reads a regular file whole, unless it exceeds half of the available memory", () => {
   const { size } = fs.statSync(process.execPath);
   const readFor = (file: string, available: number): number => {
-    t.mock.method(process, "availableMemory", () => available);
     const before = bytesRead();
-    warmPageCache(file);
+    warmPageCache(file, { freeMemory: available });
     return bytesRead() - before;
   };
   assert.ok(readFor(process.execPath, 2 * size) >= size);

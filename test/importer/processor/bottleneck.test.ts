@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { bottleneckOf } from "../../../importer/processor/bottleneck.ts";
 
-const KEYS = ["wallMs", "cpuMs", "busiestThreadMs", "unwrapMs", "sourceMs", "targetMs", "flushMs"];
-const timesOf = (figures) => Object.fromEntries(KEYS.map((key, at) => [key, figures[at]]));
+const KEYS = ["wallMs", "cpuMs", "busiestThreadMs", "unwrapMs", "sourceMs", "targetMs", "flushMs", "throttledMs"];
+const timesOf = (figures) => Object.fromEntries(KEYS.map((key, at) => [key, figures[at] ?? 0]));
 
 /** From real runs on two cores. The last column is the CPU quota. */
 const RECORDED = [
@@ -31,13 +31,16 @@ const CONSTRUCTED = [
   ["a long flush after a busy copy", "target", [9000, 4000, 2000, 0, 0, 7500, 7000]],
   ["a short flush after a busy copy", "cpu", [9000, 13000, 6800, 0, 0, 3000, 2000]],
   ["a limit of more than one core that is used up", "cpu-limit", [9000, 13400, 8900, 0, 0, 0, 0], 1.5],
+  ["a limit that three conversions use up", "cpu-limit", [9000, 3000, 8900, 8000, 0, 0, 0, 8800], 1],
+  ["a shared limit that is used up at times", undefined, [9000, 6000, 8900, 8000, 0, 0, 0, 4000], 1],
+  ["a slow source beside a throttled neighbour", "source", [9000, 300, 900, 0, 8000, 0, 0, 8800], 1],
   ["a decoder without the kernel's thread statistics", "cpu", [9000, 8900, 0, 8500, 0, 0, 0]],
 ] as const;
 
 describe("bottleneckOf", () => {
   for (const [name, expected, figures, quota] of [...RECORDED, ...CONSTRUCTED]) {
     it(`gives ${expected ?? "no verdict"} for ${name}`, () => {
-      assert.equal(bottleneckOf(timesOf(figures), { cores: 2, quota }), expected);
+      assert.equal(bottleneckOf(timesOf(figures), { cores: 2, totalCores: 2, cpuQuota: quota }), expected);
     });
   }
 

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import os from "node:os";
 import { test } from "node:test";
-import { cpuQuota } from "../../../importer/system/cpu-quota.ts";
-import { cgroupFiles } from "../../support/system/cgroup-files.ts";
+import { readMachine } from "../../../../importer/system/machine/machine.ts";
+import { cgroupFiles } from "../../../support/system/cgroup-files.ts";
 
 const v1 = (group, quota, period = 100_000) => ({
   [`cpu/${group}/cpu.cfs_quota_us`]: quota,
@@ -25,6 +27,21 @@ const CASES = [
 for (const [name, groups, files, expected] of CASES) {
   test(`the CPU quota is ${expected} for ${name}`, () => {
     using root = cgroupFiles(groups, files);
-    assert.equal(cpuQuota(root.path), expected);
+    assert.equal(readMachine({ root: root.path }).cpuQuota, expected);
   });
 }
+
+test("the cores are those that are allowed and online, although Node.js rounds a quota down", ({ mock }) => {
+  mock.method(os, "availableParallelism", () => 1);
+  using root = cgroupFiles("0::/", { "cpu.max": "150000 100000" });
+  fs.writeFileSync(`${root.path}/proc/self/status`, "Cpus_allowed_list:\t0,2-239\n");
+  fs.writeFileSync(`${root.path}/proc/stat`, [" ", 0, 1, 2, 3].map((id) => `cpu${id} 1 2 3 40 5 6 7\n`).join(""));
+  assert.partialDeepStrictEqual(readMachine({ root: root.path }), { cores: 3, totalCores: 4, cpuQuota: 1.5 });
+});
+
+test("throttling is read from the group that has the limit", () => {
+  const stat = "nr_periods 9\nnr_throttled 4";
+  using first = cgroupFiles("1:cpu:/a/b", { ...v1("a", 1000, 50_000), "cpu/a/cpu.stat": stat, ...v1("a/b", -1) });
+  using second = cgroupFiles("0::/a/b", { "a/cpu.max": "1000 50000", "a/cpu.stat": stat, "a/b/cpu.stat": "" });
+  for (const { path } of [first, second]) assert.equal(readMachine({ root: path }).throttledMs, 200);
+});

@@ -1,0 +1,32 @@
+/**
+ * Files on tmpfs and ramfs take memory as they grow, and the kernel cannot reclaim it.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { deviceFolder } from "../kernel.ts";
+import { osPath } from "../os-path.ts";
+import { readOrEmpty } from "./cgroup.ts";
+
+/** TMPFS_MAGIC and RAMFS_MAGIC of statfs(2). */
+const IN_MEMORY = new Set([0x0102_1994, 0x8584_58f6]);
+
+/** The most bytes of memory that writing to these paths can take. The paths need not exist yet. */
+export function tmpfsRoom(outputs: readonly string[]): number {
+  const byFilesystem = new Map(outputs.flatMap(roomAt));
+  return byFilesystem.values().reduce((sum, bytes) => sum + bytes, 0);
+}
+
+function roomAt(name: string): [filesystem: number, bytes: number][] {
+  try {
+    const stat = fs.statSync(osPath(name));
+    // /dev is a tmpfs, but holds no device's data.
+    if (stat.isBlockDevice()) {
+      const backing = readOrEmpty(deviceFolder(stat.rdev), "loop/backing_file").trimEnd();
+      return backing === "" ? [] : roomAt(backing);
+    }
+    const { type, blocks, bavail, bsize } = fs.statfsSync(osPath(name));
+    return IN_MEMORY.has(type) ? [[stat.dev, blocks === 0 ? Infinity : bavail * bsize]] : [];
+  } catch {
+    return path.dirname(name) === name ? [] : roomAt(path.dirname(name));
+  }
+}
