@@ -58,6 +58,7 @@ export const OPTION = {
   join: shared("--join", "join"),
   key: shared("--key", "key"),
   member: override("member"),
+  threads: option("--threads", "threads"),
   memoryLimit: option("--memory-limit", "memoryLimit"),
   noJoin: shared("--no-join", "join: false"),
   noUnwrap: shared("--no-unwrap", "unwrap: false"),

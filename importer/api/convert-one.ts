@@ -66,7 +66,7 @@ export async function convertOne(
     run: (running) => (onProgress === undefined ? running.run() : runWithProgress(running, call, onProgress, digest)),
     role,
   });
-  const { seconds, bottleneck } = throughputOf(report.usage, performance.now() - started);
+  const { seconds, bottleneck, cpuUse } = throughputOf(report.usage, performance.now() - started);
   return {
     source: opened.source.name,
     wrappers: report.wrappers,
@@ -84,6 +84,7 @@ export async function convertOne(
     phases: report.phases,
     stages: stagesOf(report.usage),
     ...(bottleneck !== undefined && { bottleneck }),
+    ...(cpuUse !== undefined && { cpuUse }),
     warnings: wordWarnings(report.warnings),
     notes: wordWarnings(report.notes),
     target: opened.target.name,

@@ -5,10 +5,11 @@
 import type { DiskFormat } from "../../formats/disk-format.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
 import type { Firmware } from "../../formats/partitions/firmware.ts";
+import type { CpuUse } from "../contract/cpu-use.ts";
 import type { Bottleneck } from "../contract/throughput.ts";
 import type { Phase, PhaseRecord, Progress, Stages } from "../phases.ts";
 
-export type { Bottleneck, Firmware, Phase, PhaseRecord, Progress, Stages };
+export type { Bottleneck, CpuUse, Firmware, Phase, PhaseRecord, Progress, Stages };
 
 export interface Warning {
   /** A stable identifier, such as `QCOW2_DIRTY`. Later releases may add codes. */
@@ -197,6 +198,8 @@ export interface ConvertResult {
    * process, so other work in it counts too.
    */
   readonly bottleneck?: Bottleneck;
+  /** Where the CPU time went, if the CPU or its limit was the bottleneck, or if other programs took the cores. */
+  readonly cpuUse?: CpuUse;
   readonly warnings: readonly Warning[];
   /**
    * Remarks on parts of the source that were not converted, or settings that were overridden. Notes are not errors,

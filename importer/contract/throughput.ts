@@ -3,6 +3,8 @@
  */
 import { wordRemedy } from "../../formats/remedy.ts";
 import type { Audience, Remedy } from "../../formats/remedy.ts";
+import { cpuRemedy, knownCpuUse, stageText } from "./cpu-use.ts";
+import type { CpuUse } from "./cpu-use.ts";
 
 /** What limited an import. `cpu-limit` is the CPU quota of its container or cgroup. */
 export type Bottleneck = "source" | "cpu" | "cpu-limit" | "target";
@@ -13,14 +15,15 @@ export interface Throughput {
   readonly bytesWritten: number;
   readonly seconds: number;
   readonly bottleneck?: Bottleneck | undefined;
+  readonly cpuUse?: CpuUse | undefined;
 }
 
 /** Nobody waits for a shorter import, and start-up distorts its rate. */
 export const MIN_REPORTED_SECONDS = 3;
 
-const WORDING: Readonly<Record<Bottleneck, { readonly cause: string; readonly remedy: Remedy }>> = {
+const WORDING: Readonly<Record<Bottleneck, { readonly cause: string; readonly remedy?: Remedy }>> = {
   source: { cause: "the source", remedy: "use a faster or nearer source, or raise any rate limit" },
-  cpu: { cause: "the CPU", remedy: "use more or faster cores, and avoid xz, 7z and bzip2" },
+  cpu: { cause: "the CPU" },
   "cpu-limit": {
     cause: "the CPU limit",
     remedy: {
@@ -33,15 +36,21 @@ const WORDING: Readonly<Record<Bottleneck, { readonly cause: string; readonly re
 };
 
 /** For example `limited by the target: use faster storage`. */
-export function bottleneckText(bottleneck: Bottleneck, to: Audience): string {
-  const { cause, remedy } = WORDING[bottleneck];
-  return `limited by ${cause}: ${wordRemedy(remedy, to)}`;
+export function bottleneckText(bottleneck: Bottleneck, to: Audience, cpuUse: CpuUse = {}): string {
+  const { cause, remedy = cpuRemedy(cpuUse) } = WORDING[bottleneck];
+  const stage = stageText(cpuUse);
+  const fact = `limited by ${cause}${stage === undefined ? "" : `, mostly ${stage}`}`;
+  const caveat = bottleneck === "cpu-limit" && cpuUse.cores === "one" ? "; the stream can use only one core" : "";
+  return remedy === undefined ? fact : `${fact}: ${wordRemedy(remedy, to)}${caveat}`;
 }
 
 /** For example `read 10.0 MB/s, wrote 25.3 MB/s`, followed by the bottleneck if there is one. */
-export function throughputText({ bytesRead, bytesWritten, seconds, bottleneck }: Throughput, to: Audience): string {
+export function throughputText(
+  { bytesRead, bytesWritten, seconds, bottleneck, cpuUse }: Throughput,
+  to: Audience,
+): string {
   const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate(bytesWritten / seconds)}`;
-  return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to)}`;
+  return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to, cpuUse)}`;
 }
 
 /** `0.25 MB/s`, `12.5 MB/s`, `1250 MB/s`. */
@@ -52,10 +61,23 @@ export function showRate(bytesPerSecond: number): string {
 
 /** Takes only bounded numbers and a known cause from an untrusted value. Undefined if it is invalid or too short. */
 export function reportableThroughput(value: unknown): Throughput | undefined {
-  const { bytesRead, bytesWritten, seconds, bottleneck } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const {
+    bytesRead,
+    bytesWritten,
+    seconds,
+    bottleneck,
+    cpuUse: given,
+  } = (value ?? {}) as Readonly<Record<string, unknown>>;
   if (!isAmount(bytesRead) || !isAmount(bytesWritten) || !isAmount(seconds)) return undefined;
   if (seconds < MIN_REPORTED_SECONDS) return undefined;
-  return { bytesRead, bytesWritten, seconds, ...(isBottleneck(bottleneck) && { bottleneck }) };
+  const cpuUse = knownCpuUse(given);
+  return {
+    bytesRead,
+    bytesWritten,
+    seconds,
+    ...(isBottleneck(bottleneck) && { bottleneck }),
+    ...(cpuUse && { cpuUse }),
+  };
 }
 
 function isAmount(value: unknown): value is number {

@@ -5,15 +5,10 @@
  */
 import type { Bottleneck } from "../contract/throughput.ts";
 import type { Machine } from "../system/machine/machine.ts";
+import type { ProcessTimes } from "../system/process-clock.ts";
 
-/** Milliseconds. They overlap, and only `cpuMs` is summed over threads. */
-export interface Times {
-  readonly wallMs: number;
-  readonly cpuMs: number;
-  /** How long the busiest thread ran or waited for a core. */
-  readonly busiestThreadMs: number;
-  /** The length of the periods in which a cgroup used up its CPU quota. */
-  readonly throttledMs: number;
+/** Milliseconds. They overlap, and the fields below are not summed over threads. */
+export interface Times extends Omit<ProcessTimes, "idleMs"> {
   /** Decompressing a stream, which may move from thread to thread. */
   readonly unwrapMs: number;
   /** Reading the source, or waiting for it. */

@@ -6,12 +6,15 @@ import type { Stages } from "../phases.ts";
 import { readMachine } from "../system/machine/machine.ts";
 import { bottleneckOf } from "./bottleneck.ts";
 import type { Times } from "./bottleneck.ts";
+import { cpuUseOf } from "./cpu-use.ts";
 
 export interface Usage {
   readonly bytesRead: number;
   readonly bytesWritten: number;
   readonly stages: Required<Stages>;
   readonly times: Times;
+  /** What `unwrapMs` was spent on. Known only at the end of a run. */
+  readonly wrappers?: readonly string[] | undefined;
 }
 
 /** The usage of two runs, one after the other. */
@@ -21,6 +24,7 @@ export function addUsage(first: Usage, second: Usage): Usage {
     bytesWritten: first.bytesWritten + second.bytesWritten,
     stages: mapValues(first.stages, (ms, key) => ms + second.stages[key]),
     times: mapValues(first.times, (ms, key) => ms + second.times[key]),
+    wrappers: first.wrappers && second.wrappers && [...new Set([...first.wrappers, ...second.wrappers])],
   };
 }
 
@@ -32,9 +36,12 @@ export function stagesOf({ stages }: Pick<Usage, "stages">): Stages {
 }
 
 /** @param elapsedMs see `bottleneckOf` */
-export function throughputOf({ bytesRead, bytesWritten, times }: Usage, elapsedMs: number): Throughput {
-  const bottleneck = bottleneckOf(times, readMachine(), elapsedMs);
-  return { bytesRead, bytesWritten, seconds: Math.ceil(elapsedMs) / 1000, bottleneck };
+export function throughputOf(usage: Usage, elapsedMs: number): Throughput {
+  const { bytesRead, bytesWritten, times } = usage;
+  const machine = readMachine();
+  const bottleneck = bottleneckOf(times, machine, elapsedMs);
+  const cpuUse = cpuUseOf(usage, machine, bottleneck);
+  return { bytesRead, bytesWritten, seconds: Math.ceil(elapsedMs) / 1000, bottleneck, cpuUse };
 }
 
 function mapValues<Key extends string>(

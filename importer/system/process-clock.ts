@@ -12,6 +12,11 @@ export interface ProcessTimes {
   readonly cpuMs: number;
   /** The longest time that any living thread ran or waited for a core; 0 if the kernel does not say. */
   readonly busiestThreadMs: number;
+  /** How long the living threads ran, and how long they waited for a core, summed. */
+  readonly ranMs: number;
+  readonly queuedMs: number;
+  /** The time in which no program ran on a usable core, summed over the cores. */
+  readonly idleCoresMs: number;
   /** The length of the periods in which a cgroup used up its CPU quota, with this process or others. */
   readonly throttledMs: number;
   /** The time in which the calling thread's event loop had nothing to do. */
@@ -23,16 +28,22 @@ export function startProcessClock(): () => ProcessTimes {
   const started = performance.now();
   const cpu = process.cpuUsage();
   const loop = performance.eventLoopUtilization();
-  const before = runnableMsByThread();
+  const before = timesByThread();
   const machineBefore = readMachine();
   return () => {
     const machine = readMachine();
     const { user, system } = process.cpuUsage(cpu);
-    const threads = [...runnableMsByThread()].map(([id, ms]) => ms - (before.get(id) ?? 0));
+    const threads = [...timesByThread()].map(([id, { ranMs, queuedMs }]) => {
+      const earlier = before.get(id) ?? NO_TIME;
+      return { ranMs: ranMs - earlier.ranMs, queuedMs: queuedMs - earlier.queuedMs };
+    });
     return {
       wallMs: performance.now() - started,
       cpuMs: (user + system) / 1000,
-      busiestThreadMs: Math.max(0, ...threads),
+      busiestThreadMs: Math.max(0, ...threads.map(({ ranMs, queuedMs }) => ranMs + queuedMs)),
+      ranMs: threads.reduce((sum, { ranMs }) => sum + ranMs, 0),
+      queuedMs: threads.reduce((sum, { queuedMs }) => sum + queuedMs, 0),
+      idleCoresMs: machine.idleCoresMs - machineBefore.idleCoresMs,
       throttledMs: machine.throttledMs - machineBefore.throttledMs,
       idleMs: performance.eventLoopUtilization(loop).idle,
     };
@@ -41,19 +52,23 @@ export function startProcessClock(): () => ProcessTimes {
 
 const TASKS = "/proc/self/task";
 
-function runnableMsByThread(): Map<string, number> {
+type ThreadTimes = Pick<ProcessTimes, "ranMs" | "queuedMs">;
+
+const NO_TIME: ThreadTimes = { ranMs: 0, queuedMs: 0 };
+
+function timesByThread(): Map<string, ThreadTimes> {
   try {
-    return new Map(fs.readdirSync(TASKS).map((id) => [id, runnableMs(id)]));
+    return new Map(fs.readdirSync(TASKS).map((id) => [id, threadTimes(id)]));
   } catch {
     return new Map(); // /proc is not mounted
   }
 }
 
-function runnableMs(id: string): number {
+function threadTimes(id: string): ThreadTimes {
   try {
     const [ranNs = 0, queuedNs = 0] = fs.readFileSync(`${TASKS}/${id}/schedstat`, "utf8").split(" ").map(Number);
-    return (ranNs + queuedNs) / 1e6;
+    return { ranMs: ranNs / 1e6, queuedMs: queuedNs / 1e6 };
   } catch {
-    return 0; // the thread has just ended, or the kernel keeps no statistics
+    return NO_TIME; // the thread has just ended, or the kernel keeps no statistics
   }
 }

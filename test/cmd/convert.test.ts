@@ -59,7 +59,13 @@ describe("decant convert --json", () => {
         assert.ok(printed.seconds > 0 && (printed.maxRssBytes ?? 0) > 2 ** 20);
         // These vary between runs.
         const stages = Object.fromEntries(Object.keys(printed.stages ?? {}).map((name) => [name, "MS"]));
-        Object.assign(printed, { seconds: "SECONDS", stages, maxRssBytes: "BYTES", bottleneck: undefined });
+        Object.assign(printed, {
+          seconds: "SECONDS",
+          stages,
+          maxRssBytes: "BYTES",
+          bottleneck: undefined,
+          cpuUse: undefined,
+        });
       }
       lines.push(`${sample}\n${JSON.stringify(printed, undefined, 2)}\n`);
     }

@@ -134,7 +134,16 @@ describe("--json", { skip: requireTools("qemu-img") }, () => {
       assert.equal(stderr, "");
       assert.equal(stdout.trimEnd().split("\n").length, 1);
       const result = JSON.parse(stdout) as Record<string, unknown>;
-      const { seconds, stages, bottleneck: _, maxRssBytes, bytesWritten, bytesZeroed, ...rest } = result;
+      const {
+        seconds,
+        stages,
+        bottleneck: _,
+        cpuUse: _cpuUse,
+        maxRssBytes,
+        bytesWritten,
+        bytesZeroed,
+        ...rest
+      } = result;
       assert.deepEqual(rest, {
         source: "image.gz",
         wrappers: ["gzip"],

@@ -15,7 +15,12 @@ export interface Cpu {
   readonly cpuQuota: number | undefined;
   /** A counter: the length of all periods in which a group used up its quota. */
   readonly throttledMs: number;
+  /** A counter: the idle time of the usable cores, summed. */
+  readonly idleCoresMs: number;
 }
+
+/** The unit of /proc/stat. */
+const TICK_MS = 10;
 
 export function readCpu(groups: readonly Group[], root: string): Cpu {
   const online = [...readOrEmpty(root, "proc/stat").matchAll(/^cpu(\d+) (.*)$/gm)];
@@ -31,7 +36,13 @@ export function readCpu(groups: readonly Group[], root: string): Cpu {
     totalCores: Math.max(cores, online.length),
     cpuQuota: limits.length === 0 ? undefined : Math.min(...limits.map(({ quota }) => quota)),
     throttledMs: limits.reduce((sum, { throttledMs }) => sum + throttledMs, 0),
+    idleCoresMs: usable.reduce((sum, [, , ticks = ""]) => sum + idleMsOf(ticks), 0),
   };
+}
+
+function idleMsOf(ticks: string): number {
+  const [idle = 0, waitingForIo = 0] = ticks.split(" ").slice(3).map(Number);
+  return (idle + waitingForIo) * TICK_MS;
 }
 
 /** The affinity mask, which may include cores that are not plugged in. */

@@ -57,6 +57,7 @@ describe("summaryText", () => {
           resumes: 3,
           seconds: 3.004,
           bottleneck: "cpu",
+          cpuUse: { stage: "unwrap", codec: "xz", cores: "all" },
           warnings: [{ code: "QCOW2_DIRTY", message: "the image was not closed properly" }],
           phases: [
             { phase: "Info", outcome: "stream", seconds: 0.2 },

@@ -22,6 +22,11 @@ describe("reportableThroughput", () => {
       assert.deepEqual(reportableThroughput({ ...FIGURES, bottleneck, text: "hello" }), FIGURES);
   });
 
+  it("keeps only known words about the CPU", () => {
+    const cpuUse = { stage: "constructor", codec: "call this number", cores: "all", text: "hello" };
+    assert.deepEqual(reportableThroughput({ ...FIGURES, cpuUse }), { ...FIGURES, cpuUse: { cores: "all" } });
+  });
+
   it("refuses short runs, and anything but bounded numbers", () => {
     const changes = [{ seconds: 2.9 }, { seconds: "9" }, { bytesRead: -1 }, { bytesWritten: 1e300 }];
     for (const value of [null, "text", 7, [], ...changes.map((change) => ({ ...FIGURES, ...change }))])

@@ -36,7 +36,12 @@ test("the cores are those that are allowed and online, although Node.js rounds a
   using root = cgroupFiles("0::/", { "cpu.max": "150000 100000" });
   fs.writeFileSync(`${root.path}/proc/self/status`, "Cpus_allowed_list:\t0,2-239\n");
   fs.writeFileSync(`${root.path}/proc/stat`, [" ", 0, 1, 2, 3].map((id) => `cpu${id} 1 2 3 40 5 6 7\n`).join(""));
-  assert.partialDeepStrictEqual(readMachine({ root: root.path }), { cores: 3, totalCores: 4, cpuQuota: 1.5 });
+  assert.partialDeepStrictEqual(readMachine({ root: root.path }), {
+    cores: 3,
+    totalCores: 4,
+    idleCoresMs: 1350,
+    cpuQuota: 1.5,
+  });
 });
 
 test("throttling is read from the group that has the limit", () => {
