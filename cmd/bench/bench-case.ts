@@ -133,5 +133,5 @@ export function placeOf(name: string): Subject["place"] {
   if (sourceTypeOf(name) === "http") return "http";
   if (/^docker:\/\//i.test(name)) return "registry";
   if (/^oci-archive:/i.test(name)) return "oci-archive";
-  return /^[a-z][a-z0-9+.-]+:\/\//i.test(name) || sourceTypeOf(name) === "registry" ? "elsewhere" : "file";
+  return sourceTypeOf(name) === "file" ? "file" : "elsewhere";
 }

@@ -2,7 +2,7 @@
  * The result of a benchmark: the `--json` output, and the input of the table and the HTML page. Sizes are in bytes and
  * times in seconds unless the name says otherwise.
  */
-import type { Bottleneck } from "../../importer/api/types.ts";
+import type { Bottleneck, CpuUse } from "../../importer/api/types.ts";
 import type { ConvertJson } from "../convert.ts";
 import type { Measurement } from "./measure.ts";
 import type { Sample } from "./samples.ts";
@@ -45,6 +45,8 @@ export interface WorkThroughput {
   readonly import: Rate | null;
   /** What limited most runs of the first entry. */
   readonly bottleneck: Bottleneck | null;
+  /** Where the CPU time of most of those runs went. */
+  readonly cpuUse?: CpuUse | undefined;
   /** What a reader must know to judge the figures. */
   readonly notes: readonly string[];
 }
@@ -94,7 +96,7 @@ export interface Run extends Pick<Measurement, "seconds" | "cpuSeconds" | "peakR
   /** The figures that decant reports itself; null for a peer. */
   readonly own: Pick<
     ConvertJson,
-    "virtualSize" | "bytesRead" | "bytesWritten" | "stages" | "seconds" | "bottleneck"
+    "virtualSize" | "bytesRead" | "bytesWritten" | "stages" | "seconds" | "bottleneck" | "cpuUse"
   > | null;
 }
 

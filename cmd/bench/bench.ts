@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
+import { nameOf } from "../../importer/api/call.ts";
 import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
 import { UsageError } from "../../importer/errors.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
@@ -69,7 +70,7 @@ Exit code 1 also means that the outputs differ.
 
 export function define(io: CommandIo): Command {
   const command = newCommand("bench", "Measures throughput, and compares decant with other tools.", HELP, io)
-    .argument("[source...]", "images to read: as for convert, but not -; default: a generated sample")
+    .argument("[source...]", "images to read: as for convert, but no pipe; default: a generated sample")
     .option("--runs <n>", `measured runs; default: ${ROUNDS.runs}, or ${SAMPLE_ROUNDS.runs} for the sample`, rounds(1))
     .option(
       "--warmup <n>",
@@ -107,7 +108,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
   const say = printStatus(io);
   const result = await benchmark(
     {
-      sources: command.args.map((name) => ({ name })),
+      sources: command.args.map((name) => ({ name: nameOf(name) })),
       to,
       runs,
       warmup,

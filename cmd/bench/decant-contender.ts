@@ -33,8 +33,18 @@ export function decantGiven(threads: number, sink: SinkKind, given: SourceFlags,
 
 /** @param stdout the output of a successful run */
 export function ownFigures(stdout: string): NonNullable<Run["own"]> {
-  const { virtualSize, bytesRead, bytesWritten, stages, seconds, bottleneck } = JSON.parse(stdout) as ConvertJson;
-  return { virtualSize, bytesRead, bytesWritten, stages, seconds, ...(bottleneck !== undefined && { bottleneck }) };
+  const { virtualSize, bytesRead, bytesWritten, stages, seconds, bottleneck, cpuUse } = JSON.parse(
+    stdout,
+  ) as ConvertJson;
+  return {
+    virtualSize,
+    bytesRead,
+    bytesWritten,
+    stages,
+    seconds,
+    ...(bottleneck !== undefined && { bottleneck }),
+    ...(cpuUse && { cpuUse }),
+  };
 }
 
 /**

@@ -47,7 +47,7 @@ interface Outcome extends CommandResult {
 /** Benchmarks one source, and asserts that its folder is left unchanged. */
 async function runBench(source: string, args: readonly string[], search = PATH): Promise<Outcome> {
   const json = path.join(reportFolder, "result.json");
-  const name = source.includes("://") ? source : path.join(folder, source);
+  const name = source.includes(":") ? source : path.join(folder, source);
   const shortRun = ["--runs", "1", "--warmup", "0", "--threads", "1", "--json", json];
   const before = leftovers();
   const result = await runCommand(bench, [...shortRun, ...args, name], { env: { PATH: search } });
@@ -81,6 +81,14 @@ function shapeOf(value: unknown): unknown {
 }
 
 describe("decant bench", { skip }, () => {
+  it("measures a blank disk and a file URL, as convert reads them", async () => {
+    for (const source of ["blank:8Mi", `file://${folder}/disk.qcow2`]) {
+      const { status, stdout, report } = await runBench(source, ["--peers", "none"]);
+      assert.deepEqual([status, report.works[0].entries[0].runs[0]?.own.virtualSize], [0, 8 * MIB], stdout);
+      assert.doesNotMatch(stdout, /failed/);
+    }
+  });
+
   it("measures decant and qemu-img writing a file, and reports as text, JSON and HTML", async () => {
     const target = path.join(folder, "disk.raw");
     const html = path.join(reportFolder, "result.html");
@@ -119,6 +127,8 @@ describe("decant bench", { skip }, () => {
     assert.match(outcome.stdout, /^.*\n.*\n {2}source alone .*\n {2}decoding to null: .*\n {2}whole import /);
     // The verdict and the notes depend on timing.
     Object.assign(work.throughput, { bottleneck: null, notes: [] });
+    delete work.throughput.cpuUse;
+    delete entries[0].runs[0].own.cpuUse;
     delete entries[0].runs[0].own.bottleneck;
     const shape = JSON.stringify({ ...(shapeOf(outcome.report) as object), machine: {}, versions: {} }, undefined, 2);
     const text = `${shape.replaceAll(/"groupPeakBytes": (?:null|"number"|\{[^}]*\})/g, '"groupPeakBytes": "where there are control groups"')}\n`;

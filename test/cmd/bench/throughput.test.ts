@@ -15,9 +15,20 @@ describe("a benchmark's throughput", () => {
 
   it("has the verdict of most runs of the last step", () => {
     const decode = [run(2, "cpu")];
-    assert.match(textOf({ decode }), /^Decoding was limited by the CPU:/);
+    assert.match(textOf({ decode }), /^Decoding was limited by the CPU\.$/);
     assert.match(textOf({ decode, import: [run(9), run(9, "target"), run(9, "target")] }), /by the target:/);
     assert.equal(textOf({ import: [run(9, "cpu"), run(9, "target")] }), "The import had no single bottleneck.");
+  });
+
+  it("says what the target added if there is no single cause", () => {
+    assert.match(textOf({ decode: [run(2)], import: [run(3.5)] }), /The target added 1.50 s to the 2.00 s of decoding/);
+    assert.match(textOf({ decode: [run(2)], import: [run(1.9)] }), /The target added nothing/);
+  });
+
+  it("is called unreliable if a run waited for a core", () => {
+    const using = (cores) => ({ own: { ...run(2, "cpu").own, cpuUse: { stage: "decode", cores } } });
+    assert.match(textOf({ decode: [using("contended")] }), /kept the cores busy\.\nThe figures are unreliable/);
+    assert.match(textOf({ decode: [using("all")] }), /clusters: use more or faster cores\.$/);
   });
 
   it("says that a small source measures start-up, unless it was slow", () => {
