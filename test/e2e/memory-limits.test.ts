@@ -28,10 +28,12 @@ describe("under a memory limit", { skip: requireMemoryCgroups() || requireTools(
     execSync(`yes | head -c 480M | cmp - ${folder.path}/disk`);
   });
 
-  it("a window that cannot fit is refused, although --memory-limit admits it", async () => {
+  it("a window that cannot fit is refused until the limit is raised, whatever --memory-limit admits", async () => {
     const input = execSync("yes | head -c 256M | zstd -1 --zstd=wlog=28");
     const { status, stderr } = await convertUnder(200 * MIB, input, "null:", "--memory-limit", "1Gi");
     assert.equal(status, 3, stderr);
     assert.match(stderr, /a cgroup's memory limit leaves/);
+    const raised = await convertUnder(400 * MIB, input, "null:", "--memory-limit", "1Gi");
+    assert.equal(raised.status, 0, raised.stderr);
   });
 });
