@@ -26,6 +26,9 @@ const SPARE_CORES = 0.6;
 /** A share of the time that is too large to be noise. */
 const NOTABLE = 0.25;
 
+/** Others must take this share of the cores. Less may be work for the import, such as writeback or a local server. */
+const TAKEN = 0.4;
+
 /** Contention is reported whatever the bottleneck, since it makes every figure unreliable. */
 export function cpuUseOf(
   measured: Measured,
@@ -63,7 +66,9 @@ function coresUsed({ wallMs, flushMs, cpuMs, idleCoresMs }: Times, cores: number
 /** Threads also wait for each other and for a quota, so other programs must have been seen to take the cores. */
 function isContended({ wallMs, cpuMs, ranMs, queuedMs, idleCoresMs, throttledMs }: Times, cores: number): boolean {
   if (wallMs < MIN_JUDGED_MS || throttledMs >= NOTABLE * wallMs) return false;
-  const notableMs = NOTABLE * cores * wallMs;
-  const othersMs = cores * wallMs - idleCoresMs - cpuMs;
-  return queuedMs > NOTABLE * (ranMs + queuedMs) && othersMs >= notableMs && idleCoresMs < notableMs;
+  const capacityMs = cores * wallMs;
+  const othersMs = capacityMs - idleCoresMs - cpuMs;
+  return (
+    queuedMs > NOTABLE * (ranMs + queuedMs) && othersMs >= TAKEN * capacityMs && idleCoresMs < NOTABLE * capacityMs
+  );
 }

@@ -46,7 +46,7 @@ describe("the verdict on the CPU", () => {
   it("blames other programs only if they made the import wait", () => {
     const of = (times) => useOf("decode", [], times, { bottleneck: "target" });
     assert.deepEqual(of(STARVED), { cores: "contended" });
-    for (const change of [{ queuedMs: 0 }, { throttledMs: 900 }, { cpuMs: 1900 }, { idleCoresMs: 900 }])
+    for (const change of [{ queuedMs: 0 }, { throttledMs: 900 }, { cpuMs: 1400 }, { idleCoresMs: 700 }])
       assert.equal(of({ ...STARVED, ...change }), undefined);
   });
 });
