@@ -32,11 +32,12 @@ export interface PhaseRecord {
 
 export interface Progress {
   readonly phase: Phase;
-  /** Bytes processed so far: of the disk if the image has random access, otherwise of the source. */
-  readonly done: number;
   /**
-   * The value that `done` will reach, or undefined if unknown. It shrinks as holes are found, since they take no time.
+   * Bytes processed so far: of the disk if the image has random access, otherwise of the source. Holes count only on a
+   * target that is slow to zero them.
    */
+  readonly done: number;
+  /** The value that `done` will reach, or undefined if unknown. It is an estimate, which changes as holes are found. */
   readonly total: number | undefined;
   /** Present while the server is unavailable and requests are being retried. */
   readonly reconnecting?: true;

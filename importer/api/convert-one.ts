@@ -78,6 +78,7 @@ export async function convertOne(
     bytesWritten: report.bytesWritten,
     ...(report.totals.bytesShared === 0 ? {} : { bytesShared: report.totals.bytesShared }),
     bytesZeroed: report.bytesZeroed,
+    ...(report.usage.bytesFilled > 0 && { bytesFilled: report.usage.bytesFilled }),
     spilledBytes: report.spilledBytes,
     resumes: report.resumes,
     seconds,

@@ -186,6 +186,8 @@ export interface ConvertResult {
   /** The part of `bytesWritten` that was reflinked; absent if none was. */
   readonly bytesShared?: number;
   readonly bytesZeroed: number;
+  /** Zeros that the kernel wrote to a device's holes, in addition to `bytesWritten`; absent if there were none. */
+  readonly bytesFilled?: number;
   /** Bytes that went through a spill file. */
   readonly spilledBytes: number;
   /** How often a broken or stalled connection was resumed. */

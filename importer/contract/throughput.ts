@@ -13,6 +13,8 @@ export interface Throughput {
   /** Bytes of the source as it is stored. */
   readonly bytesRead: number;
   readonly bytesWritten: number;
+  /** Zeros that were written to holes and are not part of `bytesWritten`. The rate of writing includes them. */
+  readonly bytesFilled?: number;
   readonly seconds: number;
   readonly bottleneck?: Bottleneck | undefined;
   readonly cpuUse?: CpuUse | undefined;
@@ -46,10 +48,10 @@ export function bottleneckText(bottleneck: Bottleneck, to: Audience, cpuUse: Cpu
 
 /** For example `read 10.0 MB/s, wrote 25.3 MB/s`, followed by the bottleneck if there is one. */
 export function throughputText(
-  { bytesRead, bytesWritten, seconds, bottleneck, cpuUse }: Throughput,
+  { bytesRead, bytesWritten, bytesFilled = 0, seconds, bottleneck, cpuUse }: Throughput,
   to: Audience,
 ): string {
-  const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate(bytesWritten / seconds)}`;
+  const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate((bytesWritten + bytesFilled) / seconds)}`;
   return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to, cpuUse)}`;
 }
 
@@ -64,6 +66,7 @@ export function reportableThroughput(value: unknown): Throughput | undefined {
   const {
     bytesRead,
     bytesWritten,
+    bytesFilled,
     seconds,
     bottleneck,
     cpuUse: given,
@@ -74,6 +77,7 @@ export function reportableThroughput(value: unknown): Throughput | undefined {
   return {
     bytesRead,
     bytesWritten,
+    ...(isAmount(bytesFilled) && { bytesFilled }),
     seconds,
     ...(isBottleneck(bottleneck) && { bottleneck }),
     ...(cpuUse && { cpuUse }),

@@ -42,7 +42,7 @@ export class DataProcessor {
       target,
       options,
       signal,
-      meter: new Meter(source),
+      meter: new Meter(source, target.zeros),
       activities: new Resources(),
       inputs: new Resources(),
       async decodeInto(sums, again) {
@@ -55,7 +55,10 @@ export class DataProcessor {
   }
 
   get progress(): Progress {
-    return this.#context.meter.progress(this.#phase);
+    const { meter, role } = this.#context;
+    // The layers of a chain share their zeroing, so the chain adds it to their progress.
+    const isLayer = role.overlay !== undefined || role.followedBy === "overlay";
+    return isLayer ? meter.copyProgress(this.#phase) : meter.progress(this.#phase);
   }
 
   usage(): Usage {

@@ -11,11 +11,13 @@ import type { Phase, Progress } from "../phases.ts";
 import type { Source } from "../sources/source.ts";
 import { STDIN_PATH } from "../sources/standard-input.ts";
 import { startProcessClock } from "../system/process-clock.ts";
+import type { ZeroRanges } from "../targets/zero-ranges.ts";
 import type { Usage } from "./usage.ts";
 import { waitedMsOf } from "../sources/source-facts.ts";
 
 export class Meter {
   readonly #source: Source;
+  readonly #zeros: ZeroRanges;
   #counted: CountedStream | undefined;
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
   #disk: { readonly outlet: DiskOutlet; dataBytes: number; expected: number; share: number } | undefined;
@@ -24,7 +26,8 @@ export class Meter {
   readonly #targetMs = { zero: 0, flush: 0 };
   readonly #clock = startProcessClock();
 
-  constructor(source: Source) {
+  constructor(source: Source, zeros: ZeroRanges) {
+ this.#zeros = zeros;
     this.#source = source;
   }
 
@@ -78,7 +81,16 @@ export class Meter {
     this.#reached = Math.max(this.#reached, offset);
   }
 
+  /** The progress of copying and zeroing. */
   progress(phase: Phase): Progress {
+    const copying = this.copyProgress(phase);
+    const dataBytes = (this.#pool?.totals().bytesWritten ?? 0) + (this.#disk?.outlet.ledger?.skippedBytes ?? 0);
+    // A stream of unknown length has ended by the time that its holes are zeroed.
+    const total = copying.total ?? (phase === "Resize" || phase === "Complete" ? copying.done : undefined);
+    return this.#zeros.addTo({ ...copying, total }, dataBytes);
+  }
+
+  copyProgress(phase: Phase): Progress {
     const { size, capacity } = this.#source;
     // A source such as a vSphere export states the disk's size (`capacity`) but not its own length. Its data arrives in
     // disk order, so the disk offset reached shows the progress.
@@ -124,6 +136,7 @@ export class Meter {
     return {
       bytesRead: this.streamedBytes ?? totals.bytesRead,
       bytesWritten: totals.bytesWritten,
+      bytesFilled: this.#zeros.filledBytes + this.#zeros.writtenBytes,
       stages: {
         sourceWaitMs,
         readMs: readMs + streamReadMs,

@@ -43,10 +43,10 @@ export interface Report {
 export type Completion = Omit<Report, "bytesRead" | "bytesZeroed" | "resumes" | "phases" | "usage">;
 
 export function reportOf(context: Context, completion: Completion, phases: readonly PhaseRecord[]): Report {
-  const { source, meter } = context;
+  const { source, target, meter } = context;
   const { virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
   // An archive is unpacked without jobs, so the meter does not see its writes.
-  const usage = { ...meter.usage(), bytesWritten, wrappers: completion.wrappers };
+  const usage = { ...meter.usage(), bytesWritten, bytesFilled: target.zeros.filledBytes, wrappers: completion.wrappers };
   const resumed: Warning = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };
   const transport: Warning[] =
     source.transport === undefined ? [] : [{ code: "TRANSPORT", message: `transport: ${source.transport}` }];

@@ -11,6 +11,8 @@ import { cpuUseOf } from "./cpu-use.ts";
 export interface Usage {
   readonly bytesRead: number;
   readonly bytesWritten: number;
+  /** Zeros that were written to holes and are not part of `bytesWritten`. */
+  readonly bytesFilled: number;
   readonly stages: Required<Stages>;
   readonly times: Times;
   /** What `unwrapMs` was spent on. Known only at the end of a run. */
@@ -22,6 +24,7 @@ export function addUsage(first: Usage, second: Usage): Usage {
   return {
     bytesRead: first.bytesRead + second.bytesRead,
     bytesWritten: first.bytesWritten + second.bytesWritten,
+    bytesFilled: first.bytesFilled + second.bytesFilled,
     stages: mapValues(first.stages, (ms, key) => ms + second.stages[key]),
     times: mapValues(first.times, (ms, key) => ms + second.times[key]),
     wrappers: first.wrappers && second.wrappers && [...new Set([...first.wrappers, ...second.wrappers])],
@@ -37,11 +40,11 @@ export function stagesOf({ stages }: Pick<Usage, "stages">): Stages {
 
 /** @param elapsedMs see `bottleneckOf` */
 export function throughputOf(usage: Usage, elapsedMs: number): Throughput {
-  const { bytesRead, bytesWritten, times } = usage;
+  const { bytesRead, bytesWritten, bytesFilled, times } = usage;
   const machine = readMachine();
   const bottleneck = bottleneckOf(times, machine, elapsedMs);
   const cpuUse = cpuUseOf(usage, machine, bottleneck);
-  return { bytesRead, bytesWritten, seconds: Math.ceil(elapsedMs) / 1000, bottleneck, cpuUse };
+  return { bytesRead, bytesWritten, ...(bytesFilled > 0 && { bytesFilled }), seconds: Math.ceil(elapsedMs) / 1000, bottleneck, cpuUse };
 }
 
 function mapValues<Key extends string>(

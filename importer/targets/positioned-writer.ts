@@ -18,6 +18,7 @@ import { WriteBehind, writeBehindSpec } from "./write-behind.ts";
 import type { WriteBehindSpec } from "./write-behind.ts";
 import { SLOT_BYTES, WriteQueue } from "./write-queue.ts";
 import type { WriteQueueSpec } from "./write-queue.ts";
+import type { Step } from "./zero-ranges.ts";
 
 /** The settings and shared state of a writer, as plain data that can be sent to a thread. */
 export interface WriterSpec {
@@ -101,11 +102,11 @@ export class PositionedWriter {
     }
   }
 
-  /** Writes a long range of zeros. Yields the length of each piece. */
-  *zeroInSteps(range: Range): Generator<number> {
+  /** Writes a long range of zeros. */
+  *zeroInSteps(range: Range): Generator<Step, void> {
     for (const [start, end] of piecesOf([range], ZERO_LENGTH)) {
       this.zeroes(start, end - start);
-      yield end - start;
+      yield ["written", end - start];
     }
   }
 

@@ -12,6 +12,11 @@ export class RangeSet {
     return this.#bounds.length / 2;
   }
 
+  /** The total length of the ranges. */
+  get bytes(): number {
+    return this.#bounds.reduce((sum, bound, at) => (at % 2 === 0 ? sum - bound : sum + bound), 0);
+  }
+
   add(start: number, end: number): void {
     this.#set(start, end, true);
   }

@@ -5,16 +5,13 @@
  * a discarded range may read differently each time. An unsupported method is not tried again. All methods drop the
  * range from the page cache, so ranges are whole pages that no other thread may be writing.
  */
-import { alignDown, alignUp, MIB } from "../../formats/helpers/bytes.ts";
+import { alignDown, alignUp } from "../../formats/helpers/bytes.ts";
 import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Errno, Kernel } from "../system/kernel.ts";
 
 type Method = "zero-range" | "punch-hole" | "zero-out";
 
 const PAGE = 4096;
-
-/** The most bytes that one call should zero, so that a slow device does not delay signals and progress. */
-export const MAX_COMMAND_LENGTH = 64 * MIB;
 
 /** The kernel's error if a SCSI disk rejects a command that it advertised. */
 const REFUSED_BY_DISK = "EREMOTEIO";

@@ -5,14 +5,21 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Interrupted } from "../errors.ts";
+import type { Progress } from "../phases.ts";
 import { RangeSet } from "./range-set.ts";
 import type { Range } from "./range-set.ts";
 
 /** The most ranges that are collected, to bound memory. At this limit, the shorter half of them is cleared early. */
 export const MAX_RANGES = 65_536;
 
-/** Long work split into short steps, so that it can be cancelled between them. Each step yields its bytes written. */
-export type Steps = Iterable<number> | AsyncIterable<number>;
+/**
+ * Some bytes of the ranges, and how they became zeros: `written` by this process, `filled` by a command that has the
+ * kernel or the device write them, or `cleared` in any other way. `undone` takes back bytes that were reported as cleared.
+ */
+export type Step = readonly [how: "written" | "filled" | "cleared" | "undone", bytes: number];
+
+/** Long work split into short steps, so that it can be cancelled between them. */
+export type Steps = Iterable<Step> | AsyncIterable<Step>;
 
 /** How a target makes ranges read as zeros. */
 export interface Zeroing {
@@ -20,6 +27,8 @@ export interface Zeroing {
   startsZeroed(): boolean;
   /** Zeroes the ranges, which are in ascending order. */
   clear(ranges: readonly Range[]): Steps;
+  /** Whether zeros may take as long as data, so that progress has to count them. Default: false. */
+  isSlow?(): boolean;
   /** Waits for writes in flight, which complete in any order. */
   drain(): void;
   /**
@@ -40,8 +49,16 @@ export class ZeroRanges {
   #isOverlay = false;
   #isClosed = false;
   #running = Promise.resolve();
+  /** The disk's least size, while its holes are still being reported; afterwards 0. */
+  #expectedSize = 0;
+  /** Bytes that were taken from the sets and are not cleared yet. */
+  #clearingBytes = 0;
+  /** Bytes that were cleared while the target was slow. */
+  #slowBytes = 0;
   /** Bytes that were written as zeros for the current image. */
   writtenBytes = 0;
+  /** Bytes that the kernel or the device filled with zeros for the current image. */
+  filledBytes = 0;
 
   constructor(zeroing: Zeroing) {
     this.#zeroing = zeroing;
@@ -55,6 +72,28 @@ export class ZeroRanges {
   /** Whether zeroing ranges before their data is written, with `ahead`, can save any work. */
   get wantsAhead(): boolean {
     return !this.startsZeroed && !this.#isOverlay && this.#zeroing.ahead?.() !== undefined;
+  }
+
+  /**
+   * Adds the work of zeroing a slow target to the progress of copying. Holes are cleared last, so they are estimated
+   * from the start: every byte of the disk that has not been written still needs either data or zeros.
+   * @param dataBytes the bytes of data that the target has received
+   */
+  addTo<Copying extends Pick<Progress, "done" | "total">>(copying: Copying, dataBytes = copying.done): Copying {
+    const done = copying.done + this.#slowBytes;
+    if (copying.total === undefined) return { ...copying, done };
+    let left = copying.total - copying.done;
+    if (this.#isSlow) {
+      const unwritten = this.#expectedSize - this.#zeroed.bytes - this.#slowBytes - dataBytes;
+      left = Math.max(left, unwritten, this.#deferred.bytes + this.#due.bytes + this.#clearingBytes);
+    }
+    return { ...copying, done, total: done + left };
+  }
+
+  /** Called before any data is written, with a size that the disk is certain to reach. Zeroes it ahead if that is cheap. */
+  async expect(size: number, signal?: AbortSignal): Promise<void> {
+    if (!this.#isOverlay) this.#expectedSize = size;
+    await this.ahead([0, size], signal);
   }
 
   /**
@@ -83,7 +122,7 @@ export class ZeroRanges {
   async settle(signal?: AbortSignal): Promise<void> {
     if (this.#due.size >= MAX_RANGES) await this.sync(signal);
     if (this.#deferred.size >= MAX_RANGES)
-      await this.#run(this.#zeroing.clear(this.#deferred.takeShorterHalf()), signal);
+      await this.#clear(this.#deferred.takeShorterHalf(), signal);
   }
 
   /**
@@ -91,13 +130,14 @@ export class ZeroRanges {
    * is saved or an overlay is applied.
    */
   sync(signal?: AbortSignal): Promise<void> {
-    return this.#run(this.#zeroing.clear(this.#due.take()), signal);
+    return this.#clear(this.#due.take(), signal);
   }
 
   /** Called once all data is written. @throws TargetError, Interrupted */
   async finish(signal?: AbortSignal): Promise<void> {
+    this.#expectedSize = 0;
     await this.sync(signal);
-    await this.#run(this.#zeroing.clear(this.#deferred.take()), signal);
+    await this.#clear(this.#deferred.take(), signal);
   }
 
   /**
@@ -106,17 +146,15 @@ export class ZeroRanges {
    */
   async ahead(range: Range, signal?: AbortSignal): Promise<void> {
     const zero = this.wantsAhead ? this.#zeroing.ahead?.() : undefined;
-    const steps = zero?.(range).map((zeroed) => {
-      this.#zeroed.add(...zeroed);
-      return 0;
-    });
-    if (steps !== undefined) await this.#run(steps, signal);
+    if (zero === undefined) return;
+    for (const gap of Array.from(this.#zeroed.gaps(...range)))
+      await this.#run(zero(gap), (piece) => this.#zeroed.add(...piece), signal);
   }
 
   /** Called instead of the target's `begin` for an overlay. From now on, zeros may have to overwrite existing data. */
   beginOverlay(): void {
     this.#isOverlay = true;
-    this.writtenBytes = 0;
+    this.#expectedSize = this.writtenBytes = this.filledBytes = 0;
   }
 
   /** Stops any zeroing at its next step. The target calls this before it closes its descriptor. */
@@ -124,19 +162,35 @@ export class ZeroRanges {
     this.#isClosed = true;
   }
 
+  get #isSlow(): boolean {
+    return !this.startsZeroed && this.#zeroing.isSlow?.() === true;
+  }
+
+  #clear(ranges: readonly Range[], signal: AbortSignal | undefined): Promise<void> {
+    for (const [start, end] of ranges) this.#clearingBytes += end - start;
+    return this.#run(this.#zeroing.clear(ranges), (step) => this.#count(step), signal);
+  }
+
+  #count([how, bytes]: Step): void {
+    this.#clearingBytes += how === "undone" ? bytes : -bytes;
+    if (how !== "undone" && this.#isSlow) this.#slowBytes += bytes;
+    if (how === "written") this.writtenBytes += bytes;
+    if (how === "filled") this.filledBytes += bytes;
+  }
+
   /**
    * Queues `steps` behind the zeroing of earlier calls. The `sync` before a checkpoint thus also waits for ranges that
    * an earlier call is still clearing.
    */
-  #run(steps: Steps, signal: AbortSignal | undefined): Promise<void> {
+  #run<T>(steps: Iterable<T> | AsyncIterable<T>, onStep: (step: T) => void, signal: AbortSignal | undefined): Promise<void> {
     const pause = async (): Promise<void> => {
       await nextTurn();
       if (this.#isClosed || signal?.aborted === true) throw new Interrupted();
     };
     const work = async (): Promise<void> => {
       await pause();
-      for await (const written of steps) {
-        this.writtenBytes += written;
+      for await (const step of steps) {
+        onStep(step);
         await pause();
       }
       // Wait until the zeros are written, or they could overwrite data that a stream or an overlay writes here later.

@@ -78,8 +78,12 @@ class ChainImport implements Import {
     this.#weights = [endpoints.source.size, ...chain.overlays.map(({ size }) => size)];
   }
 
-  /** Progress over the whole chain, in stored bytes of all its sources. */
   get progress(): Progress {
+    return this.#target.zeros.addTo(this.#copyProgress());
+  }
+
+  /** Progress over the whole chain, in stored bytes of all its sources. */
+  #copyProgress(): Progress {
     const { phase = "Info", done = 0, total } = this.#attempts?.progress ?? {};
     const sum = (end: number): number => this.#weights.slice(0, end).reduce<number>((all, one = 0) => all + one, 0);
     const weight = this.#weights[this.#layer];

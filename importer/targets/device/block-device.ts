@@ -20,6 +20,7 @@ import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { dataFinder } from "./old-content.ts";
 import { newMark } from "./partial-mark.ts";
+import type { CheckedPiece } from "./old-content.ts";
 import { dropCache } from "../page-cache.ts";
 import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
@@ -29,6 +30,7 @@ import { BOOT_AREA } from "../target.ts";
 import type { Preallocation, Target } from "../target.ts";
 import { ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
+import type { Step } from "../zero-ranges.ts";
 import type { Findings } from "../findings.ts";
 import { oldSignatureWarnings } from "./old-signatures.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
@@ -112,6 +114,8 @@ export class BlockDeviceTarget implements Target {
     this.zeros = new ZeroRanges({
       startsZeroed: () => options.assumeZero && !preallocate,
       clear: (ranges) => this.#clear(ranges),
+      // A device counts as slow until it has unmapped a range. A resumed import would find that out only at its end.
+      isSlow: () => !this.#zeroing.canZeroAhead || !(this.#zeroing.hasUnmapped || this.checkpoints?.isRestored === true),
       drain: () => this.#writer.drain(),
       ahead: () =>
         this.checkpoints?.isRestored !== true && this.#zeroing.canZeroAhead
@@ -246,7 +250,7 @@ export class BlockDeviceTarget implements Target {
     const writeZeros = (offset: number, length: number): void => this.#writer.zeroes(offset, length);
     const commands = new ZeroCommands({ fd: this.#fd, sectorSize, capacity, preallocate, kernel, writeZeros });
     const find = dataFinder(this.#fd, sectorSize);
-    const findData = (ranges: readonly Range[]): AsyncIterable<boolean> => {
+    const findData = (ranges: readonly Range[]): AsyncIterable<CheckedPiece> => {
       this.#writer.drain();
       return find(ranges);
     };
@@ -262,7 +266,7 @@ export class BlockDeviceTarget implements Target {
   }
 
   /** Zeroes the ranges. Writing zeros may fill up a thin pool, so errors get advice on how to avoid those writes. */
-  async *#clear(ranges: readonly Range[]): AsyncGenerator<number> {
+  async *#clear(ranges: readonly Range[]): AsyncGenerator<Step> {
     try {
       yield* this.#zeroing.clear(ranges);
     } catch (error) {

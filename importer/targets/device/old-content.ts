@@ -14,8 +14,14 @@ const READS_IN_FLIGHT = 4;
 const READ_LENGTH = MIB;
 const { O_DIRECT, O_RDONLY } = fs.constants;
 
-/** Returns a generator function that reads ranges in pieces, and yields true for a non-zero or unreadable piece. */
-export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Range[]) => AsyncGenerator<boolean> {
+export interface CheckedPiece {
+  readonly length: number;
+  /** The piece is not all zeros, or cannot be read. */
+  readonly hasData: boolean;
+}
+
+/** Returns a generator function that reads ranges in pieces. */
+export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Range[]) => AsyncGenerator<CheckedPiece> {
   const buffers: Buffer[] = [];
   return async function* (ranges) {
     await using device = await fs.promises.open(`/proc/self/fd/${fd}`, O_RDONLY | O_DIRECT).catch(() => undefined);
@@ -23,7 +29,7 @@ export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Ra
     // it, so pending writes must land before the check. Errors are ignored, because the target's own flush reports
     // them.
     await device?.datasync().catch(() => undefined);
-    const hasData = async ([start, end]: Range): Promise<boolean> => {
+    const check = async ([start, end]: Range): Promise<CheckedPiece> => {
       const buffer = buffers.pop() ?? alignedBuffer(READ_LENGTH + alignUp(sectorSize, PAGE), PAGE);
       const from = alignDown(start, sectorSize);
       const length = alignUp(end, sectorSize) - from;
@@ -31,12 +37,13 @@ export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Ra
       // overwritten with zeros, which either makes it readable or fails with a real error.
       const result = await device?.read(buffer, 0, length, from).catch(() => undefined);
       buffers.push(buffer);
-      return result?.bytesRead !== length || !isZero(buffer, start - from, end - from);
+      const hasData = result?.bytesRead !== length || !isZero(buffer, start - from, end - from);
+ return { length: end - start, hasData };
     };
-    const reads: Promise<boolean>[] = [];
+    const reads: Promise<CheckedPiece>[] = [];
     for (const piece of piecesOf(ranges, READ_LENGTH)) {
-      if (reads.length === READS_IN_FLIGHT) yield (await reads.shift()) === true;
-      reads.push(hasData(piece));
+      if (reads.length === READS_IN_FLIGHT) yield await (reads.shift() as Promise<CheckedPiece>);
+      reads.push(check(piece));
     }
     for (const read of reads) yield await read;
   };

@@ -21,15 +21,16 @@ import { dropCache } from "../page-cache.ts";
 import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
 import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
-import { piecesOf } from "../range-set.ts";
+import { CommandPace } from "../command-pace.ts";
 import type { Range } from "../range-set.ts";
 import { clearHiddenAttribute, ignoresFallocate } from "./smb.ts";
 import { syncFolder } from "../sync-folder.ts";
 import { lockReplaced } from "../target-locks.ts";
 import { readTarget } from "../target-reader.ts";
 import type { Preallocation, Target } from "../target.ts";
-import { MAX_COMMAND_LENGTH, ZeroCommands } from "../zero-commands.ts";
+import { ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
+import type { Step } from "../zero-ranges.ts";
 import { Findings } from "../findings.ts";
 
 export interface FileOptions {
@@ -114,7 +115,8 @@ class FileTarget implements Target {
   readonly zeros = new ZeroRanges({
     // A resumed partial file is not assumed to be zeroed, because another program may have written to it.
     startsZeroed: () => this.#startsZeroed && this.checkpoints?.isRestored !== true,
-    clear: (ranges) => piecesOf(ranges, MAX_COMMAND_LENGTH).flatMap((piece) => this.#clear(piece)),
+    clear: (ranges) => ranges.values().flatMap((range) => this.#clear(range)),
+ isSlow: () => !this.#startsZeroed,
     drain: () => this.#writer.drain(),
   });
   readonly #finalPath: string;
@@ -124,6 +126,7 @@ class FileTarget implements Target {
   readonly #writer: PositionedWriter;
   /** Punches holes where an overlay zeroes existing data. Undefined if the file is preallocated. */
   readonly #zeroing: ZeroCommands | undefined;
+  readonly #pace = new CommandPace();
   #startsZeroed: boolean;
   #reserved = 0;
   #size: number | undefined;
@@ -257,17 +260,24 @@ class FileTarget implements Target {
     }
   }
 
-  #clear([start, end]: Range): Iterable<number> {
-    if (!this.#startsZeroed) return this.#writer.zeroInSteps([start, end]);
-    const length = end - start;
-    if (targetCall(`zero ${length} bytes at ${start} of`, this.name, () => this.#zeroing?.zero(start, length)) === true)
-      return [0];
+  *#clear(range: Range): Generator<Step, void> {
+    if (!this.#startsZeroed) return yield* this.#writer.zeroInSteps(range);
+    let [reached] = range;
+    for (const [start, end] of this.#pace.run(range, (piece) => this.#punch(piece))) {
+      reached = end;
+      yield ["cleared", end - start];
+    }
     // The range may hold data from an earlier run or from the image below an overlay. Overwrite only its non-zero
     // pieces, so that the file keeps its holes and preallocated space.
-    for (const piece of readTarget(this, end, start)) {
+    for (const piece of readTarget(this, range[1], reached)) {
       if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
+      yield ["cleared", piece.length];
     }
-    return [0];
+  }
+
+  #punch([start, end]: Range): boolean {
+    const length = end - start;
+    return targetCall(`zero ${length} bytes at ${start} of`, this.name, () => this.#zeroing?.zero(start, length) === true);
   }
 
   #unlockReplaced(): void {

@@ -12,6 +12,7 @@ import { PositionedWriter } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import type { Target } from "../target.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
+import type { Step } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import { compact } from "./compact.ts";
 import { writeMetadata } from "./metadata.ts";
@@ -111,7 +112,7 @@ export class Qcow2Target implements Target {
   }
 
   /** Unmaps the whole clusters in a range, and writes zeros to the partial clusters at its ends. */
-  #clear([start, end]: Range): number {
+  #clear([start, end]: Range): Step {
     const from = Math.min(end, alignUp(start, CLUSTER_SIZE));
     const to = Math.max(from, alignDown(end, CLUSTER_SIZE));
     this.writeAt(new Uint8Array(from - start), start);
@@ -120,6 +121,6 @@ export class Qcow2Target implements Target {
       this.#needsCompacting = true;
       return 0;
     });
-    return 0;
+    return ["cleared", end - start];
   }
 }

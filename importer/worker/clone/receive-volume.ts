@@ -23,6 +23,7 @@ export class VolumeReceiver {
   readonly #worker: Worker;
   readonly #config: WorkerConfig;
   readonly #streams: SparseDecoder[] = [];
+  #target: Target | undefined;
   #total: number | undefined;
   /** The warnings from writing the disk. Empty until the disk is complete. */
   notes: readonly Warning[] = [];
@@ -33,7 +34,8 @@ export class VolumeReceiver {
   }
 
   get progress(): { readonly done: number; readonly total: number | undefined } {
-    return { done: this.#streams.reduce((sum, { position }) => sum + position, 0), total: this.#total };
+    const received = { done: this.#streams.reduce((sum, { position }) => sum + position, 0), total: this.#total };
+ return this.#target?.zeros.addTo(received) ?? received;
   }
 
   /** @throws SourceError, TargetError, FormatError, Interrupted */
@@ -57,6 +59,7 @@ export class VolumeReceiver {
         // A disk that comes with other files is moved into place with them, so that one commit covers both.
         const data = directory === undefined || filesSize === undefined ? paths.data : directory.staging;
         target = openWorkerTarget(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
+        this.#target = target;
         await writeDisk(this.#decode(wire), target, diskSize, signal);
       }
       if (filesSize !== undefined) await directory?.unpack(this.#decode(wire), signal);
@@ -90,7 +93,7 @@ async function readManifest(wire: ByteStream): Promise<CloneManifest> {
 async function writeDisk(stream: SparseDecoder, target: Target, size: number, signal: AbortSignal): Promise<void> {
   target.begin(size);
   const { zeros } = target;
-  await zeros.ahead([0, size], signal);
+  await zeros.expect(size, signal);
   const buffer = new Uint8Array(MIB);
   for (let offset = 0; ; offset = stream.position) {
     const count = await stream.readSparse(buffer, Infinity);

@@ -4,10 +4,11 @@ import { Counters } from "../../../importer/engine/threads/counters.ts";
 import { Meter } from "../../../importer/processor/meter.ts";
 import { addUsage, stagesOf } from "../../../importer/processor/usage.ts";
 import { STDIN_PATH } from "../../../importer/sources/standard-input.ts";
+import { openNullTarget } from "../../../importer/targets/null.ts";
 
 /** Of a run whose event loop was never idle. */
 function usageOf(path) {
-  const meter = new Meter({ path, transferred: () => ({ bytes: 9, waitedMs: 50 }) });
+  const meter = new Meter({ path, transferred: () => ({ bytes: 9, waitedMs: 50 }) }, openNullTarget().zeros);
   const totals = { ...new Counters().totals(), readMs: 200, writeMs: 1000.06, compressMs: 600 };
   meter.countJobs({ threads: 4, totals: () => totals });
   return meter.usage();

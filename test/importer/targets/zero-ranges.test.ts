@@ -12,7 +12,7 @@ function recorded({ startsZeroed = false, onClear = () => undefined } = {}) {
       for (const range of ranges) {
         inFlight.push(range.join("-"));
         onClear();
-        yield range[1] - range[0];
+        yield ["written", range[1] - range[0]];
       }
     },
     ahead: () => (range) => [range].values(),

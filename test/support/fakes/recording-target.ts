@@ -42,7 +42,7 @@ export function recordingTarget(options: RecordingOptions = {}): RecordingTarget
         for (const [start, end] of ranges) {
           calls.push(["zero", start, end - start]);
           disk.subarray(start, end).fill(0);
-          yield 0;
+          yield ["cleared", end - start];
         }
       },
       drain: () => undefined,
