@@ -9,6 +9,7 @@ import type { RequestListener } from "node:http";
 import https from "node:https";
 import net from "node:net";
 import path from "node:path";
+import { constants } from "node:perf_hooks";
 import { describe, it } from "node:test";
 import tls from "node:tls";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
@@ -19,6 +20,7 @@ import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import { withUploadCluster } from "../support/cluster/upload-cluster.ts";
 import type { UploadCluster } from "../support/cluster/upload-cluster.ts";
+import { isolatedEnv } from "../support/isolation.ts";
 import { until } from "../support/process/start-decant.ts";
 import { assertUploaded, loggedNumber, openRequest, send, write } from "../support/process/transfer-workers.ts";
 import { volumeFiles } from "../support/process/worker.ts";
@@ -53,6 +55,25 @@ async function withStubWorker(
 }
 
 describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, () => {
+  it("forwards an upload without repeated full garbage collections", () =>
+    withUploadCluster(async (cluster) => {
+      const observer = path.join(cluster.site.directory(), "observer.cjs");
+      fs.writeFileSync(observer, `new PerformanceObserver((list) => {
+        for (const { detail } of list.getEntries()) console.error("collection of kind", detail.kind);
+      }).observe({ type: "gc" });`);
+      cluster.env = { NODE_OPTIONS: `${isolatedEnv().NODE_OPTIONS} --require ${observer}` };
+      cluster.proxyPort = 0;
+      await cluster.startProxy();
+      const count = (kind: number): number => cluster.proxy.log().split(`collection of kind ${kind}\n`).length - 1;
+      const { uid } = cluster.createClaim(READY).metadata;
+      const discard: RequestListener = (request, response) => void request.resume().on("end", () => response.end());
+      await withStubWorker(cluster, uid, discard, async () => {
+        assert.equal((await send(post(cluster, await cluster.token()), Buffer.alloc(384 * MIB))).status, 200);
+      });
+      const [minor, major] = [count(constants.NODE_PERFORMANCE_GC_MINOR), count(constants.NODE_PERFORMANCE_GC_MAJOR)];
+      assert.ok(minor > 0 && major <= 4, `${minor} minor and ${major} full collections`);
+    }));
+
   it("closes idle connections, limits the header size, and refuses a worker address that is not an IP", async () => {
     await withUploadCluster(async (cluster) => {
       cluster.createClaim({ ...READY, [ANNOTATIONS.uploadAddress]: "localhost" });

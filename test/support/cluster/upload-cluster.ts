@@ -48,6 +48,8 @@ export class UploadCluster {
   readonly tokens: string[] = [];
   readonly events: Record<string, any>[] = [];
   keys = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  /** Added to the environment of the programs that are started from now on. */
+  env: Record<string, string> = {};
   readonly #claims = new Map<string, StubClaim>();
   dataVolume: Record<string, any> | undefined;
   /** Called when a client has created or patched the DataVolume. */
@@ -142,7 +144,7 @@ export class UploadCluster {
 
   /** Through the launcher, which sets the heap's limits. */
   decant(...args: string[]): Launched {
-    const env = { ...isolatedEnv(), PATH: process.env["PATH"], KUBECONFIG: this.#kubeconfig };
+    const env = { ...isolatedEnv(), PATH: process.env["PATH"], KUBECONFIG: this.#kubeconfig, ...this.env };
     const child = spawn("sh", [path.join(ROOT, "bin", "decant"), ...args], { env, stdio: ["ignore", "pipe", "pipe"] });
     const output = { stdout: "", stderr: "" };
     for (const name of ["stdout", "stderr"] as const) {
