@@ -92,10 +92,11 @@ describe(
       });
 
       it(`does not send a zeroing command for each: ${what}`, async (t) => {
+        t.mock.method(performance, "now", () => 0);
         const { mock } = t.mock.method(loadKernel(), "fallocate");
         await importTo({}, source, options);
-        // A raw stream has no size at first: one call for each 9 MiB with short holes, and one for the rest.
-        assert.equal(mock.callCount(), source === "raw.gz" ? 7 : 1);
+        // Commands start short. A raw stream has no size at first: one call for each 9 MiB with short holes, and one for the rest.
+        assert.equal(mock.callCount(), source === "raw.gz" ? 8 : 3);
       });
     }
 
