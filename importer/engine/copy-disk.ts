@@ -49,11 +49,12 @@ async function copyInBatches(
 ): Promise<void> {
   const planner = new JobPlanner(file.size, file.spec.remote === undefined ? RUN_LENGTH : REMOTE_RUN_LENGTH);
   const download = file.downloader && new JobDownload(file.downloader, outlet);
+  const buffers: Buffer[] = [];
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
     if (download !== undefined) return await download.run(planner.jobs(), pause);
     // Only jobs on the calling thread need read-ahead. With worker threads, reads and writes overlap anyway.
-    const jobs = outlet.pool.isInline ? readAhead(planner.jobs(), openBackgroundAccess(file.spec)) : planner.jobs();
+    const jobs = outlet.pool.isInline ? readAhead(planner.jobs(), openBackgroundAccess(file.spec), buffers) : planner.jobs();
     for await (const job of jobs) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
   };
   const holes = dataRanges(file, outlet.grain);

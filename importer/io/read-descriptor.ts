@@ -18,8 +18,8 @@ const read = promisify(fs.read);
 
 /** Holds the input of one job, whatever its alignment. */
 const BUFFER_LENGTH = 2 * MIB + PAGE;
-/** Further direct reads are synchronous, which bounds the buffers. libuv has no more threads anyway. */
-const MAX_PENDING = 4;
+/** Further direct reads are synchronous, which bounds the buffers. The engine reads no further ahead. */
+const MAX_PENDING = 8;
 
 const spareBuffers: Buffer[] = [];
 let pending = 0;

@@ -7,12 +7,14 @@ import type { RandomAccess } from "../../io/random-access.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
 import type { FileJob } from "./job.ts";
 
-/** One fewer than the size of libuv's thread pool, which leaves a thread free to flush the target. */
-export const READS_AHEAD = 3;
+/** With three, a source with a latency of 5 ms took half as long again. Each read holds a buffer of up to 2 MiB. */
+export const READS_AHEAD = 8;
 
-/** Yields the jobs in order, each with its bytes. The bytes are valid until the next job is taken. */
-export async function* readAhead(jobs: Iterable<FileJob>, file: Pick<RandomAccess, "readAt">): AsyncGenerator<FileJob> {
-  const buffers: Buffer[] = [];
+/**
+ * Yields the jobs in order, each with its bytes. The bytes are valid until the next job is taken.
+ * @param buffers keeps the buffers for the next call, which would otherwise leave them as garbage
+ */
+export async function* readAhead(jobs: Iterable<FileJob>, file: Pick<RandomAccess, "readAt">, buffers: Buffer[] = []): AsyncGenerator<FileJob> {
   const reads: Promise<readonly [FileJob, Uint8Array]>[] = [];
   const read = async (job: FileJob): Promise<readonly [FileJob, Uint8Array]> => {
     const { offset, length } = job.input;
