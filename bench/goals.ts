@@ -107,6 +107,8 @@ const SECONDARY_ROWS: readonly Row[] = [
   row("quick", "sparse.raw.zst", "local", 2, { line: "zstd --sparse", window: WINDOW }),
   row("full", "4k.qcow2", "http 100 ms", 0.8, { line: PIPE }),
   row("full", "aged.qcow2", "http 100 ms", 0.8, { line: PIPE }),
+  row("full", "twofold.qcow2", "local", 1),
+  row("full", "twofold.qcow2", "local", 1, { isUncached: true }),
   row("full", "tenfold.qcow2", "local", 1),
   row("quick", "zlib.qcow2", "registry", 2.5),
   row("quick", "optimized.vmdk", "vsphere", 2, { line: EXPORT }),

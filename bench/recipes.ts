@@ -43,16 +43,17 @@ for at in $(seq 0 ${SPREAD_PARTS - 1}); do
 done
 qemu-img convert -f raw -O qcow2 "$OUT.spread" "$OUT"`.trim();
 
-/** The disk ten times over, for a row in which start-up does not count. */
-const TENFOLD = `
+/** The disk several times over, for rows in which start-up counts less. */
+const repeated = (times: number): string =>
+  `
 size=$(stat -c %s "$FROM")
-trap 'rm -f "$OUT.tenfold"' EXIT
-truncate -s $((10 * size)) "$OUT.tenfold"
-for at in $(seq 0 9); do
+trap 'rm -f "$OUT.repeated"' EXIT
+truncate -s $((${times} * size)) "$OUT.repeated"
+for at in $(seq 0 ${times - 1}); do
   qemu-img convert -n --target-is-zero -f raw "$FROM" --target-image-opts \\
-    "driver=raw,offset=$((at * size)),size=$size,file.filename=$(echo "$OUT" | sed 's/,/,,/g').tenfold"
+    "driver=raw,offset=$((at * size)),size=$size,file.filename=$(echo "$OUT" | sed 's/,/,,/g').repeated"
 done
-qemu-img convert -f raw -O qcow2 "$OUT.tenfold" "$OUT"`.trim();
+qemu-img convert -f raw -O qcow2 "$OUT.repeated" "$OUT"`.trim();
 
 /**
  * The clusters of a compact qcow2, written again as by a guest: copy-on-read allocates them in shuffled runs, so that
@@ -102,7 +103,8 @@ export const RECIPES: Readonly<Record<string, Recipe>> = {
   "small.qcow2.zip": of("small.raw", `zip -qj - "$FROM" > "$OUT"`, "small.qcow2"),
   "tiny.qcow2": of("tiny.raw", convert("qcow2")),
   "tiny.qcow2.bz2": of("tiny.raw", `bzip2 -c "$FROM" > "$OUT"`, "tiny.qcow2"),
-  "tenfold.qcow2": { from: "disk.raw", line: TENFOLD, disk: undefined },
+  "twofold.qcow2": { from: "disk.raw", line: repeated(2), disk: undefined },
+  "tenfold.qcow2": { from: "disk.raw", line: repeated(10), disk: undefined },
   "empty-15t.qcow2": empty("15T"),
   "spread-1t.qcow2": { from: "disk.raw", line: SPREAD, disk: undefined },
 };

@@ -6,9 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { GIB, MIB } from "../../formats/helpers/bytes.ts";
-
-export const VOLUME_SIZE = GIB;
+import { MIB } from "../../formats/helpers/bytes.ts";
 
 export interface VolumeModel {
   readonly latencyMs: number;
@@ -16,7 +14,7 @@ export interface VolumeModel {
   readonly iops: number;
   /** It can zero a range without being sent zeros. */
   readonly canZero: boolean;
-  /** Every MiB holds old data. */
+  /** It holds old data in 1,024 places. */
   readonly isUsed: boolean;
 }
 
@@ -30,11 +28,12 @@ export async function withModelledDevice(
   folder: string,
   backing: string,
   model: VolumeModel,
+  size: number,
   use: (device: string) => Promise<void>,
 ): Promise<unknown> {
   const fd = fs.openSync(backing, "w");
-  if (model.isUsed) for (let at = MIB / 4; at < VOLUME_SIZE; at += MIB) fs.writeSync(fd, "old data", at);
-  fs.ftruncateSync(fd, VOLUME_SIZE);
+  if (model.isUsed) for (let at = MIB / 4; at < size; at += size / 1024) fs.writeSync(fd, "old data", at);
+  fs.ftruncateSync(fd, size);
   fs.closeSync(fd);
   const mount = path.join(folder, "mount");
   const disk = path.join(mount, "disk");

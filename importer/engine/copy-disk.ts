@@ -54,7 +54,9 @@ async function copyInBatches(
     await outlet.settle();
     if (download !== undefined) return await download.run(planner.jobs(), pause);
     // Only jobs on the calling thread need read-ahead. With worker threads, reads and writes overlap anyway.
-    const jobs = outlet.pool.isInline ? readAhead(planner.jobs(), openBackgroundAccess(file.spec), buffers) : planner.jobs();
+    const jobs = outlet.pool.isInline
+      ? readAhead(planner.jobs(), openBackgroundAccess(file.spec), buffers)
+      : planner.jobs();
     for await (const job of jobs) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
   };
   const holes = dataRanges(file, outlet.grain);

@@ -27,7 +27,7 @@ export class Meter {
   readonly #clock = startProcessClock();
 
   constructor(source: Source, zeros: ZeroRanges) {
- this.#zeros = zeros;
+    this.#zeros = zeros;
     this.#source = source;
   }
 

@@ -121,8 +121,7 @@ export class ZeroRanges {
    */
   async settle(signal?: AbortSignal): Promise<void> {
     if (this.#due.size >= MAX_RANGES) await this.sync(signal);
-    if (this.#deferred.size >= MAX_RANGES)
-      await this.#clear(this.#deferred.takeShorterHalf(), signal);
+    if (this.#deferred.size >= MAX_RANGES) await this.#clear(this.#deferred.takeShorterHalf(), signal);
   }
 
   /**
@@ -182,7 +181,11 @@ export class ZeroRanges {
    * Queues `steps` behind the zeroing of earlier calls. The `sync` before a checkpoint thus also waits for ranges that
    * an earlier call is still clearing.
    */
-  #run<T>(steps: Iterable<T> | AsyncIterable<T>, onStep: (step: T) => void, signal: AbortSignal | undefined): Promise<void> {
+  #run<T>(
+    steps: Iterable<T> | AsyncIterable<T>,
+    onStep: (step: T) => void,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const pause = async (): Promise<void> => {
       await nextTurn();
       if (this.#isClosed || signal?.aborted === true) throw new Interrupted();

@@ -26,7 +26,7 @@ describe("Corpus", { skip }, () => {
       for (const image of Object.keys(RECIPES)) {
         const disk = await convertInto(folder, corpus.make(image));
         const expected = await corpus.digestOf(image);
-        if (expected === undefined) assert.ok([SPREAD, "tenfold.qcow2"].includes(image), image);
+        if (expected === undefined) assert.ok([SPREAD, "twofold.qcow2", "tenfold.qcow2"].includes(image), image);
         else assert.equal(await digestContent(disk, Infinity), expected, image);
       }
     });

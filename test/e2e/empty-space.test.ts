@@ -85,14 +85,19 @@ describe("empty space", { skip: requireLoopDevices() || requireTools("qemu-img",
       turn = setImmediate(sample);
     });
     const onProgress = (one) => one.total > 0 && seen.push({ ...one, share: one.done / one.total });
-    const result = await convert(at(source), target, { threads: 1, onProgress, ...options }).finally(() => clearImmediate(turn));
+    const result = await convert(at(source), target, { threads: 1, onProgress, ...options }).finally(() =>
+      clearImmediate(turn),
+    );
     assert.equal(seen.at(-1).share, 1);
     return { result, seen };
   }
 
   function assertMovesWhileZeroing(seen): void {
     const shares = seen.filter(({ phase }) => phase === "Resize").map(({ share }) => share);
-    assert.deepEqual(shares, shares.toSorted((a, b) => a - b));
+    assert.deepEqual(
+      shares,
+      shares.toSorted((a, b) => a - b),
+    );
     assert.ok(shares[0] < 0.1 && shares.some((share) => share > 0.2 && share < 0.9), shares.join());
   }
 
@@ -112,7 +117,11 @@ describe("empty space", { skip: requireLoopDevices() || requireTools("qemu-img",
           assertMovesWhileZeroing(seen);
           // The worker's metric never decreases, so the share must not rise early if the disk's size is known.
           const early = seen.filter(({ phase }) => phase !== "Resize" && phase !== "Complete");
-          if (source !== "small.gz") assert.deepEqual(early.filter(({ share }) => share > 0.1), []);
+          if (source !== "small.gz")
+            assert.deepEqual(
+              early.filter(({ share }) => share > 0.1),
+              [],
+            );
           assert.ok(result.bytesWritten <= 2 * MIB);
           const text = throughputText(reportableThroughput({ ...result, seconds: 10 }), "command");
           assert.match(text, options.unwrittenIsZero ? /wrote 0\.21 MB/ : /wrote 6\.[67] MB/);

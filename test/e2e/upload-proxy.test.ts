@@ -58,9 +58,12 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
   it("forwards an upload without repeated full garbage collections", () =>
     withUploadCluster(async (cluster) => {
       const observer = path.join(cluster.site.directory(), "observer.cjs");
-      fs.writeFileSync(observer, `new PerformanceObserver((list) => {
+      fs.writeFileSync(
+        observer,
+        `new PerformanceObserver((list) => {
         for (const { detail } of list.getEntries()) console.error("collection of kind", detail.kind);
-      }).observe({ type: "gc" });`);
+      }).observe({ type: "gc" });`,
+      );
       cluster.env = { NODE_OPTIONS: `${isolatedEnv().NODE_OPTIONS} --require ${observer}` };
       cluster.proxyPort = 0;
       await cluster.startProxy();

@@ -14,7 +14,11 @@ export const READS_AHEAD = 8;
  * Yields the jobs in order, each with its bytes. The bytes are valid until the next job is taken.
  * @param buffers keeps the buffers for the next call, which would otherwise leave them as garbage
  */
-export async function* readAhead(jobs: Iterable<FileJob>, file: Pick<RandomAccess, "readAt">, buffers: Buffer[] = []): AsyncGenerator<FileJob> {
+export async function* readAhead(
+  jobs: Iterable<FileJob>,
+  file: Pick<RandomAccess, "readAt">,
+  buffers: Buffer[] = [],
+): AsyncGenerator<FileJob> {
   const reads: Promise<readonly [FileJob, Uint8Array]>[] = [];
   const read = async (job: FileJob): Promise<readonly [FileJob, Uint8Array]> => {
     const { offset, length } = job.input;

@@ -115,7 +115,8 @@ export class BlockDeviceTarget implements Target {
       startsZeroed: () => options.assumeZero && !preallocate,
       clear: (ranges) => this.#clear(ranges),
       // A device counts as slow until it has unmapped a range. A resumed import would find that out only at its end.
-      isSlow: () => !this.#zeroing.canZeroAhead || !(this.#zeroing.hasUnmapped || this.checkpoints?.isRestored === true),
+      isSlow: () =>
+        !this.#zeroing.canZeroAhead || !(this.#zeroing.hasUnmapped || this.checkpoints?.isRestored === true),
       drain: () => this.#writer.drain(),
       ahead: () =>
         this.checkpoints?.isRestored !== true && this.#zeroing.canZeroAhead

@@ -38,7 +38,7 @@ export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Ra
       const result = await device?.read(buffer, 0, length, from).catch(() => undefined);
       buffers.push(buffer);
       const hasData = result?.bytesRead !== length || !isZero(buffer, start - from, end - from);
- return { length: end - start, hasData };
+      return { length: end - start, hasData };
     };
     const reads: Promise<CheckedPiece>[] = [];
     for (const piece of piecesOf(ranges, READ_LENGTH)) {

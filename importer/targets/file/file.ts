@@ -116,7 +116,7 @@ class FileTarget implements Target {
     // A resumed partial file is not assumed to be zeroed, because another program may have written to it.
     startsZeroed: () => this.#startsZeroed && this.checkpoints?.isRestored !== true,
     clear: (ranges) => ranges.values().flatMap((range) => this.#clear(range)),
- isSlow: () => !this.#startsZeroed,
+    isSlow: () => !this.#startsZeroed,
     drain: () => this.#writer.drain(),
   });
   readonly #finalPath: string;
@@ -277,7 +277,11 @@ class FileTarget implements Target {
 
   #punch([start, end]: Range): boolean {
     const length = end - start;
-    return targetCall(`zero ${length} bytes at ${start} of`, this.name, () => this.#zeroing?.zero(start, length) === true);
+    return targetCall(
+      `zero ${length} bytes at ${start} of`,
+      this.name,
+      () => this.#zeroing?.zero(start, length) === true,
+    );
   }
 
   #unlockReplaced(): void {

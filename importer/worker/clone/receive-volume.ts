@@ -35,7 +35,7 @@ export class VolumeReceiver {
 
   get progress(): { readonly done: number; readonly total: number | undefined } {
     const received = { done: this.#streams.reduce((sum, { position }) => sum + position, 0), total: this.#total };
- return this.#target?.zeros.addTo(received) ?? received;
+    return this.#target?.zeros.addTo(received) ?? received;
   }
 
   /** @throws SourceError, TargetError, FormatError, Interrupted */

@@ -18,19 +18,35 @@ function lengthsOf(t, ranges, msOf: (mebibytes: number, start: number) => number
 
 describe("CommandPace", () => {
   it("grows to 1 GiB on fast storage", (t) => {
-    assert.deepEqual(lengthsOf(t, [[0, 3 * GIB]], () => 5), [4, 16, 64, 256, 1024, 1024, 684]);
+    assert.deepEqual(
+      lengthsOf(t, [[0, 3 * GIB]], () => 5),
+      [4, 16, 64, 256, 1024, 1024, 684],
+    );
   });
 
   it("stays at half a second on slow storage", (t) => {
-    assert.deepEqual(lengthsOf(t, [[0, 100 * MIB]], (length) => 12.5 * length), [4, 16, 40, 40]);
+    assert.deepEqual(
+      lengthsOf(t, [[0, 100 * MIB]], (length) => 12.5 * length),
+      [4, 16, 40, 40],
+    );
   });
 
   it("shrinks at once when the storage turns slow", (t) => {
-    assert.deepEqual(lengthsOf(t, [[0, 92 * MIB]], (length, start) => (start < 20 * MIB ? 1 : 200 * length)), [4, 16, 64, 4, 4]);
+    assert.deepEqual(
+      lengthsOf(t, [[0, 92 * MIB]], (length, start) => (start < 20 * MIB ? 1 : 200 * length)),
+      [4, 16, 64, 4, 4],
+    );
   });
 
   it("keeps its length across short ranges", (t) => {
-    const ranges = [[0, 20 * MIB], [30 * MIB, 31 * MIB], [40 * MIB, 108 * MIB]];
-    assert.deepEqual(lengthsOf(t, ranges, () => 5), [4, 16, 1, 64, 4]);
+    const ranges = [
+      [0, 20 * MIB],
+      [30 * MIB, 31 * MIB],
+      [40 * MIB, 108 * MIB],
+    ];
+    assert.deepEqual(
+      lengthsOf(t, ranges, () => 5),
+      [4, 16, 1, 64, 4],
+    );
   });
 });

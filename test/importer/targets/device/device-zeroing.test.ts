@@ -25,17 +25,32 @@ describe("DeviceZeroing", () => {
     [2 * MIB, 70 * MIB],
   ];
   for (const [title, commands, found, expected, allocated] of [
-    ["unmaps long holes and writes short ones", ["unmap"], undefined, "unmap 2-8, unmap 8-32, unmap 32-70, write 1-1.5", 0.5],
+    [
+      "unmaps long holes and writes short ones",
+      ["unmap"],
+      undefined,
+      "unmap 2-8, unmap 8-32, unmap 32-70, write 1-1.5",
+      0.5,
+    ],
     ["has the kernel fill long holes", ["fill"], undefined, "write 1-1.5, fill 2-8, fill 8-32, fill 32-70", 68.5],
     ["writes without a command", [], undefined, "write 1-1.5, write 2-70", 68.5],
     ["leaves holes that stay zero", ["fill"], [false, false], "", 0],
-    ["fills all holes if one holds data", ["fill"], [false, true, false], "write 1-1.5, fill 2-8, fill 8-32, fill 32-70", 68.5],
+    [
+      "fills all holes if one holds data",
+      ["fill"],
+      [false, true, false],
+      "write 1-1.5, fill 2-8, fill 8-32, fill 32-70",
+      68.5,
+    ],
   ]) {
     it(title, async (t) => {
- t.mock.method(performance, "now", () => 0);
+      t.mock.method(performance, "now", () => 0);
       const { zeroing, requests } = deviceWith(commands, found);
       const steps = await Array.fromAsync(zeroing.clear(holes));
-assert.equal(steps.reduce((sum, [how, bytes]) => sum + (how === "undone" ? -bytes : bytes), 0), 69 * MIB);
+      assert.equal(
+        steps.reduce((sum, [how, bytes]) => sum + (how === "undone" ? -bytes : bytes), 0),
+        69 * MIB,
+      );
       assert.equal(requests.shift(), "write 0.5-1", "the held head");
       assert.equal(requests.join(", "), expected);
       assert.equal(zeroing.allocatedBytes, allocated * MIB);
