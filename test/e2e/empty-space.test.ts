@@ -45,7 +45,7 @@ describe("empty space", { skip: requireLoopDevices() || requireTools("qemu-img",
     ["a blank disk", "blank:32Gi", "empty"],
     ["an overlay of zeros", "large.qcow2", "empty", { overlays: ["wiped.qcow2"] }],
     ["a preallocated disk", "large.qcow2", "data", { preallocate: "falloc" }],
-  ]) {
+  ] as const) {
     it(`takes at most 100 commands for 32 GiB on a fast device: ${title}`, (t) =>
       withLoopDevice({ size: 32 * GIB, fill: "zeros" }, async (device, backing) => {
         const fd = fs.openSync(backing, "r+");
@@ -109,7 +109,7 @@ describe("empty space", { skip: requireLoopDevices() || requireTools("qemu-img",
     ["a blank disk", "blank:64Mi"],
     ["a chain", "small.qcow2", { overlays: ["unchanged.qcow2"] }],
     ["holes that are only read", "small.qcow2", { unwrittenIsZero: true }],
-  ]) {
+  ] as const) {
     it(`counts in the progress and rate of a device without a zeroing command: ${title}`, (t) =>
       withRamfs((ramfs) =>
         withLoopDevice({ size: 64 * MIB, fill: "zeros", folder: ramfs }, async (device) => {

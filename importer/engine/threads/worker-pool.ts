@@ -58,7 +58,7 @@ export class WorkerPool implements JobPool {
       this.#startupThread = new OwnThread(spec);
       this.#counters.push(this.#startupThread.counters);
     }
-    const onlyWrites = spec.writer?.compression === undefined;
+    const onlyWrites = spec.read === undefined && spec.writer?.compression === undefined;
     const writers = WRITING_THREADS[spec.writer?.direct === true ? "direct" : "buffered"];
     this.#copyingThreads = onlyWrites ? Math.min(threads, writers) : threads;
     if (!startsLate) this.#growTo(this.#copyingThreads);
