@@ -261,7 +261,10 @@ class FileTarget implements Target {
   }
 
   *#clear(range: Range): Generator<Step, void> {
-    if (!this.#startsZeroed) return yield* this.#writer.zeroInSteps(range);
+    if (!this.#startsZeroed) {
+      yield* this.#writer.zeroInSteps(range);
+      return;
+    }
     let [reached] = range;
     for (const [start, end] of this.#pace.run(range, (piece) => this.#punch(piece))) {
       reached = end;
