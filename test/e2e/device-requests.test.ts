@@ -20,6 +20,8 @@ const SIZE = 64 * MIB;
 const [ISLAND, ISLANDS] = [64 * 1024, 192];
 /** The data, and the disk's first and last MiB, which are zeroed first. */
 const THIN = ISLANDS * ISLAND + 3 * MIB;
+/** Every byte, the first and last MiB again, and the block that holds a mark during the commit. */
+const ONCE = SIZE + 2 * MIB + 4096;
 
 describe(
   "an image with many holes",
@@ -75,7 +77,7 @@ describe(
 
       it(`writes a new volume once, and says so in a note: ${what}`, async () => {
         const { written, note } = await withoutCommand("zeros", source, { ...options, strict: true });
-        assert.ok(written >= SIZE && written <= SIZE + 2 * MIB, `${written} bytes written`);
+        assert.ok(written >= SIZE && written <= ONCE, `${written} bytes written`);
         assert.match(note, /^filled 51 MiB.* If .*zeroing on, --unwritten-is-zero /);
       });
 
@@ -88,7 +90,7 @@ describe(
       it(`writes a declared but used device once, and hardly reads it: ${what}`, async () => {
         const { read, written, note } = await withoutCommand("random", source, declared);
         assert.match(note, /because they held data; only a new/);
-        assert.ok(written <= SIZE + 2 * MIB && read <= 16 * MIB, `${written} bytes written, ${read} read`);
+        assert.ok(written <= ONCE && read <= 16 * MIB, `${written} bytes written, ${read} read`);
       });
 
       it(`does not send a zeroing command for each: ${what}`, async (t) => {
@@ -120,7 +122,7 @@ describe(
 
     it("writes everything once with preallocation", async () => {
       const { written } = await withoutCommand("zeros", "qcow2.gz", { preallocate: "full", unwrittenIsZero: true });
-      assert.ok(written >= SIZE && written <= SIZE + 2 * MIB, `${written} bytes written`);
+      assert.ok(written >= SIZE && written <= ONCE, `${written} bytes written`);
     });
   },
 );
