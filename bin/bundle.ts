@@ -16,7 +16,7 @@ const HOME = path.dirname(import.meta.dirname);
 /** The programs of cmd/, each with the run whose code is cached. A module that is imported late still runs late. */
 const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
   decant: convertSample,
-  importer: () => ["--help"],
+  "cdi-importer": () => ["--help"],
   "size-detection": () => [],
 };
 

@@ -38,7 +38,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: "run as an importer pod, configured by environment variables",
     load: () => import("./import.ts"),
   },
-  worker: { summary: "run as a clone, upload or poll pod", load: () => import("./worker.ts") },
+  worker: { summary: "run as a clone, upload or poll pod", load: () => import("./worker-tasks.ts") },
   "poll-cron": { summary: "run as CDI's poller of a DataImportCron", load: () => import("./poll-cron.ts") },
   controller: {
     summary: "run the Kubernetes controller for DataVolumes",

@@ -150,7 +150,7 @@ export interface ExtentLink {
   readonly file:
     | {
         readonly name: string;
-        /** Counts if there is no file of `name`. */
+        /** The file to open instead, if no file is called `name`. */
         readonly otherName?: string | undefined;
         readonly offset: number;
         readonly open: (hostSize: number) => Parsing<DiskImage>;

@@ -12,7 +12,7 @@ const MAX_FILE_NAME_LENGTH = 255;
 export interface FlatExtent {
   /** Relative to the descriptor's directory. */
   readonly name: string;
-  /** Counts if there is no file of `name`. */
+  /** The file to open instead, if no file is called `name`. */
   readonly otherName?: string;
   readonly size: number;
 }

@@ -27,10 +27,10 @@ export const THIN_ADVICE = wordRemedy(KEEP_THIN, "cluster");
  * - `connect`: opening the source, and its first request
  * - `blank`: creating a blank disk
  */
-export type Stage = "start-up" | "choice" | "connect" | "blank" | Phase;
+export type WorkerStep = "start-up" | "choice" | "connect" | "blank" | Phase;
 
 export interface FailureSite {
-  readonly stage: Stage;
+  readonly stage: WorkerStep;
   readonly source: string;
   readonly contentType: string;
   readonly endpoint: string;
@@ -140,7 +140,7 @@ const MESSAGE_RULES: readonly MessageRule[] = [
 type Prefix = (code: ErrorCode, site: FailureSite) => string;
 
 /** The message prefix for each stage. */
-const PREFIXES: Readonly<Record<Stage, Prefix>> = {
+const PREFIXES: Readonly<Record<WorkerStep, Prefix>> = {
   "start-up": () => "",
   choice: () => "",
   connect: connectPrefix,

@@ -167,7 +167,7 @@ function claimFor(virtualSize: number, volume: Volume): number {
  * The PVC size, in bytes, that a sparse disk needs so that the filesystem does not run out of space when the guest
  * writes the whole disk. Undefined for a block volume, or if the disk already fits the free space.
  */
-export function claimToFill(diskSize: number, volume: Volume): number | undefined {
+export function claimSizeFor(diskSize: number, volume: Volume): number | undefined {
   return volume.kind === "block" || diskSize <= volume.free ? undefined : claimFor(withMargin(diskSize), volume) * MIB;
 }
 

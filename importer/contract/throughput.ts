@@ -20,7 +20,7 @@ export interface Throughput {
   readonly cpuUse?: CpuUse | undefined;
 }
 
-/** Nobody waits for a shorter import, and start-up distorts its rate. */
+/** Rates of shorter imports are not reported, because start-up dominates them. */
 export const MIN_REPORTED_SECONDS = 3;
 
 const WORDING: Readonly<Record<Bottleneck, { readonly cause: string; readonly remedy?: Remedy }>> = {

@@ -46,7 +46,12 @@ export function reportOf(context: Context, completion: Completion, phases: reado
   const { source, target, meter } = context;
   const { virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
   // An archive is unpacked without jobs, so the meter does not see its writes.
-  const usage = { ...meter.usage(), bytesWritten, bytesFilled: target.zeros.filledBytes, wrappers: completion.wrappers };
+  const usage = {
+    ...meter.usage(),
+    bytesWritten,
+    bytesFilled: target.zeros.filledBytes,
+    wrappers: completion.wrappers,
+  };
   const resumed: Warning = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };
   const transport: Warning[] =
     source.transport === undefined ? [] : [{ code: "TRANSPORT", message: `transport: ${source.transport}` }];

@@ -44,7 +44,14 @@ export function throughputOf(usage: Usage, elapsedMs: number): Throughput {
   const machine = readMachine();
   const bottleneck = bottleneckOf(times, machine, elapsedMs);
   const cpuUse = cpuUseOf(usage, machine, bottleneck);
-  return { bytesRead, bytesWritten, ...(bytesFilled > 0 && { bytesFilled }), seconds: Math.ceil(elapsedMs) / 1000, bottleneck, cpuUse };
+  return {
+    bytesRead,
+    bytesWritten,
+    ...(bytesFilled > 0 && { bytesFilled }),
+    seconds: Math.ceil(elapsedMs) / 1000,
+    bottleneck,
+    cpuUse,
+  };
 }
 
 function mapValues<Key extends string>(

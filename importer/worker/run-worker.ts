@@ -12,7 +12,7 @@ import {
   unpacksArchive,
 } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
-import type { FailureSite, Stage } from "../contract/failure-text.ts";
+import type { FailureSite, WorkerStep } from "../contract/failure-text.ts";
 import { consequences, errorCode, EXIT_OK } from "../contract/outcome.ts";
 import { blankDiskSize, requireRoom, sizeWarning } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
@@ -95,7 +95,7 @@ export async function serveMetrics(
 
 class WorkerRun {
   readonly #worker: Worker;
-  #stage: Stage = "start-up";
+  #stage: WorkerStep = "start-up";
   #config: WorkerConfig | undefined;
   #import: Import | undefined;
 

@@ -11,12 +11,12 @@ import { withFolder } from "../support/system/loop-device.ts";
 const LAUNCHER = path.join(import.meta.dirname, "..", "..", "bin", "decant");
 const SOURCES = [
   "cmd/decant.ts",
-  "cmd/importer.ts",
+  "cmd/cdi-importer.ts",
   "controller/plan.ts",
   "formats/raw.ts",
   "importer/engine/jobs/job.ts",
 ];
-const BUILT = ["dist/decant.cjs", "dist/importer.cjs"];
+const BUILT = ["dist/decant.cjs", "dist/cdi-importer.cjs"];
 
 /** Modification times, in seconds. */
 const EARLIER = 1_700_000_000;
@@ -75,12 +75,12 @@ describe("bin/decant", () => {
 
   it("runs dist/ when there are no sources, as in the container image", async () => {
     assert.equal(await entryOf(at(EARLIER, BUILT)), "dist/decant.cjs");
-    assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/importer.cjs");
+    assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/cdi-importer.cjs");
   });
 
   it("runs the sources when there is no dist/", async () => {
     assert.equal(await entryOf(at(EARLIER, SOURCES)), "cmd/decant.ts");
-    assert.equal(await entryOf(at(EARLIER, SOURCES), "cdi-importer"), "cmd/importer.ts");
+    assert.equal(await entryOf(at(EARLIER, SOURCES), "cdi-importer"), "cmd/cdi-importer.ts");
   });
 
   it("runs dist/ when it is newer than the sources", async () => {

@@ -24,7 +24,7 @@ const image = sampleBytes("qcow2/zlib.qcow2");
 /** Far below the 60 s that each stage would wait if it ignored the signal, and generous for a busy machine. */
 const MAX_STOP_MS = 10_000;
 
-interface Stage {
+interface Moment {
   readonly name: string;
   readonly server?: Partial<ServerSettings>;
   readonly env: (server: MisbehavingServer, place: WorkerPlace) => Readonly<Record<string, string>>;
@@ -40,7 +40,7 @@ const web = ({ origin }: MisbehavingServer): Readonly<Record<string, string>> =>
 const silent = (): Fault => ({ stallAfter: 0 });
 const wasAsked = ({ requests }: MisbehavingServer): boolean => requests.length > 0;
 
-const STAGES: readonly Stage[] = [
+const MOMENTS: readonly Moment[] = [
   {
     name: "while it waits for Retry-After",
     server: { fault: () => ({ status: 503, headers: { "retry-after": "60" } }) },
@@ -97,7 +97,7 @@ const STAGES: readonly Stage[] = [
 ];
 
 async function atStage(
-  { server: settings, env, reached }: Omit<Stage, "name">,
+  { server: settings, env, reached }: Omit<Moment, "name">,
   act: (worker: StartedWorker, place: WorkerPlace) => Promise<void> | void,
   check: (result: WorkerResult, place: WorkerPlace) => void,
 ): Promise<void> {
@@ -126,7 +126,7 @@ function checkStopped({ status, signal, message, log }: WorkerResult): void {
 }
 
 describe("SIGTERM to the worker", { concurrency: 2 }, () => {
-  for (const { name, ...stage } of STAGES) {
+  for (const { name, ...stage } of MOMENTS) {
     it(`${name}: exits 143 with an empty volume and no termination message`, async () => {
       await atStage(stage, terminate, (result, place) => {
         checkStopped(result);

@@ -30,8 +30,8 @@ import { planTarget } from "./target/target.ts";
 import { planUpload } from "./upload/plan-upload.ts";
 import { planWorker } from "./worker/plan-worker.ts";
 
-/** Each step sees the effects of the earlier ones, so both the stages and their steps run in this order. */
-const STAGES: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void)[]>> = {
+/** Each step sees the effects of the earlier ones, so both the groups and their steps run in this order. */
+const STEP_GROUPS: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void)[]>> = {
   // Copy the prime's events first, since the next step deletes the prime if the clone has lost its permission.
   permission: [copyPrimeEvents, removeUnpermittedObjects, recordGrantUse],
   repair: [repairAnnotations, dropCopiedState],
@@ -54,7 +54,7 @@ const STAGES: Readonly<Record<string, readonly ((draft: DataVolumeDraft) => void
   ],
 };
 
-const STEPS = Object.values(STAGES).flat();
+const STEPS = Object.values(STEP_GROUPS).flat();
 
 /**
  * If a patch or delete of one of these kinds is rejected, the step that made it handles that, and the plan continues.

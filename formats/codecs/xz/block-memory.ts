@@ -8,7 +8,7 @@ import type { Budget, Reservation } from "../budget.ts";
 import { XzWalker } from "./walker.ts";
 import type { XzBlock } from "./walker.ts";
 
-/** Of the LZMA2 decoder, besides the dictionary. */
+/** Memory that an LZMA2 decoder needs in addition to its dictionary. */
 export const DECODER_OVERHEAD = 64 * KIB;
 
 /** Reserved even for a small first block, since larger ones may follow. It holds two of xz's default blocks. */

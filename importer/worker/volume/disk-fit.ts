@@ -6,7 +6,7 @@ import fs from "node:fs";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { unpacksArchive } from "../../contract/config.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
-import { claimToFill, isShared, usableSpace } from "../../contract/target-size.ts";
+import { claimSizeFor, isShared, usableSpace } from "../../contract/target-size.ts";
 import type { DiskFit } from "../../contract/termination.ts";
 import type { Worker } from "../worker.ts";
 import { probeVolume, volumeKind } from "./volume.ts";
@@ -33,6 +33,6 @@ export function diskFit(
   if (sizing === "grown" && size < usableSpace(volume.overhead, volume.requested))
     return { diskSize: size, sharedFilesystem };
   if (sizing === "grown" && config.layer === undefined) return {};
-  const requiredSize = claimToFill(size, { ...volume, free: volume.free + blocks * 512 });
+  const requiredSize = claimSizeFor(size, { ...volume, free: volume.free + blocks * 512 });
   return requiredSize === undefined ? {} : { requiredSize, sharedFilesystem };
 }

@@ -5,14 +5,14 @@ import { SELECT_MEMBER } from "../../../formats/remedy.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
 import { readConfig, requireChecksum, requireEndpoint, requireSource } from "../../../importer/contract/config.ts";
 import { failureText } from "../../../importer/contract/failure-text.ts";
-import type { FailureSite, Stage } from "../../../importer/contract/failure-text.ts";
+import type { FailureSite, WorkerStep } from "../../../importer/contract/failure-text.ts";
 import { requireRoom } from "../../../importer/contract/target-size.ts";
 import { SourceError, TargetError, toTargetError, UsageError } from "../../../importer/errors.ts";
 import { kernelError } from "../../../importer/system/kernel.ts";
 import { buildQcow2 } from "../../support/builders/qcow2.ts";
 import { openImage } from "../../support/drivers/parse.ts";
 
-const STAGES: readonly Stage[] = [
+const STEPS: readonly WorkerStep[] = [
   "start-up",
   "choice",
   "connect",
@@ -24,7 +24,7 @@ const STAGES: readonly Stage[] = [
   "Complete",
 ];
 
-function at(stage: Stage, site: Partial<FailureSite> = {}): FailureSite {
+function at(stage: WorkerStep, site: Partial<FailureSite> = {}): FailureSite {
   return { stage, source: "http", contentType: "kubevirt", endpoint: "http://host/disk.img", ...site };
 }
 
@@ -296,14 +296,14 @@ describe("failureText", () => {
       [noQuota, "disk quota exceeded"],
       [mismatch, "checksum mismatch"],
     ];
-    for (const stage of STAGES) {
+    for (const stage of STEPS) {
       for (const [error, mark] of marks) assert.ok(failureText(error, at(stage)).includes(mark), `${stage}: ${mark}`);
     }
   });
 
   it("says 'failed to pull image' only for source errors", () => {
     const others = [tooLarge, noSpace, noQuota, mismatch, html, new Error("a bug"), new UsageError("no")];
-    for (const stage of STAGES) {
+    for (const stage of STEPS) {
       for (const source of ["http", "registry", "s3"]) {
         for (const error of others)
           assert.doesNotMatch(failureText(error, at(stage, { source })), /failed to pull image/);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { Interrupted, SourceError, TargetError, UsageError } from "../../../importer/errors.ts";
-import type { FailureSite, Stage } from "../../../importer/contract/failure-text.ts";
+import type { FailureSite, WorkerStep } from "../../../importer/contract/failure-text.ts";
 import {
   blankEnding,
   encodeMessage,
@@ -14,11 +14,11 @@ import type { Ending } from "../../../importer/contract/termination.ts";
 
 const LIMIT = 4096;
 
-function at(stage: Stage): FailureSite {
+function at(stage: WorkerStep): FailureSite {
   return { stage, source: "http", contentType: "kubevirt", endpoint: "http://host/disk.img" };
 }
 
-function fail(error: unknown, stage: Stage, ownController = false, secrets: readonly string[] = []): Ending {
+function fail(error: unknown, stage: WorkerStep, ownController = false, secrets: readonly string[] = []): Ending {
   return failureEnding(error, at(stage), { ownController, secrets });
 }
 
