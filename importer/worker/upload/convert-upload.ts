@@ -35,12 +35,12 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   const base = readConfig(env);
   const { checksum, format = base.format, member = base.member } = request;
   const config = { ...base, format, member, overlays: undefined, checksum: checksum && withAlgorithm(checksum) };
+  const kind = volumeKind(paths);
   const options = importOptions(worker, config);
   await using resources = new Resources();
-  const call = new Call(options, CONVERT_RULES, resources);
+  const call = new Call(options, CONVERT_RULES, resources, diskPath(kind, paths, config));
   const source = resources.use(uploadSource(body, request));
 
-  const kind = volumeKind(paths);
   // If the volume already has a disk.img, keep it for now, so that a failed upload does not destroy it.
   removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
   const settings = { ...worker, config, volume: probeVolume(kind, paths, config) };
