@@ -1,6 +1,11 @@
 /**
  * The download of one file, which begins with a GET for the whole file (the "first GET"). The file can then be read in
  * order or by random access. An archive's index can also be read while the archive is streamed.
+ *
+ * decant keeps one response open, and renews it every 15 s while it is idle, so that a download survives the expiry of
+ * its signed URL. Only one range is requested until the server answers it, since a caching proxy that lacks the file
+ * fetches all of it for each request. resuming-reader.ts decides when a body is complete, remote-file.ts whether a
+ * response has the same version of the file, and continuity.ts compares bytes if the server sends no validator.
  */
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";

@@ -1,5 +1,8 @@
 /**
  * Copies a random-access image to a target, with jobs on all threads.
+ *
+ * Batches of extents are sorted by host offset and read in runs of up to 2 MiB. While no worker thread runs, libuv's
+ * threads read ahead. The source is not memory-mapped, since truncating it would kill the process with SIGBUS.
  */
 import type { DiskImage } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";

@@ -4,6 +4,9 @@
  *
  * Random access is preserved through tars, whose members are ranges of the file. From the first compression layer on,
  * the data is a stream.
+ *
+ * With random access, the member is chosen from the archive's index first (select-member.ts). A zip or 7z is then still
+ * read from start to end, which verifies that index.
  */
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { CompressedArchive } from "../../formats/archives/compressed-archive.ts";

@@ -1,5 +1,10 @@
 /**
  * Copies a remote image to a target in file order.
+ *
+ * Extents wait, packed, until the download reaches them. A qcow2's tables arrive with its data for as long as the known
+ * extents lead to the next table. At an unexplained gap, tables are fetched ahead by range requests
+ * (io/table-prefetch.ts), and if those are refused, the download reads on. A VHD has a bitmap before each block, so its
+ * blocks are downloaded whole, and each bitmap is applied as it arrives.
  */
 import type { DiskImage, DiskTables, Extent } from "../../../formats/disk-format.ts";
 import { driveParser } from "../../io/drive-parser.ts";

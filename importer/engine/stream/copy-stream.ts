@@ -5,6 +5,8 @@
  * Extents that the scan reports before their data arrives wait in a heap, ordered by host offset. For an extent that is
  * reported after its data, the data is taken from the most recent read buffers (slots) or from the `Hold`. After the
  * scan the stream is still read to its end, so that a decompressor that feeds it verifies its final checksum.
+ *
+ * Stream decoders run on the main thread, because handing a slot to another thread costs nearly as much as decoding it.
  */
 import { aliasCheck } from "../../../formats/parsing/alias-check.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";

@@ -1,5 +1,8 @@
 /**
  * The HTTP/1.1 client for image bytes: sends GETs over buffered sockets, and keeps the sockets open for reuse.
+ *
+ * Responses arrive in fixed buffers, whereas Node.js's client allocates a buffer for every 64 KiB. node-fetch sends all
+ * other requests.
  */
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { BufferedSocket } from "./buffered-socket.ts";

@@ -1,6 +1,9 @@
 /**
  * A new qcow2 file as a target. The file holds, in order: the header, the L1 table, L2 tables and data, and the
  * refcounts. Zeros stay unallocated.
+ *
+ * Threads translate offsets through a shared map, which appends a cluster at its first write. Every cluster is used
+ * once, so all refcounts are 1, and they can be appended last.
  */
 import { alignDown, alignUp } from "../../../formats/helpers/bytes.ts";
 import { CLUSTER_SIZE, dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";

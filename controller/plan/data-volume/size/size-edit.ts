@@ -2,6 +2,8 @@
  * Detects that a DataVolume's size was edited. Comparing it with the PVC's size is not enough: the PVC may have been
  * adopted, or created with another overhead. So an annotation on the PVC records the size that the DataVolume asked
  * for. The annotation is omitted if that equals the PVC's own request.
+ *
+ * The CRD accepts every edit of a size, because GitOps tools delete and recreate an object whose update is rejected.
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, ClaimSpec, StringMap } from "../../../api/kube.ts";
