@@ -19,7 +19,7 @@ import { CheckpointStore } from "../checkpoint-store.ts";
 import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { dataFinder } from "./old-content.ts";
-import { newMark } from "./partial-mark.ts";
+import { commitMark, MARKED_BLOCK, newMark } from "./partial-mark.ts";
 import type { CheckedPiece } from "./old-content.ts";
 import { dropCache } from "../page-cache.ts";
 import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
@@ -202,8 +202,8 @@ export class BlockDeviceTarget implements Target {
   commit(): void {
     const head = this.#head.subarray(0, this.#end);
     // A crash can tear a long write. So the first block is written last, and holds a mark until then.
-    const firstBlock = alignUp(MAX_SECTOR_SIZE, this.sectorSize);
-    if (head.length > firstBlock) this.#writeMark(newMark());
+    const firstBlock = alignUp(MARKED_BLOCK, this.sectorSize);
+    if (head.length > firstBlock) this.#writeMark(commitMark(this.#head));
     this.flush();
     this.#writer.close();
     this.#discardCheckpoint();

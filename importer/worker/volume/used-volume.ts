@@ -5,7 +5,6 @@ import fs from "node:fs";
 import path from "node:path";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { readPartitionTable } from "../../../formats/partitions/partition-table.ts";
-import { isZero } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { unpacksArchive } from "../../contract/config.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
@@ -15,7 +14,7 @@ import { userFiles } from "../../extract/directory-target.ts";
 import { UNFINISHED } from "../../extract/own-names.ts";
 import { DirectReads } from "../../io/direct-reads.ts";
 import { readSome } from "../../io/read-descriptor.ts";
-import { markLength } from "../../targets/device/partial-mark.ts";
+import { isUnused, markOf } from "../../targets/device/partial-mark.ts";
 import { BOOT_AREA } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
 import type { Worker } from "../worker.ts";
@@ -84,9 +83,8 @@ function diskIn(directory: string): Content | undefined {
 /** A device gets its first MiB only when the disk is complete. */
 export function dataOn(device: string): Content | undefined {
   const head = readHead(device);
-  const marked = markLength(head);
-  if (isZero(head.subarray(marked))) return undefined;
-  if (marked > 0) return { found: "data behind the mark of an unfinished import", isFinished: false };
+  if (isUnused(head)) return undefined;
+  if (markOf(head) !== "") return { found: "unknown data behind the mark of an unfinished import", isFinished: false };
   const table = readPartitionTable(head);
   const layout = table === undefined ? "no partition table" : `a partition table of type ${table.scheme}`;
   return { found: `data of unknown origin in the first MiB, with ${layout}`, isFinished: true };

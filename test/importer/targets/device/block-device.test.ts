@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
+import { isUnused } from "../../../../importer/targets/device/partial-mark.ts";
 import { openTarget } from "../../../../importer/targets/open-target.ts";
 import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../../suites/target.ts";
 import { withExt4, withFolder, withLoopDevice } from "../../../support/system/loop-device.ts";
@@ -40,6 +41,7 @@ for (const sectorSize of [512, 4096] as const) {
         const flushed = [];
         context.mock.method(fs, "fsyncSync", () => {
           const bytes = Buffer.from(readDevice(device));
+          assert.equal(isUnused(bytes.subarray(0, MIB)), flushed.length < 2);
           flushed.push(bytes.toString("latin1", 0, 6) + bytes.toString("latin1", MIB - 1, MIB));
         });
         target.commit();
