@@ -16,7 +16,8 @@ import { removeReplaced } from "./merge-tree.ts";
 import { STAGING } from "./own-names.ts";
 
 /** Room for directories and the filesystem's own metadata. */
-const SPARE_ROOM = 16 * MIB;
+const SPARE_ROOM = 4 * MIB;
+const SPARE_INODES = 64;
 
 export class ExistingFiles {
   readonly #path: string;
@@ -56,8 +57,10 @@ export class ExistingFiles {
    */
   #makeRoom({ name, extents }: TarEntry): void {
     if (!this.#isShort) {
-      const { bavail, bsize } = fs.statfsSync(this.#path);
-      if (bavail * bsize > extents.reduce((sum, { length }) => sum + length, SPARE_ROOM)) return;
+      const { bavail, bsize, files, ffree } = fs.statfsSync(this.#path);
+      // A filesystem without a limit on inodes reports none.
+      const lacksInodes = files > 0 && ffree < SPARE_INODES;
+      if (!lacksInodes && bavail * bsize > extents.reduce((sum, { length }) => sum + length, SPARE_ROOM)) return;
       this.#isShort = true;
       this.#volume.within(Buffer.from(STAGING), (staged) => removeReplaced(staged, this.#volume));
     }

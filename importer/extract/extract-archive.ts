@@ -99,16 +99,21 @@ class Unpacker {
     await this.#checkHead();
     const entries = tarEntries(MAX_ENTRIES);
     let step = entries.next();
+    let hasEndMarker = false;
     while (step.done !== true) {
       if (this.#options.signal.aborted) throw new Interrupted();
       const { value } = step;
       if ("kind" in value) {
+        hasEndMarker = false;
         await this.#unpack(value);
         step = entries.next();
       } else {
-        step = entries.next(await this.#fulfil(value));
+        const bytes = await this.#fulfil(value);
+        hasEndMarker ||= bytes.length > 0 && isZero(bytes);
+        step = entries.next(bytes);
       }
     }
+    if (!hasEndMarker) this.#warn("the archive has no end marker, so it may be truncated and lack files");
     await this.#window.drain();
     this.#finish();
     return {

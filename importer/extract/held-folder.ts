@@ -135,6 +135,11 @@ export class HeldFolder {
     if (modifiedAt !== undefined) fs.utimesSync(this.#self, modifiedAt, modifiedAt);
   }
 
+  /** @throws errors of node:fs unless entries may be added */
+  requireWritable(): void {
+    fs.accessSync(this.#self, fs.constants.W_OK);
+  }
+
   list(): Buffer[] {
     return fs.readdirSync(this.#self, { encoding: "buffer" });
   }

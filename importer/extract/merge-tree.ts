@@ -4,18 +4,21 @@
  */
 import type fs from "node:fs";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import { TargetError } from "../errors.ts";
+import { targetCall, TargetError } from "../errors.ts";
 import type { HeldFolder } from "./held-folder.ts";
 import { entryPathOf } from "./move-journal.ts";
 import type { Recorder } from "./move-journal.ts";
 
 /**
  * Records what `moveTree` will do.
- * @throws TargetError if a file would replace a directory that is not empty
+ * @throws TargetError if a directory is not writable, or a file would replace a directory that is not empty
  */
 export function recordTree(staged: HeldFolder, into: HeldFolder | undefined, record: Recorder, parent = ""): void {
   const entries = entriesOf(staged, into);
-  if (into !== undefined && entries.length > 0) record(parent, "merged");
+  if (into !== undefined && entries.length > 0) {
+    targetCall("unpack into", quoted(`.${parent}`), () => into.requireWritable());
+    record(parent, "merged");
+  }
   for (const { name, old } of entries) {
     const [entryPath, stat] = [entryPathOf(parent, name), staged.stat(name)];
     if (stat === undefined) throw new TargetError("TARGET_BUSY", "another process has removed unpacked files");
@@ -30,7 +33,8 @@ export function recordTree(staged: HeldFolder, into: HeldFolder | undefined, rec
         "TARGET_IO",
         `the file ${quoted(String(name))} cannot replace a directory that is not empty`,
       );
-    record(entryPath, stat);
+    // A replacement is never undone, or the user would have neither version.
+    if (old === undefined || stat.isDirectory()) record(entryPath, stat);
     if (stat.isDirectory()) descend();
   }
 }

@@ -88,16 +88,23 @@ describe("a directory target", () => {
       assert.deepEqual(namesIn(folder), ["outside", "volume", "volume/link", "volume/link/a"]);
     }));
 
-  it("frees the files that it replaces once the volume has no room for both versions", (context) =>
-    withTemporaryFolder(async (volume) => {
-      (await stage(volume, true, "d/a", "d/b", "d/other")).commit();
-      const room = [2 ** 40, 2 ** 40];
-      context.mock.method(fs, "statfsSync", () => ({ bavail: room.shift() ?? 0, bsize: 1 }));
-      const target = await stage(volume, true, "d/a", "d/b");
-      assert.deepEqual(namesIn(`${volume}/d`), ["other"]);
-      target.commit();
-      assert.deepEqual(namesIn(`${volume}/d`), ["a", "b", "other"]);
-    }));
+  for (const [what, short] of Object.entries({ room: { bavail: 0 }, inodes: { ffree: 1 } }))
+    it(`frees the files that it replaces once the volume has no ${what} for both versions`, (context) =>
+      withTemporaryFolder(async (volume) => {
+        (await stage(volume, true, "d/a", "d/b", "d/other")).commit();
+        let calls = 0;
+        context.mock.method(fs, "statfsSync", () => ({
+          bavail: 2 ** 40,
+          bsize: 1,
+          files: 999,
+          ffree: 999,
+          ...(++calls > 2 && short),
+        }));
+        const target = await stage(volume, true, "d/a", "d/b");
+        assert.deepEqual(namesIn(`${volume}/d`), ["other"]);
+        target.commit();
+        assert.deepEqual(namesIn(`${volume}/d`), ["a", "b", "other"]);
+      }));
 
   it("keeps the files that somebody added or changed after a kill", (context) =>
     withTemporaryFolder(async (volume) => {
@@ -108,6 +115,41 @@ describe("a directory target", () => {
       assert.deepEqual(userFiles(volume), ["before", "changed", "d"]);
       assert.ok(removeUnfinishedArchive(volume));
       assert.deepEqual(namesIn(volume), ["before", "changed", "d", "d/added"]);
+    }));
+
+  it("keeps a file that has replaced one of the user's", (context) =>
+    withTemporaryFolder(async (volume) => {
+      fs.writeFileSync(`${volume}/a`, "mine");
+      await killLate(context, volume, "a", "b");
+      removeUnfinishedArchive(volume);
+      assert.deepEqual(namesIn(volume), ["a"]);
+    }));
+
+  it("replaces nothing if one of the volume's directories is not writable, and names it", (context) =>
+    withTemporaryFolder(async (volume) => {
+      fs.mkdirSync(`${volume}/data`);
+      fs.writeFileSync(`${volume}/a`, "mine");
+      const target = await stage(volume, true, "a", "data/f");
+      context.mock.method(fs, "accessSync", (name) => {
+        if (fs.realpathSync(name).endsWith("/data")) throw Object.assign(new Error("denied"), { code: "EACCES" });
+      });
+      assert.throws(() => target.commit(), /"\.\/data"/);
+      target.abort();
+      assert.equal(read(`${volume}/a`), "mine");
+    }));
+
+  it("warns of an archive that ends between two files", () =>
+    withTemporaryFolder(async (volume) => {
+      const tar = buildTar(["a", "b"].map(entryOf));
+      for (const [bytes, count] of [
+        [tar, 0],
+        [tar.subarray(0, 1024), 1],
+      ]) {
+        const target = openDirectoryTarget(volume, true);
+        const { warnings } = await target.unpack(bytesStream(bytes), new AbortController().signal);
+        target.abort();
+        assert.equal(warnings.length, count);
+      }
     }));
 
   it("skips entries that the next run would take for its own records", () =>
