@@ -26,7 +26,7 @@ const shared = (command: string, library: string): Choice => option(command, lib
 const override = (name: string): Choice =>
   option(`--${name}`, name, {
     cluster: `the annotation decant.dev/${name}`,
-    job: `DECANT_${name.toUpperCase()}`,
+    job: `DECANT_${name.toUpperCase()} or --${name}`,
     upload: `decant upload --${name} or the annotation decant.dev/${name}`,
   });
 
@@ -68,7 +68,7 @@ export const OPTION = {
   reflink: option("--reflink", "reflink"),
   resume: option("--resume", "resume"),
   scratch: option("--scratch", "scratch"),
-  size: option("--size", "size"),
+  size: option("--size", "size", { job: "IMPORTER_IMAGE_SIZE or --size" }),
   snapshot: option("--snapshot", "snapshot", { pod: "one final checkpoint", job: "IMPORTER_CURRENT_CHECKPOINT" }),
   stallTimeout: option("--stall-timeout", "stallTimeout", {
     cluster: "the annotation decant.dev/stall-timeout",
@@ -98,7 +98,7 @@ export function orUnderCdi(remedy: Remedy, instead: string): Remedy {
 }
 
 /** For a remedy that needs a controller. @param instead what a Job's author can do */
-export function orInJob(remedy: Remedy, instead: string): Remedy {
+export function orInJob(remedy: Remedy, instead: Remedy): Remedy {
   return { local: remedy, pod: remedy, job: instead };
 }
 

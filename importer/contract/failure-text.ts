@@ -189,9 +189,9 @@ export function sizeToRequest(error: unknown): string | undefined {
  * Advice to append if an archive holds no single disk, such as a volume of files that KubeVirt exported. Empty for any
  * other error.
  */
-export function archiveAdvice(error: unknown, source: string): string {
+export function archiveAdvice(error: unknown, source: string, setting = "contentType: archive"): string {
   const hasNoSingleDisk = errorCode(error) === "FORMAT_UNSUPPORTED" && contextOf(error)["members"] !== undefined;
-  return hasNoSingleDisk && source !== "registry" ? " To unpack a tar of files instead, set contentType: archive." : "";
+  return hasNoSingleDisk && source !== "registry" ? ` To unpack a tar of files instead, set ${setting}.` : "";
 }
 
 /** CDI opens a container image during the transfer, and reports an unavailable one as "failed to pull image". */

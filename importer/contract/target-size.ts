@@ -5,7 +5,8 @@
  * but an image only has to fit the actual free space. Keep the floating-point operations in this order: the formulas
  * are CDI's, and the results must agree to the byte.
  */
-import { orInJob } from "../../formats/remedy.ts";
+import { advise, OPTION, orInJob } from "../../formats/remedy.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import { TargetError } from "../errors.ts";
 
 const MIB = 1024 * 1024;
@@ -136,8 +137,8 @@ export function requireRoom(
 }
 
 /** A Job states neither its PVC's size nor an overhead, and `requested` is the disk size that its author has set. */
-function adviceForJob(virtualSize: number, volume: Volume, mayBeLarger: boolean): string {
-  if (volume.kind === "filesystem" && virtualSize <= volume.free) return "Raise IMPORTER_IMAGE_SIZE, or unset it.";
+function adviceForJob(virtualSize: number, volume: Volume, mayBeLarger: boolean): Remedy {
+  if (volume.kind === "filesystem" && virtualSize <= volume.free) return advise`Raise ${OPTION.size}, or unset it.`;
   if (mayBeLarger) return "Use a volume that is larger than the whole uncompressed disk.";
   const size = volume.kind === "block" ? virtualSize : filesystemFor(virtualSize);
   return `Use an empty volume of at least ${Math.ceil(size / MIB)}Mi.`;

@@ -8,7 +8,7 @@
  */
 import type { Firmware } from "../../formats/partitions/firmware.ts";
 import { FIRMWARES } from "../../formats/partitions/firmware.ts";
-import { failureText } from "./failure-text.ts";
+import { archiveAdvice, failureText } from "./failure-text.ts";
 import type { FailureSite } from "./failure-text.ts";
 import { consequences, errorCode, errorText, EXIT_OK, workerExit } from "./outcome.ts";
 import type { ErrorCode } from "./outcome.ts";
@@ -131,9 +131,10 @@ export function failureEnding(error: unknown, site: FailureSite, options: Failur
 }
 
 /** Without a controller, a failure has the exit status and the text of the command line. */
-export function standaloneEnding(error: unknown, secrets: readonly string[]): Ending {
+export function standaloneEnding(error: unknown, { source }: FailureSite, secrets: readonly string[]): Ending {
+  const advice = source === "http" ? archiveAdvice(error, source, "IMPORTER_CONTENTTYPE=archive") : "";
   const code = errorCode(error);
-  return textEnding(consequences[code].exit, withoutSecrets(errorText(error, "job"), secrets), ` [${code}]`);
+  return textEnding(consequences[code].exit, withoutSecrets(errorText(error, "job") + advice, secrets), ` [${code}]`);
 }
 
 function textEnding(exit: number, text: string, suffix: string): Ending {

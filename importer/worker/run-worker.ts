@@ -11,6 +11,7 @@ import {
   tlsProfileOf,
   unpacksArchive,
 } from "../contract/config.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import type { FailureSite, WorkerStep } from "../contract/failure-text.ts";
 import { consequences, errorCode, EXIT_OK } from "../contract/outcome.ts";
@@ -20,6 +21,7 @@ import { blankEnding, keptEnding, scratchEnding, successEnding } from "../contra
 import type { Ending } from "../contract/termination.ts";
 import { reportableThroughput } from "../contract/throughput.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
+import { UsageError } from "../errors.ts";
 import { systemClock } from "../http/timing/clock.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
@@ -122,12 +124,12 @@ class WorkerRun {
     const kind = volumeKind(paths);
     refuseContentType(config);
     refuseUnknownSelectors(env);
-    for (const text of mode.unusedSettings?.(env, config, kind) ?? []) log.warn("unused setting", { text });
+    for (const text of mode.unusedSettings?.(env, config, kind) ?? []) this.#warn(text);
     checkVolume(kind, this.#worker, config);
     this.#removeLeftovers(kind, config);
     const volume = probeVolume(kind, paths, config, mode.existingDisk === "replace");
     const warning = sizeWarning(volume, config.source === "none");
-    if (warning !== undefined) log.warn(warning);
+    if (warning !== undefined) this.#warn(warning);
     this.#stage = "choice";
     const source = mode.sourceOf(config);
     // A malformed list of overlays is refused before any wait, and also for a blank disk.
@@ -191,6 +193,14 @@ class WorkerRun {
       needed: config.imageSize,
     }))
       log.info("removed a leftover of an earlier attempt", { path });
+  }
+
+  /** For a setting that cannot be honoured. @throws UsageError in strict mode */
+  #warn(message: string): void {
+    const { mode, log } = this.#worker;
+    if (mode.options?.strict === true)
+      throw new UsageError(message, { remedy: advise`Without ${OPTION.strict} this is a warning.` });
+    log.warn(message);
   }
 
   #removePartialDisk(): void {

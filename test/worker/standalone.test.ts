@@ -128,7 +128,7 @@ describe("a standalone worker", () => {
   it("takes a tar without a disk only as an archive, and only into a volume without files", () =>
     withJob("filesystem", async ({ place, run }) => {
       const archive = { IMPORTER_CONTENTTYPE: "archive" };
-      await run(3, "notes.tar");
+      assert.match((await run(3, "notes.tar")).message, /IMPORTER_CONTENTTYPE=archive/);
       await run(6, "notes.tar", { ...archive, ...WRONG_SUM });
       assert.deepEqual(volumeFiles(place), []);
       await run(0, "notes.tar", archive);
@@ -239,6 +239,7 @@ describe("a standalone worker", () => {
   it("warns of a misspelt variable, and of a size that needs small sectors", () =>
     withJob("filesystem", async ({ run }) => {
       const blank = { IMPORTER_ENDPOINT: "blank:4608" };
+      await run(2, "", { ...blank, IMPORTER_CHEKSUM: "x" }, "--strict");
       assert.match(
         (await run(0, "", { ...blank, IMPORTER_CHEKSUM: "x" })).log,
         /IMPORTER_CHEKSUM.*IMPORTER_IMAGE_SIZE/s,

@@ -39,7 +39,7 @@ export function standalone({ existingDisk, options, secrets }: StandaloneSetting
     // A block volume has no place for a checkpoint that the next pod could read.
     resumesOn: ["filesystem"],
     cleansUp: true,
-    failure: (error, _, more) => standaloneEnding(error, [...secrets, ...more]),
+    failure: (error, site, more) => standaloneEnding(error, site, [...secrets, ...more]),
     refuseScratch: ({ message }, directory) =>
       new FormatError("FORMAT_UNSUPPORTED", message, {
         remedy: `Mount a PVC with room for the image at ${directory}, or name a directory with DECANT_SCRATCH_DIR.`,

@@ -87,7 +87,7 @@ export function unusedSettings(env: Environment, job: Job): string[] {
   };
   return Object.keys(env).flatMap((name) => {
     const reason = env[name] ? reasonFor(name) : undefined;
-    return reason === undefined ? [] : `the variable ${quoted(name)} has no effect: ${reason}`;
+    return reason === undefined ? [] : `the setting ${quoted(name)} has no effect: ${reason}`;
   });
 }
 
