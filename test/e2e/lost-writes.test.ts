@@ -115,12 +115,12 @@ describe("a lost write", { skip: requireLoopDevices() || requireTools("mke2fs", 
       context.mock.restoreAll();
     }));
 
-  it("fails an unpacked archive on overlayfs, whose syncfs reports no errors", () =>
+  it("fails an unpacked archive on overlayfs, even if syncfs reports no error", () =>
     withThinVolume((thin, sound) => {
       for (const name of ["upper", "work"]) fs.mkdirSync(`${thin}/${name}`);
       const layers = `lowerdir=${sound},upperdir=${thin}/upper,workdir=${thin}/work`;
       return withMount(["-t", "overlay", "-o", layers, "none"], (volume) =>
-        assert.rejects(unpack(volume, loadKernel()), LOST),
+        assert.rejects(unpack(volume, { ...loadKernel(), syncFilesystem: () => undefined }), LOST),
       );
     }));
 
