@@ -13,7 +13,7 @@ import * as inspect from "../../../cmd/inspect.ts";
 import * as map from "../../../cmd/map.ts";
 import * as uploadProxy from "../../../cmd/upload-proxy.ts";
 import * as upload from "../../../cmd/upload/upload.ts";
-import * as worker from "../../../cmd/worker.ts";
+import * as worker from "../../../cmd/worker-tasks.ts";
 import { exitMeanings } from "../../../importer/contract/outcome.ts";
 import { runCommand } from "../../support/process/command-io.ts";
 
