@@ -85,6 +85,8 @@ export class BlockDeviceTarget implements Target {
   /** The old content of the device's last sector, if that was a backup GPT header and has been zeroed. */
   #oldBackup: Uint8Array | undefined;
   #isVerifying = false;
+  /** A stream has not covered the first MiB yet. Until it has, a mark shows that the old data there is no whole disk. */
+  #hasOldHead = false;
   #open = true;
 
   constructor(name: string, fd: number, rdev: number, options: BlockDeviceOptions, findings: Findings) {
@@ -149,6 +151,7 @@ export class BlockDeviceTarget implements Target {
     }
     // A disk of unknown size has at least one sector.
     this.#end = alignUp(virtualSize ?? 1, this.sectorSize);
+    this.#hasOldHead = virtualSize === undefined;
     this.#zeroEnds();
     this.#removeBackupGpt();
     if (this.checkpoints?.isInUse === true) this.#writeMark();
@@ -163,6 +166,9 @@ export class BlockDeviceTarget implements Target {
     if (headEnd <= known) return;
     this.#unheld.zeroes(known, headEnd - known);
     this.flush();
+    if (!this.#hasOldHead || headEnd < this.#head.length) return;
+    this.#hasOldHead = false;
+    this.#unheld.zeroes(0, this.sectorSize);
   }
 
   writeAt(bytes: Uint8Array, offset: number): void {
@@ -343,6 +349,7 @@ export class BlockDeviceTarget implements Target {
     const headEnd = Math.min(this.#head.length, this.#end);
     const tail = Math.max(headEnd, this.#end - BOOT_AREA);
     this.#unheld.zeroes(0, headEnd);
+    if (this.#hasOldHead && headEnd < this.#head.length) this.#writeMark(newMark());
     this.#unheld.zeroes(tail, this.#end - tail);
   }
 
