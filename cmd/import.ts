@@ -68,10 +68,11 @@ function workerOf({ standalone: given, verbosity }: WorkerFlags, io: CommandIo):
   try {
     const command = define(io);
     parseCommand(command, given.rest, adviceFor);
-    const { env, options } = standaloneOptions(command, io);
+    const { env, options, warnings } = standaloneOptions(command, io);
     const mode = standalone({ existingDisk: given.existingDisk, options, secrets });
     const worker = processWorker({ ...io, env }, verbosity, mode);
     worker.log.hide(secrets);
+    for (const warning of warnings) worker.log.warn(warning);
     if (command.getOptionValue("verbose") === true) onTrace((text) => worker.log.info("trace", { text }));
     return worker;
   } catch (error) {

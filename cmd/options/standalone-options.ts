@@ -8,6 +8,7 @@ import type { Command } from "commander";
 import { nameOf } from "../../importer/api/call.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import type { ConvertOptions } from "../../importer/api/types.ts";
+import type { Warning } from "../../formats/disk-format.ts";
 import { readHeaders, readTruth, urlSecrets } from "../../importer/contract/config.ts";
 import type { Environment } from "../../importer/contract/config.ts";
 import { settings } from "../../importer/contract/settings.ts";
@@ -50,11 +51,16 @@ interface StandaloneFlags extends ConvertOptions, ConnectionFlags {
 }
 
 /** @param command has parsed the arguments @throws UsageError */
-export function standaloneOptions(command: Command, io: CommandIo): { env: Environment; options: ConvertOptions } {
+export function standaloneOptions(
+  command: Command,
+  io: CommandIo,
+): { env: Environment; options: ConvertOptions; warnings: string[] } {
   const { overlay, size, ...flags } = command.opts<StandaloneFlags>();
   // The variable would read "+1Gi" as the whole size, and not as an amount to add.
   if (size !== undefined) parseQuantity(String(size));
   const env = withoutController(io.env);
+  const ofSize: Warning[] = [];
+  orUndefined(() => parseQuantity(String(size ?? env["IMPORTER_IMAGE_SIZE"]), ofSize));
   for (const [option, variable, normalise = String] of TWINS) {
     const name = command.options.find(({ long }) => long === option)?.attributeName();
     const given = name === undefined ? command.args[0] : (command.getOptionValue(name) as string | undefined);
@@ -70,7 +76,11 @@ export function standaloneOptions(command: Command, io: CommandIo): { env: Envir
   if (checksumFile !== undefined) env["IMPORTER_CHECKSUM"] = undefined;
   // The worker sends the lines of --verbose to its log.
   const { verbose: _, ...quiet } = flags;
-  return { env, options: { ...libraryOptions(quiet, { ...io, env }), checksumFile, overlays: overlay } };
+  return {
+    env,
+    warnings: ofSize.map(({ message }) => message),
+    options: { ...libraryOptions(quiet, { ...io, env }), checksumFile, overlays: overlay },
+  };
 }
 
 /** An option that is a list cannot be put into its variable, so the worker reads both. */

@@ -40,9 +40,14 @@ export function userFiles(directory: string): string[] {
 
 /**
  * @param merges whether the volume may hold files. They stay, unless the archive has entries of the same names.
+ * @param warn gets warnings that matter even if the import fails
  * @throws TargetError
  */
-export function openDirectoryTarget(directory: string, merges: boolean): DirectoryTarget {
+export function openDirectoryTarget(
+  directory: string,
+  merges: boolean,
+  warn?: (message: string) => void,
+): DirectoryTarget {
   using opening = new DisposableStack();
   const volume = opening.use(targetCall("open the directory", directory, () => HeldFolder.open(directory)));
   const staging = path.join(directory, STAGING);
@@ -56,7 +61,7 @@ export function openDirectoryTarget(directory: string, merges: boolean): Directo
     discardOldAttempt(directory, volume);
     discardAttempt(directory, volume);
     fs.mkdirSync(staging);
-    return merges ? new ExistingFiles(directory, volume, userFiles(directory)) : undefined;
+    return merges ? new ExistingFiles(directory, volume, userFiles(directory), warn) : undefined;
   });
   const held = opening.move();
   const base = openNullTarget();

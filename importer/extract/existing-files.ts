@@ -25,10 +25,12 @@ export class ExistingFiles {
   readonly #rootNames: ReadonlySet<string>;
   /** What the archive says about directories that the volume already has, by path. */
   readonly #attributes = new Map<string, Attributes>();
+  readonly #warn: ((message: string) => void) | undefined;
   #isShort = false;
 
   /** @param rootNames the user's entries in the volume's root */
-  constructor(path: string, volume: HeldFolder, rootNames: readonly string[]) {
+  constructor(path: string, volume: HeldFolder, rootNames: readonly string[], warn?: (message: string) => void) {
+    this.#warn = warn;
     this.#path = path;
     this.#volume = volume;
     this.#rootNames = new Set(rootNames);
@@ -52,8 +54,8 @@ export class ExistingFiles {
   }
 
   /**
-   * Without room for both versions, files are replaced at once. Otherwise a worker that is restarted after its commit
-   * could never finish on a volume that is more than half full.
+   * Without room for both versions, the old files are deleted at once. Otherwise a worker that is restarted after its
+   * commit could never finish on a volume that is more than half full.
    */
   #makeRoom({ name, extents }: TarEntry): void {
     if (!this.#isShort) {
@@ -62,6 +64,7 @@ export class ExistingFiles {
       const lacksInodes = files > 0 && ffree < SPARE_INODES;
       if (!lacksInodes && bavail * bsize > extents.reduce((sum, { length }) => sum + length, SPARE_ROOM)) return;
       this.#isShort = true;
+      this.#warn?.("the volume has no room for both versions, so the files that are being replaced are deleted now");
       this.#volume.within(Buffer.from(STAGING), (staged) => removeReplaced(staged, this.#volume));
     }
     const names = namesOf(name);

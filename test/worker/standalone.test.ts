@@ -123,6 +123,7 @@ describe("a standalone worker", () => {
         assert.match(text, /Select one with DECANT_MEMBER/);
       assert.match((await run(2, "", { IMPORTER_ENDPOINT: "" })).message, /IMPORTER_ENDPOINT is not set/);
       assert.match((await run(2, "disk", { DECANT_DATA_DIR: "/no/such" })).message, /DECANT_DATA_DIR/);
+      assert.match((await run(2, "disk", { DECANT_BLOCK_DEVICE: "/" })).message, /is a directory.*belongs at/);
     }));
 
   it("takes a tar without a disk only as an archive, and only into a volume without files", () =>

@@ -40,7 +40,7 @@ export class VolumeReceiver {
 
   /** @throws SourceError, TargetError, FormatError, Interrupted */
   async receive(wire: ByteStream): Promise<CloneManifest> {
-    const { paths, signal } = this.#worker;
+    const { paths, signal, log } = this.#worker;
     const manifest = await readManifest(wire);
     const { diskSize, filesSize } = manifest;
     this.#total = (diskSize ?? 0) + (filesSize ?? 0);
@@ -51,7 +51,7 @@ export class VolumeReceiver {
 
     removeLeftovers(paths, { needed: this.#total });
     const fit = new CopyFit();
-    const directory = kind === "block" ? undefined : openDirectoryTarget(paths.data, true);
+    const directory = kind === "block" ? undefined : openDirectoryTarget(paths.data, true, (text) => log.warn(text));
     let target: Target | undefined;
     try {
       if (diskSize !== undefined) {

@@ -44,6 +44,11 @@ export function checkVolume(kind: Volume["kind"], { paths, mode }: Worker, confi
     });
   }
   const name = kind === "block" ? paths.device : paths.data;
+  if (targetCall("read", name, () => fs.statSync(name).isDirectory()) === (kind === "block")) {
+    throw new UsageError(`${name} is ${kind === "block" ? "a" : "not a"} directory`, {
+      remedy: `A filesystem volume belongs at ${paths.data}, and a block volume at ${paths.device}.`,
+    });
+  }
   const isArchive = unpacksArchive(config);
   // An archive on a block volume is refused when the target is opened.
   if (isArchive ? kind === "block" : mode.existingDisk === "replace") return;

@@ -27,13 +27,14 @@ export function diskPath(kind: Volume["kind"], paths: WorkerPaths, config: Worke
 /** @throws TargetError */
 export function openWorkerTarget(
   kind: Volume["kind"],
-  { paths, mode }: Worker,
+  { paths, mode, log }: Worker,
   config: WorkerConfig,
   resume = false,
   aborted?: Target,
 ): Target {
   if (unpacksArchive(config)) {
-    if (kind === "filesystem") return openDirectoryTarget(paths.data, mode.existingDisk === "delete");
+    if (kind === "filesystem")
+      return openDirectoryTarget(paths.data, mode.existingDisk === "delete", (text) => log.warn(text));
     throw new UsageError("cannot unpack an archive to a block volume", {
       remedy: "Use a PVC with volumeMode Filesystem.",
     });

@@ -34,6 +34,10 @@ describe("standaloneOptions", () => {
     assert.throws(() => merge(["--overlay", "/a"], { DECANT_OVERLAYS: "b" }), /different values/);
   });
 
+  it("warns of a decimal size, as convert does", () => {
+    assert.match(String(merge(["--size", "1G"]).warnings), /1G is decimal/);
+  });
+
   it("passes on a size that only Kubernetes understands, and a malformed checksum", () => {
     const env = { IMPORTER_IMAGE_SIZE: "1181116006400m", IMPORTER_CHECKSUM: "sha256:0" };
     assert.partialDeepStrictEqual(merge([], env).env, env);
