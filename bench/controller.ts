@@ -14,7 +14,7 @@ import { ANNOTATION_BYTES, annotateMany } from "../test/cluster/load/many-annota
 import { importMany } from "../test/cluster/load/many-imports.ts";
 import { memoryFolder } from "../test/support/system/temporary-folder.ts";
 import { annotationGoals, controllerGoals, controllerTable, goalTable } from "./controller-goals.ts";
-import { revision, writeResults } from "./result-file.ts";
+import { resultFile, revision, writeResults } from "./result-file.ts";
 
 const ROOT = path.dirname(import.meta.dirname);
 /**
@@ -92,18 +92,19 @@ async function main({ count, idleSeconds, clones, annotations }: Settings): Prom
   process.once("SIGINT", () => process.exit(consequences.INTERRUPTED.exit));
   process.once("SIGTERM", () => process.exit(consequences.INTERRUPTED.exit));
   const command = [path.join(ROOT, "bin/decant")] as const;
-  const results = path.join(ROOT, "bench/results");
   const run = { started, revision: revision(), machine, etcdIn: parent };
   if (annotations) {
     const found = await annotateMany(count, place, command);
     const report = { ...run, found, goals: annotationGoals(found) };
-    const file = writeResults(results, "annotations", report);
+    const file = resultFile("annotations");
+    writeResults(file, report);
     const title = `${count} DataSources with ${ANNOTATION_BYTES / 1000} kB of annotations each`;
     process.stdout.write(`${title}\n\n${goalTable(report.goals)}\n\netcd in ${parent}; ${path.relative(ROOT, file)}\n`);
     return;
   }
   const found = await importMany({ count, clones, idleSeconds, settleMs: SETTLE_MS, place, command });
   const report = { ...run, idleSeconds, found, goals: controllerGoals(found, clones) };
-  const file = writeResults(results, clones ? "clones" : "controller", report);
+  const file = resultFile(clones ? "clones" : "controller");
+  writeResults(file, report);
   process.stdout.write(`${controllerTable(found, clones)}\netcd in ${parent}; ${path.relative(ROOT, file)}\n`);
 }

@@ -8,7 +8,7 @@ import os from "node:os";
 import path from "node:path";
 import { digestContent } from "../cmd/bench/content-digest.ts";
 import { makeFilesystem } from "./disks.ts";
-import { DISKS, EMPTY, RECIPES } from "./recipes.ts";
+import { DISKS, RECIPES } from "./recipes.ts";
 
 export interface CorpusSize {
   readonly name: "full" | "quick";
@@ -27,6 +27,8 @@ export const QUICK: CorpusSize = { name: "quick", virtualSize: 2 ** 30, contentB
 
 export class Corpus {
   readonly folder: string;
+  /** Where the registry keeps the images that were pushed. */
+  readonly registryFolder: string;
   readonly #size: CorpusSize;
   readonly #say: (text: string) => void;
   readonly #digests = new Map<string, Promise<string>>();
@@ -34,6 +36,7 @@ export class Corpus {
   /** @param cache the folder that holds caches, as XDG_CACHE_HOME does */
   constructor(size: CorpusSize, cache: string, say: (text: string) => void) {
     this.folder = path.join(cache, "decant-bench", `${size.name}-${size.contentBytes}`);
+    this.registryFolder = path.join(this.folder, "registry");
     this.#size = size;
     this.#say = say;
     fs.mkdirSync(this.folder, { recursive: true });
@@ -45,27 +48,29 @@ export class Corpus {
     if (fs.existsSync(file)) return file;
     const unfinished = `${file}.part`;
     const recipe = RECIPES[name];
-    const from = recipe?.from === undefined ? "" : this.make(recipe.from);
+    const from = recipe === undefined ? "" : this.make(recipe.from);
     this.#say(`making ${file}`);
     fs.rmSync(unfinished, { force: true });
     if (recipe === undefined) this.#makeDisk(name, unfinished);
     else
-      execFileSync("sh", ["-ec", recipe.line], { stdio: "pipe", env: { ...process.env, FROM: from, OUT: unfinished } });
+      execFileSync("sh", ["-ec", recipe.command], {
+        stdio: "pipe",
+        env: { ...process.env, FROM: from, OUT: unfinished },
+      });
     fs.renameSync(unfinished, file);
     return file;
   }
 
   /** The raw disk that an image was made from; undefined if that disk is not kept. */
-  diskOf(name: string): string | undefined {
+  #diskOf(name: string): string | undefined {
     const recipe = RECIPES[name];
     const disk = recipe === undefined ? name : recipe.disk;
-    return disk === undefined || disk === EMPTY ? undefined : this.make(disk);
+    return disk === undefined ? undefined : this.make(disk);
   }
 
   /** The content that every tool must decode the image to; undefined if the tools can only be compared with each other. */
   async digestOf(name: string): Promise<string | undefined> {
-    if (RECIPES[name]?.disk === EMPTY) return await digestContent(this.make(name), 0);
-    const disk = this.diskOf(name);
+    const disk = this.#diskOf(name);
     if (disk === undefined) return undefined;
     const digest = this.#digests.get(disk) ?? digestContent(disk, Infinity);
     this.#digests.set(disk, digest);

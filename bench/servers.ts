@@ -13,8 +13,10 @@ import { withDockerRegistry } from "../test/support/servers/docker-registry.ts";
 import { withNbdServer } from "../test/support/servers/nbd-server.ts";
 import { tlsDirectives, withNginx } from "../test/support/servers/nginx.ts";
 import { withTemporaryFolder } from "../test/support/system/temporary-folder.ts";
-import type { Place } from "./goals.ts";
 import { EXPORT_DIRECTIVES, withExportedVm } from "./vsphere.ts";
+
+/** Where an image is read from. With `100 ms`, each response starts that late. */
+export type Place = "local" | "http" | "http 100 ms" | "https" | "registry" | "vsphere" | "nbd";
 
 /** An object store's time to the first byte. */
 const DELAY_MS = 100;
@@ -48,25 +50,22 @@ export async function withServers<T>(
 ): Promise<T> {
   return await optional(places.has("http"), plainNginx(folder), (plain) =>
     optional(places.has("http 100 ms"), lateNginx(folder), (late) =>
-      optional(
-        places.has("https") || places.has("https 750m") || places.has("vsphere"),
-        secureNginx(folder),
-        (secure) =>
-          optional(places.has("registry"), registryOver(registryFolder), (registry) => {
-            const origins = { http: plain, "http 100 ms": late, https: secure?.origin, "https 750m": secure?.origin };
-            const vsphere: Start<string> = (useVm) => withExportedVm(folder, started(secure), useVm);
-            return optional(places.has("vsphere"), vsphere, (vm) =>
-              optional(places.has("nbd"), qemuNbd(path.join(folder, "plain.qcow2")), (nbd) =>
-                use({
-                  nbd: () => started(nbd),
-                  vm: () => started(vm),
-                  urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
-                  registry: () => started(registry),
-                  caFile: secure?.caFile,
-                }),
-              ),
-            );
-          }),
+      optional(places.has("https") || places.has("vsphere"), secureNginx(folder), (secure) =>
+        optional(places.has("registry"), registryOver(registryFolder), (registry) => {
+          const origins = { http: plain, "http 100 ms": late, https: secure?.origin };
+          const vsphere: Start<string> = (useVm) => withExportedVm(folder, started(secure), useVm);
+          return optional(places.has("vsphere"), vsphere, (vm) =>
+            optional(places.has("nbd"), qemuNbd(path.join(folder, "plain.qcow2")), (nbd) =>
+              use({
+                nbd: () => started(nbd),
+                vm: () => started(vm),
+                urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
+                registry: () => started(registry),
+                caFile: secure?.caFile,
+              }),
+            ),
+          );
+        }),
       ),
     ),
   );

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { CHART_FILE, speedChart } from "../bench/speed-chart.ts";
+import { generatedFiles } from "../bench/docs/pages.ts";
 import { archives } from "../formats/archives/registry.ts";
 import { codecs } from "../formats/codecs/registry.ts";
 import { diskFormats } from "../formats/registry.ts";
@@ -54,8 +54,8 @@ describe("the documentation", () => {
     assert.equal(read(page), expected);
   });
 
-  it("has the chart of the newest results; otherwise run npm run bench:chart", () => {
-    assert.equal(readFileSync(CHART_FILE, "utf8"), speedChart());
+  it("has the figures of the saved results; otherwise run npm run bench:docs", () => {
+    for (const [file, content] of Object.entries(generatedFiles())) assert.equal(read(file), content, file);
   });
 
   it("lists every page in the index", () => {

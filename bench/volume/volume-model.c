@@ -1,20 +1,16 @@
 // A model of a network volume: a FUSE filesystem with the one file MOUNT/disk, whose requests take time and may overlap.
-// Usage: volume-model BACKING MOUNT LATENCY_MS MB_PER_S IOPS CAN_ZERO. It prints its counts as JSON when it is unmounted.
+// Usage: volume-model BACKING MOUNT LATENCY_MS MB_PER_S IOPS CAN_ZERO
 #define _GNU_SOURCE
 #define FUSE_USE_VERSION 312
 #include <errno.h>
 #include <fuse.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum kind { READ, WRITE, ZERO, FLUSH, KINDS };
-
 static int backing, can_zero;
 static double latency, rate, iops, busy_until;
-static long requests[KINDS], bytes[KINDS];
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
 static double larger(double a, double b) { return a > b ? a : b; }
@@ -22,13 +18,11 @@ static double larger(double a, double b) { return a > b ? a : b; }
 static int result(long count) { return count < 0 ? -errno : count; }
 
 // Requests share the bandwidth and the IOPS; each then waits out the latency on its own.
-static void charge(enum kind kind, size_t length) {
+static void charge(size_t length) {
   struct timespec time;
   clock_gettime(CLOCK_MONOTONIC, &time);
   double now = time.tv_sec + time.tv_nsec / 1e9;
   pthread_mutex_lock(&lock);
-  requests[kind]++;
-  bytes[kind] += length;
   busy_until = larger(busy_until, now) + larger(length / rate, 1 / iops);
   double done = busy_until + latency;
   pthread_mutex_unlock(&lock);
@@ -42,23 +36,23 @@ static int on_getattr(const char *path, struct stat *stat, struct fuse_file_info
 }
 
 static int on_read(const char *path, char *buffer, size_t length, off_t offset, struct fuse_file_info *file) {
-  charge(READ, length);
+  charge(length);
   return result(pread(backing, buffer, length, offset));
 }
 
 static int on_write(const char *path, const char *buffer, size_t length, off_t offset, struct fuse_file_info *file) {
-  charge(WRITE, length);
+  charge(length);
   return result(pwrite(backing, buffer, length, offset));
 }
 
 static int on_fsync(const char *path, int only_data, struct fuse_file_info *file) {
-  charge(FLUSH, 0);
+  charge(0);
   return 0;
 }
 
 static int on_fallocate(const char *path, int mode, off_t offset, off_t length, struct fuse_file_info *file) {
   if (!can_zero) return -EOPNOTSUPP;
-  charge(ZERO, 0);
+  charge(0);
   return result(fallocate(backing, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, length));
 }
 
@@ -76,8 +70,5 @@ int main(int argc, char **argv) {
   struct fuse_operations operations = {
       .getattr = on_getattr, .read = on_read, .write = on_write, .fsync = on_fsync, .fallocate = on_fallocate, .init = on_init};
   char *args[] = {argv[0], "-f", "-omax_threads=64", argv[2]};
-  int status = fuse_main(4, args, &operations, NULL);
-  printf("{\"writes\": %ld, \"bytesWritten\": %ld, \"zeroings\": %ld, \"flushes\": %ld, \"bytesRead\": %ld}\n", requests[WRITE],
-         bytes[WRITE], requests[ZERO], requests[FLUSH], bytes[READ]);
-  return status;
+  return fuse_main(4, args, &operations, NULL);
 }

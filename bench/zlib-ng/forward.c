@@ -8,6 +8,11 @@ int zng_inflateEnd(void *stream);
 int zng_deflateInit2(void *stream, int level, int method, int bits, int memory, int strategy);
 int zng_deflate(void *stream, int flush);
 int zng_deflateEnd(void *stream);
+int zng_uncompress(void *to, unsigned long *room, const void *from, unsigned long length);
+
+int uncompress(void *to, unsigned long *room, const void *from, unsigned long length) {
+  return zng_uncompress(to, room, from, length);
+}
 
 int inflateInit2_(void *stream, int bits, const char *version, int size) { return zng_inflateInit2(stream, bits); }
 int inflate(void *stream, int flush) { return zng_inflate(stream, flush); }

@@ -2,22 +2,23 @@
  * qemu-img with zlib-ng, which Fedora links in place of zlib. It is a much faster peer than Debian's.
  */
 import { execFileSync } from "node:child_process";
+import fs from "node:fs";
 import path from "node:path";
 
-export const NEEDS_ZLIB_NG = "set ZLIB_NG to the path of libz-ng.so.2";
-
-/** For `sh`. It fails if $PRELOAD is empty, so that plain zlib is never measured under this name. */
-export const QEMU_IMG_WITH_ZLIB_NG = `LD_PRELOAD="\${PRELOAD:?${NEEDS_ZLIB_NG}}" qemu-img`;
+/** Runs the next qemu-img on PATH. */
+const WRAPPER = `#!/bin/sh
+PATH=\${PATH#*:}
+LD_PRELOAD=\${0%/*}/forward.so exec qemu-img "$@"
+`;
 
 /**
- * Compiles forward.c into `folder`.
- * @param library the path of libz-ng.so.2
- * @returns the value for $PRELOAD, which is empty without a library
+ * Writes a `qemu-img` that uses zlib-ng into `folder`, which must then come first on PATH.
+ * @param library the absolute path of libz-ng.so.2
  */
-export function zlibNgPreload(library: string | undefined, folder: string): string {
-  if (library === undefined) return "";
-  const [source, output] = [path.join(import.meta.dirname, "forward.c"), path.join(folder, "zlib-ng-forward.so")];
-  const linking = [library, "-Wl,--no-undefined", `-Wl,-rpath,${path.dirname(path.resolve(library))}`];
+export function wrapQemuImg(library: string, folder: string): void {
+  const [source, output] = [path.join(import.meta.dirname, "forward.c"), path.join(folder, "forward.so")];
+  const linking = [library, "-Wl,--no-undefined", `-Wl,-rpath,${path.dirname(library)}`];
+  fs.mkdirSync(folder, { recursive: true });
   execFileSync("cc", ["-O2", "-shared", "-fPIC", "-o", output, source, ...linking]);
-  return output;
+  fs.writeFileSync(path.join(folder, "qemu-img"), WRAPPER, { mode: 0o755 });
 }

@@ -15,8 +15,6 @@ import { requireTools } from "../support/tools.ts";
 const MIB = 2 ** 20;
 const TINY: CorpusSize = { name: "quick", virtualSize: 8 * MIB, contentBytes: MIB };
 
-const SPREAD = "spread-1t.qcow2";
-
 const skip = requireTools("qemu-img", "gzip", "zstd", "xz");
 
 describe("Corpus", { skip }, () => {
@@ -26,34 +24,16 @@ describe("Corpus", { skip }, () => {
       for (const image of Object.keys(RECIPES)) {
         const disk = await convertInto(folder, corpus.make(image));
         const expected = await corpus.digestOf(image);
-        if (expected === undefined) assert.ok([SPREAD, "twofold.qcow2", "tenfold.qcow2"].includes(image), image);
+        if (expected === undefined) assert.equal(image, "twofold.qcow2");
         else assert.equal(await digestContent(disk, Infinity), expected, image);
       }
     });
   });
 
-  it("repeats the disk ten times", async () => {
+  it("repeats the disk twice", async () => {
     await withTemporaryFolder(async (folder) => {
-      const disk = await convertInto(folder, tinyCorpus(folder, []).make("tenfold.qcow2"));
-      assert.ok(fs.readFileSync(disk).equals(Buffer.concat(Array(10).fill(baseDisk(TINY.virtualSize)))));
-    });
-  });
-
-  it("spreads the disk's content over 1 TiB", async () => {
-    await withTemporaryFolder(async (folder) => {
-      const corpus = tinyCorpus(folder, []);
-      const disk = await convertInto(folder, corpus.make(SPREAD));
-      assert.equal(fs.statSync(disk).size, 2 ** 40);
-      // 128 blocks of 64 KiB, two in each of the first 64 of 100 places.
-      const [block, step] = [2 ** 16, Math.floor(2 ** 24 / 100) * 2 ** 16];
-      const content = baseDisk(TINY.virtualSize);
-      const fd = fs.openSync(disk, "r");
-      for (let at = 0; at < 64; at++) {
-        const there = Buffer.alloc(2 * block);
-        fs.readSync(fd, there, 0, there.length, at * step);
-        assert.ok(there.equals(content.subarray(at * 2 * block, (at + 1) * 2 * block)), `part ${at}`);
-      }
-      fs.closeSync(fd);
+      const disk = await convertInto(folder, tinyCorpus(folder, []).make("twofold.qcow2"));
+      assert.ok(fs.readFileSync(disk).equals(Buffer.concat(Array(2).fill(baseDisk(TINY.virtualSize)))));
     });
   });
 
@@ -61,10 +41,10 @@ describe("Corpus", { skip }, () => {
     await withTemporaryFolder((folder) => {
       const messages: string[] = [];
       const corpus = tinyCorpus(folder, messages);
-      corpus.make("qcow2.lz4");
-      corpus.make("qcow2.lz4");
+      corpus.make("vm.ova");
+      corpus.make("vm.ova");
       const made = messages.map((text) => path.basename(text));
-      assert.deepEqual(made, ["plain.qcow2", "qcow2.lz4"]);
+      assert.deepEqual(made, ["optimized.vmdk", "vm.ova"]);
       return Promise.resolve();
     });
   });

@@ -1,100 +1,53 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Row } from "../../bench/goals.ts";
-import { cannotBegin, judge } from "../../bench/verdict.ts";
-import { figuresOf } from "../../cmd/bench/bench-report.ts";
-import type { Entry } from "../../cmd/bench/bench-report.ts";
+import { chooseRows } from "../../bench/rows.ts";
+import { judge } from "../../bench/verdict.ts";
+import { contender, results, rowResult } from "../support/builders/bench-results.ts";
 
-const ROW: Row = {
-  image: "zlib.qcow2",
-  place: "local",
-  line: "B",
-  goal: { ratio: 2 },
-  cpuAtMost: 1,
-  window: 0,
-  isQuick: true,
-};
-
-const HERE = { threads: 2, load: 0.5 };
-
-const DECANT = measuredEntry("decant, 2 threads", "decant", { seconds: 2, cpuSeconds: 3, peak: 140e6 });
-const B = measuredEntry("B", "qemu-img", { seconds: 5, cpuSeconds: 4, peak: 20e6 });
+const USUAL = rowResult([2, 2, 2], [4, 4, 4]);
+const HALVED = rowResult([4, 4, 4], [4, 4, 4]);
+const BASELINE = results({ registry: USUAL });
+const ROWS = chooseRows(["registry"]);
 
 describe("judge", () => {
-  it("computes the speed-up over the reference peer, and decant's share of its CPU time", () => {
-    const verdict = judge(ROW, { entries: [DECANT, B] }, HERE);
-    assert.equal(verdict.row, "zlib.qcow2 local");
-    assert.deepEqual([verdict.seconds, verdict.ratio, verdict.held], [2, 2.5, true]);
-    assert.deepEqual(verdict.cpu, { value: 0.75, atMost: 1, held: true });
-    assert.deepEqual(verdict.memory, { value: 140e6, atMost: 150e6, held: true });
-    assert.deepEqual(verdict.troubles, []);
+  for (const [title, registry, exitCode, ending] of [
+    ["passes a missed goal, and shows the distance", USUAL, 0, /2\.00 +2\.50 +20 % short +ok$/m],
+    ["passes a gain", rowResult([1, 1, 1], [4, 4, 4]), 0, /reached +ok$/m],
+    ["passes a day on which both are slow", rowResult([6, 6, 6], [12, 12, 12]), 0, /ok$/m],
+    ["passes a loss within the noise", rowResult([2.45, 2.45, 2.45], [4, 4, 4]), 0, /ok$/m],
+    ["passes disturbed rounds", rowResult([9, 2, 9], [4, 4, 4]), 0, /ok$/m],
+    ["fails a loss beyond the noise", rowResult([2.55, 2.55, 2.55], [4, 4, 4]), 1, /SLOWER$/m],
+    ["passes memory within the noise", { ...USUAL, decant: contender("decant", [2], 119e6) }, 0, /ok$/m],
+    ["fails more memory", { ...USUAL, decant: contender("decant", [2], 121e6) }, 1, /MORE MEMORY$/m],
+    ["fails a row without a result", undefined, 1, /FAILED$/m],
+    ["does not compare other peers", { ...USUAL, peers: [contender("new", [1])] }, 3, /not compared$/m],
+  ] as const) {
+    it(title, () => {
+      const found = judge(ROWS, results({ registry }), BASELINE);
+      assert.match(found.report, ending);
+      assert.equal(found.exitCode, exitCode);
+    });
+  }
+
+  it("takes the ratio to the fastest peer", () => {
+    const run = results({ registry: { ...USUAL, peers: [8, 3, 5].map((seconds) => contender("peer", [seconds])) } });
+    assert.match(judge(ROWS, run, run).report, /registry +2\.00 +100 +1\.50/);
   });
 
-  it("also reports the ratio of the fastest runs", () => {
-    const runs = B.runs.flatMap((run) => [run, { ...run, seconds: 2 }, run]);
-    const uneven = { ...B, runs, figures: figuresOf(runs, runs, { storedBytes: null, virtualSize: null }) };
-    const { ratio, bestRatio } = judge(ROW, { entries: [DECANT, uneven] }, HERE);
-    assert.deepEqual([ratio, bestRatio], [2.5, 1]);
+  it("neither passes nor fails against another setup, and names the differences", () => {
+    const run = { ...results({ registry: HALVED }), setup: { cores: "8", xz: "5.8" } };
+    const { report, exitCode } = judge(ROWS, run, BASELINE);
+    assert.match(report, /cores was 2, and is 8\n +xz was missing, and is 5\.8\n[^]*--save/);
+    assert.equal(exitCode, 3);
   });
 
-  it("marks the time, CPU and memory goals as missed just beyond their limits", () => {
-    const slow = measuredEntry("decant, 2 threads", "decant", { seconds: 2.6, cpuSeconds: 4.1, peak: 150_000_001 });
-    const verdict = judge(ROW, { entries: [slow, B] }, HERE);
-    assert.deepEqual([verdict.held, verdict.cpu.held, verdict.memory.held], [false, false, false]);
+  it("does not pass without a baseline", () => {
+    assert.equal(judge(ROWS, BASELINE, undefined).exitCode, 3);
   });
 
-  it("marks the goals as held exactly at their limits", () => {
-    const even = measuredEntry("decant, 2 threads", "decant", { seconds: 2.5, cpuSeconds: 4, peak: 150e6 });
-    const verdict = judge(ROW, { entries: [even, B] }, HERE);
-    assert.deepEqual([verdict.held, verdict.cpu.held, verdict.memory.held], [true, true, true]);
-  });
-
-  it("compares decant's own time when the goal is in seconds", () => {
-    const row = { ...ROW, goal: { seconds: 2 } };
-    assert.equal(judge(row, { entries: [DECANT, B] }, HERE).held, false);
-    assert.equal(judge({ ...row, goal: { seconds: 2.01 } }, { entries: [DECANT] }, HERE).held, true);
-  });
-
-  it("gives no verdict, and a reason, when the reference peer fails or writes a wrong disk", () => {
-    for (const wrong of [{ failure: "status 1" }, { verdict: "different" as const }]) {
-      const verdict = judge(ROW, { entries: [DECANT, { ...B, ...wrong }] }, HERE);
-      assert.deepEqual([verdict.ratio, verdict.held, verdict.cpu.held], [null, null, null]);
-      assert.equal(verdict.troubles.length, 1);
-      assert.match(verdict.troubles[0] ?? "", /^B: /);
-    }
-  });
-
-  it("marks the goal as missed when decant fails or writes a wrong disk", () => {
-    for (const wrong of [{ failure: "status 1" }, { verdict: "different" as const }]) {
-      assert.equal(judge(ROW, { entries: [{ ...DECANT, ...wrong }, B] }, HERE).held, false);
-    }
-    const verdict = cannotBegin(ROW, "no such server", HERE);
-    assert.deepEqual([verdict.held, verdict.troubles], [false, ["no such server"]]);
-  });
-
-  it("reports baselines, portable decoders and the fastest peer separately", () => {
-    const portable = measuredEntry("decant, 2 threads, portable", "decant", { seconds: 4, cpuSeconds: 6, peak: 1 });
-    const limit = measuredEntry("disk alone: cp", "limit", { seconds: 1, cpuSeconds: 1, peak: 1 });
-    const quick = measuredEntry("C", "qemu-img", { seconds: 3, cpuSeconds: 4, peak: 1 });
-    const verdict = judge(ROW, { entries: [DECANT, B, quick, portable, limit] }, HERE);
-    assert.equal(verdict.portableRatio, 1.25);
-    assert.deepEqual(verdict.fastestPeer, { name: "C", ratio: 1.5 });
-    assert.deepEqual(verdict.limits, [{ name: "disk alone: cp", seconds: 1 }]);
-    const against = judge({ ...ROW, line: limit.name }, { entries: [DECANT, limit] }, HERE);
-    assert.deepEqual([against.ratio, against.limits], [0.5, []]);
+  it("still judges the other rows if the baseline lacks one", () => {
+    const rows = chooseRows(["nbd", "registry"]);
+    assert.equal(judge(rows, results({ nbd: USUAL, registry: USUAL }), BASELINE).exitCode, 3);
+    assert.equal(judge(rows, results({ nbd: USUAL, registry: HALVED }), BASELINE).exitCode, 1);
   });
 });
-
-interface Measurement {
-  readonly seconds: number;
-  readonly cpuSeconds: number;
-  readonly peak: number;
-}
-
-/** One run that wrote the right disk. */
-function measuredEntry(name: string, peer: string, { seconds, cpuSeconds, peak }: Measurement): Entry {
-  const nothing = { groupPeakBytes: null, bytesWritten: null, samples: [], own: null };
-  const runs = [{ seconds, cpuSeconds, peakRssBytes: peak, ...nothing }];
-  const figures = figuresOf(runs, runs, { storedBytes: null, virtualSize: null });
-  return { name, peer, command: "true", verdict: "same", failure: null, runs, figures };
-}

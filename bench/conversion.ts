@@ -1,0 +1,102 @@
+/**
+ * Converts an image of the corpus to a raw file, with the code of `decant bench`.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import type { Work } from "../cmd/bench/bench-report.ts";
+import { benchmark } from "../cmd/bench/benchmark.ts";
+import { noteOf } from "../cmd/bench/result-table.ts";
+import { defaultThreads, openCpuQuota } from "./cpu-quota.ts";
+import { pushDisk } from "./registry-image.ts";
+import { runOf } from "./row.ts";
+import type { Contender, RowResult, RunContext, Workload } from "./row.ts";
+import type { Place } from "./servers.ts";
+
+export const EXPORT = "curl the export; qemu-img -W -m 16";
+export const NBDCOPY = "nbdcopy";
+export const QEMU_FROM_URL = "qemu-img -m 1 from the URL";
+
+/** The commands of the peers that cmd/bench/peers.ts does not have. */
+const MORE_PEERS = {
+  // It needs no session and no lease, which favours it.
+  [EXPORT]: `curl -sSfg --url "$EXPORT" -o "$SCRATCH/image" && qemu-img convert -W -m 16 -f vmdk -O raw "$SCRATCH/image" "$TARGET"`,
+  [NBDCOPY]: `nbdcopy "$SOURCE" "$TARGET"`,
+  // The driver cannot be given a CA. With several requests in flight, qemu-img 10.0 sometimes hangs.
+  [QEMU_FROM_URL]: `timeout 60 qemu-img convert -m 1 --image-opts "driver=qcow2,file.driver=https,file.url=$SOURCE,file.sslverify=off" -O raw "$TARGET"`,
+};
+
+interface Conditions {
+  /** In cores. */
+  readonly cpuLimit?: number;
+  /** The target is beside the corpus, instead of in memory. */
+  readonly toDisk?: boolean;
+  /** The source is not in the page cache. */
+  readonly isUncached?: boolean;
+}
+
+/** @param peers names from cmd/bench/peers.ts or from this file */
+export function conversion(
+  image: string,
+  place: Place,
+  peers: readonly string[],
+  conditions: Conditions = {},
+): Workload {
+  const { cpuLimit, toDisk = false, isUncached = false } = conditions;
+  const more = Object.entries(MORE_PEERS)
+    .filter(([name]) => peers.includes(name))
+    .map(([name, command]) => {
+      const synced = `${command} && sync "$TARGET"`;
+      return { peer: name, name, line: synced, fileLine: synced, writesDisk: true };
+    });
+  const measure = async (context: RunContext): Promise<RowResult> => {
+    const { corpus, servers, folder, rounds, io } = context;
+    using target = fs.mkdtempDisposableSync(path.join(toDisk ? corpus.folder : folder, "target-"));
+    using quota = cpuLimit === undefined ? undefined : openCpuQuota(cpuLimit);
+    const source = {
+      name: await locate(image, place, context),
+      file: corpus.make(image),
+      expected: await corpus.digestOf(image),
+      isUncached,
+      lines: peers,
+      more,
+      variables: {
+        EXPORT: place === "vsphere" ? servers.urlOf(image, "https") : "",
+        CPU_GROUP: quota?.procsFile ?? "",
+      },
+    };
+    const options = {
+      sources: [source],
+      to: path.join(target.path, "disk.raw"),
+      runs: rounds,
+      warmup: rounds > 1 ? 1 : 0,
+      threads: [defaultThreads(quota)],
+      peers: undefined,
+      command: "",
+    };
+    const { works } = await benchmark(options, io, () => undefined);
+    return { ...contendersOf(works[0]?.entries ?? [], peers), sourceBytes: fs.statSync(source.file).size };
+  };
+  return { source: { image, place }, measure };
+}
+
+/** @throws Error unless decant and every peer ran, and wrote the right disk */
+export function contendersOf(entries: Work["entries"], peers: readonly string[]): RowResult {
+  const contender = (name: string): Contender => {
+    const entry = entries.find((one) => (name === "decant" ? one.peer : one.name) === name);
+    if (entry === undefined) throw new Error(`${name}: not installed`);
+    const failure = noteOf(entry);
+    if (failure !== undefined) throw new Error(`${name}: ${failure}`);
+    return { name, runs: entry.runs.map(runOf) };
+  };
+  return { decant: contender("decant"), peers: peers.map(contender) };
+}
+
+/** The source argument for decant and its peers. */
+async function locate(image: string, place: Place, { corpus, servers, io }: RunContext): Promise<string> {
+  if (place === "local") return corpus.make(image);
+  if (place === "nbd") return servers.nbd();
+  if (place === "vsphere") return servers.vm();
+  if (place !== "registry") return servers.urlOf(image, place);
+  const say = (text: string): void => io.stderr.write(`${text}\n`);
+  return await pushDisk(servers.registry(), corpus.registryFolder, corpus.make(image), say);
+}

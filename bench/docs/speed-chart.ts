@@ -1,0 +1,46 @@
+/**
+ * The README's chart: decant's time and its fastest peer's.
+ */
+import type { Results } from "../result-file.ts";
+import { fastestPeer, medianSeconds } from "../row.ts";
+import type { Row } from "../row.ts";
+
+const WIDTH = 940;
+const TOP = 88;
+const LEFT = 380;
+const ROW_GAP = 14;
+const BAR_HEIGHT = 16;
+const LONGEST_BAR = 270;
+
+/** A row that was not measured is left out. @param machine a sentence that describes it */
+export function speedChart(results: Results, shown: readonly Row[], machine: string): string {
+  const rows = shown.flatMap(({ id, title }) => {
+    const result = results.rows[id];
+    return result === undefined ? [] : [{ title, entries: [result.decant, fastestPeer(result)] }];
+  });
+  const scale = LONGEST_BAR / Math.max(...rows.flatMap(({ entries }) => entries.map(medianSeconds)));
+  const bar = (y: number, seconds: number, name: string, colour: string): string => {
+    const width = Math.round(seconds * scale);
+    return `<rect x="${LEFT}" y="${y}" width="${width}" height="${BAR_HEIGHT - 1}" fill="${colour}"/>
+<text x="${LEFT + width + 6}" y="${y + 12}" font-size="12">${seconds.toFixed(2)} s · ${name}</text>`;
+  };
+  const groups: string[] = [];
+  let height = TOP;
+  for (const { title, entries } of rows) {
+    groups.push(`<text x="${LEFT - 10}" y="${height + 20}" text-anchor="end">${title}</text>`);
+    for (const entry of entries) {
+      const isOwn = entry.name === "decant";
+      groups.push(bar(height, medianSeconds(entry), entry.name, isOwn ? "#0969da" : "#afb8c1"));
+      height += BAR_HEIGHT;
+    }
+    height += ROW_GAP;
+  }
+  return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" font-family="sans-serif" font-size="13" fill="#1f2328">
+<rect width="100%" height="100%" rx="6" fill="#fff"/>
+<text x="16" y="28" font-size="16" font-weight="bold">Time to a raw disk (shorter is better)</text>
+<text x="16" y="48">${machine}</text>
+<text x="16" y="66">Servers run on the same machine, and files are in memory. A slow disk or network narrows the differences.</text>
+${groups.join("\n")}
+</svg>
+`;
+}

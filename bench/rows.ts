@@ -1,0 +1,96 @@
+/**
+ * The rows of `npm run bench`: the jobs that users ask about, and those where decant is slower than a peer.
+ */
+import { conversion, EXPORT, NBDCOPY, QEMU_FROM_URL } from "./conversion.ts";
+import type { Row, Workload } from "./row.ts";
+import { clone } from "./transfer/clone.ts";
+import { compressQcow2, ovaToQcow2 } from "./transfer/qcow2-output.ts";
+import { upload } from "./transfer/upload.ts";
+import { toVolume } from "./volume/to-volume.ts";
+
+const QEMU = "qemu-img -W -m 16";
+const CURL = `curl; ${QEMU}`;
+const DD = "dd conv=sparse";
+
+/** The default CPU limit of a worker. */
+const POD = { cpuLimit: 0.75 };
+
+// oxfmt-ignore
+export const ROWS: readonly Row[] = [
+  row("https-plain", "Uncompressed qcow2 over HTTPS", 1.2,
+    conversion("plain.qcow2", "https", [CURL, QEMU_FROM_URL])),
+  row("https-zlib", "Compressed qcow2 over HTTPS", 2.3,
+    conversion("zlib.qcow2", "https", [CURL])),
+  row("pod-plain", "Uncompressed qcow2 over HTTPS, 0.75 cores", 1,
+    conversion("plain.qcow2", "https", [CURL], POD)),
+  row("pod-zlib", "Compressed qcow2 over HTTPS, 0.75 cores", 2,
+    conversion("zlib.qcow2", "https", [CURL], POD)),
+  row("http-delay", "Uncompressed qcow2 over HTTP, 100 ms delay", 1,
+    conversion("plain.qcow2", "http 100 ms", [CURL])),
+  row("http-zstd", "Raw disk in zstd over HTTP, 100 ms delay", 1.2,
+    conversion("raw.zst", "http 100 ms", ["curl | zstd --sparse"])),
+  row("http-gzip", "Raw disk in gzip over HTTP", 2,
+    conversion("raw.gz", "http", [`curl | igzip | ${DD}`, `curl | rapidgzip | ${DD}`])),
+  row("http-xz", "Small raw disk in xz over HTTP", 1.3,
+    conversion("small-6.raw.xz", "http", ["curl | xz"])),
+  row("registry", "Container image from a registry", 2.5,
+    conversion("zlib.qcow2", "registry", [`skopeo + tar + ${QEMU}`])),
+  row("vsphere", "Export from vSphere", 2,
+    conversion("optimized.vmdk", "vsphere", [EXPORT])),
+  row("nbd", "Disk from an NBD server", 0.8,
+    conversion("plain.qcow2", "nbd", [NBDCOPY])),
+
+  row("local-zlib", "Compressed qcow2 file", 1.3,
+    conversion("zlib.qcow2", "local", [QEMU])),
+  row("local-plain", "Uncompressed qcow2 file", 1,
+    conversion("plain.qcow2", "local", [QEMU])),
+  row("local-to-disk", "Uncompressed qcow2 file to a local disk", 1.2,
+    conversion("plain.qcow2", "local", [QEMU], { toDisk: true })),
+  row("local-large", "Large uncompressed qcow2 file", 1,
+    conversion("twofold.qcow2", "local", [QEMU])),
+  row("local-uncached", "Large uncompressed qcow2 file, not cached", 1,
+    conversion("twofold.qcow2", "local", [QEMU], { isUncached: true })),
+  row("local-bzip2", "Tiny qcow2 file in bzip2", 1,
+    conversion("tiny.qcow2.bz2", "local", [`lbzip2; ${QEMU}`])),
+  row("local-7z", "Tiny, full raw disk in 7z", 1,
+    conversion("dense.raw.7z", "local", [`7zz | ${DD}`])),
+
+  row("volume-100", "qcow2 file to a 100 GiB volume", 1,
+    toVolume("fresh.qcow2", "fast", 100)),
+  row("volume-100-direct", "qcow2 file to a 100 GiB volume, direct writes", 1,
+    toVolume("fresh.qcow2", "fast", 100, { isDirect: true })),
+  row("volume-100-pod", "qcow2 over HTTPS to a 100 GiB volume, 0.75 cores", 1.2,
+    toVolume("fresh.qcow2", "fast", 100, POD)),
+  row("volume-4-pod", "qcow2 over HTTPS to a 4 GiB volume, 0.75 cores", 1.5,
+    toVolume("fresh.qcow2", "fast", 4, POD)),
+  row("volume-4-pod-direct", "qcow2 over HTTPS to a 4 GiB volume, 0.75 cores, direct writes", 1.5,
+    toVolume("fresh.qcow2", "fast", 4, { ...POD, isDirect: true })),
+  row("volume-fragmented", "Fragmented qcow2 file to a 32 GiB volume", 4,
+    toVolume("trimmed.qcow2", "fast", 32)),
+  row("volume-fragmented-pod", "Fragmented qcow2 in zstd over HTTPS to a 32 GiB volume, 0.75 cores", 4,
+    toVolume("trimmed.qcow2.zst", "fast", 32, POD)),
+  // This volume is small because every byte of it must be written, which takes 9 seconds for each GiB.
+  row("volume-slow-pod", "qcow2 in zstd over HTTPS to a slow 1 GiB volume, 0.75 cores", 0.95,
+    toVolume("fresh.qcow2.zst", "slow", 1, POD)),
+
+  row("ova", "OVA file to qcow2", 1, ovaToQcow2),
+  row("compress", "qcow2 file to compressed qcow2", 1, compressQcow2),
+  row("clone", "Clone between two workers", 1, clone),
+  row("upload", "Upload through the proxy", 0.85, upload),
+];
+
+function row(id: string, title: string, goal: number, workload: Workload): Row {
+  return { id, title, goal, ...workload };
+}
+
+/** Each name is a row's id, or else a part of several ids. @throws Error for a name that selects nothing */
+export function chooseRows(names: readonly string[]): Row[] {
+  const chosen = names.flatMap((name) => {
+    const exact = ROWS.filter(({ id }) => id === name);
+    const found = exact.length > 0 ? exact : ROWS.filter(({ id }) => id.includes(name));
+    if (found.length === 0)
+      throw new Error(`no row matches ${name}: choose from ${ROWS.map(({ id }) => id).join(", ")}`);
+    return found;
+  });
+  return [...new Set(chosen)];
+}
