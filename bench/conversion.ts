@@ -6,7 +6,10 @@ import path from "node:path";
 import type { Work } from "../cmd/bench/bench-report.ts";
 import { benchmark } from "../cmd/bench/benchmark.ts";
 import { noteOf } from "../cmd/bench/result-table.ts";
+import { warmMemory } from "../cmd/bench/warm-memory.ts";
+import { readMachine } from "../importer/system/machine/machine.ts";
 import { defaultThreads, openCpuQuota } from "./cpu-quota.ts";
+import { RUN_BYTES } from "./race.ts";
 import { pushDisk } from "./registry-image.ts";
 import { runOf } from "./row.ts";
 import type { Contender, RowResult, RunContext, Workload } from "./row.ts";
@@ -68,11 +71,12 @@ export function conversion(
       sources: [source],
       to: path.join(target.path, "disk.raw"),
       runs: rounds,
-      warmup: rounds > 1 ? 1 : 0,
+      warmup: 0,
       threads: [defaultThreads(quota)],
       peers: undefined,
       command: "",
     };
+    warmMemory(RUN_BYTES, readMachine()); // `benchmark` does this only from the second run on
     const { works } = await benchmark(options, io, () => undefined);
     return { ...contendersOf(works[0]?.entries ?? [], peers), sourceBytes: fs.statSync(source.file).size };
   };

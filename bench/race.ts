@@ -6,13 +6,14 @@ import fs from "node:fs";
 import path from "node:path";
 import { peakOf } from "../cmd/bench/measure.ts";
 import { warmMemory } from "../cmd/bench/warm-memory.ts";
+import { readMachine } from "../importer/system/machine/machine.ts";
 import type { RowResult, Run, RunContext } from "./row.ts";
 
 export const DECANT = path.join(import.meta.dirname, "../bin/decant");
 
 const POLL_MS = 20;
-/** The most that one run takes for its processes and its target. */
-const RUN_BYTES = 1.3e9;
+/** About the most that one run takes for its processes and its target. */
+export const RUN_BYTES = 1.8e9;
 
 /** Runs the two in turns, so that a change in load affects both alike. */
 export async function race(
@@ -24,7 +25,7 @@ export async function race(
   for (let round = 0; round < rounds; round++) {
     for (const name of ["decant", "peer"] as const) {
       io.signal.throwIfAborted();
-      warmMemory(RUN_BYTES);
+      warmMemory(RUN_BYTES, readMachine());
       runs[name].push(await contenders[name]());
     }
   }

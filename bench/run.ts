@@ -28,7 +28,7 @@ Measures decant against the fastest other tools, and compares the ratios with a 
 
   --only nbd,volume  the rows with these ids, or whose ids contain one of them
   --quick            smaller images, with a baseline of their own
-  --runs 3           rounds; a single round has no warm-up
+  --runs 3           the number of rounds
   --baseline FILE    default bench/results/full.json, or quick.json
   --save             make this run the baseline
 
