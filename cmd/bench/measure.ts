@@ -96,7 +96,7 @@ export async function measure(
   const started = performance.now();
   const child = spawn("sh", ["-c", WRAPPER], {
     cwd: folder,
-    env: { ...(options.env ?? process.env), ...variables, LINE: line, GROUP: group?.door ?? "" },
+    env: { ...(options.env ?? process.env), ...variables, LINE: line, GROUP: group?.procsFile ?? "" },
     stdio: ["ignore", "pipe", "pipe", "pipe"],
     detached: true, // its own process group, so that it can be killed as a whole
   });

@@ -10,7 +10,7 @@ import type { Machine } from "../../importer/system/machine/machine.ts";
 
 export interface MemoryGroup {
   /** Path of cgroup.procs. A process joins by writing its ID there. */
-  readonly door: string;
+  readonly procsFile: string;
   /** In bytes; undefined if the kernel does not track it. */
   peak(): number | undefined;
   /** Removes the cgroup, which must be empty. */
@@ -40,7 +40,7 @@ export function openMemoryGroup({ memoryGroup }: Machine): MemoryGroup | undefin
 
 function openedGroup(folder: string, peakFile: string): MemoryGroup {
   return {
-    door: path.join(folder, "cgroup.procs"),
+    procsFile: path.join(folder, "cgroup.procs"),
     peak() {
       const bytes = Number(readOrNothing(path.join(folder, peakFile)));
       return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : undefined;

@@ -31,6 +31,6 @@ describe("openMemoryGroup", () => {
     const { groupPeakBytes = 0 } = await measure(line, { NODE: process.execPath }, os.tmpdir(), { group });
     assert.ok(groupPeakBytes > 120e6 && groupPeakBytes < 400e6, `${groupPeakBytes} bytes`);
     group.close();
-    assert.equal(fs.existsSync(path.dirname(group.door)), false);
+    assert.equal(fs.existsSync(path.dirname(group.procsFile)), false);
   });
 });
