@@ -1,7 +1,6 @@
 /**
  * decant's own benchmark command, and parsers for its figures, progress and errors.
  */
-import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { ConvertJson } from "../convert.ts";
 import type { Run } from "./bench-report.ts";
 import type { Contender } from "./peers.ts";
@@ -12,14 +11,12 @@ import type { SourceFlags } from "./source-flags.ts";
 
 /**
  * With `null:` progress cannot be observed externally, so decant is asked to report it.
- * @param decoders `portable` disables the system libraries
  * @param flags each followed by a space
  */
-export function decantWith(threads: number, sink: SinkKind, decoders: DecoderChoice = "auto", flags = ""): Contender {
-  const choice = decoders === "portable" ? "DECANT_DECODERS=portable " : "";
+function decantWith(threads: number, sink: SinkKind, flags: string): Contender {
   const line = (options: string): string =>
-    `${choice}"$DECANT" convert --json${options} ${flags}--threads ${threads} "$SOURCE" "$TARGET"`;
-  const name = `decant, ${threads === 1 ? "1 thread" : `${threads} threads`}${choice === "" ? "" : ", portable"}`;
+    `"$DECANT" convert --json${options} ${flags}--threads ${threads} "$SOURCE" "$TARGET"`;
+  const name = `decant, ${threads === 1 ? "1 thread" : `${threads} threads`}`;
   const ownLine = line(sink === "null" ? " --progress json" : "");
   return { peer: "decant", name, line: ownLine, fileLine: line(""), writesDisk: true };
 }
@@ -27,7 +24,7 @@ export function decantWith(threads: number, sink: SinkKind, decoders: DecoderCho
 /** decant with the user's source and network options. @param more further flags, each followed by a space */
 export function decantGiven(threads: number, sink: SinkKind, given: SourceFlags, more = ""): Contender {
   const { input, flags } = shellFlags(given);
-  const { line, fileLine, ...others } = decantWith(threads, sink, "auto", flags + more);
+  const { line, fileLine, ...others } = decantWith(threads, sink, flags + more);
   return { ...others, line: input + line, fileLine: input + fileLine };
 }
 

@@ -132,7 +132,7 @@ export function alignColumns(rows: readonly (readonly string[])[]): string[] {
 }
 
 /** Wraps at spaces to at most `columns`, and indents all lines but the first. */
-export function wrap(text: string, columns: number, indent: number): string {
+function wrap(text: string, columns: number, indent: number): string {
   const lines: string[] = [];
   let line = "";
   // A number and its unit stay together.
