@@ -24,6 +24,7 @@ const FILES = {
   "/disk": DISK,
   "/two.tar": buildTar(["a.img", "b.img"].map((name) => ({ name, content: dataFirst(1) }))),
   "/notes.tar": buildTar(["a.txt", "b.txt"].map((name) => ({ name, content: Buffer.from("some notes\n") }))),
+  "/small.gz": gzipSync(DISK.subarray(0, MIB / 2)),
   "/late.gz": gzipSync(dataFirst(500)),
 };
 
@@ -113,6 +114,14 @@ describe("a standalone worker", () => {
     withJob("block", async ({ place, run }) => {
       assert.match((await run(3, "late.gz")).message, /DECANT_SCRATCH_DIR/);
       await run(0, "late.gz", { DECANT_SCRATCH_DIR: place.folder });
+    }),
+  );
+
+  it("does not keep an old disk that a failed --force has damaged", { skip: requireLoopDevices() }, () =>
+    withJob("block", async ({ run, disk }) => {
+      fs.writeFileSync(disk, DISK, { flush: true });
+      await run(6, "small.gz", WRONG_SUM, "--force");
+      assert.match((await run(2, "disk", {}, "--keep-existing")).message, /unfinished import/);
     }),
   );
 

@@ -36,6 +36,8 @@ import { oldSignatureWarnings } from "./old-signatures.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 
 export interface BlockDeviceOptions {
+  /** Set if a later run may keep whatever the device holds, and so must recognize an old disk that this run damaged. */
+  readonly marksOldData?: boolean;
   readonly preallocate: Preallocation;
   readonly direct: boolean;
   readonly assumeZero: boolean;
@@ -151,7 +153,7 @@ export class BlockDeviceTarget implements Target {
     }
     // A disk of unknown size has at least one sector.
     this.#end = alignUp(virtualSize ?? 1, this.sectorSize);
-    this.#hasOldHead = virtualSize === undefined;
+    this.#hasOldHead = virtualSize === undefined && this.#options.marksOldData === true;
     this.#zeroEnds();
     this.#removeBackupGpt();
     if (this.checkpoints?.isInUse === true) this.#writeMark();

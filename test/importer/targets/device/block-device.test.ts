@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import { isUnused, markOf } from "../../../../importer/targets/device/partial-mark.ts";
+import { isUnused } from "../../../../importer/targets/device/partial-mark.ts";
 import { openTarget } from "../../../../importer/targets/open-target.ts";
 import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../../suites/target.ts";
 import { withExt4, withFolder, withLoopDevice } from "../../../support/system/loop-device.ts";
@@ -46,17 +46,6 @@ for (const sectorSize of [512, 4096] as const) {
         });
         target.commit();
         assert.deepEqual(flushed, ["decant\0", "decantx", "xxxxxxx"]);
-      });
-    });
-
-    it("stays marked as unfinished if a stream fails within the first MiB", async () => {
-      await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
-        const target = openTarget(device);
-        target.begin(undefined);
-        target.reach(8192);
-        assert.notEqual(markOf(readDevice(device)), "");
-        target.abort();
-        assert.notEqual(markOf(readDevice(device)), "");
       });
     });
 
