@@ -39,6 +39,8 @@ export interface Progress {
   readonly done: number;
   /** The value that `done` will reach, or undefined if unknown. It is an estimate, which changes as holes are found. */
   readonly total: number | undefined;
+  /** The part of `total` that is zeroed after the data is copied, at a rate that is not known yet. */
+  readonly pendingZeros?: number;
   /** Present while the server is unavailable and requests are being retried. */
   readonly reconnecting?: true;
   /** What the import is waiting for while progress stands still, such as "the source to stop changing". */

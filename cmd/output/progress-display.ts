@@ -8,7 +8,7 @@ import { barLine } from "./bar-line.ts";
 import type { ProgressText } from "./bar-line.ts";
 import type { CommandIo } from "./command-io.ts";
 import { showBytes } from "./units.ts";
-import { Rate, showSeconds } from "../../importer/contract/time-left.ts";
+import { Rate, timeLeft } from "../../importer/contract/time-left.ts";
 
 export type ProgressStyle = "auto" | "bar" | "plain" | "json" | "none";
 
@@ -70,6 +70,6 @@ function describe(progress: Progress, rate: Rate): ProgressText {
     percent: known ? `${((100 * done) / total).toFixed(1)} %` : "",
     done: known ? `${showBytes(done)} of ${showBytes(total)}` : showBytes(done),
     rate: speed > 0 ? showRate(speed) : (wait ?? ""),
-    eta: known && speed > 0 ? `${showSeconds((total - done) / speed)} left` : "",
+    eta: timeLeft(progress, speed)?.text ?? "",
   };
 }

@@ -51,7 +51,7 @@ export async function convertOne(
   const targetName = nameOf(target);
   const call = new Call(options, CONVERT_RULES, resources, targetName);
   const policy = policyOf(targetName, options, call);
-  const { onProgress, digest = false } = options;
+  const { onProgress } = options;
   const { report, ...opened } = await importSource(call, {
     source: pending,
     options,
@@ -63,7 +63,7 @@ export async function convertOne(
       call.warnings.push(...(warningsOf?.(source) ?? []));
       return policy;
     },
-    run: (running) => (onProgress === undefined ? running.run() : runWithProgress(running, call, onProgress, digest)),
+    run: (running) => (onProgress === undefined ? running.run() : runWithProgress(running, call, onProgress, options)),
     role,
   });
   const { seconds, bottleneck, cpuUse } = throughputOf(report.usage, performance.now() - started);
@@ -144,15 +144,15 @@ async function runWithProgress(
   attempts: Import,
   call: Call,
   onProgress: (progress: Progress) => void,
-  hasDigest: boolean,
+  { digest, verify }: ConvertOptions,
 ): Promise<Report> {
   let failure: Error | undefined;
   const tick = (): void => {
     try {
       const { signal, isReconnecting } = call;
-      // Hashing a large disk takes minutes in which the progress stands still, so tell the user what is going on.
-      const isHashing = hasDigest && attempts.progress.phase === "Complete";
-      const waitingFor = call.waitingFor ?? (isHashing && "the digest of the whole disk");
+      // Reading a large disk back takes minutes in which the progress stands still, so tell the user what is going on.
+      const check = digest ? "the digest of the whole disk" : verify && "the verification of the disk";
+      const waitingFor = call.waitingFor ?? (attempts.progress.phase === "Complete" && check);
       if (!signal.aborted)
         onProgress({
           ...attempts.progress,

@@ -2,6 +2,7 @@
  * Estimates the time that an import has left, for the progress bar and the worker's log.
  */
 import { performance } from "node:perf_hooks";
+import type { Progress } from "../phases.ts";
 
 /** Rates are averaged over this many samples. */
 const WINDOW = 50;
@@ -18,6 +19,17 @@ export class Rate {
     if (first === undefined || last === undefined || last[0] === first[0]) return 0;
     return Math.max(0, (1000 * (last[1] - first[1])) / (last[0] - first[0]));
   }
+}
+
+/** Undefined if it is unknown. The source's rate says nothing about zeros, so pending zeros make it a lower bound. */
+export function timeLeft(
+  { done, total, pendingZeros = 0 }: Omit<Progress, "phase">,
+  speed: number,
+): { readonly seconds: number; readonly text: string } | undefined {
+  if (!total || speed <= 0) return undefined;
+  const seconds = Math.round(Math.max(0, total - pendingZeros - done) / speed);
+  if (pendingZeros === 0) return { seconds, text: `${showSeconds(seconds)} left` };
+  return seconds === 0 ? undefined : { seconds, text: `over ${showSeconds(seconds)} left` };
 }
 
 /** `1 h 02 min`, `3 min 20 s`, `12 s`. */

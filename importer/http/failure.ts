@@ -217,7 +217,8 @@ function remedyFor(
     return "Credentials and headers do not follow a redirect to another server. If that server needs them, use its URL.";
   const hasQuery = location.current.search !== "";
   const check = hasQuery ? "Check the credentials, including any in the URL's query." : "Check the credentials.";
-  if (status !== 401 || sent === undefined || asRegistry) return check;
+  const isAnonymous = sent === "nothing" && !hasQuery;
+  if ((status !== 401 && !isAnonymous) || sent === undefined || asRegistry) return check;
   const fact = sent === "nothing" && hasQuery ? "No login was sent, only the URL's query." : SENT[sent];
   return {
     local: `${fact} A login goes into ~/.netrc.`,

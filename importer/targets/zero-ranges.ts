@@ -87,7 +87,8 @@ export class ZeroRanges {
       const unwritten = this.#expectedSize - this.#zeroed.bytes - this.#slowBytes - dataBytes;
       left = Math.max(left, unwritten, this.#deferred.bytes + this.#due.bytes + this.#clearingBytes);
     }
-    return { ...copying, done, total: done + left };
+    const pendingZeros = this.#clearingBytes > 0 ? 0 : left - (copying.total - copying.done);
+    return { ...copying, done, total: done + left, ...(pendingZeros > 0 && { pendingZeros }) };
   }
 
   /** Called before any data is written, with a size that the disk is certain to reach. Zeroes it ahead if that is cheap. */
