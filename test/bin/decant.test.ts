@@ -56,7 +56,8 @@ describe("bin/decant", () => {
       spawnSync(command[0], command.slice(1), { env: { ...process.env, NODE_OPTIONS }, encoding: "utf8" }).stdout;
     const plain = tagOf(process.execPath, "--input-type=module", "-e", "0");
     assert.match(plain, /^\d+\n$/);
-    for (const command of ["convert", "controller", "map", "upload-proxy"])
+    // The upload proxy starts once and has no threads, so it gives that cache up for fewer collections.
+    for (const command of ["convert", "import", "controller", "map"])
       assert.equal(tagOf(LAUNCHER, command, "--help"), plain);
   });
 

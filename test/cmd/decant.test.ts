@@ -26,7 +26,8 @@ describe("decant", () => {
       return /^export (async )?function run\(args/m.test(readFileSync(path.join(ROOT, file), "utf8"));
     });
     assert.ok(files.length >= 5);
-    for (const file of files) assert.match(stdout, new RegExp(`^  ${path.basename(file, ".ts")} `, "m"));
+    for (const file of files)
+      assert.match(stdout, new RegExp(`^  ${path.basename(file, ".ts").replace("-tasks", "")} `, "m"));
     const none = await runDecant([]);
     assert.deepEqual([none.status, none.stdout, none.stderr], [2, "", stdout]);
   });
