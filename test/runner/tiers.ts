@@ -17,7 +17,7 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // A sample of whole processes, so that the fast tier covers the command line and the worker.
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
   ["test/worker/{formats,archive,progress,signals,transfer-sample}.test.ts", "fast"],
-  ["test/{e2e,worker,image,companions}/**", "integration"],
+  ["test/{e2e,image,companions}/**", "integration"],
   // They need a Go program, a registry or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
   // Slow whole processes.
@@ -25,7 +25,7 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // A sample of the collections of cases.
   ["test/{inputs/user-input,regressions/vmdk-cases,oracle/tar-stream,hostile/aliasing}.test.ts", "fast"],
   // Slow, but indifferent to other load, so CI runs them while the cluster tests wait.
-  ["test/package/**", "exhaustive"],
+  ["test/{package,worker}/**", "exhaustive"],
   ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "exhaustive"],
   ["test/{inputs,regressions,oracle,hostile}/**", "exhaustive"],
   ["test/importer/download/random-server.test.ts", "exhaustive"],
