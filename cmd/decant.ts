@@ -35,7 +35,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
   bench: { summary: "measure throughput, and compare decant with other tools", load: () => import("./bench/bench.ts") },
   upload: { summary: "upload an image to a PVC, resumably", load: () => import("./upload/upload.ts") },
   import: {
-    summary: "run as an importer pod, configured by environment variables",
+    summary: "run as an importer pod, with or without a controller",
     load: () => import("./import.ts"),
   },
   worker: { summary: "run as a clone, upload or poll pod", load: () => import("./worker-tasks.ts") },

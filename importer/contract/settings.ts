@@ -38,7 +38,7 @@ export const settings = {
     meaning: "path of a service account's JSON key",
     default: "the node's identity if allowed, else anonymous",
   },
-  IMPORTER_CERT_DIR: { meaning: "directory of additional CA certificates", default: "none" },
+  IMPORTER_CERT_DIR: { meaning: "file or directory of additional CA certificates", default: "none" },
   IMPORTER_PROXY_CERT_DIR: {
     meaning: "directory of CA certificates for proxies and servers",
     default: "/proxycerts/",

@@ -138,7 +138,7 @@ class WorkerRun {
     return source === "none" ? await this.#makeBlank(volume, config) : await this.#importImage(source, volume, config);
   }
 
-  /** Logs an error and maps it to an ending. */
+  /** Logs what ended the run early, and maps it to an ending. */
   failed(caught: unknown): Ending {
     const { paths, log, mode } = this.#worker;
     if (caught instanceof VolumeKept) {
