@@ -81,7 +81,8 @@ const SCENARIOS: readonly Scenario[] = [
     name: "populator, waiting for a consumer",
     objects: [importInto(WAITING_CSI_CLASS), consumer],
     // The status says ImportScheduled when the pinned worker is created, which is after its prime is bound.
-    changes: 16,
+    // Before that, it stops asking for a consumer.
+    changes: 17,
     paces: LAZY,
   },
   {
