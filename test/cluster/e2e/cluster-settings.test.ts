@@ -28,8 +28,8 @@ const SECRET = "hunter2";
 /** Only the proxy knows it. */
 const FAR = "images.elsewhere.test";
 
-// No setting changes the outcome of another test.
-describe("CDIConfig", { skip, concurrency: true }, () => {
+// The tests run one at a time, because a changed setting replaces another test's waiting worker.
+describe("CDIConfig", { skip }, () => {
   const cluster = clusterWithController();
 
   it("sends imports through an HTTPS proxy with a password and a private CA, except for noProxy hosts", async () => {
