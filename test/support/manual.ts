@@ -40,7 +40,7 @@ export function missingFromRelease(root: string): string[] {
     const files = text.match(/(?<= )(?:deploy\/examples|images)\/[\w./-]+/g) ?? [];
     return [...links.map((link) => path.join(path.dirname(page), link)), ...files];
   });
-  const onlyInSource = ["CONTRIBUTING.md", ".ci/README.md", "Dockerfile"];
+  const onlyInSource = ["CONTRIBUTING.md", ".ci/README.md", "bench/README.md", "Dockerfile"];
   return named.filter((file) => !onlyInSource.includes(file) && !existsSync(path.join(root, file)));
 }
 
