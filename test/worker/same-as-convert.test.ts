@@ -40,7 +40,10 @@ describe("a standalone worker and convert", { skip: requireTools("qemu-img"), co
         execFileSync("sh", ["-ec", `${script}; touch -d 2001-01-01 *`], { cwd });
         const args = line.split(" ").map((arg) => arg.replace("./", `${cwd}/`));
         const command = await startDecant(["convert", "-q", ...args, "out"], { cwd }).ended;
-        const pod = await runWorker(workerPlace(cwd), { args: ["--standalone", ...args] });
+        const pod = await runWorker(workerPlace(cwd), {
+          args: ["--standalone", ...args],
+          env: { FILESYSTEM_OVERHEAD: "" },
+        });
         const logged = pod.log
           .trim()
           .split("\n")
