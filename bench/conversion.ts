@@ -49,7 +49,7 @@ export function conversion(
     .filter(([name]) => peers.includes(name))
     .map(([name, command]) => {
       const synced = `${command} && sync "$TARGET"`;
-      return { peer: name, name, line: synced, fileLine: synced, writesDisk: true };
+      return { peer: name, name, command: synced, fileCommand: synced, writesDisk: true };
     });
   const measure = async (context: RunContext): Promise<RowResult> => {
     const { corpus, servers, folder, rounds, io } = context;
@@ -60,7 +60,7 @@ export function conversion(
       file: corpus.make(image),
       expected: await corpus.digestOf(image),
       isUncached,
-      lines: peers,
+      peerNames: peers,
       more,
       variables: {
         EXPORT: place === "vsphere" ? servers.urlOf(image, "https") : "",

@@ -32,7 +32,7 @@ export interface BenchSource {
   /** Expected digest of the disk (see content-digest.ts), if known independently of decant. */
   readonly expected?: string | undefined;
   /** Names of the peer commands to run; undefined runs all. */
-  readonly lines?: readonly string[] | undefined;
+  readonly peerNames?: readonly string[] | undefined;
   /** Additional contenders, which run after the peers. */
   readonly more?: readonly Contender[];
   /** Extra flags for decant, each followed by a space. */
@@ -68,7 +68,7 @@ export async function prepareCase(
   options: CaseOptions,
   io: CommandIo,
 ): Promise<BenchCase> {
-  const { name, lines, more = [], decantFlags } = source;
+  const { name, peerNames, more = [], decantFlags } = source;
   const { flags = {} } = options;
   const work = await describeSource(source, flags, io);
   const place = placeOf(name);
@@ -76,7 +76,7 @@ export async function prepareCase(
   const subject = { ...work, place, isLoopback, flags, isSecret: mayHoldSecret(name) };
   const hasTool = (tool: string): boolean => isOnPath(tool, io.env["PATH"] ?? "");
   const { contenders, leftOut } = choosePeers(subject, sink, options.peers, hasTool);
-  const isWanted = (peer: string): boolean => lines?.some((line) => line.includes(peer)) ?? true;
+  const isWanted = (peer: string): boolean => peerNames?.some((wanted) => wanted.includes(peer)) ?? true;
   return {
     ...source,
     // Some tools read a leading dash as an option, and a colon as a protocol.
@@ -84,7 +84,7 @@ export async function prepareCase(
     variables: { ...shellFlags(flags).variables, CURL_CONFIG: curlConfig(name, flags), ...source.variables },
     work,
     own: options.threads.map((count) => decantGiven(count, sink, flags, decantFlags)),
-    peers: [...contenders.filter((one) => lines?.includes(one.name) ?? true), ...more],
+    peers: [...contenders.filter((one) => peerNames?.includes(one.name) ?? true), ...more],
     steps: options.measuresSteps === true ? stepsOf(name, sink, options) : [],
     leftOut: leftOut.map((one) => (isWanted(one.peer) ? one : { ...one, isIrrelevant: true })),
   };

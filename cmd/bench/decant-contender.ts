@@ -14,18 +14,18 @@ import type { SourceFlags } from "./source-flags.ts";
  * @param flags each followed by a space
  */
 function decantWith(threads: number, sink: SinkKind, flags: string): Contender {
-  const line = (options: string): string =>
+  const command = (options: string): string =>
     `"$DECANT" convert --json${options} ${flags}--threads ${threads} "$SOURCE" "$TARGET"`;
   const name = `decant, ${threads === 1 ? "1 thread" : `${threads} threads`}`;
-  const ownLine = line(sink === "null" ? " --progress json" : "");
-  return { peer: "decant", name, line: ownLine, fileLine: line(""), writesDisk: true };
+  const ownCommand = command(sink === "null" ? " --progress json" : "");
+  return { peer: "decant", name, command: ownCommand, fileCommand: command(""), writesDisk: true };
 }
 
 /** decant with the user's source and network options. @param more further flags, each followed by a space */
 export function decantGiven(threads: number, sink: SinkKind, given: SourceFlags, more = ""): Contender {
   const { input, flags } = shellFlags(given);
-  const { line, fileLine, ...others } = decantWith(threads, sink, flags + more);
-  return { ...others, line: input + line, fileLine: input + fileLine };
+  const { command, fileCommand, ...others } = decantWith(threads, sink, flags + more);
+  return { ...others, command: input + command, fileCommand: input + fileCommand };
 }
 
 /** @param stdout the output of a successful run */

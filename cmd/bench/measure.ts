@@ -49,8 +49,8 @@ export class CommandFailed extends Error {
   readonly stdout: string;
   readonly stderr: string;
 
-  constructor(line: string, status: number | null, said: Pick<Measurement, "stdout" | "stderr">) {
-    super(`${line}: status ${status}\n${said.stderr}`);
+  constructor(command: string, status: number | null, said: Pick<Measurement, "stdout" | "stderr">) {
+    super(`${command}: status ${status}\n${said.stderr}`);
     this.name = "LineFailed";
     this.status = status;
     this.stdout = said.stdout;
@@ -81,12 +81,12 @@ status=$?; times >&3; exit $status`;
 const SHELLS = ["sh", "dash", "bash"];
 
 /**
- * @param line a shell command
+ * @param command a shell command
  * @param variables the variables that it uses; CPU_GROUP names an additional cgroup to join
  * @throws LineFailed with its standard error; Interrupted, after all its processes have exited
  */
 export async function measure(
-  line: string,
+  command: string,
   variables: Readonly<Record<string, string>>,
   folder: string | undefined,
   options: MeasureOptions = {},
@@ -96,7 +96,7 @@ export async function measure(
   const started = performance.now();
   const child = spawn("sh", ["-c", WRAPPER], {
     cwd: folder,
-    env: { ...(options.env ?? process.env), ...variables, LINE: line, GROUP: group?.procsFile ?? "" },
+    env: { ...(options.env ?? process.env), ...variables, LINE: command, GROUP: group?.procsFile ?? "" },
     stdio: ["ignore", "pipe", "pipe", "pipe"],
     detached: true, // its own process group, so that it can be killed as a whole
   });
@@ -121,7 +121,7 @@ export async function measure(
     const took = seconds();
     look();
     stopIfAborted(options);
-    if (status !== 0) throw new CommandFailed(line, status, { stdout: stdout.text, stderr: stderr.text });
+    if (status !== 0) throw new CommandFailed(command, status, { stdout: stdout.text, stderr: stderr.text });
     return {
       seconds: Math.round(took * 1e4) / 1e4,
       cpuSeconds: childSeconds(times.text),

@@ -26,20 +26,20 @@ export interface Subject {
 }
 
 export interface Contender extends Pick<Entry, "name" | "peer"> {
-  readonly line: string;
+  readonly command: string;
   /** The same command with a file as its target, to check the output when the real target discards it. */
-  readonly fileLine: string;
+  readonly fileCommand: string;
   /** False if it only decodes. */
   readonly writesDisk: boolean;
 }
 
-type Line = Omit<Contender, "fileLine">;
+type PeerCommand = Omit<Contender, "fileCommand">;
 
 interface Peer {
   /** Maps each required program to its Debian package. */
   readonly tools: Readonly<Record<string, string>>;
   /** Returns the commands, or the reason why the peer is skipped. */
-  readonly lines: (subject: Subject, sink: SinkKind) => readonly Line[] | string;
+  readonly commands: (subject: Subject, sink: SinkKind) => readonly PeerCommand[] | string;
 }
 
 const QEMU_IMG = { "qemu-img": "qemu-utils" } as const;
@@ -56,22 +56,22 @@ const CONFIGURED_CURL = `printf %s "$CURL_CONFIG" | curl -sSfgL --proto =http,ht
 const NBDKIT_CURL = `nbdkit -r -U - curl url="$SOURCE"`;
 
 const PEERS: Readonly<Record<string, Peer>> = {
-  "qemu-img": { tools: QEMU_IMG, lines: qemuImgLines },
-  curl: { tools: { curl: "curl", ...QEMU_IMG }, lines: curlLines },
-  nbdkit: { tools: { ...NBDKIT, ...QEMU_IMG }, lines: nbdkitLines },
-  nbdcopy: { tools: { nbdcopy: "libnbd-bin", ...NBDKIT }, lines: nbdcopyLines },
-  igzip: { tools: { igzip: "isal" }, lines: decoderLines("igzip", "gzip") },
-  rapidgzip: { tools: { rapidgzip: NOT_IN_DEBIAN }, lines: decoderLines("rapidgzip", "gzip", "-P 0 -dc") },
-  gzip: { tools: { gzip: "gzip" }, lines: decoderLines("gzip", "gzip") },
-  zstd: { tools: { zstd: "zstd" }, lines: decoderLines("zstd", "zstd") },
-  xz: { tools: { xz: "xz-utils" }, lines: decoderLines("xz", "xz", "-T0 -dc") },
-  lbzip2: { tools: { lbzip2: "lbzip2" }, lines: decoderLines("lbzip2", "bzip2") },
-  bzip2: { tools: { bzip2: "bzip2" }, lines: decoderLines("bzip2", "bzip2") },
-  lzma: { tools: { lzma: "xz-utils" }, lines: decoderLines("lzma", "lzma") },
-  lz4: { tools: { lz4: "lz4" }, lines: decoderLines("lz4", "lz4") },
-  unzip: { tools: { unzip: "unzip" }, lines: archiveLines("unzip", "zip", "-p") },
-  "7zz": { tools: { "7zz": "7zip" }, lines: archiveLines("7zz", "7z", "x -so") },
-  skopeo: { tools: { skopeo: "skopeo", tar: "tar", ...QEMU_IMG }, lines: skopeoLines },
+  "qemu-img": { tools: QEMU_IMG, commands: qemuImgCommands },
+  curl: { tools: { curl: "curl", ...QEMU_IMG }, commands: curlCommands },
+  nbdkit: { tools: { ...NBDKIT, ...QEMU_IMG }, commands: nbdkitCommands },
+  nbdcopy: { tools: { nbdcopy: "libnbd-bin", ...NBDKIT }, commands: nbdcopyCommands },
+  igzip: { tools: { igzip: "isal" }, commands: decoderCommands("igzip", "gzip") },
+  rapidgzip: { tools: { rapidgzip: NOT_IN_DEBIAN }, commands: decoderCommands("rapidgzip", "gzip", "-P 0 -dc") },
+  gzip: { tools: { gzip: "gzip" }, commands: decoderCommands("gzip", "gzip") },
+  zstd: { tools: { zstd: "zstd" }, commands: decoderCommands("zstd", "zstd") },
+  xz: { tools: { xz: "xz-utils" }, commands: decoderCommands("xz", "xz", "-T0 -dc") },
+  lbzip2: { tools: { lbzip2: "lbzip2" }, commands: decoderCommands("lbzip2", "bzip2") },
+  bzip2: { tools: { bzip2: "bzip2" }, commands: decoderCommands("bzip2", "bzip2") },
+  lzma: { tools: { lzma: "xz-utils" }, commands: decoderCommands("lzma", "lzma") },
+  lz4: { tools: { lz4: "lz4" }, commands: decoderCommands("lz4", "lz4") },
+  unzip: { tools: { unzip: "unzip" }, commands: archiveCommands("unzip", "zip", "-p") },
+  "7zz": { tools: { "7zz": "7zip" }, commands: archiveCommands("7zz", "7z", "x -so") },
+  skopeo: { tools: { skopeo: "skopeo", tar: "tar", ...QEMU_IMG }, commands: skopeoCommands },
 };
 
 /** The names that `--peers` accepts. */
@@ -91,16 +91,16 @@ export function choosePeers(
 ): { readonly contenders: readonly Contender[]; readonly leftOut: readonly LeftOut[] } {
   const contenders: Contender[] = [];
   const leftOut: LeftOut[] = [];
-  for (const [peer, { tools, lines }] of Object.entries(PEERS)) {
+  for (const [peer, { tools, commands }] of Object.entries(PEERS)) {
     if (asked !== undefined && !asked.includes(peer)) continue;
-    const found = lines(subject, sink);
+    const found = commands(subject, sink);
     if (typeof found === "string") {
       leftOut.push({ peer, reason: found, ...(asked === undefined && { isIrrelevant: true }) });
       continue;
     }
     const missing = Object.entries(tools).filter(([tool]) => !hasTool(tool));
     const reason = obstacleTo(found, subject) ?? (missing.length > 0 ? notInstalled(missing) : undefined);
-    if (reason === undefined) contenders.push(...withFileLines(found, lines(subject, "file")));
+    if (reason === undefined) contenders.push(...withFileCommands(found, commands(subject, "file")));
     else leftOut.push({ peer, reason });
   }
   return { contenders, leftOut };
@@ -111,19 +111,19 @@ function curl({ isSecret = false, flags = {} }: Subject): string {
 }
 
 /** Why commands that suit this kind of source cannot read this one as decant does. */
-function obstacleTo(lines: readonly Line[], { isSecret = false, flags = {} }: Subject): string | undefined {
-  const isCurl = lines.every(({ line }) => line.includes(CONFIGURED_CURL));
+function obstacleTo(commands: readonly PeerCommand[], { isSecret = false, flags = {} }: Subject): string | undefined {
+  const isCurl = commands.every(({ command }) => command.includes(CONFIGURED_CURL));
   const flag = flagBeyondPeers(flags, isCurl);
   if (flag !== undefined) return `cannot be given ${flag}`;
   return isSecret && !isCurl ? "its command line would show the URL's credentials or query" : undefined;
 }
 
 /** @param files the same contenders, in the same order */
-function withFileLines(found: readonly Line[], files: readonly Line[] | string): Contender[] {
+function withFileCommands(found: readonly PeerCommand[], files: readonly PeerCommand[] | string): Contender[] {
   return found.map((one, at) => {
     const file = typeof files === "string" ? undefined : files[at];
     if (file === undefined) throw new Error(`${one.name} cannot write a file`);
-    return { ...one, fileLine: file.line };
+    return { ...one, fileCommand: file.command };
   });
 }
 
@@ -133,12 +133,12 @@ function notInstalled(missing: readonly (readonly [tool: string, packageName: st
   return `not installed: apt-get install ${packages.join(" ")}${tools.join() === packages.join() ? "" : ` (provides ${tools.join(", ")})`}`;
 }
 
-function contender(peer: string, name: string, line: string): Line {
-  return { peer, name, line, writesDisk: true };
+function contender(peer: string, name: string, command: string): PeerCommand {
+  return { peer, name, command, writesDisk: true };
 }
 
 /** Two qemu-img variants: with its defaults, and with its fastest options. */
-function qemuImgTwice(peer: string, name: string, wrap: (convert: string) => string, convert: Convert): Line[] {
+function qemuImgTwice(peer: string, name: string, wrap: (convert: string) => string, convert: Convert): PeerCommand[] {
   return ["", " -W -m 16"].map((options) => contender(peer, `${name}${options}`, wrap(convert(options))));
 }
 
@@ -157,45 +157,45 @@ function sizeUnknown({ virtualSize }: Subject, sink: SinkKind): string | undefin
   return sink === "null" && virtualSize === null ? "needs the disk size in advance" : undefined;
 }
 
-function qemuImgLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
+function qemuImgCommands(subject: Subject, sink: SinkKind): readonly PeerCommand[] | string {
   if (subject.place !== "file") return "local files only";
   if (subject.wrappers.length > 0) return "cannot decompress or unpack";
   const convert = qemuConvert(subject, sink, `"$SOURCE"`);
-  return qemuImgTwice("qemu-img", "qemu-img", (line) => line, convert);
+  return qemuImgTwice("qemu-img", "qemu-img", (command) => command, convert);
 }
 
-function curlLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
+function curlCommands(subject: Subject, sink: SinkKind): readonly PeerCommand[] | string {
   if (subject.place !== "http") return "HTTP sources only";
   if (subject.wrappers.length > 0) return "cannot decompress or unpack";
   const image = `"$SCRATCH/image"`;
-  const download = (line: string): string => `${curl(subject)} -o ${image} && ${line}`;
+  const download = (command: string): string => `${curl(subject)} -o ${image} && ${command}`;
   return qemuImgTwice("curl", "curl; qemu-img", download, qemuConvert(subject, sink, image)).slice(1);
 }
 
-function nbdkitLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
+function nbdkitCommands(subject: Subject, sink: SinkKind): readonly PeerCommand[] | string {
   if (subject.place !== "http") return "HTTP sources only";
   if (subject.wrappers.length > 0) return "cannot decompress or unpack";
   const convert = qemuConvert(subject, sink, `"$uri"`);
-  return qemuImgTwice("nbdkit", "nbdkit + qemu-img", (line) => `${NBDKIT_CURL} --run '${line}'`, convert);
+  return qemuImgTwice("nbdkit", "nbdkit + qemu-img", (command) => `${NBDKIT_CURL} --run '${command}'`, convert);
 }
 
-function nbdcopyLines({ place, wrappers, format }: Subject, sink: SinkKind): readonly Line[] | string {
+function nbdcopyCommands({ place, wrappers, format }: Subject, sink: SinkKind): readonly PeerCommand[] | string {
   if (place !== "http" && place !== "file") return "local files and HTTP sources only";
   if (format !== "raw" || wrappers.length > 0) return "raw disks only";
   const target = sink === "null" ? "null:" : `--flush "$TARGET"`;
   if (place === "file") return [contender("nbdcopy", "nbdcopy", `nbdcopy "$SOURCE" ${target}${synced(sink)}`)];
-  const line = `${NBDKIT_CURL} --run 'nbdcopy "$uri" ${target}${synced(sink)}'`;
-  return [contender("nbdcopy", "nbdkit + nbdcopy", line)];
+  const command = `${NBDKIT_CURL} --run 'nbdcopy "$uri" ${target}${synced(sink)}'`;
+  return [contender("nbdcopy", "nbdkit + nbdcopy", command)];
 }
 
 /** The tools cannot read from a pipe. They print every member, so the archive must hold only the image. */
-function archiveLines(tool: string, wrapper: string, flags: string): Peer["lines"] {
-  const lines = decoderLines(tool, wrapper, flags);
-  return (subject, sink) => (subject.place === "file" ? lines(subject, sink) : "local files only");
+function archiveCommands(tool: string, wrapper: string, flags: string): Peer["commands"] {
+  const commands = decoderCommands(tool, wrapper, flags);
+  return (subject, sink) => (subject.place === "file" ? commands(subject, sink) : "local files only");
 }
 
 /** Commands that run a decompressor and then write the disk. */
-function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines"] {
+function decoderCommands(tool: string, wrapper: string, flags = "-dc"): Peer["commands"] {
   return (subject, sink) => {
     const { place, wrappers, format } = subject;
     if (place !== "http" && place !== "file") return "local files and HTTP sources only";
@@ -209,7 +209,7 @@ function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines
     const image = `"$SCRATCH/image"`;
     const convert = qemuConvert(subject, sink, image);
     return [
-      ...qemuImgTwice(tool, `${name}; qemu-img`, (line) => `${from} > ${image} && ${line}`, convert).slice(1),
+      ...qemuImgTwice(tool, `${name}; qemu-img`, (command) => `${from} > ${image} && ${command}`, convert).slice(1),
       { ...contender(tool, `${name} to /dev/null`, `${from} > /dev/null`), writesDisk: false },
     ];
   };
@@ -218,12 +218,12 @@ function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines
 /**
  * zstd and xz write sparse output themselves; other tools need dd. A device keeps old data, so it gets the zeros too.
  */
-function writeRaw(tool: string, name: string, from: string, sink: SinkKind): Line {
+function writeRaw(tool: string, name: string, from: string, sink: SinkKind): PeerCommand {
   if (sink === "null") return contender(tool, name, `${from} > /dev/null`);
   if (tool === "zstd") {
     const sparse = sink === "file" ? "--sparse" : "--no-sparse";
-    const line = from.replace("zstd -dc", `zstd -q -d ${sparse} -c`);
-    return contender(tool, `${name} ${sparse}`, `${line} > "$TARGET" && sync "$TARGET"`);
+    const command = from.replace("zstd -dc", `zstd -q -d ${sparse} -c`);
+    return contender(tool, `${name} ${sparse}`, `${command} > "$TARGET" && sync "$TARGET"`);
   }
   if (tool === "xz" && sink === "file") return contender(tool, name, `${from} > "$TARGET" && sync "$TARGET"`);
   const sparse = sink === "file" ? " conv=sparse" : "";
@@ -231,7 +231,7 @@ function writeRaw(tool: string, name: string, from: string, sink: SinkKind): Lin
   return contender(tool, `${name} | dd${sparse}`, `${from} | ${write} && sync "$TARGET"`);
 }
 
-function skopeoLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
+function skopeoCommands(subject: Subject, sink: SinkKind): readonly PeerCommand[] | string {
   const { place, wrappers, isLoopback } = subject;
   if (place !== "registry" && place !== "oci-archive") return "container images only";
   if (wrappers.length > 0) return "cannot decompress the disk inside a layer";
@@ -240,9 +240,9 @@ function skopeoLines(subject: Subject, sink: SinkKind): readonly Line[] | string
   // A local registry may use plain HTTP, which decant allows too.
   const plain = isLoopback ? " --src-tls-verify=false" : "";
   const unpack = `for blob in "$SCRATCH"/image/*; do tar -xf "$blob" -C "$SCRATCH" --no-same-owner disk ./disk 2> /dev/null; done`;
-  const line = (convert: string): string =>
+  const command = (convert: string): string =>
     `skopeo copy -q${plain} "$SOURCE" "dir:$SCRATCH/image" && { ${unpack}; set -- "$SCRATCH"/disk/*; ${convert}; }`;
-  return qemuImgTwice("skopeo", "skopeo + tar + qemu-img", line, qemuConvert(subject, sink, `"$1"`)).slice(1);
+  return qemuImgTwice("skopeo", "skopeo + tar + qemu-img", command, qemuConvert(subject, sink, `"$1"`)).slice(1);
 }
 
 function synced(sink: SinkKind): string {

@@ -94,9 +94,9 @@ class ContenderRuns {
   }
 
   entry(reference: readonly Run[], work: Pick<Work, "storedBytes" | "virtualSize">): Entry {
-    const { name, peer, line } = this.contender;
+    const { name, peer, command } = this.contender;
     const { runs, failure, verdict } = this;
-    return { name, peer, command: line, verdict, failure, runs, figures: figuresOf(runs, reference, work) };
+    return { name, peer, command, verdict, failure, runs, figures: figuresOf(runs, reference, work) };
   }
 }
 
@@ -163,7 +163,7 @@ class CaseRunner {
   }
 
   async #measure(
-    { line, fileLine }: Contender,
+    { command, fileCommand }: Contender,
     sink: Sink,
     scratch: string,
     machine: Machine,
@@ -186,7 +186,7 @@ class CaseRunner {
     const keeps = sink.kind !== "null";
     const progress = new Samples();
     const heard = keeps ? undefined : (text: string, at: number): void => readProgress(text, at, progress);
-    const chosen = sink === this.#options.sink ? line : fileLine;
+    const chosen = sink === this.#options.sink ? command : fileCommand;
     try {
       // Frequent polling would use up a part of a CPU limit.
       const settings = { env, signal, watch, heard, group, pollsRarely: machine.cpuQuota !== undefined };
@@ -211,12 +211,15 @@ class CaseRunner {
 
   /** Redacts the source name, which may contain a password. */
   #failureText({ status, stdout, stderr }: CommandFailed): string {
-    const said = (ownFailure(stdout) ?? lastLine(stderr)).replaceAll(this.#benchCase.name, this.#benchCase.work.source);
+    const said = (ownFailure(stdout) ?? lastCommand(stderr)).replaceAll(
+      this.#benchCase.name,
+      this.#benchCase.work.source,
+    );
     const end = status === null ? "killed" : `status ${status}`;
     return said === "" ? end : `${end}: ${said.replaceAll(/\p{Cc}/gu, " ").slice(0, MAX_FAILURE)}`;
   }
 }
 
-function lastLine(text: string): string {
+function lastCommand(text: string): string {
   return text.trimEnd().split("\n").at(-1) ?? "";
 }

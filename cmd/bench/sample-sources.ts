@@ -37,7 +37,7 @@ export async function sampleSources(
     throw error instanceof TargetError ? temporaryFailure(error, parent) : error;
   });
   const { url } = cleanup.use(await serveSample(file));
-  const common = { file, lines: hasNamedPeers ? undefined : USUAL_PEERS };
+  const common = { file, peerNames: hasNamedPeers ? undefined : USUAL_PEERS };
   return [
     { ...common, name: file, label: "generated sample, from a file" },
     // Unlike decant, the peers would send requests for loopback to a proxy.

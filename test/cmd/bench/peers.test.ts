@@ -107,7 +107,7 @@ describe("choosePeers", () => {
         () => true,
       );
       assert.ok(contenders.length > 0, image);
-      for (const { line, fileLine } of contenders) assert.doesNotMatch(line + fileLine, /\$SOURCE/);
+      for (const { command, fileCommand } of contenders) assert.doesNotMatch(command + fileCommand, /\$SOURCE/);
     }
   });
 
@@ -119,9 +119,9 @@ describe("choosePeers", () => {
   it("syncs the target at the end of each command, and passes paths as variables", () => {
     for (const image of Object.keys(RECIPES)) {
       for (const place of ["file", "http"] as const) {
-        for (const { line, writesDisk } of contendersFor(image, place, "file")) {
-          if (writesDisk) assert.match(line, /&& sync "\$TARGET"'?$/);
-          assert.match(line, /"\$SOURCE"/);
+        for (const { command, writesDisk } of contendersFor(image, place, "file")) {
+          if (writesDisk) assert.match(command, /&& sync "\$TARGET"'?$/);
+          assert.match(command, /"\$SOURCE"/);
         }
       }
     }
@@ -156,16 +156,16 @@ describe("peer commands", { skip }, () => {
   after(() => fs.rmSync(path.dirname(folder), { recursive: true, force: true }));
 
   /** Fails if the shell expanded a file name or URL. */
-  async function runLine(line: string, source: string, target: string): Promise<void> {
+  async function runCommand(command: string, source: string, target: string): Promise<void> {
     await withTemporaryFolder(async (scratch) => {
-      await measure(line, { SOURCE: source, TARGET: target, SCRATCH: scratch, SIZE: String(DISK.length) }, scratch);
+      await measure(command, { SOURCE: source, TARGET: target, SCRATCH: scratch, SIZE: String(DISK.length) }, scratch);
       assert.equal(fs.existsSync(path.join(scratch, "owned")), false, "the shell expanded a name");
     });
   }
 
   async function writesTheDisk(contender: Contender, source: string): Promise<void> {
     const target = path.join(folder, "target");
-    await runLine(contender.line, source, target);
+    await runCommand(contender.command, source, target);
     if (!contender.writesDisk) return;
     assert.equal(await digestContent(target, DISK.length), expected, contender.name);
     const { size, blocks } = fs.statSync(target);
@@ -200,16 +200,16 @@ describe("peer commands", { skip }, () => {
     for (const image of Object.keys(RECIPES)) {
       const contenders = contendersFor(image, "file", "null");
       assert.equal(contenders.length, LINES[image]?.[0]);
-      for (const { line } of contenders) await runLine(line, path.join(folder, image), "null:");
+      for (const { command } of contenders) await runCommand(command, path.join(folder, image), "null:");
     }
     assert.deepEqual(fs.readdirSync(folder).sort(), Object.keys(RECIPES).sort());
   });
 
   it("overwrite the old contents of a block device", { skip: requireLoopDevices() }, async () => {
     for (const image of ["disk.raw", "raw.gz", "raw.zst"]) {
-      for (const { line, name, writesDisk } of contendersFor(image, "file", "device")) {
+      for (const { command, name, writesDisk } of contendersFor(image, "file", "device")) {
         await withLoopDevice({ size: DISK.length }, async (device) => {
-          await runLine(line, path.join(folder, image), device);
+          await runCommand(command, path.join(folder, image), device);
           if (writesDisk) assert.equal(await digestContent(device, DISK.length), expected, name);
         });
       }
@@ -217,12 +217,12 @@ describe("peer commands", { skip }, () => {
   });
 
   it("start nbdkit read-only, on a socket that no other user can reach", async () => {
-    const lines = contendersFor("disk.raw", "http", "null").filter(({ line }) => line.includes("nbdkit"));
-    assert.equal(lines.length, 3);
+    const commands = contendersFor("disk.raw", "http", "null").filter(({ command }) => command.includes("nbdkit"));
+    assert.equal(commands.length, 3);
     const probe = `stat -c %a "$(dirname "\${unixsocket:?}")" && nbdinfo --is read-only "$uri"`;
     await withNginx(web, {}, async ({ port }) => {
-      for (const { line } of lines) {
-        const probing = line.replace(/--run .*/, () => `--run '${probe}'`);
+      for (const { command } of commands) {
+        const probing = command.replace(/--run .*/, () => `--run '${probe}'`);
         const { stdout } = await measure(probing, { SOURCE: `http://127.0.0.1:${port}/disk.raw` }, web);
         assert.equal(stdout, "700\n");
       }
@@ -232,8 +232,11 @@ describe("peer commands", { skip }, () => {
   it("fail on HTTP 404", async () => {
     await withNginx(web, {}, async ({ port }) => {
       for (const image of ["zlib.qcow2", "disk.raw"]) {
-        for (const { line } of contendersFor(image, "http", "file")) {
-          await assert.rejects(runLine(line, `http://127.0.0.1:${port}/none`, path.join(folder, "target")), /status/);
+        for (const { command } of contendersFor(image, "http", "file")) {
+          await assert.rejects(
+            runCommand(command, `http://127.0.0.1:${port}/none`, path.join(folder, "target")),
+            /status/,
+          );
         }
       }
     });
@@ -255,12 +258,12 @@ describe("the skopeo peer command", { skip: requireTools("skopeo", "qemu-img", "
           contenders.map(({ name }) => name),
           ["skopeo + tar + qemu-img -W -m 16"],
         );
-        for (const { line } of contenders) {
+        for (const { command } of contenders) {
           const target = path.join(folder, "target");
           const scratch = path.join(folder, "scratch");
           fs.mkdirSync(scratch);
           const variables = { SOURCE: `docker://${host}/some/disk:one`, TARGET: target, SCRATCH: scratch };
-          await measure(line, variables, folder);
+          await measure(command, variables, folder);
           assert.deepEqual(fs.readFileSync(target), DISK);
         }
       });
