@@ -20,8 +20,8 @@ const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
   "size-detection": () => [],
 };
 
-/** Each thread's script is bundled separately, and lies beside the program that starts it. */
-const THREADS = ["importer/engine/threads/worker-thread.ts", "importer/worker/certificate-thread.ts"];
+/** The threads' script is bundled separately, and lies beside the program that starts it. */
+const THREAD = "importer/engine/threads/worker-thread.ts";
 
 /** Bundled with all that they need: every command loads commander, and the others import `node:http` (used-exports.ts). */
 const BUNDLED = new Set(["commander", "node-fetch", "http-proxy-agent"]);
@@ -57,7 +57,7 @@ const made = path.join(HOME, `.dist-${process.pid}`);
 const dist = path.join(HOME, "dist");
 try {
   for (const [name, training] of Object.entries(PROGRAMS)) await bundleProgram(name, training);
-  await bundle(THREADS);
+  await bundle([THREAD]);
   // Older versions must be able to parse all of the library, or they would never reach the check.
   await bundle(["bin/check-node-version.ts"], { target: "node18" });
   await bundle(["importer/index.ts"], { target: "node18", banner: { js: 'import "./check-node-version.js";' } });

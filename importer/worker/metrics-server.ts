@@ -9,12 +9,10 @@
 import https from "node:https";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import { Worker } from "node:worker_threads";
 import type { Registry } from "prom-client";
 import { tlsProfileOptions } from "../contract/tls-profile.ts";
 import { CLONE_PROGRESS_METRIC, PROGRESS_METRIC, ProgressScale } from "../contract/progress-metric.ts";
 import type { Usage } from "../processor/usage.ts";
-import type { Certificate } from "./certificate-thread.ts";
 import { registerUsage } from "./usage-metrics.ts";
 
 export interface MetricsServerOptions {
@@ -55,11 +53,11 @@ export const MAX_CONNECTIONS = 64;
 
 /** @throws Error if the port is unavailable or a library is missing */
 export async function startMetricsServer(options: MetricsServerOptions): Promise<MetricsServer> {
-  const [registry, { key, cert }] = await Promise.all([makeRegistry(options), makeCertificate()]);
+  const registry = await makeRegistry(options);
+  const { makeCertificate } = await import("./metrics-certificate.ts");
   const server = https.createServer(
     {
-      key,
-      cert,
+      ...makeCertificate(HOST_NAME),
       ...tlsProfileOptions(options.tlsProfile),
       handshakeTimeout: HEADER_TIMEOUT_MS,
       headersTimeout: HEADER_TIMEOUT_MS,
@@ -126,16 +124,6 @@ async function makeRegistry({ ownerUid, progress, usage, isClone = false }: Metr
     registry.registerMetric(counter);
   }
   return registry;
-}
-
-async function makeCertificate(): Promise<Certificate> {
-  const file = import.meta.url.endsWith(".ts") ? "./certificate-thread.ts" : "./certificate-thread.js";
-  const thread = new Worker(new URL(file, import.meta.url), { workerData: { hostName: HOST_NAME } });
-  return await new Promise<Certificate>((resolve, reject) => {
-    thread.once("message", resolve);
-    thread.once("error", reject);
-    thread.once("exit", (code) => reject(new Error(`the certificate thread exited with code ${code}`)));
-  });
 }
 
 async function respond(registry: Registry, request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -66,8 +66,6 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
     ending = run.failed(error);
   }
   const exit = run.reportEnding(ending);
-  // Wait for the metrics server even if it is still starting: Node.js aborts if it exits while the server's certificate
-  // thread is generating the key.
   await (await metrics)?.close();
   return { exit, phases: run.phases };
 }

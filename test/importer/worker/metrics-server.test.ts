@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import https from "node:https";
@@ -110,6 +111,11 @@ describe("metrics server", () => {
         assert.equal(certificate.subject.CN, "cloner_target");
         assert.equal(certificate.subjectaltname, "DNS:cloner_target");
         assert.equal(certificate.asn1Curve, "prime256v1");
+        const ca = new X509Certificate(certificate.raw);
+        assert.ok(ca.verify(ca.publicKey));
+        const verified = tls.connect({ port, host: "127.0.0.1", servername: "cloner_target", ca: ca.toString() });
+        await once(verified, "secureConnect");
+        verified.destroy();
         fingerprints.push(certificate.fingerprint256);
       });
     }
