@@ -65,7 +65,7 @@ export class FileWriter {
       for (let at = start; at < end;) at += fs.writeSync(fd, bytes, at, end - at, offset + at);
       this.bytesWritten += end - start;
       this.#end = offset + end;
-      behind?.wrote(end - start);
+      behind?.wrote(offset + start, end - start);
     });
   }
 }

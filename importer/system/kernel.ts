@@ -43,6 +43,8 @@ export interface Kernel {
   rereadPartitions(fd: number): Errno | undefined;
   /** Reflinks a range of whole blocks from another file. A length of 0 extends to the end of `fromFd`. */
   cloneRange(fromFd: number, fromOffset: number, fd: number, offset: number, length: number): Errno | undefined;
+  /** Starts writeback of a range's dirty pages. Blocks only while the storage's queue is full. */
+  startWriteback(fd: number, offset: number, length: number): Errno | undefined;
   /** Waits for writeback in progress, then starts writeback of all dirty pages without waiting for it. */
   waitAndStartWriteback(fd: number): Errno | undefined;
   /** Drops the file's clean pages from the cache. */
@@ -254,6 +256,7 @@ function bindCalls(koffi: Koffi): Kernel {
       if (typeof physicalSectorSize === "string") return physicalSectorSize;
       return { size, logicalSectorSize, physicalSectorSize };
     },
+    startWriteback: (fd, offset, length) => failure(() => syncFileRange(fd, offset, length, SYNC_FILE_RANGE_WRITE)),
     waitAndStartWriteback: (fd) =>
       failure(() => syncFileRange(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE)), // 0, 0: the whole file
     dropCleanPages(fd) {

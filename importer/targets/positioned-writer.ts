@@ -88,7 +88,7 @@ export class PositionedWriter {
     if (held === bytes.length) return;
     try {
       this.#writeSectors(bytes.subarray(held), offset + held);
-      this.#writeBehind?.wrote(bytes.length - held);
+      this.#writeBehind?.wrote(offset + held, bytes.length - held);
     } catch (error) {
       throw toTargetError(error, `write ${bytes.length} bytes at ${offset} to`, name, temporary?.remedy);
     }

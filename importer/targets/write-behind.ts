@@ -7,12 +7,15 @@
  * continue until they complete the next window, and then wait. So at most three windows are dirty or in flight,
  * whatever the number of threads.
  *
+ * Submitting a whole window blocks the thread, and the storage then idles while the next window fills. So writes in disk
+ * order are submitted early, in small steps. Scattered writes wait for their window, in which the page cache merges them.
+ *
  * sync_file_range is preferred, because fdatasync takes about a third longer.
  */
 import fs from "node:fs";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { isUnsupported, kernelError, loadKernel } from "../system/kernel.ts";
-import type { Kernel } from "../system/kernel.ts";
+import type { Errno, Kernel } from "../system/kernel.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";
 
 /** The shared state of write-behind, as plain data that can be sent to a thread. */
@@ -28,6 +31,10 @@ export interface WriteBehindSpec {
 }
 
 export const WRITE_BEHIND_WINDOW = 64 * MIB;
+
+const STEP = 4 * MIB;
+/** A qcow2 stores its incompressible clusters slightly out of order. */
+const ORDER_TOLERANCE = MIB;
 
 const WRITTEN = 0;
 const SENT = 1;
@@ -53,6 +60,9 @@ export class WriteBehind {
   readonly #progress: BigInt64Array;
   #kernel: Kernel | undefined;
   #unreported = 0;
+  #lastOffset = 0;
+  #stepStart = 0;
+  #stepBytes = 0;
 
   constructor(spec: WriteBehindSpec) {
     this.#spec = spec;
@@ -61,10 +71,11 @@ export class WriteBehind {
   }
 
   /**
-   * Records `length` bytes written by this thread.
+   * Records a write of this thread.
    * @throws a writeback error of earlier writes, which the kernel reports only once
    */
-  wrote(length: number): void {
+  wrote(offset: number, length: number): void {
+    this.#step(offset, length);
     this.#unreported += length;
     if (this.#unreported < MIB) return; // atomic additions are costly, and an extra MiB per thread is harmless
     Atomics.add(this.#progress, WRITTEN, BigInt(this.#unreported));
@@ -82,13 +93,26 @@ export class WriteBehind {
     return Number(Atomics.load(this.#progress, WRITTEN) - Atomics.load(this.#progress, SENT));
   }
 
+  #step(offset: number, length: number): void {
+    if (offset < this.#lastOffset - ORDER_TOLERANCE) [this.#stepStart, this.#stepBytes] = [offset, 0];
+    this.#lastOffset = offset;
+    if (this.#stepBytes >= STEP && offset > this.#stepStart) {
+      // The latest write is left out: the next write may share its last page, and would have to wait for that page.
+      this.#check(this.#kernel?.startWriteback(this.#spec.fd, this.#stepStart, offset - this.#stepStart));
+      [this.#stepStart, this.#stepBytes] = [offset, 0];
+    }
+    this.#stepBytes += length;
+  }
+
+  #check(errno: Errno | undefined): void {
+    if (errno === undefined) return;
+    if (!isUnsupported(errno)) throw kernelError(errno, "sync_file_range");
+    this.#kernel = undefined;
+  }
+
   #send(): void {
     const { fd } = this.#spec;
-    const errno = this.#kernel?.waitAndStartWriteback(fd);
-    if (errno !== undefined) {
-      if (!isUnsupported(errno)) throw kernelError(errno, "sync_file_range");
-      this.#kernel = undefined;
-    }
+    this.#check(this.#kernel?.waitAndStartWriteback(fd));
     if (this.#kernel === undefined) fs.fdatasyncSync(fd);
     if (!this.#spec.keepsCache) this.#kernel?.dropCleanPages(fd);
   }

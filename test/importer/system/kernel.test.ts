@@ -83,6 +83,7 @@ describe("kernel calls", { skip }, () => {
       assert.equal(calls.blockZeroOut(fd, 0, 4096), "ENOTTY");
       assert.equal(calls.deviceGeometry(fd), "ENOTTY");
       assert.equal(calls.waitAndStartWriteback(-1), "EBADF");
+      assert.equal(calls.startWriteback(-1, 0, 1), "EBADF");
     });
     for (const errno of ["EOPNOTSUPP", "ENOSYS", "EINVAL", "ENOTTY"]) assert.equal(isUnsupported(errno), true, errno);
     for (const errno of ["ENOSPC", "EIO", "EBADF"]) assert.equal(isUnsupported(errno), false, errno);
@@ -92,6 +93,7 @@ describe("kernel calls", { skip }, () => {
   it("start write-back and drop clean pages", async () => {
     await withFile((calls, fd) => {
       fs.writeSync(fd, Buffer.alloc(MIB, 1));
+      assert.equal(calls.startWriteback(fd, 4096, 8192), undefined);
       assert.equal(calls.waitAndStartWriteback(fd), undefined);
       assert.equal(calls.waitAndStartWriteback(fd), undefined);
       assert.equal(calls.dropCleanPages(fd), undefined);

@@ -29,7 +29,7 @@ function start(context: TestContext, overrides: Partial<WriterSpec> = {}) {
   const flush = new EarlyFlush({ ...fileWriter(file), writeBehind, ...overrides }, (error) => failures.push(error));
   /** Returns the number of flushes a second later. */
   const write = (length: number): number => {
-    behind.wrote(length);
+    behind.wrote(0, length);
     context.mock.timers.tick(1000);
     return flushes.length;
   };

@@ -25,13 +25,13 @@ describe("WriteBehind", () => {
           const spec = writeBehindSpec(fd, kernelCalls);
           const threads = [new WriteBehind(spec), new WriteBehind(spec)];
           const half = WRITE_BEHIND_WINDOW / 2;
-          threads[0]?.wrote(half);
+          threads[0]?.wrote(0, half);
           assert.deepEqual(progress(spec.progress), [half, 0]);
-          threads[1]?.wrote(half - MIB);
+          threads[1]?.wrote(0, half - MIB);
           assert.deepEqual(progress(spec.progress), [2 * half - MIB, 0]);
-          threads[1]?.wrote(1000); // small writes are batched
+          threads[1]?.wrote(0, 1000); // small writes are batched
           assert.deepEqual(progress(spec.progress), [2 * half - MIB, 0]);
-          threads[1]?.wrote(MIB);
+          threads[1]?.wrote(0, MIB);
           assert.deepEqual(progress(spec.progress), [2 * half + 1000, 2 * half + 1000]);
           fs.closeSync(fd);
         });
@@ -42,9 +42,35 @@ describe("WriteBehind", () => {
       const fd = fs.openSync("/dev/null", "r");
       fs.closeSync(fd);
       const writeBehind = new WriteBehind(writeBehindSpec(fd, kernelCalls));
-      assert.throws(() => writeBehind.wrote(WRITE_BEHIND_WINDOW), { code: "EBADF" });
+      assert.throws(() => writeBehind.wrote(0, WRITE_BEHIND_WINDOW), { code: "EBADF" });
     });
   }
+
+  /** Records a write of 1 MiB at each offset, and returns the ranges that were submitted early. All are in MiB. */
+  function stepsOf(t, offsets: number[], errno?: string): string[] {
+    const { mock } = t.mock.method(loadKernel(), "startWriteback", () => errno);
+    const writeBehind = new WriteBehind(writeBehindSpec(-1, true));
+    for (const offset of offsets) writeBehind.wrote(offset * MIB, MIB);
+    return mock.calls.map(({ arguments: [, offset, length] }) => `${offset / MIB}-${(offset + length) / MIB}`);
+  }
+
+  for (const [title, offsets, steps] of [
+    ["submits writes in disk order early, except for the latest", [0, 1, 2, 3, 4, 5, 90, 91, 92], ["0-4", "4-92"]],
+    ["submits writes that are slightly out of order early", [0, 2, 1, 4, 3, 5], ["0-3"]],
+    ["leaves scattered writes for the page cache to merge", [9, 0, 7, 2, 8, 4, 6, 1, 5, 3], []],
+    ["submits only the range that was written in order", [0, 50, 20, 21, 22, 23, 24], ["20-24"]],
+    ["submits nothing for writes in descending order", [20, 9, 8, 7, 6, 5, 4], []],
+  ]) {
+    it(title, { skip }, (t) => assert.deepEqual(stepsOf(t, offsets), steps));
+  }
+
+  it("throws an error of an early submission", { skip }, (t) => {
+    assert.throws(() => stepsOf(t, [0, 1, 2, 3, 4], "ENOSPC"), { code: "ENOSPC" });
+  });
+
+  it("stops submitting early if the call is unsupported", { skip }, (t) => {
+    assert.deepEqual(stepsOf(t, [0, 1, 2, 3, 4, 5, 6, 7, 8], "ENOSYS"), ["0-4"]);
+  });
 
   it("bounds the dirty pages during a long write", { skip }, async () => {
     await withFolder((folder) => {
@@ -55,7 +81,7 @@ describe("WriteBehind", () => {
       let most = 0;
       for (let i = 0; i < 96; i++) {
         fs.writeSync(fd, block, 0, block.length, i * block.length);
-        writeBehind.wrote(block.length);
+        writeBehind.wrote(i * block.length, block.length);
         most = Math.max(most, dirtyAndWriteback() - before);
       }
       fs.closeSync(fd);
