@@ -45,8 +45,8 @@ export interface Kernel {
   cloneRange(fromFd: number, fromOffset: number, fd: number, offset: number, length: number): Errno | undefined;
   /** Starts writeback of a range's dirty pages. Blocks only while the storage's queue is full. */
   startWriteback(fd: number, offset: number, length: number): Errno | undefined;
-  /** Waits for writeback in progress, then starts writeback of all dirty pages without waiting for it. */
-  waitAndStartWriteback(fd: number): Errno | undefined;
+  /** Like `startWriteback`, but first waits for the range's writeback in progress. A length of 0 extends to the end. */
+  waitAndStartWriteback(fd: number, offset: number, length: number): Errno | undefined;
   /** Drops the file's clean pages from the cache. */
   dropCleanPages(fd: number): Errno | undefined;
   /**
@@ -257,8 +257,8 @@ function bindCalls(koffi: Koffi): Kernel {
       return { size, logicalSectorSize, physicalSectorSize };
     },
     startWriteback: (fd, offset, length) => failure(() => syncFileRange(fd, offset, length, SYNC_FILE_RANGE_WRITE)),
-    waitAndStartWriteback: (fd) =>
-      failure(() => syncFileRange(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE)), // 0, 0: the whole file
+    waitAndStartWriteback: (fd, offset, length) =>
+      failure(() => syncFileRange(fd, offset, length, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE)),
     dropCleanPages(fd) {
       const number = fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); // returns the error number instead of setting errno
       return number === 0 ? undefined : errnoOf(number);

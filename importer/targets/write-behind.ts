@@ -4,8 +4,8 @@
  *
  * All threads add their writes to one counter. A window is 64 MiB of writes. The thread that completes a window waits
  * for the previous window's writeback, starts writeback of the dirty pages, and drops the clean ones. Other threads
- * continue until they complete the next window, and then wait. So at most three windows are dirty or in flight,
- * whatever the number of threads.
+ * continue until they complete the next window, and then wait. So little more than three windows are dirty or in
+ * flight, whatever the number of threads.
  *
  * Submitting a whole window blocks the thread, and the storage then idles while the next window fills. So writes in disk
  * order are submitted early, in small steps. Scattered writes wait for their window, in which the page cache merges them.
@@ -33,6 +33,8 @@ export interface WriteBehindSpec {
 export const WRITE_BEHIND_WINDOW = 64 * MIB;
 
 const STEP = 4 * MIB;
+/** A window does not wait for this range before the latest write, so that the storage's queue does not run empty. */
+const RECENT_LENGTH = 4 * STEP;
 /** A qcow2 stores its incompressible clusters slightly out of order. */
 const ORDER_TOLERANCE = MIB;
 
@@ -112,7 +114,9 @@ export class WriteBehind {
 
   #send(): void {
     const { fd } = this.#spec;
-    this.#check(this.#kernel?.waitAndStartWriteback(fd));
+    const recent = this.#lastOffset - RECENT_LENGTH;
+    if (recent > 0) this.#check(this.#kernel?.waitAndStartWriteback(fd, 0, recent));
+    this.#check(this.#kernel?.waitAndStartWriteback(fd, this.#lastOffset, 0));
     if (this.#kernel === undefined) fs.fdatasyncSync(fd);
     if (!this.#spec.keepsCache) this.#kernel?.dropCleanPages(fd);
   }

@@ -82,7 +82,7 @@ describe("kernel calls", { skip }, () => {
       assert.equal(calls.fallocate(-1, "allocate", 0, 1), "EBADF");
       assert.equal(calls.blockZeroOut(fd, 0, 4096), "ENOTTY");
       assert.equal(calls.deviceGeometry(fd), "ENOTTY");
-      assert.equal(calls.waitAndStartWriteback(-1), "EBADF");
+      assert.equal(calls.waitAndStartWriteback(-1, 0, 0), "EBADF");
       assert.equal(calls.startWriteback(-1, 0, 1), "EBADF");
     });
     for (const errno of ["EOPNOTSUPP", "ENOSYS", "EINVAL", "ENOTTY"]) assert.equal(isUnsupported(errno), true, errno);
@@ -94,8 +94,8 @@ describe("kernel calls", { skip }, () => {
     await withFile((calls, fd) => {
       fs.writeSync(fd, Buffer.alloc(MIB, 1));
       assert.equal(calls.startWriteback(fd, 4096, 8192), undefined);
-      assert.equal(calls.waitAndStartWriteback(fd), undefined);
-      assert.equal(calls.waitAndStartWriteback(fd), undefined);
+      assert.equal(calls.waitAndStartWriteback(fd, 0, 0), undefined);
+      assert.equal(calls.waitAndStartWriteback(fd, 0, 0), undefined);
       assert.equal(calls.dropCleanPages(fd), undefined);
       assert.notEqual(calls.dropCleanPages(-1), undefined);
     });

@@ -72,6 +72,14 @@ describe("WriteBehind", () => {
     assert.deepEqual(stepsOf(t, [0, 1, 2, 3, 4, 5, 6, 7, 8], "ENOSYS"), ["0-4"]);
   });
 
+  it("waits for the whole file after a window, except for the 16 MiB before the latest write", { skip }, (t) => {
+    const { mock } = t.mock.method(loadKernel(), "waitAndStartWriteback", () => undefined);
+    const writeBehind = new WriteBehind(writeBehindSpec(-1, true));
+    for (const offset of [100 * MIB, 8 * MIB]) writeBehind.wrote(offset, WRITE_BEHIND_WINDOW);
+    const ranges = mock.calls.map(({ arguments: [, offset, length] }) => `${offset / MIB}+${length / MIB || "rest"}`);
+    assert.deepEqual(ranges, ["0+84", "100+rest", "8+rest"]);
+  });
+
   it("bounds the dirty pages during a long write", { skip }, async () => {
     await withFolder((folder) => {
       const fd = fs.openSync(path.join(folder, "file"), "w+");
