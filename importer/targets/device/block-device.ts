@@ -211,7 +211,7 @@ export class BlockDeviceTarget implements Target {
     const head = this.#head.subarray(0, this.#end);
     // A crash can tear a long write. So the first block is written last, and holds a mark until then.
     const firstBlock = alignUp(MARKED_BLOCK, this.sectorSize);
-    if (head.length > firstBlock) this.#writeMark(commitMark(this.#head));
+    if (head.length > firstBlock) this.#writeMark(commitMark(this.#head).padEnd(firstBlock, "\0"));
     this.flush();
     this.#writer.close();
     this.#discardCheckpoint();
