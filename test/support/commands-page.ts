@@ -22,7 +22,12 @@ const OPTION = /^ {2}(?:-\w, )?(-[\w-]+).*\n(?: {8}.*\n)*/gm;
 export async function generatedCommands(): Promise<string> {
   const exitCodes = exitMeanings.map(([code, meaning]) => `${String(code).padEnd(5)}${meaning}\n`).join("");
   let page = `## Exit codes\n\nA command has these exit codes, unless its section lists others.\n\n\`\`\`text\n${exitCodes}\`\`\`\n\n## decant\n\n${block(await help())}`;
-  const ofConvert = new Set((await help("convert")).match(OPTION)?.map(oneLine));
+  const convert = await help("convert");
+  const ofConvert = new Set(convert.match(OPTION)?.map(oneLine));
+  const network = Array.from(
+    /^Network options:.*?\n\n/ms.exec(convert)[0].matchAll(OPTION),
+    ([, flag]) => `\`${flag}\``,
+  );
   for (const command of COMMANDS) {
     const shared: string[] = [];
     const text = (await help(command))
@@ -35,7 +40,8 @@ export async function generatedCommands(): Promise<string> {
       })
       .replaceAll(/^[\w ]*[Oo]ptions:\n(?! )/gm, "");
     page += `\n## decant ${command}\n\n${block(text)}`;
-    if (shared.length > 0) page += `\nIt also takes these options of \`convert\`: ${shared.join(", ")}.\n`;
+    const list = shared.join(", ").replace(network.join(", "), "and all network options");
+    if (list !== "") page += `\nIt also takes these options of \`convert\`: ${list}.\n`;
   }
   return page;
 }
