@@ -7,8 +7,8 @@
  * continue until they complete the next window, and then wait. So little more than three windows are dirty or in
  * flight, whatever the number of threads.
  *
- * Submitting a whole window blocks the thread, and the storage then idles while the next window fills. So writes in disk
- * order are submitted early, in small steps. Scattered writes wait for their window, in which the page cache merges them.
+ * Submitting a whole window blocks the thread, and the storage then idles while the next window fills. So sequential
+ * writes are submitted early, in small steps. Scattered writes wait for their window, in which the page cache merges them.
  *
  * sync_file_range is preferred, because fdatasync takes about a third longer.
  */
@@ -33,10 +33,10 @@ export interface WriteBehindSpec {
 export const WRITE_BEHIND_WINDOW = 64 * MIB;
 
 const STEP = 4 * MIB;
+/** The share of its range that a step must have written. Later writes may fill the gaps of a sparser range. */
+const MIN_DENSITY = 0.8;
 /** A window does not wait for this range before the latest write, so that the storage's queue does not run empty. */
 const RECENT_LENGTH = 4 * STEP;
-/** A qcow2 stores its incompressible clusters slightly out of order. */
-const ORDER_TOLERANCE = MIB;
 
 const WRITTEN = 0;
 const SENT = 1;
@@ -96,14 +96,15 @@ export class WriteBehind {
   }
 
   #step(offset: number, length: number): void {
-    if (offset < this.#lastOffset - ORDER_TOLERANCE) [this.#stepStart, this.#stepBytes] = [offset, 0];
-    this.#lastOffset = offset;
-    if (this.#stepBytes >= STEP && offset > this.#stepStart) {
+    if (this.#stepBytes >= STEP) {
       // The latest write is left out: the next write may share its last page, and would have to wait for that page.
-      this.#check(this.#kernel?.startWriteback(this.#spec.fd, this.#stepStart, offset - this.#stepStart));
+      const span = offset - this.#stepStart;
+      if (span > 0 && this.#stepBytes >= MIN_DENSITY * span)
+        this.#check(this.#kernel?.startWriteback(this.#spec.fd, this.#stepStart, span));
       [this.#stepStart, this.#stepBytes] = [offset, 0];
     }
     this.#stepBytes += length;
+    this.#lastOffset = offset;
   }
 
   #check(errno: Errno | undefined): void {

@@ -55,11 +55,10 @@ describe("WriteBehind", () => {
   }
 
   for (const [title, offsets, steps] of [
-    ["submits writes in disk order early, except for the latest", [0, 1, 2, 3, 4, 5, 90, 91, 92], ["0-4", "4-92"]],
-    ["submits writes that are slightly out of order early", [0, 2, 1, 4, 3, 5], ["0-3"]],
-    ["leaves scattered writes for the page cache to merge", [9, 0, 7, 2, 8, 4, 6, 1, 5, 3], []],
-    ["submits only the range that was written in order", [0, 50, 20, 21, 22, 23, 24], ["20-24"]],
-    ["submits nothing for writes in descending order", [20, 9, 8, 7, 6, 5, 4], []],
+    ["submits sequential writes early, except for the latest", [0, 1, 2, 3, 4, 5, 6, 7, 8], ["0-4", "4-8"]],
+    ["submits writes early that are slightly out of order, or have small gaps", [0, 2, 1, 3, 5], ["0-5"]],
+    ["leaves interleaved writes for the page cache to merge", [0, 2, 4, 6, 8, 1, 3, 5, 7, 9], []],
+    ["submits sequential writes after scattered ones", [0, 50, 9, 30, 20, 21, 22, 23, 24], ["20-24"]],
   ]) {
     it(title, { skip }, (t) => assert.deepEqual(stepsOf(t, offsets), steps));
   }
@@ -74,6 +73,7 @@ describe("WriteBehind", () => {
 
   it("waits for the whole file after a window, except for the 16 MiB before the latest write", { skip }, (t) => {
     const { mock } = t.mock.method(loadKernel(), "waitAndStartWriteback", () => undefined);
+    t.mock.method(loadKernel(), "startWriteback", () => undefined);
     const writeBehind = new WriteBehind(writeBehindSpec(-1, true));
     for (const offset of [100 * MIB, 8 * MIB]) writeBehind.wrote(offset, WRITE_BEHIND_WINDOW);
     const ranges = mock.calls.map(({ arguments: [, offset, length] }) => `${offset / MIB}+${length / MIB || "rest"}`);
