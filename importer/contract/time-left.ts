@@ -21,15 +21,18 @@ export class Rate {
   }
 }
 
-/** Undefined if it is unknown. The source's rate says nothing about zeros, so pending zeros make it a lower bound. */
+/**
+ * Undefined if it is unknown. The source's rate says nothing about zeros, so with pending zeros the text gives a lower
+ * bound, and `seconds` is left out.
+ */
 export function timeLeft(
   { done, total, pendingZeros = 0 }: Omit<Progress, "phase">,
   speed: number,
-): { readonly seconds: number; readonly text: string } | undefined {
+): { readonly seconds?: number; readonly text: string } | undefined {
   if (!total || speed <= 0) return undefined;
   const seconds = Math.round(Math.max(0, total - pendingZeros - done) / speed);
   if (pendingZeros === 0) return { seconds, text: `${showSeconds(seconds)} left` };
-  return seconds === 0 ? undefined : { seconds, text: `over ${showSeconds(seconds)} left` };
+  return seconds === 0 ? undefined : { text: `over ${showSeconds(seconds)} left` };
 }
 
 /** `1 h 02 min`, `3 min 20 s`, `12 s`. */
