@@ -97,8 +97,9 @@ describe(
         t.mock.method(performance, "now", () => 0);
         const { mock } = t.mock.method(loadKernel(), "fallocate");
         await importTo({}, source, options);
-        // Commands start short. A raw stream has no size at first: one call for each 9 MiB with short holes, and one for the rest.
-        assert.equal(mock.callCount(), source === "raw.gz" ? 8 : 3);
+        // The first command is a probe, and the next ones start short.
+        // A raw stream has no size at first: one call for each 9 MiB with short holes, and one for the rest.
+        assert.equal(mock.callCount(), source === "raw.gz" ? 9 : 4);
       });
     }
 

@@ -133,10 +133,19 @@ describe("empty space", { skip: requireLoopDevices() || requireTools("qemu-img",
     assertMovesWhileZeroing((await watch(t, "small.qcow2", at("filled"), { preallocate: "full" })).seen);
   });
 
-  it("does not count in the progress of a fast device", (t) =>
+  for (const preallocate of ["off", "full"]) {
+    it(`does not count in the progress or rate of a fast device: preallocation ${preallocate}`, (t) =>
+      withLoopDevice({ size: 64 * MIB, fill: "zeros" }, async (device) => {
+        t.mock.method(performance, "now", () => 0);
+        const { result, seen } = await watch(t, "small.qcow2", device, { preallocate });
+        assert.deepEqual([seen.at(-1).total, result.bytesFilled], [2 * MIB, undefined]);
+      }));
+  }
+
+  it("does not count in the progress of a raw stream to a fast device", (t) =>
     withLoopDevice({ size: 64 * MIB, fill: "zeros" }, async (device) => {
       t.mock.method(performance, "now", () => 0);
-      const { result, seen } = await watch(t, "small.qcow2", device);
-      assert.deepEqual([seen.at(-1).total, result.bytesFilled], [2 * MIB, undefined]);
+      const { seen } = await watch(t, "small.gz", device);
+      assert.deepEqual(new Set(seen.map(({ total }) => total)), new Set([fs.statSync(at("small.gz")).size]));
     }));
 });

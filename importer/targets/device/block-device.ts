@@ -118,9 +118,7 @@ export class BlockDeviceTarget implements Target {
     this.zeros = new ZeroRanges({
       startsZeroed: () => options.assumeZero && !preallocate,
       clear: (ranges) => this.#clear(ranges),
-      // A device counts as slow until it has unmapped a range. A resumed import would find that out only at its end.
-      isSlow: () =>
-        !this.#zeroing.canZeroAhead || !(this.#zeroing.hasUnmapped || this.checkpoints?.isRestored === true),
+      isSlow: () => this.#zeroing.isSlow,
       drain: () => this.#writer.drain(),
       ahead: () =>
         this.checkpoints?.isRestored !== true && this.#zeroing.canZeroAhead
@@ -159,6 +157,7 @@ export class BlockDeviceTarget implements Target {
     if (this.checkpoints?.isInUse === true) this.#writeMark();
     // Flushed before any data, so that the old content cannot boot after a power loss.
     this.flush();
+    this.#probeZeroing();
   }
 
   reach(size: number): void {
@@ -168,6 +167,7 @@ export class BlockDeviceTarget implements Target {
     if (headEnd <= known) return;
     this.#unheld.zeroes(known, headEnd - known);
     this.flush();
+    this.#probeZeroing();
     if (!this.#hasOldHead || headEnd < this.#head.length) return;
     this.#hasOldHead = false;
     this.#unheld.zeroes(0, this.sectorSize);
@@ -272,6 +272,16 @@ export class BlockDeviceTarget implements Target {
       write: (range) => this.#writer.zeroInSteps(range),
       findData: unwrittenIsZero && !preallocate ? findData : undefined,
     });
+  }
+
+  /**
+   * Tries the zeroing command, since the progress depends on it from the start. The first MiB is a safe place: it has just
+   * been zeroed, and the commit writes all of it.
+   */
+  #probeZeroing(): void {
+    const { kernel } = this.#options;
+    if (kernel === undefined || this.#end < BOOT_AREA || this.zeros.startsZeroed) return;
+    this.#zeroing.hasCommand = kernel.fallocate(this.#fd, "punch-hole", BOOT_AREA / 2, BOOT_AREA / 2) === undefined;
   }
 
   /** Zeroes the ranges. Writing zeros may fill up a thin pool, so errors get advice on how to avoid those writes. */

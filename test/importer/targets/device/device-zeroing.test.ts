@@ -71,6 +71,17 @@ describe("DeviceZeroing", () => {
     assert.deepEqual([[...zeroing.ahead([0, 99 * MIB])], requests, zeroing.canZeroAhead], [[], [], false]);
   });
 
+  for (const command of ["unmap", "fill"]) {
+    it(`counts as slow once its command has taken seconds: ${command}`, async (t) => {
+      const { zeroing, requests } = deviceWith([command]);
+      zeroing.hasCommand = true;
+      t.mock.method(performance, "now", () => 1500 * requests.length);
+      const seen = [];
+      for await (const [, bytes] of zeroing.clear([[4 * MIB, 12 * MIB]])) if (bytes > 0) seen.push(zeroing.isSlow);
+      assert.deepEqual(seen, [false, true]);
+    });
+  }
+
   it("stops zeroing ahead on a slow device", (t) => {
     const { zeroing, requests } = deviceWith(["unmap"]);
     t.mock.method(performance, "now", () => 1500 * requests.length);
