@@ -14,7 +14,7 @@ export const MAX_RANGES = 65_536;
 
 /**
  * Some bytes of the ranges, and how they became zeros: `written` by this process, `filled` by a command that has the
- * kernel or the device write them, or `cleared` in any other way. `undone` takes back bytes that were reported as cleared.
+ * kernel write them, or `cleared` in any other way. `undone` takes back bytes that were reported as cleared.
  */
 export type Step = readonly [how: "written" | "filled" | "cleared" | "undone", bytes: number];
 
@@ -57,7 +57,7 @@ export class ZeroRanges {
   #slowBytes = 0;
   /** Bytes that were written as zeros for the current image. */
   writtenBytes = 0;
-  /** Bytes that the kernel or the device filled with zeros for the current image. */
+  /** Bytes that the kernel filled with zeros for the current image. */
   filledBytes = 0;
 
   constructor(zeroing: Zeroing) {

@@ -72,13 +72,14 @@ describe("DeviceZeroing", () => {
   });
 
   for (const command of ["unmap", "fill"]) {
-    it(`counts as slow once its command has taken seconds: ${command}`, async (t) => {
+    it(`counts as slow once its command has taken seconds, but not as writing: ${command}`, async (t) => {
       const { zeroing, requests } = deviceWith([command]);
       zeroing.hasCommand = true;
       t.mock.method(performance, "now", () => 1500 * requests.length);
       const seen = [];
-      for await (const [, bytes] of zeroing.clear([[4 * MIB, 12 * MIB]])) if (bytes > 0) seen.push(zeroing.isSlow);
-      assert.deepEqual(seen, [false, true]);
+      for await (const [how, bytes] of zeroing.clear([[4 * MIB, 12 * MIB]]))
+        if (bytes > 0) seen.push(how, zeroing.isSlow);
+      assert.deepEqual(seen, ["cleared", false, "cleared", true]);
     });
   }
 
