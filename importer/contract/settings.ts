@@ -98,7 +98,7 @@ export const settings = {
     default: "TLS 1.2 or later",
   },
   DECANT_STATE_DIR: {
-    meaning: "directory for the checkpoint of a block volume",
+    meaning: "under decant's controller: directory for a block volume's checkpoint",
     default: "no resume on a block volume",
   },
   DECANT_UNWRITTEN_IS_ZERO: {
