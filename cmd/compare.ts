@@ -12,6 +12,7 @@ import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, printWarnings } from "./options/connection-options.ts";
 import { report } from "./output/report-error.ts";
+import { CommonOption } from "./options/short-help.ts";
 
 const SAME = 0;
 const DIFFERENT = 1;
@@ -27,17 +28,31 @@ Exit codes:
   2    error: an image is missing, corrupt or refused, or the usage is invalid
 `;
 
+const SHORT_EXAMPLES = ["disk.qcow2 disk.raw", "--ignore-excess disk.qcow2 /dev/sdb"];
+
 export function define(io: CommandIo): Command {
-  const command = newCommand("compare", "Compares the decoded contents of two images.", HELP, io)
+  const command = newCommand("compare", "Compares the decoded contents of two images.", HELP, io, SHORT_EXAMPLES)
     .argument("<a>", "an image, or - for standard input")
     .argument("<b>", "another");
   addFileOptions(command)
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(sourceCacheOption())
-    .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")
-    .option("--ignore-excess", "ignore what <b> holds after the end of <a>")
-    .option("-q, --quiet", "print only warnings and errors; the exit code has the result");
+    .addOption(
+      new CommonOption(
+        "--strict",
+        "treat different sizes as a difference, even if the excess is all zeros",
+        "treat different sizes as a difference",
+      ),
+    )
+    .addOption(new CommonOption("--ignore-excess", "ignore what <b> holds after the end of <a>"))
+    .addOption(
+      new CommonOption(
+        "-q, --quiet",
+        "print only warnings and errors; the exit code has the result",
+        "print only warnings and errors",
+      ),
+    );
   return addConnectionOptions(command);
 }
 

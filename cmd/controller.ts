@@ -20,6 +20,7 @@ import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts"
 import type { CommandIo } from "./output/command-io.ts";
 import { redirectWarnings } from "./output/process-warnings.ts";
 import { report } from "./output/report-error.ts";
+import { CommonOption } from "./options/short-help.ts";
 
 const HELP = `Replicas elect a leader through a Lease.
 
@@ -69,19 +70,39 @@ interface ControllerOptions {
   readonly verbosity: string;
 }
 
+const SHORT_EXAMPLES = ["", "--max-imports 4"];
+
 export function define(io: CommandIo): Command {
-  return newCommand("controller", "Runs the Kubernetes controller for DataVolumes.", HELP, io)
+  return newCommand("controller", "Runs the Kubernetes controller for DataVolumes.", HELP, io, SHORT_EXAMPLES)
     .optionsGroup("Cluster options:")
-    .option("--kubeconfig <file>", "kubeconfig file, for running outside the cluster")
-    .option("--namespace <name>", `namespace of the Lease (default: the pod's own, else ${DEFAULT_NAMESPACE})`)
+    .addOption(new CommonOption("--kubeconfig <file>", "kubeconfig file, for running outside the cluster"))
+    .addOption(
+      new CommonOption(
+        "--namespace <name>",
+        `namespace of the Lease (default: the pod's own, else ${DEFAULT_NAMESPACE})`,
+        "namespace of the Lease",
+      ),
+    )
     .option("--peer-namespaces <names>", "stop if CDI or another decant holds a Lease in one of these", PEER_NAMESPACES)
     .optionsGroup("Worker options:")
-    .option("--worker-image <name>", "image of worker pods (default: the pod's own)")
+    .addOption(
+      new CommonOption(
+        "--worker-image <name>",
+        "image of worker pods (default: the pod's own)",
+        "image of worker pods; default: the pod's own",
+      ),
+    )
     .option("--image-pull-policy <policy>", `pull policy of worker pods: ${PULL_POLICIES.join(", ")}`, PULL_POLICIES[0])
     .option("--restart-terminal-errors", "restart importers after errors that a retry cannot fix, as CDI does")
     .option("--allow-node-identity", "let every tenant's S3 and GCS imports use the node's cloud identity")
     .optionsGroup("Limits:")
-    .option("--max-imports <n>", "maximum number of importer pods; 0 means unlimited", "0")
+    .addOption(
+      new CommonOption(
+        "--max-imports <n>",
+        "maximum number of importer pods; 0 means unlimited",
+        "maximum number of importer pods",
+      ).default("0"),
+    )
     .option("--max-imports-per-node <n>", "maximum number of importer pods per node; 0 means unlimited", "0")
     .option("--max-clones <n>", "maximum number of clones that pods copy at a time; 0 means unlimited", "0")
     .option("--max-measured-size <size>", "largest disk that is imported without a size", "1Ti")
@@ -92,7 +113,13 @@ export function define(io: CommandIo): Command {
       "port of /healthz, /readyz and /metrics; 0 picks a free one",
       `${DEFAULT_METRICS_PORT}`,
     )
-    .option("-v, --verbosity <n>", "log verbosity of the controller and its workers: 0 to 9", "1");
+    .addOption(
+      new CommonOption(
+        "-v, --verbosity <n>",
+        "log verbosity of the controller and its workers: 0 to 9",
+        "log verbosity",
+      ).default("1"),
+    );
 }
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {

@@ -19,6 +19,7 @@ import { addSourceOptions, addVerificationOptions } from "./options/source-optio
 import type { ProgressStyle } from "./output/progress-display.ts";
 import { progressDisplay } from "./output/progress-display.ts";
 import { summaryText } from "./output/summary.ts";
+import { CommonOption } from "./options/short-help.ts";
 
 interface ConvertFlags extends ConvertOptions, ConnectionFlags, QemuImgFlags {
   readonly overlay?: readonly string[];
@@ -57,18 +58,54 @@ Examples:
 
 ${exitCodesHelp()}`;
 
+const SHORT_EXAMPLES = [
+  "disk.qcow2 disk.raw",
+  "-O qcow2 appliance.ova disk.qcow2",
+  "--verify https://example.org/disk.qcow2.xz /dev/vg0/disk",
+];
+
 export function define(io: CommandIo): Command {
-  const command = newCommand("convert", "Converts an image to a raw disk or a qcow2 file.", EXAMPLES, io)
+  const command = newCommand(
+    "convert",
+    "Converts an image to a raw disk or a qcow2 file.",
+    EXAMPLES,
+    io,
+    SHORT_EXAMPLES,
+  )
     .argument("<source>", "image to read")
     .argument("<target>", "disk to write");
   addSourceOptions(command)
-    .option("--all-disks", "convert every disk of an OVA, an OVF or a vi:// VM; the target is a directory")
+    .addOption(
+      new CommonOption(
+        "--all-disks",
+        "convert every disk of an OVA, an OVF or a vi:// VM; the target is a directory",
+        "convert every disk of a VM into a directory",
+      ),
+    )
     .optionsGroup("Target options:")
     .addOption(outputFormatOption())
-    .option("-c", "compress the qcow2's clusters: with zlib, or with -o compression_type=zstd")
+    .addOption(
+      new CommonOption(
+        "-c",
+        "compress the qcow2's clusters: with zlib, or with -o compression_type=zstd",
+        "compress the qcow2",
+      ),
+    )
     .option("--compression-level <n>", "from 1, the fastest, to 9 for zlib or 19 for zstd; default: 4 and 3", Number)
-    .option("--size <size>", "grow the disk to this size: 10Gi, 10GiB or bytes; +10Gi adds to it; 10G is decimal")
-    .option("--force", "replace an existing file once the new one is complete; the old contents are lost")
+    .addOption(
+      new CommonOption(
+        "--size <size>",
+        "grow the disk to this size: 10Gi, 10GiB or bytes; +10Gi adds to it; 10G is decimal",
+        "grow the disk to this size, such as 10Gi",
+      ),
+    )
+    .addOption(
+      new CommonOption(
+        "--force",
+        "replace an existing file once the new one is complete; the old contents are lost",
+        "replace an existing file, which is then lost",
+      ),
+    )
     .addOption(
       new Option("--preallocate <mode>", "allocate the whole disk instead of leaving it sparse")
         .choices(PREALLOCATIONS)

@@ -20,6 +20,7 @@ import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts"
 import type { KubectlFlags } from "./options/kubectl-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { showBytes } from "./output/units.ts";
+import { CommonOption } from "./options/short-help.ts";
 
 const HELP = `Shows the decoders, their threads and memory, and the kernel features in use.
 A directory is tested with a temporary file; a device is only queried.
@@ -37,11 +38,21 @@ Exit codes:
 
 type Row = readonly [name: string, value: string];
 
+const SHORT_EXAMPLES = ["", "/mnt/disks", "--cluster"];
+
 export function define(io: CommandIo): Command {
-  return newCommand("doctor", "Checks this machine, or a cluster.", HELP, io)
+  return newCommand("doctor", "Checks this machine, or a cluster.", HELP, io, SHORT_EXAMPLES)
     .argument("[place]", "target directory or block device to check")
-    .option("--cluster", "check a cluster instead: installation, storage, and whether CDI can be swapped or replaced")
-    .option("--context <name>", "kubeconfig context; default: the current one")
+    .addOption(
+      new CommonOption(
+        "--cluster",
+        "check a cluster instead: installation, storage, and whether CDI can be swapped or replaced",
+        "check a cluster instead of this machine",
+      ),
+    )
+    .addOption(
+      new CommonOption("--context <name>", "kubeconfig context; default: the current one", "kubeconfig context"),
+    )
     .option("--kubeconfig <file>", "kubeconfig file; default: $KUBECONFIG, else ~/.kube/config");
 }
 

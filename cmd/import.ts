@@ -20,6 +20,7 @@ import { explainPhases } from "../importer/phases.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { parseGoFlags } from "./options/go-flags.ts";
 import { processWorker } from "./options/process-worker.ts";
+import { CommonOption } from "./options/short-help.ts";
 
 const HELP = `docs/worker.md lists the environment variables. The source argument and all options except --explain need --standalone.
 -v=N sets the log's verbosity, from 0 to 9. CDI's other logging flags, such as -alsologtostderr, are ignored.
@@ -36,12 +37,35 @@ With --standalone, the exit codes are those of convert. Exit codes without it:
   143  terminated by a signal, after cleanup
 `;
 
+const SHORT_EXAMPLES = [
+  "--standalone https://example.org/disk.qcow2",
+  "--standalone --keep-existing https://example.org/disk.qcow2",
+];
+
 export function define(io: CommandIo): Command {
-  const command = newCommand("import", "Imports one image into the volume of a pod.", HELP, io)
+  const command = newCommand("import", "Imports one image into the volume of a pod.", HELP, io, SHORT_EXAMPLES)
     .argument("[source]", "image to read, as for convert; default: $IMPORTER_ENDPOINT")
-    .option("--standalone", "run without a controller, as in a Job; a volume that holds a disk is refused")
-    .option("--keep-existing", "succeed without an import if the volume holds a disk, as an init container must")
-    .option("--force", "overwrite an existing disk; its contents are lost")
+    .addOption(
+      new CommonOption(
+        "--standalone",
+        "run without a controller, as in a Job; a volume that holds a disk is refused",
+        "run without a controller; the others need this",
+      ),
+    )
+    .addOption(
+      new CommonOption(
+        "--keep-existing",
+        "succeed without an import if the volume holds a disk, as an init container must",
+        "succeed without an import if the volume holds a disk",
+      ),
+    )
+    .addOption(
+      new CommonOption(
+        "--force",
+        "overwrite an existing disk; its contents are lost",
+        "overwrite an existing disk, which is then lost",
+      ),
+    )
     .option("--size <size>", "grow the disk on a filesystem volume to this size, in whole MiB, as far as there is room")
     .option("--resume", "also continue downloads that no checkpoint covers, by keeping a copy until the end")
     .option("--explain", "print the phases, and after a run the path that it took");

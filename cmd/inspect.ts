@@ -20,6 +20,7 @@ import {
 } from "./options/image-options.ts";
 import { driveText } from "./output/summary.ts";
 import { showBytes } from "./output/units.ts";
+import { CommonOption } from "./options/short-help.ts";
 
 const HELP = `Examples:
   decant inspect appliance.ova
@@ -29,16 +30,21 @@ For a VM or an OVA, it lists the disks. An image that convert would refuse is de
 
 ${exitCodesHelp()}`;
 
+const SHORT_EXAMPLES = ["appliance.ova", "--json https://example.org/disk.qcow2", "vi://vcenter.corp/dc1/vm/web"];
+
 export function define(io: CommandIo): Command {
-  const command = newCommand("inspect", "Shows an image's format, size and features.", HELP, io).argument(
-    "<source>",
-    "image to read, or - for standard input",
-  );
+  const command = newCommand(
+    "inspect",
+    "Shows an image's format, size and features.",
+    HELP,
+    io,
+    SHORT_EXAMPLES,
+  ).argument("<source>", "image to read, or - for standard input");
   addFileOptions(addChoiceOptions(command))
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption())
-    .option("--json", "print one JSON object");
+    .addOption(new CommonOption("--json", "print one JSON object"));
   return addConnectionOptions(command);
 }
 

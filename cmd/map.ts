@@ -21,6 +21,7 @@ import {
   memoryLimitOption,
   outputOption,
 } from "./options/image-options.ts";
+import { CommonOption } from "./options/short-help.ts";
 
 const HELP = `Without --json or --svg, prints a table of the ranges that hold data. A compressed image or compressed
 archive is first unpacked into a temporary file; offsets then refer to the unpacked image.
@@ -31,11 +32,15 @@ Examples:
 
 ${exitCodesHelp()}`;
 
+const SHORT_EXAMPLES = ["disk.qcow2", "--json disk.qcow2", "--svg disk.svg disk.qcow2"];
+
 export function define(io: CommandIo): Command {
-  const command = newCommand("map", "Lists the disk's allocated extents.", HELP, io)
+  const command = newCommand("map", "Lists the disk's allocated extents.", HELP, io, SHORT_EXAMPLES)
     .argument("<source>", "image to read, or - for standard input")
-    .option("--json", "print what `qemu-img map --output=json` prints")
-    .option("--svg <file>", "write the map as an SVG image");
+    .addOption(
+      new CommonOption("--json", "print what `qemu-img map --output=json` prints", "print JSON as qemu-img map does"),
+    )
+    .addOption(new CommonOption("--svg <file>", "write the map as an SVG image"));
   addFileOptions(addChoiceOptions(command))
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())

@@ -10,6 +10,7 @@ import { CLONE_CONTENTS, TLS_DIRECTORY, TRANSFER_PORT } from "../importer/contra
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { processWorker } from "./options/process-worker.ts";
 import { runTask } from "../importer/worker/tasks/task.ts";
+import { CommonOption } from "./options/short-help.ts";
 
 const HELP = `Tasks:
   upload        receive an image from the upload proxy
@@ -31,14 +32,24 @@ const TASKS = {
   poll: async () => (await import("../importer/worker/tasks/run-poll.ts")).runPoll,
 } satisfies Record<string, () => Promise<Task>>;
 
+const SHORT_EXAMPLES = ["upload", "measure"];
+
 export function define(io: CommandIo): Command {
-  return newCommand("worker", "Runs a clone, upload or poll pod.", HELP, io)
+  return newCommand("worker", "Runs a clone, upload or poll pod.", HELP, io, SHORT_EXAMPLES)
     .addArgument(new Argument("<task>").choices(Object.keys(TASKS)))
     .option("--uid <uid>", "UID of the target PVC, as used in the certificates", "")
     .option("--tls-dir <directory>", "directory with tls.key, tls.crt and ca.crt", TLS_DIRECTORY)
     .option("--port <port>", "port to listen on or connect to", Number, TRANSFER_PORT)
-    .option("--source <path>", "the source volume: a directory or a block device", "")
-    .option("--sender <address>", "the pod that serves the source volume")
+    .addOption(
+      new CommonOption(
+        "--source <path>",
+        "the source volume: a directory or a block device",
+        "the volume to clone",
+      ).default(""),
+    )
+    .addOption(
+      new CommonOption("--sender <address>", "the pod that serves the source volume", "the pod that serves the volume"),
+    )
     .option("--once", "exit after one complete transfer instead of serving until stopped")
     .addOption(
       new Option("--content <what>", "what to copy from a filesystem volume").choices(CLONE_CONTENTS).default("all"),

@@ -3,7 +3,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { InvalidArgumentError, Option } from "commander";
+import { InvalidArgumentError } from "commander";
 import type { Command } from "commander";
 import { nameOf } from "../../importer/api/call.ts";
 import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
@@ -21,6 +21,7 @@ import { addConnectionOptions, printTraces } from "../options/connection-options
 import { exitCodesHelp, memoryLimitOption } from "../options/image-options.ts";
 import { addSourceOptions } from "../options/source-options.ts";
 import type { SourceFlags } from "./source-flags.ts";
+import { CommonOption } from "../options/short-help.ts";
 
 interface BenchOptions extends Omit<SourceFlags, "unwrap"> {
   readonly unwrap: boolean;
@@ -68,20 +69,54 @@ ${exitCodesHelp()}
 Exit code 1 also means that the outputs differ.
 `;
 
+const SHORT_EXAMPLES = ["", "disk.qcow2", "--to /mnt/test/disk.raw --html result.html disk.qcow2"];
+
 export function define(io: CommandIo): Command {
-  const command = newCommand("bench", "Measures throughput, and compares decant with other tools.", HELP, io)
+  const command = newCommand(
+    "bench",
+    "Measures throughput, and compares decant with other tools.",
+    HELP,
+    io,
+    SHORT_EXAMPLES,
+  )
     .argument("[source...]", "images to read: as for convert, but no pipe; default: a generated sample")
-    .option("--runs <n>", `measured runs; default: ${ROUNDS.runs}, or ${SAMPLE_ROUNDS.runs} for the sample`, rounds(1))
+    .addOption(
+      new CommonOption(
+        "--runs <n>",
+        `measured runs; default: ${ROUNDS.runs}, or ${SAMPLE_ROUNDS.runs} for the sample`,
+        "measured runs",
+      ).argParser(rounds(1)),
+    )
     .option(
       "--warmup <n>",
       `warm-up runs; default: ${ROUNDS.warmup}, or ${SAMPLE_ROUNDS.warmup} for the sample`,
       rounds(0),
     )
-    .addOption(new Option("--threads <list>", "thread counts to measure decant with, e.g. 1,2,4").argParser(threads))
-    .option("--to <target>", "the target: a new file, a block device, or null:", "null:")
-    .addOption(new Option("--peers <list>", "auto, none, or a comma-separated list").default("auto").argParser(peers))
-    .option("--json <file>", "write all results as JSON")
-    .option("--html <file>", "write an HTML report with charts")
+    .addOption(
+      new CommonOption(
+        "--threads <list>",
+        "thread counts to measure decant with, e.g. 1,2,4",
+        "thread counts to measure, such as 1,2,4",
+      ).argParser(threads),
+    )
+    .addOption(
+      new CommonOption(
+        "--to <target>",
+        "the target: a new file, a block device, or null:",
+        "the target: a new file, or a device to overwrite",
+      ).default("null:"),
+    )
+    .addOption(
+      new CommonOption(
+        "--peers <list>",
+        "auto, none, or a comma-separated list",
+        "other tools to measure: auto, none, or their names",
+      )
+        .default("auto")
+        .argParser(peers),
+    )
+    .addOption(new CommonOption("--json <file>", "write all results as JSON"))
+    .addOption(new CommonOption("--html <file>", "write an HTML report with charts"))
     .option("--scratch <folder>", "directory for temporary files; default: the target file's directory, else TMPDIR")
     .addOption(memoryLimitOption());
   return addConnectionOptions(addSourceOptions(command));

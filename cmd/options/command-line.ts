@@ -15,9 +15,16 @@ export const HELP_SHOWN = Symbol("help shown");
 /**
  * @param name the subcommand's name
  * @param example text shown below the options
+ * @param shortExamples the arguments of the examples in `-h`. Without them, `-h` prints the full help.
  */
-export function newCommand(name: string, description: string, example: string, io: CommandIo): Command {
-  return new Command(`decant ${name}`)
+export function newCommand(
+  name: string,
+  description: string,
+  example: string,
+  io: CommandIo,
+  shortExamples?: readonly string[],
+): Command {
+  const command = new Command(`decant ${name}`)
     .description(description)
     .helpOption("-h, --help", "show this help")
     .addHelpText("after", () => `\n${wrapText(example, io.stdout.columns)}`)
@@ -25,6 +32,8 @@ export function newCommand(name: string, description: string, example: string, i
     .configureOutput({ writeOut: (text) => io.stdout.write(text), writeErr: () => undefined })
     .allowExcessArguments(false)
     .exitOverride();
+  if (shortExamples !== undefined) shortenHelp(command, shortExamples, io);
+  return command;
 }
 
 /**
@@ -37,7 +46,6 @@ export function parseCommand(
   args: readonly string[],
   adviceFor?: (option: string) => string | undefined,
 ): typeof HELP_SHOWN | undefined {
-  if (!args.includes("--help")) shortenHelp(command);
   try {
     command.parse(args, { from: "user" });
     return undefined;
@@ -58,11 +66,10 @@ export function parseCommand(
 }
 
 /** commander treats `-h` and `--help` alike. */
-function shortenHelp(command: Command): void {
+function shortenHelp(command: Command, examples: readonly string[], { stdout }: CommandIo): void {
   const outputFullHelp = command.outputHelp.bind(command);
   command.outputHelp = () => {
-    const text = shortHelp(command);
-    if (text === undefined) outputFullHelp();
-    else command.configureOutput().writeOut?.(wrapText(text, command.configureHelp().helpWidth ?? Infinity));
+    if (command.args.includes("--help")) outputFullHelp();
+    else stdout.write(wrapText(shortHelp(command, examples), stdout.columns));
   };
 }

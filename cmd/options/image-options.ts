@@ -8,6 +8,7 @@ import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.t
 import { parseQuantity } from "../../importer/api/size.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 import { osPath } from "../../importer/system/os-path.ts";
+import { CommonOption } from "./short-help.ts";
 
 /** The options that choose a disk in a source. */
 export function addChoiceOptions(command: Command): Command {
@@ -21,7 +22,13 @@ export function addChoiceOptions(command: Command): Command {
 /** The options for the local files that an image consists of. */
 export function addFileOptions(command: Command): Command {
   return command
-    .option("--follow", "read parent images, VMDK extents, an OVF's disk or numbered pieces from the image's directory")
+    .addOption(
+      new CommonOption(
+        "--follow",
+        "read parent images, VMDK extents, an OVF's disk or numbered pieces from the image's directory",
+        "read parent images and VMDK extents",
+      ),
+    )
     .option(
       "--follow-dir <dir>",
       "like --follow, and also allow files in and below this directory; may be repeated",
@@ -33,7 +40,11 @@ export function addFileOptions(command: Command): Command {
 
 export function formatOption(): Option {
   const names: readonly string[] = diskFormats.map((format) => format.name);
-  return new Option("-f, --format <name>", "the source format, where vhd means vpc; default: detected from the content")
+  return new CommonOption(
+    "-f, --format <name>",
+    "the source format, where vhd means vpc; default: detected from the content",
+    "the source format; default: detected",
+  )
     .choices(names)
     .argParser((given) => {
       const name = given === "vhd" ? "vpc" : given;
@@ -44,7 +55,11 @@ export function formatOption(): Option {
 
 export function memberOption(): Option {
   return (
-    new Option("--member <name>", "the archive member that holds the disk, or a vi:// VM's disk by label or file")
+    new CommonOption(
+      "--member <name>",
+      "the archive member that holds the disk, or a vi:// VM's disk by label or file",
+      "the archive member that holds the disk",
+    )
       // Members' names are decoded with replacement characters.
       .argParser((name) => osPath(name).toString())
   );

@@ -10,6 +10,7 @@ import { storageRemedy } from "../../importer/api/storage-names.ts";
 import { UsageError } from "../../importer/errors.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
 import { osPath } from "../../importer/system/os-path.ts";
+import { CommonOption } from "./short-help.ts";
 
 const OUTPUT_FORMATS = ["raw", "qcow2", "host_device"] as const;
 export const PREALLOCATIONS = ["off", "falloc", "full"] as const;
@@ -35,7 +36,11 @@ export interface QemuImgFlags {
 }
 
 export function outputFormatOption(): Option {
-  return new Option("-O <format>", "the output format; default: raw, whatever the target's name")
+  return new CommonOption(
+    "-O <format>",
+    "the output format; default: raw, whatever the target's name",
+    "raw or qcow2; default: raw",
+  )
     .choices(OUTPUT_FORMATS)
     .argParser((name) => {
       if (OUTPUT_FORMATS.some((known) => known === name)) return name;

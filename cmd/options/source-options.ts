@@ -3,6 +3,7 @@
  */
 import type { Command } from "commander";
 import { addChoiceOptions, addFileOptions, forceShareOption } from "./image-options.ts";
+import { CommonOption } from "./short-help.ts";
 
 /** Adds the source options under their own help heading. */
 export function addSourceOptions(command: Command): Command {
@@ -20,12 +21,21 @@ export function addSourceOptions(command: Command): Command {
 export function addVerificationOptions(command: Command): Command {
   return command
     .optionsGroup("Verification options:")
-    .option(
-      "--checksum <sum|list>",
-      "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS; " +
-        "for a container image it covers the disk file, for an artifact the blob",
+    .addOption(
+      new CommonOption(
+        "--checksum <sum|list>",
+        "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS; " +
+          "for a container image it covers the disk file, for an artifact the blob",
+        "expected checksum of the source as stored",
+      ),
     )
-    .option("--verify", "read the target back from its storage and compare it with the source")
+    .addOption(
+      new CommonOption(
+        "--verify",
+        "read the target back from its storage and compare it with the source",
+        "read the target back and compare it",
+      ),
+    )
     .option("--digest", "print the SHA-256 of the disk as its guest sees it")
     .option("--strict", "treat warnings as errors");
 }

@@ -29,6 +29,7 @@ import type { ProxyFlags } from "./proxy-route.ts";
 import { ResumableUpload } from "./resumable-upload.ts";
 import { defaultSize, UploadTarget } from "./upload-target.ts";
 import type { StorageFlags } from "./upload-target.ts";
+import { CommonOption } from "../options/short-help.ts";
 
 interface UploadFlags extends ImageFlags, ProxyFlags, StorageFlags {
   readonly namespace?: string;
@@ -50,41 +51,68 @@ Examples:
 
 ${exitCodesHelp()}`;
 
+const SHORT_EXAMPLES = ["disk.qcow2 my-disk", "-n vms --size 40Gi appliance.ova my-disk", "--link --size 20Gi my-disk"];
+
 export function define(io: CommandIo): Command {
   const choice = (flags: string, text: string, ...values: string[]): Option => new Option(flags, text).choices(values);
-  return newCommand("upload", "Uploads an image to a PVC.", HELP, io)
+  return newCommand("upload", "Uploads an image to a PVC.", HELP, io, SHORT_EXAMPLES)
     .usage("[options] <image> <name>\n       decant upload [options] --link <name>")
     .argument("[image]", "a file or block device, in any format that decant converts")
     .argument("[name]", "name of the DataVolume and its PVC")
     .optionsGroup("Cluster options:")
-    .option("-n, --namespace <name>", "namespace; default: the context's")
+    .addOption(new CommonOption("-n, --namespace <name>", "namespace; default: the context's"))
     .option("--context <name>", "kubeconfig context; default: the current one")
     .option("--kubeconfig <file>", "kubeconfig file; default: $KUBECONFIG, else ~/.kube/config")
     .optionsGroup("Volume options:")
-    .option("--size <size>", "size of a new DataVolume; default: fits the image", quantityArgument)
-    .option("--storage-class <name>", "for a new DataVolume")
+    .addOption(
+      new CommonOption(
+        "--size <size>",
+        "size of a new DataVolume; default: fits the image",
+        "size of a new DataVolume",
+      ).argParser(quantityArgument),
+    )
+    .addOption(new CommonOption("--storage-class <name>", "for a new DataVolume", "storage class of a new DataVolume"))
     .addOption(
       choice("--access-mode <mode>", "for a new DataVolume", "ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"),
     )
-    .addOption(choice("--volume-mode <mode>", "for a new DataVolume", "Filesystem", "Block"))
+    .addOption(
+      new CommonOption("--volume-mode <mode>", "for a new DataVolume", "Filesystem or Block").choices([
+        "Filesystem",
+        "Block",
+      ]),
+    )
     .option("--no-force-bind", "on WaitForFirstConsumer storage, wait for a consumer instead of binding at once")
     .optionsGroup("Source options:")
     .addOption(formatOption())
     .addOption(memberOption())
-    .option("--archive", "unpack a tar into the volume as files")
-    .option(
-      "--checksum <[algorithm:]hex>",
-      "expected checksum of the file: md5, sha1, sha256 or sha512",
-      checksumArgument,
+    .addOption(new CommonOption("--archive", "unpack a tar into the volume as files"))
+    .addOption(
+      new CommonOption(
+        "--checksum <[algorithm:]hex>",
+        "expected checksum of the file: md5, sha1, sha256 or sha512",
+        "expected checksum of the file",
+      ).argParser(checksumArgument),
     )
     .addOption(forceShareOption())
     .optionsGroup("Proxy options:")
-    .option("--proxy-url <url>", "default: CDIConfig's uploadProxyURL, else through the API server")
+    .addOption(
+      new CommonOption(
+        "--proxy-url <url>",
+        "default: CDIConfig's uploadProxyURL, else through the API server",
+        "the upload proxy",
+      ),
+    )
     .option("--cacert <file>", "also trust this CA for the proxy")
     .option("--insecure", "skip TLS certificate verification of the proxy")
     .option("--wait <seconds>", "how long to wait for the volume, or for a lost connection", secondsArgument, 300)
     .optionsGroup("Output options:")
-    .option("--link", "print a link to the browser upload page instead of uploading")
+    .addOption(
+      new CommonOption(
+        "--link",
+        "print a link to the browser upload page instead of uploading",
+        "print a link to the browser upload page",
+      ),
+    )
     .option("--json", "print one JSON object instead of the summary")
     .addOption(
       choice("--progress <style>", "how to show progress", "auto", "bar", "plain", "json", "none").default("auto"),
