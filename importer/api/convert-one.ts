@@ -17,7 +17,7 @@ import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
 import type { TargetOptions } from "../targets/open-target.ts";
 import { progressPaths } from "../targets/progress-paths.ts";
-import type { Target } from "../targets/target.ts";
+import type { BaseTarget, Target } from "../targets/target.ts";
 import { Call, nameOf } from "./call.ts";
 import type { PendingSource } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
@@ -114,7 +114,7 @@ function targetOpener(
   options: ConvertOptions,
   { env, warnings }: Call,
   onTarget: ConvertHooks["onTarget"],
-): (aborted?: Target) => Target {
+): (aborted?: BaseTarget) => Target {
   const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
   const settings = {

@@ -15,7 +15,7 @@ import type { RunOptions } from "../processor/run-options.ts";
 import { piecesAround } from "../sources/pieces-around.ts";
 import type { Source } from "../sources/source.ts";
 import { isSameStorage } from "../system/same-storage.ts";
-import type { Target } from "../targets/target.ts";
+import type { AnyTarget } from "../extract/directory-target.ts";
 import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
 import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import { nameOf } from "./call.ts";
@@ -37,7 +37,7 @@ export interface ImportPlan {
   readonly options: ConvertOptions;
   readonly targetName: string;
   /** Called for each attempt. */
-  readonly openTarget: (aborted?: Target) => Target;
+  readonly openTarget: (aborted?: AnyTarget) => AnyTarget;
   /** Opens the target before the source, so that a bad target does not waste a one-time download link. */
   readonly opensTargetFirst?: boolean;
   readonly saving?: Omit<SaveOptions, "isExplicit">;
@@ -52,7 +52,7 @@ export interface Imported {
   readonly report: Report;
   /** The first attempt's source and target, which are closed by now. */
   readonly source: Source;
-  readonly target: Target;
+  readonly target: AnyTarget;
   /** The checksum that the source matched. */
   readonly checksum: RunOptions["checksum"];
 }

@@ -15,7 +15,7 @@ import { Interrupted, SourceError, TargetError } from "../errors.ts";
 import type { Source } from "../sources/source.ts";
 import { osPath } from "../system/os-path.ts";
 import type { ProgressPaths } from "../targets/progress-paths.ts";
-import type { Target } from "../targets/target.ts";
+import type { BaseTarget, Target } from "../targets/target.ts";
 import type { CopyCause } from "../processor/next-attempt.ts";
 import { isFull, showsOtherContent } from "../processor/resume.ts";
 import type { ProgressKeeper } from "../processor/resume.ts";
@@ -61,7 +61,7 @@ export class SavedProgress implements ProgressKeeper {
     return this.isExplicit ? this.#copy : undefined;
   }
 
-  begin(source: Source, target: Target): void {
+  begin(source: Source, target: BaseTarget): void {
     const { checkpoints } = target;
     const notAsked = "resuming was not requested";
     this.#hasBegun = true;
@@ -86,7 +86,7 @@ export class SavedProgress implements ProgressKeeper {
   }
 
   /** Keeps the copy unless it is known to be bad, or has taken the import's space. */
-  settle(error: unknown, target: Target): void {
+  settle(error: unknown, target: BaseTarget): void {
     const { copy } = this;
     this.restartCause = undefined;
     if (copy !== undefined && this.#isDamage(error) && (copy.isInUse || copy.keptBytes > 0)) {
@@ -153,18 +153,18 @@ function isRefusal(error: unknown): boolean {
   return !(error instanceof SourceError || error instanceof Interrupted);
 }
 
-function whyNotRestored({ checkpoints }: Target): string {
+function whyNotRestored({ checkpoints }: BaseTarget): string {
   if (checkpoints?.exists !== true)
     return "its checkpoint is damaged, or does not match the unfinished disk or its options";
   return checkpoints.isInUse ? OTHER_SOURCE : "a checkpoint needs random access, and this source is read as a stream";
 }
 
-function noPlaceOn({ kind, name }: Target): string {
+function noPlaceOn({ kind, name }: BaseTarget): string {
   return kind === "block-device" ? "a device needs DECANT_STATE_DIR" : `${name} keeps nothing`;
 }
 
 /** A device's own pool gains nothing from the copy's space. */
-function lacksSpaceBesideCopy(error: unknown, { kind, name }: Target): boolean {
+function lacksSpaceBesideCopy(error: unknown, { kind, name }: BaseTarget): boolean {
   if (error instanceof ScratchNeeded) return kind !== "block-device";
   return error instanceof TargetError && isFull(error) && (kind !== "block-device" || error.context["path"] !== name);
 }

@@ -8,8 +8,8 @@ import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { targetCall, TargetError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { createPartial, leadsTo, partialPath } from "../targets/file/partial-file.ts";
-import { openNullTarget } from "../targets/null.ts";
-import type { Target } from "../targets/target.ts";
+import { Findings } from "../targets/findings.ts";
+import type { BaseTarget, Target } from "../targets/target.ts";
 import { clearFolder } from "./clear-folder.ts";
 import { ExistingFiles } from "./existing-files.ts";
 import { unpackArchive } from "./extract-archive.ts";
@@ -20,7 +20,10 @@ import { MoveJournal, writeJournal } from "./move-journal.ts";
 import { isOwnName, JOURNAL, OLD_MARKER, STAGING } from "./own-names.ts";
 import { storageFolders } from "./storage-folders.ts";
 
-export interface DirectoryTarget extends Target {
+export type AnyTarget = Target | DirectoryTarget;
+
+export interface DirectoryTarget extends BaseTarget {
+  readonly kind: "directory";
   /** The directory whose entries the commit moves into place. */
   readonly staging: string;
   /** See `unpackArchive`. */
@@ -64,9 +67,10 @@ export function openDirectoryTarget(
     return merges ? new ExistingFiles(directory, volume, userFiles(directory), warn) : undefined;
   });
   const held = opening.move();
-  const base = openNullTarget();
+  const findings = new Findings();
   return {
-    ...base,
+    kind: "directory",
+    findings,
     name: directory,
     staging,
     async unpack(stream, signal) {
@@ -84,7 +88,7 @@ export function openDirectoryTarget(
         removeStaging(directory, volume);
         // The archive may make the volume's root read-only, so the lock file goes first.
         lock.release();
-        base.findings.add("warning", ...(existing?.setAttributes() ?? []));
+        findings.add("warning", ...(existing?.setAttributes() ?? []));
         held.dispose();
       }),
     abort() {

@@ -17,16 +17,16 @@ import type { RunOptions } from "./run-options.ts";
 import type { Usage } from "./usage.ts";
 import { checkStrict } from "./warnings.ts";
 import type { Source } from "../sources/source.ts";
-import type { Target } from "../targets/target.ts";
+import type { AnyTarget } from "../extract/directory-target.ts";
 import { hasCause, nextAttempt } from "./next-attempt.ts";
 import type { AttemptFailure, Cause, Restart } from "./next-attempt.ts";
 import { trace } from "../system/trace.ts";
 
 export interface ImportEndpoints {
   readonly source: Source;
-  readonly target: Target;
+  readonly target: AnyTarget;
   /** Reopens the target after it was aborted. */
-  readonly reopenTarget: (aborted: Target) => Target;
+  readonly reopenTarget: (aborted: AnyTarget) => AnyTarget;
 }
 
 export class ImportAttempts {
@@ -76,11 +76,11 @@ export class ImportAttempts {
    * Prepares another call of `run` after a failure, with a new source and target. Earlier restarts stay on record, so
    * that the limit on restarts still holds.
    */
-  replace(source: Source, target: Target): void {
+  replace(source: Source, target: AnyTarget): void {
     this.#processor = this.#processorOf(source, target);
   }
 
-  #processorOf(source: Source, target: Target): DataProcessor {
+  #processorOf(source: Source, target: AnyTarget): DataProcessor {
     const [history, { checksum, archives }] = [this.#history, this.#options];
     const isRetry = history.some(({ isHarmless }) => !isHarmless);
     expectChanges(source, { hasChecksum: checksum !== undefined, isRetry, canRestart: source.reopen !== undefined });

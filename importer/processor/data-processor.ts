@@ -21,8 +21,9 @@ import { convert } from "./steps/convert.ts";
 import { info } from "./steps/info.ts";
 import { resize } from "./steps/resize.ts";
 import { transfer } from "./steps/transfer.ts";
+import { completeArchive, openArchive, unpack } from "./steps/unpack.ts";
 import type { Usage } from "./usage.ts";
-import type { Target } from "../targets/target.ts";
+import type { AnyTarget, DirectoryTarget } from "../extract/directory-target.ts";
 import { confirmDamaged } from "../sources/changes/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
 
@@ -30,19 +31,19 @@ import { openNullTarget } from "../targets/null.ts";
 const STOP_GRACE_MS = 1000;
 
 export class DataProcessor {
-  readonly #context: Context;
+  readonly #context: Context<AnyTarget>;
   readonly #phases: PhaseRecord[] = [];
   readonly #backgroundFailure = Promise.withResolvers<never>();
   #phase: Phase = "Info";
 
-  constructor(source: Source, target: Target, options: RunOptions, signal: AbortSignal, role: Role = {}) {
+  constructor(source: Source, target: AnyTarget, options: RunOptions, signal: AbortSignal, role: Role = {}) {
     this.#context = {
       role,
       source,
       target,
       options,
       signal,
-      meter: new Meter(source, target.zeros),
+      meter: new Meter(source, target.kind === "directory" ? undefined : target.zeros),
       activities: new Resources(),
       inputs: new Resources(),
       async decodeInto(sums, again) {
@@ -68,7 +69,7 @@ export class DataProcessor {
     return this.#context.meter.usage();
   }
 
-  get target(): Target {
+  get target(): AnyTarget {
     return this.#context.target;
   }
 
@@ -91,7 +92,11 @@ export class DataProcessor {
     await using inputs = this.#context.inputs;
     await using activities = this.#context.activities;
     inputs.use(source);
-    const work = this.#runPhases().catch(async (error: unknown) => {
+    const phases =
+      target.kind === "directory"
+        ? this.#unpackArchive({ ...this.#context, target })
+        : this.#writeDisk({ ...this.#context, target });
+    const work = phases.catch(async (error: unknown) => {
       if (role.sums === undefined) await confirmDamaged(source, error, signal);
       throw error;
     });
@@ -114,27 +119,38 @@ export class DataProcessor {
   }
 
   /** Transitions only lead forward, so each phase runs at most once, in this order. */
-  async #runPhases(): Promise<Completion> {
-    let state: State = await this.#step("Info", info, undefined);
-    if (leadsTo("Transfer", state)) state = await this.#step("Transfer", transfer, state);
-    if (leadsTo("Convert", state)) state = await this.#step("Convert", convert, state);
-    if (leadsTo("Resize", state)) state = await this.#step("Resize", resize, state);
+  async #writeDisk(context: Context): Promise<Completion> {
+    let state: State = await this.#step("Info", info, context, undefined);
+    if (leadsTo("Transfer", state)) state = await this.#step("Transfer", transfer, context, state);
+    if (leadsTo("Convert", state)) state = await this.#step("Convert", convert, context, state);
+    if (leadsTo("Resize", state)) state = await this.#step("Resize", resize, context, state);
+    return await this.#complete(() => complete(context, state));
+  }
+
+  async #unpackArchive(context: Context<DirectoryTarget>): Promise<Completion> {
+    const opened = await this.#step("Info", openArchive, context, undefined);
+    const unpacked = await this.#step("Transfer", unpack, context, opened);
+    return await this.#complete(() => completeArchive(context, unpacked));
+  }
+
+  async #complete(step: () => Promise<Completion>): Promise<Completion> {
     const started = performance.now();
     this.#context.options.onPhase?.("Complete");
-    const completion = await complete(this.#context, state);
+    const completion = await step();
     this.#record("Complete", undefined, started);
     return completion;
   }
 
-  async #step<P extends Phase, From, To extends { readonly outcome: Outcome<P> }>(
+  async #step<P extends Phase, C, From, To extends { readonly outcome: Outcome<P> }>(
     phase: P,
-    step: (context: Context, state: From) => Promise<To>,
+    step: (context: C, state: From) => Promise<To>,
+    context: C,
     state: From,
   ): Promise<To> {
     const started = performance.now();
     throwIfInterrupted(this.#context.signal);
     this.#context.options.onPhase?.(phase);
-    const next = await step(this.#context, state);
+    const next = await step(context, state);
     this.#record(phase, next.outcome, started);
     this.#phase = nextPhase(phase, next.outcome);
     return next;

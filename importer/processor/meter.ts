@@ -17,7 +17,7 @@ import { waitedMsOf } from "../sources/source-facts.ts";
 
 export class Meter {
   readonly #source: Source;
-  readonly #zeros: ZeroRanges;
+  readonly #zeros: ZeroRanges | undefined;
   #counted: CountedStream | undefined;
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
   #disk: { readonly outlet: DiskOutlet; dataBytes: number; expected: number; share: number } | undefined;
@@ -26,7 +26,7 @@ export class Meter {
   readonly #targetMs = { zero: 0, flush: 0 };
   readonly #clock = startProcessClock();
 
-  constructor(source: Source, zeros: ZeroRanges) {
+  constructor(source: Source, zeros: ZeroRanges | undefined) {
     this.#zeros = zeros;
     this.#source = source;
   }
@@ -87,7 +87,7 @@ export class Meter {
     const dataBytes = (this.#pool?.totals().bytesWritten ?? 0) + (this.#disk?.outlet.ledger?.skippedBytes ?? 0);
     // A stream of unknown length has ended by the time that its holes are zeroed.
     const total = copying.total ?? (phase === "Resize" || phase === "Complete" ? copying.done : undefined);
-    return this.#zeros.addTo({ ...copying, total }, dataBytes);
+    return this.#zeros?.addTo({ ...copying, total }, dataBytes) ?? { ...copying, total };
   }
 
   copyProgress(phase: Phase): Progress {
@@ -136,7 +136,7 @@ export class Meter {
     return {
       bytesRead: this.streamedBytes ?? totals.bytesRead,
       bytesWritten: totals.bytesWritten,
-      bytesFilled: this.#zeros.filledBytes + this.#zeros.writtenBytes,
+      bytesFilled: this.#zeros ? this.#zeros.filledBytes + this.#zeros.writtenBytes : 0,
       stages: {
         sourceWaitMs,
         readMs: readMs + streamReadMs,

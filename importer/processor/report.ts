@@ -8,6 +8,7 @@ import type { PhaseRecord } from "../phases.ts";
 import type { Context } from "./state.ts";
 import type { Usage } from "./usage.ts";
 import { allWarnings } from "./warnings.ts";
+import type { AnyTarget } from "../extract/directory-target.ts";
 
 /** Sizes are in bytes. */
 export interface Report {
@@ -42,14 +43,14 @@ export interface Report {
 /** The part of the report that the Complete step produces. */
 export type Completion = Omit<Report, "bytesRead" | "bytesZeroed" | "resumes" | "phases" | "usage">;
 
-export function reportOf(context: Context, completion: Completion, phases: readonly PhaseRecord[]): Report {
+export function reportOf(context: Context<AnyTarget>, completion: Completion, phases: readonly PhaseRecord[]): Report {
   const { source, target, meter } = context;
   const { virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
   // An archive is unpacked without jobs, so the meter does not see its writes.
   const usage = {
     ...meter.usage(),
     bytesWritten,
-    bytesFilled: target.zeros.filledBytes,
+    bytesFilled: target.kind === "directory" ? 0 : target.zeros.filledBytes,
     wrappers: completion.wrappers,
   };
   const resumed: Warning = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { FormatError } from "../../formats/errors.ts";
 import { Interrupted, SourceError, TargetError, UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
-import type { Target } from "../targets/target.ts";
+import type { BaseTarget, Target } from "../targets/target.ts";
 import type { Source } from "../sources/source.ts";
 import type { DiskImage } from "../../formats/disk-format.ts";
 import { identityOf } from "../sources/source-facts.ts";
@@ -21,11 +21,11 @@ export interface ProgressKeeper {
   /** Set if the last attempt failed because of the copy, which is gone now. */
   readonly restartCause: CopyCause | undefined;
   /** Called just before the target's `begin`, which discards a checkpoint that was not restored. */
-  begin(source: Source, target: Target): void;
+  begin(source: Source, target: BaseTarget): void;
   /** Called before the disk gets this size. Preallocation then takes the space at once. */
   beforeGrowing(target: Target, size: number): void;
   /** Called after a failed attempt, before the target is aborted. */
-  settle(error: unknown, target: Target): void;
+  settle(error: unknown, target: BaseTarget): void;
 }
 
 /**
@@ -51,7 +51,7 @@ export function resumeKey(source: Source, image: DiskImage, head: Uint8Array): s
  * Called before the target is aborted. Keeps the checkpoint unless the unfinished disk is known to be bad, or fills a
  * filesystem although the user never asked to keep it.
  */
-export function settleCheckpoint({ checkpoints }: Target, error: unknown, isExplicit = false): void {
+export function settleCheckpoint({ checkpoints }: BaseTarget, error: unknown, isExplicit = false): void {
   checkpoints?.close();
   // After a failed writeback the page cache has data that the storage lacks, and only a native call can drop that.
   const keepsIfFull = (): boolean => isExplicit && loadKernel() !== undefined;

@@ -19,7 +19,7 @@ export function canReadBack({ target, role }: Context): boolean {
  * if the two cannot be compared. The caller closes `source`.
  */
 export async function givesSameDisk(context: Context, state: Before<"Complete">, source: Source): Promise<boolean> {
-  if (state.outcome === "unpacked" || source.size !== context.source.size) return false;
+  if (source.size !== context.source.size) return false;
   const first = state.output.sums;
   if (first === undefined && !canReadBack(context)) return false;
   trace(`reading ${source.name} again, since it may have changed`);

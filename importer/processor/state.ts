@@ -1,31 +1,28 @@
 /**
  * The states of the import's state machine. A step returns its outcome together with exactly what the next phase needs.
  */
-import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { DiskImage } from "../../formats/disk-format.ts";
 import type { StreamCopier } from "../engine/stream/copy-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
 import type { DiskSums } from "../engine/disk-sums.ts";
-import type { DirectoryTarget } from "../extract/directory-target.ts";
-import type { Unpacked } from "../extract/extract-archive.ts";
 import type { ChecksummedStream } from "../io/checksum.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Outcome, Phase, transitions } from "../phases.ts";
 import type { Source } from "../sources/source.ts";
 import type { Resources } from "../system/resources.ts";
 import type { EarlyFlush } from "../targets/early-flush.ts";
-import type { Target } from "../targets/target.ts";
+import type { BaseTarget, Target } from "../targets/target.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import type { Meter } from "./meter.ts";
 import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
 
 /** The values that stay fixed for a whole run. */
-export interface Context {
+export interface Context<T extends BaseTarget = Target> {
   readonly options: RunOptions;
   readonly role: Role;
   readonly source: Source;
-  readonly target: Target | DirectoryTarget;
+  readonly target: T;
   readonly signal: AbortSignal;
   readonly meter: Meter;
   /** The run's threads, timers and requests. They are stopped first, before the target is aborted. */
@@ -81,21 +78,15 @@ export interface Written {
   readonly spilledBytes: number;
 }
 
+/** The states of a run that writes a disk. Those of an archive are in steps/unpack.ts. */
 export type State =
   | { readonly outcome: "stream"; readonly input: ImageInput; readonly copier: StreamCopier }
   | { readonly outcome: "random-access"; readonly input: ImageInput; readonly file: RandomAccess }
   | { readonly outcome: "blank"; readonly input: ImageInput; readonly file: RandomAccess }
-  | {
-      readonly outcome: "archive";
-      readonly input: Input;
-      readonly stream: ByteStream;
-      readonly directory: DirectoryTarget;
-    }
   | { readonly outcome: "spilled"; readonly input: ImageInput; readonly output: Output; readonly copier: StreamCopier }
   | ({ readonly outcome: "on-target" } & Written)
   | ({ readonly outcome: "converted" } & Written)
-  | ({ readonly outcome: "resized"; readonly finalSize: number } & Written)
-  | { readonly outcome: "unpacked"; readonly input: Input; readonly unpacked: Unpacked };
+  | ({ readonly outcome: "resized"; readonly finalSize: number } & Written);
 
 export type StateOf<O> = Extract<State, { readonly outcome: O }>;
 

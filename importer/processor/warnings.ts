@@ -8,6 +8,7 @@ import type { Finding } from "../targets/findings.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
 import { isEndUnconfirmed } from "../sources/source-facts.ts";
+import type { BaseTarget } from "../targets/target.ts";
 
 /** These warnings concern the options and cast no doubt on the disk, so they do not fail strict mode. */
 const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
@@ -25,13 +26,13 @@ const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
  * Every warning so far. The report and strict mode both use this list, so that neither can miss one.
  * @param found the warnings that the steps found about the image and the disk
  */
-export function allWarnings({ options, source, target }: Context, found: readonly Warning[]): Warning[] {
+export function allWarnings({ options, source, target }: Context<BaseTarget>, found: readonly Warning[]): Warning[] {
   const ofTarget = target.findings.of("warning", "unmet-option");
   return [...(options.warnings ?? []), ...(source.warnings?.() ?? []), ...found, ...ofTarget];
 }
 
 /** @throws FormatError FORMAT_INVALID in strict mode, if there is a warning */
-export function checkWarnings(context: Context, found: readonly Warning[]): void {
+export function checkWarnings(context: Context<BaseTarget>, found: readonly Warning[]): void {
   checkStrict(allWarnings(context, found), context.options);
 }
 

@@ -15,7 +15,7 @@ import { openBlockDevice } from "./device/open-device.ts";
 import { CompressedQcow2Target } from "./qcow2/compressed.ts";
 import type { CompressionOptions } from "./qcow2/compressed.ts";
 import { Qcow2Target } from "./qcow2/qcow2.ts";
-import type { Preallocation, Target } from "./target.ts";
+import type { BaseTarget, Preallocation, Target } from "./target.ts";
 
 export interface TargetOptions {
   /** Default: raw. qcow2 cannot be combined with `preallocate` or `resume`. */
@@ -36,7 +36,7 @@ export interface TargetOptions {
   /** Trust that a device's storage keeps unwritten ranges zero. Default: false. */
   readonly unwrittenIsZero?: boolean;
   /** The aborted target of the previous attempt, if the import is restarting. */
-  readonly aborted?: Target;
+  readonly aborted?: BaseTarget;
   /** Keep a checkpoint, and resume from an existing checkpoint. */
   readonly resume?: boolean;
   /** The directory for a block device's checkpoint. If unset, an import to a device keeps no checkpoint. */

@@ -19,10 +19,32 @@ export const BOOT_AREA = MIB;
 /** qemu-img's modes. `falloc` reserves the space, and `full` writes the zeros. */
 export type Preallocation = "off" | "falloc" | "full";
 
-export interface Target {
-  readonly kind: "file" | "block-device" | "null";
+/** What a disk and a directory (extract/directory-target.ts) have in common. */
+export interface BaseTarget {
+  readonly kind: Target["kind"] | "directory";
   /** The target's name, which is safe to show in messages. */
   readonly name: string;
+  /** The target's warnings and notes. The list is complete after commit. */
+  readonly findings: Findings;
+  /**
+   * Present if resuming was requested. A disk's `begin` keeps earlier data only if a checkpoint was restored, and `abort` keeps
+   * the data only if a checkpoint exists.
+   */
+  readonly checkpoints?: CheckpointStore | undefined;
+  /** Checks that the unfinished result still belongs to this run, as `commit` does. @throws TargetError TARGET_BUSY */
+  requireOwn?(): void;
+  /** Durably puts the result in place, and closes it. @throws TargetError, UsageError */
+  commit(): void;
+  /**
+   * Leaves nothing bootable, and closes the target. All writers must have stopped. It never throws, and does nothing
+   * after commit. It leaves alone what another run has taken over.
+   */
+  abort(): void;
+}
+
+/** A target that holds a disk. */
+export interface Target extends BaseTarget {
+  readonly kind: "file" | "block-device" | "null";
   /** Takes the ranges that must read as zeros. The target decides how and when to zero them. */
   readonly zeros: ZeroRanges;
   /** The disk is padded to a multiple of this many bytes: 1 for a file, or a device's logical sector (512 or 4096). */
@@ -33,13 +55,6 @@ export interface Target {
    * has returned.
    */
   readonly writer: DiskWriterSpec | undefined;
-  /** The target's warnings and notes. The list is complete after commit. */
-  readonly findings: Findings;
-  /**
-   * Present if resuming was requested. `begin` keeps earlier data only if a checkpoint was restored, and `abort` keeps
-   * the data only if a checkpoint exists.
-   */
-  readonly checkpoints?: CheckpointStore | undefined;
 
   /** Warns of what the target would keep beyond a disk of this size, such as a RAID signature. @throws TargetError */
   warningsFor?(diskSize: number): readonly Warning[];
@@ -80,13 +95,4 @@ export interface Target {
    * @throws TargetError
    */
   flush(verifies?: boolean): void;
-  /** Checks that the unfinished disk still belongs to this run, as `commit` does. @throws TargetError TARGET_BUSY */
-  requireOwn?(): void;
-  /** Durably puts the verified disk in place, and closes it. @throws TargetError, UsageError */
-  commit(): void;
-  /**
-   * Leaves nothing bootable, and closes the target. All writers must have stopped. It never throws, and does nothing
-   * after commit. It leaves alone what another run has taken over.
-   */
-  abort(): void;
 }

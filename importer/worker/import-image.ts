@@ -20,7 +20,7 @@ import type { Source } from "../sources/source.ts";
 import { finalDiskSize, requireRoom } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
 import { pathsBeside } from "../targets/progress-paths.ts";
-import type { Target } from "../targets/target.ts";
+import type { AnyTarget } from "../extract/directory-target.ts";
 import { CopyFit } from "./volume/copy-fit.ts";
 import { contractLines } from "./log.ts";
 import { DISK_NAME } from "./paths.ts";
@@ -38,7 +38,7 @@ export interface ImportSettings extends Worker {
 
 /** @param onStart gets the import just before it runs */
 export async function importInto(
-  openTarget: (aborted?: Target) => Target,
+  openTarget: (aborted?: AnyTarget) => AnyTarget,
   { call, ...request }: WorkerCall<PendingSource>,
   settings: ImportSettings,
   onStart?: (running: Import) => void,
@@ -86,7 +86,7 @@ export async function importInto(
 }
 
 export function blankInto(
-  openTarget: () => Target,
+  openTarget: () => AnyTarget,
   size: number,
   { engine, log }: Worker,
   signal: AbortSignal,

@@ -30,7 +30,7 @@ import type { Report } from "../processor/report.ts";
 import type { Usage } from "../processor/usage.ts";
 import type { SourceTypeName } from "../sources/registry.ts";
 import { Resources } from "../system/resources.ts";
-import type { Target } from "../targets/target.ts";
+import type { AnyTarget } from "../extract/directory-target.ts";
 import { diskFirmware } from "./volume/disk-firmware.ts";
 import { diskFit } from "./volume/disk-fit.ts";
 import { fetchLabels, labelReader } from "./source/image-labels.ts";
@@ -244,7 +244,7 @@ class WorkerRun {
       // Errors in the stage "connect" get CDI's wording, which would not say which overlay is missing.
       onOpen: (isEndpoint) => (this.#stage = isEndpoint ? "connect" : "choice"),
     });
-    const openTarget = (aborted?: Target): Target => {
+    const openTarget = (aborted?: AnyTarget): AnyTarget => {
       this.#stage = "Transfer";
       return this.#openTarget(volume, config, aborted);
     };
@@ -266,7 +266,7 @@ class WorkerRun {
     });
   }
 
-  #openTarget({ kind }: Volume, config: WorkerConfig, aborted?: Target): Target {
+  #openTarget({ kind }: Volume, config: WorkerConfig, aborted?: AnyTarget): AnyTarget {
     const target = openWorkerTarget(kind, this.#worker, config, this.#resumes(kind, config), aborted);
     try {
       // Check again now that the target is locked: another pod may have finished while this one was connecting.

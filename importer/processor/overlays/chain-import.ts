@@ -20,6 +20,7 @@ import { addOverlayReport } from "./chain-report.ts";
 import { checkCovers, checkOrder } from "./order.ts";
 import { inOverlay, isRereadable } from "./overlay.ts";
 import type { Overlay } from "./overlay.ts";
+import type { AnyTarget } from "../../extract/directory-target.ts";
 
 /** Restarts of the chain are limited, because each restart downloads the base image again. */
 const MAX_CHAIN_RESTARTS = 4;
@@ -74,7 +75,7 @@ class ChainImport implements Import {
     this.#chain = chain;
     this.#options = options;
     this.#signal = signal;
-    this.#target = endpoints.target;
+    this.#target = asDisk(endpoints.target);
     this.#weights = [endpoints.source.size, ...chain.overlays.map(({ size }) => size)];
   }
 
@@ -166,7 +167,7 @@ class ChainImport implements Import {
 
   async #apply(overlay: Overlay, source: Source, diskSize: number): Promise<Report> {
     const isLast = overlay === this.#chain.overlays.at(-1);
-    const reopenTarget = (target: Target): Target => {
+    const reopenTarget = (target: AnyTarget): AnyTarget => {
       // If no phase has finished, the overlay failed in Info, the first phase. Info writes nothing, so the target can
       // be reused.
       if (this.#attempts === undefined || this.#attempts.phases.length === 0) return target;
@@ -202,6 +203,11 @@ class ChainImport implements Import {
 
   #renewTarget(): Target {
     this.#target.abort();
-    return (this.#target = this.#endpoints.reopenTarget(this.#target));
+    return (this.#target = asDisk(this.#endpoints.reopenTarget(this.#target)));
   }
+}
+
+function asDisk(target: AnyTarget): Target {
+  if (target.kind === "directory") throw new Error("overlays need a disk as their target");
+  return target;
 }

@@ -5,39 +5,27 @@
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Firmware } from "../../../formats/partitions/firmware.ts";
 import { readFirmware } from "../../../formats/partitions/firmware.ts";
-import { Counters } from "../../engine/threads/counters.ts";
 import type { ChecksummedStream } from "../../io/checksum.ts";
 import { confirmUnchanged } from "../../sources/changes/changes.ts";
 import type { ChangeCheck } from "../../sources/changes/changes.ts";
 import type { Source } from "../../sources/source.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
-import type { Target } from "../../targets/target.ts";
+import type { BaseTarget, Target } from "../../targets/target.ts";
 import { digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
-import type { Before, Context, StateOf } from "../state.ts";
+import type { Before, Context, Input } from "../state.ts";
 import { verifyTarget } from "../verify.ts";
 import { checkWarnings, imageWarnings, notesOf, reflinkWarnings, uncertainEndWarnings } from "../warnings.ts";
 import { givesSameDisk } from "../same-disk.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
-  const { source, role } = context;
-  // `role.sums` marks a run that only computes checksums. It need not check whether the source changed meanwhile.
-  const check = role.sums === undefined ? changeCheck(context, state) : undefined;
-  const { input } = state;
-  const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
-  return state.outcome === "unpacked"
-    ? await completeArchive(context, state, ofSource)
-    : await completeDisk(context, state, ofSource);
-}
-
-async function completeDisk(
-  context: Context,
-  state: StateOf<"resized">,
-  ofSource: readonly Warning[],
-): Promise<Completion> {
-  const { options, role, target, signal, meter } = context;
+  const { options, role, source, target, signal, meter } = context;
   const { input, output, virtualSize, finalSize, spilledBytes } = state;
+  // `role.sums` marks a run that only computes checksums. It need not check whether the source changed meanwhile.
+  const check =
+    role.sums === undefined ? changeCheck(context, input, (again) => givesSameDisk(context, state, again)) : undefined;
+  const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
   const totals = output.outlet.pool.totals();
   const warnings = [
     // Collect the image's warnings again, because a streamed archive reveals some only at its end.
@@ -101,7 +89,11 @@ export async function checkSource(
  * Commits the targets. If the import has been interrupted or has lost one of them, it throws and commits none.
  * @throws Interrupted, TargetError
  */
-export function commit(targets: readonly Target[], signal: AbortSignal, onCommit?: (target: Target) => void): void {
+export function commit(
+  targets: readonly BaseTarget[],
+  signal: AbortSignal,
+  onCommit?: (target: BaseTarget) => void,
+): void {
   throwIfInterrupted(signal);
   for (const target of targets) target.requireOwn?.();
   for (const target of targets) {
@@ -111,13 +103,17 @@ export function commit(targets: readonly Target[], signal: AbortSignal, onCommit
 }
 
 /** Precedes the commit, because no later run would remove a copy that a crash has left beside a finished disk. */
-function dropCopy({ options, signal }: Context): void {
+export function dropCopy({ options, signal }: Context<BaseTarget>): void {
   throwIfInterrupted(signal);
   options.saved?.copy?.discard();
 }
 
-function changeCheck(context: Context, state: Before<"Complete">): ChangeCheck {
-  const { wrappers, warnings } = state.input.unwrapped;
+export function changeCheck(
+  context: Context<BaseTarget>,
+  input: Input,
+  isSame: (again: Source) => Promise<boolean>,
+): ChangeCheck {
+  const { wrappers, warnings } = input.unwrapped;
   // `doubt` rates the risk that the source is incomplete. For example, a program may set a file's full length first,
   // and still be copying data into it. There is no doubt about a compressed file or zip, which would fail its own
   // checksum. A tar or a bare image has no such checksum.
@@ -125,7 +121,7 @@ function changeCheck(context: Context, state: Before<"Complete">): ChangeCheck {
   if (warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
   if (context.role.hasChanged === true) doubt = "changed";
   const { options, signal } = context;
-  return { strict: options.strict, signal, doubt, givesSameDisk: (again) => givesSameDisk(context, state, again) };
+  return { strict: options.strict, signal, doubt, givesSameDisk: isSame };
 }
 
 function firmwareOn(target: Target, virtualSize: number): Firmware {
@@ -133,30 +129,4 @@ function firmwareOn(target: Target, virtualSize: number): Firmware {
   return readFirmware((into, offset) =>
     offset < virtualSize ? target.readAt(into.subarray(0, virtualSize - offset), offset) : 0,
   );
-}
-
-async function completeArchive(
-  context: Context,
-  { input, unpacked }: StateOf<"unpacked">,
-  ofSource: readonly Warning[],
-): Promise<Completion> {
-  const warnings = [...input.unwrapped.warnings, ...ofSource, ...unpacked.warnings];
-  checkWarnings(context, warnings);
-  dropCopy(context);
-  await context.meter.timeTarget("flush", () => commit([context.target], context.signal));
-  const { bytesWritten } = unpacked;
-  return {
-    wrappers: input.unwrapped.wrappers,
-    format: "tar",
-    virtualSize: unpacked.contentLength,
-    bytesWritten,
-    size: unpacked.contentLength,
-    firmware: "unknown",
-    notes: [],
-    spilledBytes: 0,
-    resumedBytes: 0,
-    warnings,
-    totals: { ...new Counters().totals(), bytesWritten },
-    digest: undefined,
-  };
 }

@@ -9,7 +9,6 @@ import { Slab } from "../../engine/jobs/slab.ts";
 import { SourceError } from "../../errors.ts";
 import { wantedWithin } from "../../../formats/archives/member-names.ts";
 import type { DiskImage } from "../../../formats/disk-format.ts";
-import { FileStream } from "../../io/file-stream.ts";
 import { openSecondReading } from "../second-reading.ts";
 import { isBlank } from "../../sources/blank.ts";
 import type { Source } from "../../sources/source.ts";
@@ -21,35 +20,16 @@ import type { After, Context, ImageInput, Input } from "../state.ts";
 import { unwrapSource } from "../../sources/unwrap-source.ts";
 import { checkWarnings, imageWarnings } from "../warnings.ts";
 import { trace } from "../../system/trace.ts";
+import type { BaseTarget } from "../../targets/target.ts";
 
 /** A stream is buffered in 12 slots of 1 MiB. More slots cost memory and were no faster. */
 const SLOTS = 12;
 
 export async function info(context: Context): Promise<After<"Info">> {
-  const { options, role, target, meter, activities } = context;
-  const isTree = "unpack" in target;
-  const unwrapping: UnwrapOptions = {
-    decoders: options.decoders,
-    memoryLimit: options.memoryLimit,
-    dictionaryRoom: options.dictionaryRoom,
-    parallelMemory: options.parallelMemory,
-    fairShare: options.fairShare,
-    threads: options.threads,
-    format: isTree ? undefined : options.format,
-    ...wantedWithin(context.source.selectedBy, options.member),
-    configuration: options.configuration,
-    archives: options.archives && !isTree,
-    unwrap: options.unwrap,
-    mayBeCut: mayEndEarly(context.source) && options.checksum === undefined,
-    isTree,
-    resources: activities,
-  };
+  const { options, role, meter, activities } = context;
+  const unwrapping = unwrapOptions(context);
   const opened = await openInput(context, unwrapping);
   const { unwrapped } = opened;
-  if (isTree) {
-    const stream = unwrapped.file === undefined ? unwrapped.stream : new FileStream(unwrapped.file);
-    return { outcome: "archive", input: opened, stream, directory: target };
-  }
   const secondReading = await openSecondReading(context, unwrapped, unwrapping);
   const inputOf = (image: DiskImage): ImageInput => {
     checkCapacity(context.source, image);
@@ -89,7 +69,27 @@ function checkCapacity({ name, capacity }: Source, { virtualSize }: DiskImage): 
   );
 }
 
-async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<Input> {
+function unwrapOptions({ options, source, target, activities }: Context<BaseTarget>): UnwrapOptions {
+  const isTree = target.kind === "directory";
+  return {
+    decoders: options.decoders,
+    memoryLimit: options.memoryLimit,
+    dictionaryRoom: options.dictionaryRoom,
+    parallelMemory: options.parallelMemory,
+    fairShare: options.fairShare,
+    threads: options.threads,
+    format: isTree ? undefined : options.format,
+    ...wantedWithin(source.selectedBy, options.member),
+    configuration: options.configuration,
+    archives: options.archives && !isTree,
+    unwrap: options.unwrap,
+    mayBeCut: mayEndEarly(source) && options.checksum === undefined,
+    isTree,
+    resources: activities,
+  };
+}
+
+export async function openInput(context: Context<BaseTarget>, unwrapping = unwrapOptions(context)): Promise<Input> {
   const { options, role, source, target, meter, activities, inputs } = context;
   let descriptor: Uint8Array | undefined;
   let checksummed: ChecksummedStream | undefined;

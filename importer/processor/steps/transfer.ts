@@ -1,13 +1,11 @@
 /**
- * Transfer: copies a stream to the target, or unpacks an archive.
+ * Transfer: copies a stream to the target.
  */
 import { explainSpill } from "../../engine/stream/spill-file.ts";
 import { startOutput } from "../start-output.ts";
 import type { After, Before, Context } from "../state.ts";
-import { unpack } from "./unpack.ts";
 
 export async function transfer(context: Context, state: Before<"Transfer">): Promise<After<"Transfer">> {
-  if (state.outcome === "archive") return await unpack(context, state);
   const { input, copier } = state;
   const output = await startOutput(context, state);
   const checkFits = (end: number): void => {

@@ -29,7 +29,7 @@ import type { Range } from "../range-set.ts";
 import { allocateLocks } from "../shared-locks.ts";
 import { takenOver } from "../taken-over.ts";
 import { BOOT_AREA } from "../target.ts";
-import type { Preallocation, Target } from "../target.ts";
+import type { BaseTarget, Preallocation, Target } from "../target.ts";
 import { ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { Step } from "../zero-ranges.ts";
@@ -49,7 +49,7 @@ export interface BlockDeviceOptions {
    * The target of the previous, aborted attempt. If that attempt erased the device's backup GPT header, this target
    * takes over the saved header so that it can restore it.
    */
-  readonly aborted?: Target | undefined;
+  readonly aborted?: BaseTarget | undefined;
   /** Keep a checkpoint in this directory, and resume from a checkpoint found there. */
   readonly stateFolder?: string | undefined;
   /**

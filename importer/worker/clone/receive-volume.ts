@@ -14,7 +14,7 @@ import type { Target } from "../../targets/target.ts";
 import { CopyFit } from "../volume/copy-fit.ts";
 import type { Worker } from "../worker.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
-import { openWorkerTarget } from "../volume/worker-target.ts";
+import { openWorkerDisk } from "../volume/worker-target.ts";
 import type { CloneManifest } from "./send-volume.ts";
 
 const MAX_MANIFEST_LENGTH = 4096;
@@ -58,7 +58,7 @@ export class VolumeReceiver {
         fit.require(diskSize, probeVolume(kind, paths, this.#config));
         // A disk that comes with other files is moved into place with them, so that one commit covers both.
         const data = directory === undefined || filesSize === undefined ? paths.data : directory.staging;
-        target = openWorkerTarget(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
+        target = openWorkerDisk(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
         this.#target = target;
         await writeDisk(this.#decode(wire), target, diskSize, signal);
       }

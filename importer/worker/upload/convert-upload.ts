@@ -15,7 +15,7 @@ import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
 import { diskPath, openWorkerTarget } from "../volume/worker-target.ts";
 import { syncDisk } from "../volume/sync-disk.ts";
 import type { Report } from "../../processor/report.ts";
-import type { Target } from "../../targets/target.ts";
+import type { AnyTarget } from "../../extract/directory-target.ts";
 import type { Source } from "../../sources/source.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { ScratchNeeded } from "../../engine/stream/spill-file.ts";
@@ -44,7 +44,7 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   // If the volume already has a disk.img, keep it for now, so that a failed upload does not destroy it.
   removeLeftovers(paths, { keepsDisk: true, needed: config.imageSize });
   const settings = { ...worker, config, volume: probeVolume(kind, paths, config) };
-  const openTarget = (): Target => openWorkerTarget(kind, worker, config);
+  const openTarget = (): AnyTarget => openWorkerTarget(kind, worker, config);
   const { report } = await importInto(openTarget, { call, source, options }, settings).catch((error: unknown) =>
     explainScratch(error, worker),
   );

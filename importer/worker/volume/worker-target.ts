@@ -10,10 +10,11 @@ import { loadKernel } from "../../system/kernel.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { openFileTarget } from "../../targets/file/file.ts";
 import { openBlockDevice } from "../../targets/device/open-device.ts";
-import type { Target } from "../../targets/target.ts";
+import type { BaseTarget, Target } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
 import type { WorkerPaths } from "../paths.ts";
 import type { Worker } from "../worker.ts";
+import type { AnyTarget } from "../../extract/directory-target.ts";
 
 /** The disk is group-writable, because the virtual machine runs as another user in the same group. */
 const DISK_MODE = 0o660;
@@ -27,18 +28,28 @@ export function diskPath(kind: Volume["kind"], paths: WorkerPaths, config: Worke
 /** @throws TargetError */
 export function openWorkerTarget(
   kind: Volume["kind"],
-  { paths, mode, log }: Worker,
+  worker: Worker,
   config: WorkerConfig,
   resume = false,
-  aborted?: Target,
+  aborted?: BaseTarget,
+): AnyTarget {
+  if (!unpacksArchive(config)) return openWorkerDisk(kind, worker, config, resume, aborted);
+  const { paths, mode, log } = worker;
+  if (kind === "filesystem")
+    return openDirectoryTarget(paths.data, mode.existingDisk === "delete", (text) => log.warn(text));
+  throw new UsageError("cannot unpack an archive to a block volume", {
+    remedy: "Use a PVC with volumeMode Filesystem.",
+  });
+}
+
+/** @throws TargetError */
+export function openWorkerDisk(
+  kind: Volume["kind"],
+  { paths, mode }: Worker,
+  config: WorkerConfig,
+  resume = false,
+  aborted?: BaseTarget,
 ): Target {
-  if (unpacksArchive(config)) {
-    if (kind === "filesystem")
-      return openDirectoryTarget(paths.data, mode.existingDisk === "delete", (text) => log.warn(text));
-    throw new UsageError("cannot unpack an archive to a block volume", {
-      remedy: "Use a PVC with volumeMode Filesystem.",
-    });
-  }
   const target = diskPath(kind, paths, config);
   const kernel = loadKernel();
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
