@@ -50,7 +50,7 @@ spec:
           env:
             - name: IMPORTER_ENDPOINT
               value: https://download.cirros-cloud.net/0.6.2/cirros-0.6.2-x86_64-disk.img
-            # A checksum, or the URL of a list such as SHA256SUMS. A download with a checksum cannot be continued.
+            # A checksum, or the URL of a list such as SHA256SUMS.
             # - name: IMPORTER_CHECKSUM
             #   value: https://example.org/SHA256SUMS
             # A login, from: kubectl create secret generic image-login --from-literal=username=… --from-literal=password=…
