@@ -19,6 +19,10 @@ const COMMANDS = [
 ];
 const OPTION = /^ {2}(?:-\w, )?(-[\w-]+).*\n(?: {8}.*\n)*/gm;
 
+// The manual has fuller versions of these two parts of the help: in worker.md, and at the top of this page.
+const WORKER_EXIT_CODES = /^With --standalone, the exit codes.*\n(?: {2}.*\n)+/m;
+const CREDENTIAL_VARIABLES = /^Passwords and tokens come from(?:.+\n)+/m;
+
 export async function generatedCommands(): Promise<string> {
   const exitCodes = exitMeanings.map(([code, meaning]) => `${String(code).padEnd(5)}${meaning}\n`).join("");
   let page = `## Exit codes\n\nA command has these exit codes, unless its section lists others.\n\n\`\`\`text\n${exitCodes}\`\`\`\n\n## decant\n\n${block(await help())}`;
@@ -32,6 +36,8 @@ export async function generatedCommands(): Promise<string> {
     const shared: string[] = [];
     const text = (await help(command))
       .replace(exitCodesHelp(), "")
+      .replace(WORKER_EXIT_CODES, "")
+      .replace(CREDENTIAL_VARIABLES, "")
       .replace(/^ {2}-h, --help.*\n/m, "")
       .replaceAll(OPTION, (entry, flag) => {
         if (command === "convert" || !ofConvert.has(oneLine(entry))) return entry;
@@ -42,6 +48,7 @@ export async function generatedCommands(): Promise<string> {
     page += `\n## decant ${command}\n\n${block(text)}`;
     const list = shared.join(", ").replace(network.join(", "), "and all network options");
     if (list !== "") page += `\nIt also takes these options of \`convert\`: ${list}.\n`;
+    if (command === "import") page += "\nThe worker has [its own exit codes](../worker.md#exit-codes).\n";
   }
   return page;
 }
