@@ -93,13 +93,12 @@ function workerOf({ standalone: given, verbosity }: WorkerFlags, io: CommandIo):
   try {
     const command = define(io);
     parseCommand(command, given.rest, adviceFor);
-    const { env, options, warnings } = standaloneOptions(command, io);
-    const mode = standalone({ existingDisk: given.existingDisk, options, secrets });
-    const worker = processWorker({ ...io, env }, verbosity, mode);
+    const { env, warnings, ...args } = standaloneOptions(command, io);
+    const worker = processWorker({ ...io, env }, verbosity, standalone(given.volumePolicy));
     worker.log.hide(secrets);
     for (const warning of warnings) worker.log.warn(warning);
     if (command.getOptionValue("verbose") === true) onTrace((text) => worker.log.info("trace", { text }));
-    return worker;
+    return { ...worker, args: { ...args, secrets } };
   } catch (error) {
     if (error instanceof UsageError) error.message = withoutSecrets(error.message, secrets);
     throw error;

@@ -3,14 +3,15 @@
  * controller may set the pod's arguments, so its logging flags are accepted; all but the verbosity are ignored.
  */
 import { UsageError } from "../../importer/errors.ts";
-import type { StandaloneSettings } from "../../importer/worker/modes/standalone.ts";
+import { VOLUME_POLICIES } from "../../importer/worker/modes/volume-policy.ts";
+import type { VolumePolicy } from "../../importer/worker/modes/volume-policy.ts";
 
 export interface WorkerFlags {
   readonly verbosity: number;
   readonly explain: boolean;
   readonly help: boolean;
   /** `rest` has the arguments that are not in Go's syntax. */
-  readonly standalone?: Pick<StandaloneSettings, "existingDisk"> & { readonly rest: readonly string[] };
+  readonly standalone?: { readonly volumePolicy: VolumePolicy; readonly rest: readonly string[] };
 }
 
 const SWITCHES = [
@@ -43,8 +44,8 @@ export function parseGoFlags(args: readonly string[]): WorkerFlags {
   if (!standalone && (force || given.has("keep-existing")))
     throw new UsageError(`${force ? "--force" : "--keep-existing"} needs --standalone`);
   if (force && given.has("keep-existing")) throw new UsageError("--force and --keep-existing are mutually exclusive");
-  const existingDisk = force ? "replace" : keeps ? "keep" : "refuse";
-  return { ...workerFlags(given), ...(standalone && { standalone: { existingDisk, rest } }) };
+  const volumePolicy = VOLUME_POLICIES[force ? "replace" : keeps ? "keep" : "refuse"];
+  return { ...workerFlags(given), ...(standalone && { standalone: { volumePolicy, rest } }) };
 }
 
 /**

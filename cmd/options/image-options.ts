@@ -38,19 +38,22 @@ export function addFileOptions(command: Command): Command {
     .option("--no-join", "never treat numbered files as pieces of the source");
 }
 
+const FORMATS: readonly string[] = diskFormats.map((format) => format.name);
+
 export function formatOption(): Option {
-  const names: readonly string[] = diskFormats.map((format) => format.name);
   return new CommonOption(
     "-f, --format <name>",
     "the source format, where vhd means vpc; default: detected from the content",
     "the source format; default: detected",
   )
-    .choices(names)
-    .argParser((given) => {
-      const name = given === "vhd" ? "vpc" : given;
-      if (names.includes(name)) return name;
-      throw new InvalidArgumentError(`Allowed choices are ${names.join(", ")}.`);
-    });
+    .choices(FORMATS)
+    .argParser(parseFormat);
+}
+
+export function parseFormat(given: string): string {
+  const name = given === "vhd" ? "vpc" : given;
+  if (FORMATS.includes(name)) return name;
+  throw new InvalidArgumentError(`Allowed choices are ${FORMATS.join(", ")}.`);
 }
 
 export function memberOption(): Option {

@@ -1,6 +1,6 @@
 /**
- * Merges the arguments of a standalone worker with its variables. A setting that has both forms ends up in the
- * variable, in the spelling that a controller would use.
+ * Merges the arguments of a standalone worker with its variables. A setting that has both forms may be given in either,
+ * or in both with the same value.
  */
 import fs from "node:fs";
 import os from "node:os";
@@ -9,42 +9,19 @@ import { nameOf } from "../../importer/api/call.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import type { ConvertOptions } from "../../importer/api/types.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { readHeaders, readTruth, urlSecrets } from "../../importer/contract/config.ts";
-import type { Environment } from "../../importer/contract/config.ts";
+import { readHeaders, readSeconds, readTruth, urlSecrets } from "../../importer/contract/config.ts";
+import type { Environment, ParsedSettings } from "../../importer/contract/config.ts";
 import { settings } from "../../importer/contract/settings.ts";
 import type { SettingName } from "../../importer/contract/settings.ts";
 import { UsageError } from "../../importer/errors.ts";
 import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
 import { workerPaths } from "../../importer/worker/paths.ts";
+import type { WorkerArguments } from "../../importer/worker/worker.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { checksumOptions } from "./checksum-option.ts";
 import { libraryOptions } from "./connection-options.ts";
 import type { ConnectionFlags } from "./connection-options.ts";
-import { formatOption } from "./image-options.ts";
-
-type Twin = readonly [
-  option: string,
-  variable: SettingName,
-  normalise?: (text: string) => string | number | boolean | undefined,
-];
-
-const SOURCE = "the source argument";
-
-/** The settings that have both forms. */
-const TWINS: readonly Twin[] = [
-  [SOURCE, "IMPORTER_ENDPOINT", nameOf],
-  ["--source", "IMPORTER_SOURCE"],
-  ["--size", "IMPORTER_IMAGE_SIZE", (text) => parseQuantity(text)],
-  ["--format", "DECANT_FORMAT", (text) => formatOption().parseArg?.(text.trim().toLowerCase(), "")],
-  ["--member", "DECANT_MEMBER"],
-  ["--snapshot", "IMPORTER_CURRENT_CHECKPOINT"],
-  ["--checksum", "IMPORTER_CHECKSUM", normalChecksum],
-  ["--architecture", "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE"],
-  ["--thumbprint", "IMPORTER_THUMBPRINT"],
-  ["--insecure", "INSECURE_TLS", readTruth],
-  ["--stall-timeout", "DECANT_STALL_SECONDS", Number],
-  ["--outage-timeout", "DECANT_OUTAGE_SECONDS", Number],
-];
+import { parseFormat } from "./image-options.ts";
 
 interface StandaloneFlags extends ConvertOptions, ConnectionFlags {
   readonly overlay?: readonly string[];
@@ -54,36 +31,67 @@ interface StandaloneFlags extends ConvertOptions, ConnectionFlags {
 export function standaloneOptions(
   command: Command,
   io: CommandIo,
-): { env: Environment; options: ConvertOptions; warnings: string[] } {
-  const { overlay, size, ...flags } = command.opts<StandaloneFlags>();
-  // The variable would read "+1Gi" as the whole size, and not as an amount to add.
-  if (size !== undefined) parseQuantity(String(size));
-  const env = withoutController(io.env);
-  const ofSize: Warning[] = [];
-  orUndefined(() => parseQuantity(String(size ?? env["IMPORTER_IMAGE_SIZE"]), ofSize));
-  for (const [option, variable, normalise = String] of TWINS) {
-    const name = command.options.find(({ long }) => long === option)?.attributeName();
-    const given = name === undefined ? command.args[0] : (command.getOptionValue(name) as string | undefined);
-    const texts = [given, env[variable] || undefined].filter((one) => one !== undefined).map(String);
-    // An unset variable in an argument must not turn a check off.
-    if (texts.includes("")) throw new UsageError(`${option} is empty`);
-    const values = new Set(texts.map((text) => String(orUndefined(() => normalise(text)) ?? text)));
-    if (values.size > 1) throw conflict(option, variable);
-    [env[variable]] = values;
-  }
-  compareLists(command.opts<StandaloneFlags>(), env);
-  const { checksumFile } = orUndefined(() => checksumOptions(env["IMPORTER_CHECKSUM"])) ?? {};
-  if (checksumFile !== undefined) env["IMPORTER_CHECKSUM"] = undefined;
+): Omit<WorkerArguments, "secrets"> & { env: Environment; warnings: string[] } {
   // The worker sends the lines of --verbose to its log.
-  const { verbose: _, ...quiet } = flags;
+  const { overlay, size, verbose: _, ...flags } = command.opts<StandaloneFlags>();
+  const env = withoutController(io.env);
+  const givenAs = new Map<string, string>();
+  const either = <T>(
+    flag: string,
+    value: T | undefined,
+    variable: SettingName,
+    parse: (text: string) => T,
+  ): T | undefined => {
+    // An unset variable in an argument must not turn a check off.
+    if (value === "") throw new UsageError(`${flag} is empty`);
+    const text = env[variable];
+    const ofVariable = text ? orUndefined(() => parse(text)) : undefined;
+    if (text && value !== undefined && value !== ofVariable) throw conflict(flag, variable);
+    if (value !== undefined) givenAs.set(variable, flag);
+    else if (ofVariable !== undefined) givenAs.set(variable, variable);
+    return value ?? ofVariable;
+  };
+  const ofSize: Warning[] = [];
+  const bytes = size === undefined ? undefined : parseQuantity(String(size), ofSize);
+  const [source] = command.args;
+  const parsed: ParsedSettings = {
+    endpoint: either("the source argument", source && normalSource(source), "IMPORTER_ENDPOINT", normalSource),
+    source: either("--source", flags.source, "IMPORTER_SOURCE", String),
+    imageSize: either("--size", bytes, "IMPORTER_IMAGE_SIZE", (text) =>
+      parseQuantity(text, size === undefined ? ofSize : []),
+    ),
+    format: either("--format", flags.format, "DECANT_FORMAT", (text) => parseFormat(text.trim().toLowerCase())),
+    member: either("--member", flags.member, "DECANT_MEMBER", String),
+    snapshot: either("--snapshot", flags.snapshot, "IMPORTER_CURRENT_CHECKPOINT", String),
+    checksum: either("--checksum", flags.checksum && normalSum(flags.checksum), "IMPORTER_CHECKSUM", normalSum),
+    architecture: either("--architecture", flags.architecture, "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", String),
+    thumbprint: either("--thumbprint", flags.thumbprint, "IMPORTER_THUMBPRINT", String),
+    insecureTls: either("--insecure", flags.insecure, "INSECURE_TLS", readTruth),
+    stallSeconds: either(
+      "--stall-timeout",
+      flags.stallTimeout,
+      "DECANT_STALL_SECONDS",
+      (text) => seconds(text) || undefined,
+    ),
+    outageSeconds: either("--outage-timeout", flags.outageTimeout, "DECANT_OUTAGE_SECONDS", seconds),
+  };
+  compareLists(command.opts<StandaloneFlags>(), env);
+  const { checksumFile } = orUndefined(() => checksumOptions(parsed.checksum)) ?? {};
+  if (checksumFile !== undefined) {
+    // It names a list, which only the library's option takes.
+    env["IMPORTER_CHECKSUM"] = undefined;
+    givenAs.delete("IMPORTER_CHECKSUM");
+  }
   return {
     env,
+    givenAs,
+    settings: checksumFile === undefined ? parsed : { ...parsed, checksum: undefined },
+    options: { ...libraryOptions(flags, { ...io, env }), checksumFile, overlays: overlay },
     warnings: ofSize.map(({ message }) => message),
-    options: { ...libraryOptions(quiet, { ...io, env }), checksumFile, overlays: overlay },
   };
 }
 
-/** An option that is a list cannot be put into its variable, so the worker reads both. */
+/** These options are lists, and the worker reads both them and their variables. */
 function compareLists({ cacert, overlay, headerFile = [] }: StandaloneFlags, env: Environment): void {
   const { IMPORTER_CERT_DIR: certDir, DECANT_OVERLAYS: overlays } = env;
   if (certDir && ![cacert ?? certDir].flat().includes(certDir)) throw conflict("--cacert", "IMPORTER_CERT_DIR");
@@ -116,9 +124,18 @@ function withoutController(given: Environment): Record<string, string | undefine
   return env;
 }
 
-function normalChecksum(text: string): string {
-  const { algorithm, hex } = parseChecksum(withAlgorithm(text));
-  return `${algorithm}:${hex}`;
+function normalSource(text: string): string {
+  return orUndefined(() => nameOf(text)) ?? text;
+}
+
+function normalSum(text: string): string {
+  const sum = orUndefined(() => parseChecksum(withAlgorithm(text)));
+  return sum === undefined ? text : `${sum.algorithm}:${sum.hex}`;
+}
+
+/** Takes every spelling of a number that the flag takes. */
+function seconds(text: string): number | undefined {
+  return readSeconds(String(Number(text)));
 }
 
 /** A malformed value is passed on as it is, for the worker to report in its log and termination message. */

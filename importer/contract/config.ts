@@ -90,6 +90,23 @@ export interface WorkerConfig {
   readonly outageSeconds: number;
 }
 
+/** The settings that a standalone worker also takes as arguments. Its command parses them, in either form. */
+export type ParsedSettings = {
+  readonly [
+    Name in
+      | "source"
+      | "endpoint"
+      | "imageSize"
+      | "format"
+      | "member"
+      | "checksum"
+      | "architecture"
+      | "thumbprint"
+      | "insecureTls"
+      | "outageSeconds"
+  ]?: WorkerConfig[Name] | undefined;
+} & { readonly snapshot?: string | undefined; readonly stallSeconds?: number | undefined };
+
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Headers with these names are secret even if they come from the environment. */
@@ -121,15 +138,21 @@ const TRUTHS: Readonly<Record<string, boolean>> = {
 /**
  * @param env the process's environment, in its original order
  * @param secretHeaders contents of the files under /extraheaders, in sending order
+ * @param parsed takes the place of the variables
  * @throws UsageError for a malformed size or preallocation
  */
-export function readConfig(env: Environment, secretHeaders: readonly string[] = []): WorkerConfig {
+export function readConfig(
+  env: Environment,
+  secretHeaders: readonly string[] = [],
+  parsed: ParsedSettings = {},
+): WorkerConfig {
   const text = (name: SettingName): string => env[name] ?? "";
   const given = (name: SettingName): string | undefined => (text(name) === "" ? undefined : text(name));
   const overlays = given("DECANT_OVERLAYS");
   const layer = given("DECANT_LAYER");
-  const selectsLayer = layer !== undefined && text("IMPORTER_SOURCE") === `registry${LAYER_SUFFIX}`;
-  const named = selectsLayer ? "registry" : text("IMPORTER_SOURCE");
+  const spelt = parsed.source ?? text("IMPORTER_SOURCE");
+  const selectsLayer = layer !== undefined && spelt === `registry${LAYER_SUFFIX}`;
+  const named = selectsLayer ? "registry" : spelt;
   const source =
     overlays !== undefined && named.endsWith(OVERLAYS_SUFFIX) ? named.slice(0, -OVERLAYS_SUFFIX.length) : named;
   // Strip the newline that `echo` leaves in a Secret's value. Spaces are trimmed only from S3 keys, because a password
@@ -139,12 +162,12 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
   const eitherCase = (name: SettingName): string | undefined => env[name.toUpperCase()] || given(name);
   const config: WorkerConfig = {
     source,
-    endpoint: text("IMPORTER_ENDPOINT"),
+    endpoint: parsed.endpoint ?? text("IMPORTER_ENDPOINT"),
     contentType: text("IMPORTER_CONTENTTYPE"),
-    imageSize: readSize(text("IMPORTER_IMAGE_SIZE")),
+    imageSize: parsed.imageSize ?? readSize(text("IMPORTER_IMAGE_SIZE")),
     ownerUid: given("OWNER_UID"),
     filesystemOverhead: readOverhead(text("FILESYSTEM_OVERHEAD")) ?? 0,
-    insecureTls: readTruth(text("INSECURE_TLS")) ?? false,
+    insecureTls: parsed.insecureTls ?? readTruth(text("INSECURE_TLS")) ?? false,
     preallocation: readPreallocation(env["PREALLOCATION" satisfies SettingName]),
     directIo: text("CACHE_MODE") === DIRECT_IO,
     unwrittenIsZero: readTruth(text("DECANT_UNWRITTEN_IS_ZERO")) ?? false,
@@ -161,27 +184,33 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
       none: eitherCase("no_proxy"),
     }),
     extraHeaders: Object.freeze(readHeaders(env, secretHeaders)),
-    checksum: given("IMPORTER_CHECKSUM"),
-    format: given("DECANT_FORMAT")?.trim().toLowerCase(),
-    member: given("DECANT_MEMBER"),
+    checksum: parsed.checksum ?? given("IMPORTER_CHECKSUM"),
+    format: parsed.format ?? given("DECANT_FORMAT")?.trim().toLowerCase(),
+    member: parsed.member ?? given("DECANT_MEMBER"),
     overlays,
     layer,
-    architecture: given("IMPORTER_REGISTRY_IMAGE_ARCHITECTURE"),
+    architecture: parsed.architecture ?? given("IMPORTER_REGISTRY_IMAGE_ARCHITECTURE"),
     nodePull: text("IMPORTER_PULL_METHOD") === "node",
     readyFile: given("IMPORTER_READY_FILE"),
     doneFile: given("IMPORTER_DONE_FILE"),
     diskId: given("IMPORTER_DISK_ID"),
     uuid: given("IMPORTER_UUID"),
     backingFile: given("IMPORTER_BACKING_FILE"),
-    thumbprint: given("IMPORTER_THUMBPRINT"),
+    thumbprint: parsed.thumbprint ?? given("IMPORTER_THUMBPRINT"),
     checkpoint: Object.freeze({
-      current: given("IMPORTER_CURRENT_CHECKPOINT"),
+      current: parsed.snapshot ?? given("IMPORTER_CURRENT_CHECKPOINT"),
       previous: given("IMPORTER_PREVIOUS_CHECKPOINT"),
       final: given("IMPORTER_FINAL_CHECKPOINT"),
     }),
     nbdkitSocket: given("DECANT_NBDKIT_SOCKET"),
-    stallMs: (readSeconds(text("DECANT_STALL_SECONDS")) || Number(settings.DECANT_STALL_SECONDS.default)) * 1000,
-    outageSeconds: readSeconds(text("DECANT_OUTAGE_SECONDS")) ?? Number(settings.DECANT_OUTAGE_SECONDS.default),
+    stallMs:
+      (parsed.stallSeconds ||
+        readSeconds(text("DECANT_STALL_SECONDS")) ||
+        Number(settings.DECANT_STALL_SECONDS.default)) * 1000,
+    outageSeconds:
+      parsed.outageSeconds ??
+      readSeconds(text("DECANT_OUTAGE_SECONDS")) ??
+      Number(settings.DECANT_OUTAGE_SECONDS.default),
   };
   return Object.freeze(config);
 }
@@ -340,7 +369,7 @@ function readPreallocation(text: string | undefined): boolean {
 }
 
 /** Returns undefined for a malformed value, or for more than one day. */
-function readSeconds(text: string): number | undefined {
+export function readSeconds(text: string): number | undefined {
   return /^\d{1,5}(\.\d{1,3})?$/.test(text) && Number(text) <= 86_400 ? Number(text) : undefined;
 }
 

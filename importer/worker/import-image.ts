@@ -5,7 +5,6 @@ import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
 import { wordWarnings } from "../../formats/remedy.ts";
 import { unpacksArchive } from "../contract/config.ts";
-import type { WorkerConfig } from "../contract/config.ts";
 import type { PendingSource } from "../api/call.ts";
 import { importSource } from "../api/import-source.ts";
 import type { Imported, Policy } from "../api/import-source.ts";
@@ -30,9 +29,10 @@ import { logProgress } from "./progress-log.ts";
 import { runMeasured } from "./throughput-log.ts";
 import { diskPath } from "./volume/worker-target.ts";
 import { WorkerSpill } from "./volume/spill-location.ts";
+import type { WorkerRequest } from "./request.ts";
 
 export interface ImportSettings extends Worker {
-  readonly config: WorkerConfig;
+  readonly config: WorkerRequest;
   readonly volume: Volume;
 }
 
@@ -162,7 +162,7 @@ function logReport({ report, source, checksum }: Imported, settings: ImportSetti
     format,
     virtualSize,
     size: report.size,
-    verified: settings.mode.options?.verify,
+    verified: config.options.verify,
     digest: report.digest,
     bytesRead,
     bytesWritten,

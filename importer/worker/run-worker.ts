@@ -13,7 +13,6 @@ import {
 } from "../contract/config.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
-import type { WorkerConfig } from "../contract/config.ts";
 import type { FailureSite, WorkerStep } from "../contract/failure-text.ts";
 import { consequences, errorCode, EXIT_OK } from "../contract/outcome.ts";
 import { blankDiskSize, requireRoom, sizeWarning } from "../contract/target-size.ts";
@@ -41,7 +40,9 @@ import type { MetricsServer } from "./metrics-server.ts";
 import { workerCall } from "./source/worker-call.ts";
 import { overlayUrls } from "./source/overlay-urls.ts";
 import { makeDoneFile, waitForReadyFile } from "./source/ready-file.ts";
-import { readSourceConfig } from "./source/source-secret.ts";
+import { unusedSettings } from "./modes/unused-settings.ts";
+import { readRequest, sourceOf } from "./request.ts";
+import type { WorkerRequest } from "./request.ts";
 import { checkVolume, dataOn, VolumeKept } from "./volume/used-volume.ts";
 import { syncDisk } from "./volume/sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
@@ -97,7 +98,7 @@ export async function serveMetrics(
 class WorkerRun {
   readonly #worker: Worker;
   #stage: WorkerStep = "start-up";
-  #config: WorkerConfig | undefined;
+  #request: WorkerRequest | undefined;
   #import: Import | undefined;
 
   constructor(worker: Worker) {
@@ -115,26 +116,28 @@ class WorkerRun {
   readonly usage = (): Usage | undefined => this.#import?.usage();
 
   async run(): Promise<Ending> {
-    const { paths, log, mode } = this.#worker;
-    const env = mode.withDefaults?.(this.#worker.env) ?? this.#worker.env;
-    const config = readSourceConfig({ env, paths, log });
-    this.#config = config;
-    log.hide(secretsOf(config));
+    const { env, paths, log, mode } = this.#worker;
+    const request = readRequest(this.#worker);
+    this.#request = request;
+    log.hide(secretsOf(request));
     const kind = volumeKind(paths);
-    refuseContentType(config);
+    refuseContentType(request);
     refuseUnknownSelectors(env);
-    for (const text of mode.unusedSettings?.(env, config, kind) ?? []) this.#warn(text);
-    checkVolume(kind, this.#worker, config);
-    this.#removeLeftovers(kind, config);
-    const volume = probeVolume(kind, paths, config, mode.existingDisk === "replace");
-    const warning = sizeWarning(volume, config.source === "none");
+    if (mode.warnsOfUnusedSettings)
+      for (const text of unusedSettings(this.#worker, { ...request, volume: kind })) this.#warn(text);
+    checkVolume(kind, this.#worker, request);
+    this.#removeLeftovers(kind, request);
+    const volume = probeVolume(kind, paths, request, mode.volumePolicy.overwrites && !mode.volumePolicy.isNew);
+    const warning = sizeWarning(volume, request.source === "none");
     if (warning !== undefined) this.#warn(warning);
     this.#stage = "choice";
-    const source = mode.sourceOf(config);
+    const source = sourceOf(request, mode);
     // A malformed list of overlays is refused before any wait, and also for a blank disk.
-    overlayUrls(config);
+    const overlays = overlayUrls(request);
     log.info("import started", { source, volume: kind });
-    return source === "none" ? await this.#makeBlank(volume, config) : await this.#importImage(source, volume, config);
+    return source === "none"
+      ? await this.#makeBlank(volume, request)
+      : await this.#importImage(source, volume, request, overlays);
   }
 
   /** Logs what ended the run early, and maps it to an ending. */
@@ -149,13 +152,14 @@ class WorkerRun {
       log.info("scratch space is required, but none is mounted", { reason: error.message });
       return scratchEnding();
     }
-    const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
+    const secrets = [...(this.#worker.args?.secrets ?? []), ...(this.#request ? secretsOf(this.#request) : [])];
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
     // A web page may be a network's sign-in page, which a later run gets past.
     const isWebPage = error instanceof FormatError && error.context["isWebPage"] === true;
     const isFinal = consequences[errorCode(error)].retry === "terminal" && !isWebPage;
-    if (mode.cleansUp && this.#stage !== "start-up" && isFinal) this.#removePartialDisk();
+    const cleansUp = mode.cleansUp && this.#request?.options.resume !== true;
+    if (cleansUp && this.#stage !== "start-up" && isFinal) this.#removePartialDisk();
     return mode.failure(error, this.#site(), secrets);
   }
 
@@ -176,33 +180,31 @@ class WorkerRun {
   }
 
   /** Whether a failed import keeps its partial disk. A checkpoint covers one image, so overlays exclude that. */
-  #resumes(kind: Volume["kind"], config: WorkerConfig): boolean {
+  #resumes(kind: Volume["kind"], request: WorkerRequest): boolean {
     const isOneImage =
-      config.source !== "none" &&
-      !unpacksArchive(config) &&
-      (config.overlays ?? this.#worker.mode.options?.overlays) === undefined;
+      request.source !== "none" &&
+      !unpacksArchive(request) &&
+      (request.overlays ?? request.options.overlays) === undefined;
     return isOneImage && this.#worker.mode.resumesOn.includes(kind);
   }
 
-  #removeLeftovers(kind: Volume["kind"], config: WorkerConfig): void {
+  #removeLeftovers(kind: Volume["kind"], request: WorkerRequest): void {
     const { paths, log, mode } = this.#worker;
-    const keepsDisk =
-      mode.existingDisk !== "delete" || unpacksArchive(config) || config.checkpoint.previous !== undefined;
+    const keepsDisk = !mode.volumePolicy.isNew || unpacksArchive(request) || request.checkpoint.previous !== undefined;
     for (const path of removeLeftovers(paths, {
       keepsDisk,
-      resumes: this.#resumes(kind, config),
-      keepsCopy: config.source === "none" ? false : mode.options?.resume,
-      needed: config.imageSize,
+      resumes: this.#resumes(kind, request),
+      keepsCopy: request.source === "none" ? false : request.options.resume,
+      needed: request.imageSize,
     }))
       log.info("removed a leftover of an earlier attempt", { path });
   }
 
   /** For a setting that cannot be honoured. @throws UsageError in strict mode */
   #warn(message: string): void {
-    const { mode, log } = this.#worker;
-    if (mode.options?.strict === true)
+    if (this.#request?.options.strict === true)
       throw new UsageError(message, { remedy: advise`Without ${OPTION.strict} this is a warning.` });
-    log.warn(message);
+    this.#worker.log.warn(message);
   }
 
   #removePartialDisk(): void {
@@ -213,22 +215,27 @@ class WorkerRun {
     }
   }
 
-  async #makeBlank(volume: Volume, config: WorkerConfig): Promise<Ending> {
+  async #makeBlank(volume: Volume, request: WorkerRequest): Promise<Ending> {
     const { mode, signal } = this.#worker;
     this.#stage = "blank";
     // Under a controller a block volume is new, so only preallocation zeroes it.
-    const size = blankDiskSize(volume, config.preallocation || mode.existingDisk !== "delete", config.imageSize);
+    const size = blankDiskSize(volume, request.preallocation || !mode.volumePolicy.isNew, request.imageSize);
     if (volume.kind === "block" && size === 0) return blankEnding("block", false);
-    if (size === 0) requireRoom(config.imageSize ?? 0, volume);
-    this.#import = blankInto(() => this.#openTarget(volume, config), size, this.#worker, signal);
+    if (size === 0) requireRoom(request.imageSize ?? 0, volume);
+    this.#import = blankInto(() => this.#openTarget(volume, request), size, this.#worker, signal);
     using _ = logProgress(this.#import, this.#worker.log);
-    this.#finish(volume, config, await this.#import.run());
-    return blankEnding(volume.kind, config.preallocation, diskFit(this.#worker, config, "grown"));
+    this.#finish(volume, request, await this.#import.run());
+    return blankEnding(volume.kind, request.preallocation, diskFit(this.#worker, request, "grown"));
   }
 
-  async #importImage(kind: SourceTypeName, volume: Volume, config: WorkerConfig): Promise<Ending> {
+  async #importImage(
+    kind: SourceTypeName,
+    volume: Volume,
+    request: WorkerRequest,
+    overlays: readonly string[],
+  ): Promise<Ending> {
     const { paths, log, signal, mode } = this.#worker;
-    const { readyFile } = config;
+    const { readyFile } = request;
     if (readyFile !== undefined) log.info("waiting for the node to pull and serve the image", { readyFile });
     const servedName =
       readyFile === undefined
@@ -236,41 +243,42 @@ class WorkerRun {
         : await waitForReadyFile(readyFile, systemClock, signal, mode.waitsForSidecar);
     await using resources = new Resources();
     this.#stage = "connect";
-    const request = workerCall(this.#worker, config, {
+    const call = workerCall(this.#worker, request, {
       kind,
       resources,
       servedName,
-      targetName: diskPath(volume.kind, paths, config),
+      overlays,
+      targetName: diskPath(volume.kind, paths, request),
       // Errors in the stage "connect" get CDI's wording, which would not say which overlay is missing.
       onOpen: (isEndpoint) => (this.#stage = isEndpoint ? "connect" : "choice"),
     });
     const openTarget = (aborted?: AnyTarget): AnyTarget => {
       this.#stage = "Transfer";
-      return this.#openTarget(volume, config, aborted);
+      return this.#openTarget(volume, request, aborted);
     };
-    const settings = { ...this.#worker, config, volume };
-    const { report, source, throughput } = await importInto(openTarget, request, settings, (running) => {
+    const settings = { ...this.#worker, config: request, volume };
+    const { report, source, throughput } = await importInto(openTarget, call, settings, (running) => {
       this.#import = running;
     }).finally(() => (this.#stage = this.#import?.progress.phase ?? this.#stage));
-    this.#finish(volume, config, report);
-    const labels = await fetchLabels(labelReader(source, config), log, signal);
+    this.#finish(volume, request, report);
+    const labels = await fetchLabels(labelReader(source, request), log, signal);
     const disk = {
-      ...diskFit(this.#worker, config, "grown", report.notes),
-      firmware: diskFirmware(this.#worker, config),
+      ...diskFit(this.#worker, request, "grown", report.notes),
+      firmware: diskFirmware(this.#worker, request),
     };
     return successEnding({
-      preallocationApplied: config.preallocation && !unpacksArchive(config),
+      preallocationApplied: request.preallocation && !unpacksArchive(request),
       labels,
       ...disk,
       throughput: mode.reportsDetails && throughput ? reportableThroughput(throughput) : undefined,
     });
   }
 
-  #openTarget({ kind }: Volume, config: WorkerConfig, aborted?: AnyTarget): AnyTarget {
-    const target = openWorkerTarget(kind, this.#worker, config, this.#resumes(kind, config), aborted);
+  #openTarget({ kind }: Volume, request: WorkerRequest, aborted?: AnyTarget): AnyTarget {
+    const target = openWorkerTarget(kind, this.#worker, request, this.#resumes(kind, request), aborted);
     try {
       // Check again now that the target is locked: another pod may have finished while this one was connecting.
-      checkVolume(kind, this.#worker, config);
+      checkVolume(kind, this.#worker, request);
       return target;
     } catch (error) {
       target.abort();
@@ -280,25 +288,25 @@ class WorkerRun {
 
   /** The sidecar serves the image until the done file appears. */
   #writeDoneFile(): void {
-    const { doneFile } = this.#config ?? {};
+    const { doneFile } = this.#request ?? {};
     if (doneFile === undefined) return;
     const failure = makeDoneFile(doneFile);
     if (failure !== undefined) this.#worker.log.error("cannot create the done file", failure, { path: doneFile });
   }
 
-  #finish({ kind }: Volume, config: WorkerConfig, { size }: Report): void {
+  #finish({ kind }: Volume, request: WorkerRequest, { size }: Report): void {
     const { paths, log, mode } = this.#worker;
     this.#stage = "Complete";
-    syncDisk(diskPath(kind, paths, config), log);
-    const advice = kind === "filesystem" && !unpacksArchive(config) ? mode.sizeAdvice?.(size) : undefined;
+    syncDisk(diskPath(kind, paths, request), log);
+    const advice = kind === "filesystem" && !unpacksArchive(request) ? mode.sizeAdvice?.(size) : undefined;
     if (advice !== undefined) log.warn(advice, { size });
-    if (kind === "block" && mode.existingDisk === "keep" && dataOn(paths.device) === undefined)
+    if (kind === "block" && mode.volumePolicy.acceptsExisting && dataOn(paths.device) === undefined)
       log.warn("the disk's first MiB is all zeros; until a VM writes there, every start overwrites the volume");
   }
 
   #site(): FailureSite {
-    const { source = "", endpoint = "" } = this.#config ?? {};
-    const contentType = this.#config !== undefined && unpacksArchive(this.#config) ? "archive" : "kubevirt";
+    const { source = "", endpoint = "" } = this.#request ?? {};
+    const contentType = this.#request !== undefined && unpacksArchive(this.#request) ? "archive" : "kubevirt";
     return { stage: this.#stage, source, contentType, endpoint };
   }
 }

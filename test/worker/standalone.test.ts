@@ -286,6 +286,16 @@ describe("a standalone worker", () => {
       assert.doesNotMatch((await run(0, "", { ...blank, IMPORTER_IMAGE_SIZE: "1MiB" }, "--force")).log, /"warn"/);
     }));
 
+  it("names an unused setting as it was given", () =>
+    withJob("filesystem", async ({ run }) => {
+      assert.match(
+        (await run(2, "disk", {}, "--strict", "--architecture=arm64")).message,
+        /"--architecture" has no effect/,
+      );
+      const env = { IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: "arm64" };
+      assert.match((await run(2, "disk", env, "--strict")).message, /_ARCHITECTURE" has no effect/);
+    }));
+
   it("hides the secrets of a URL that lacks its scheme", () =>
     withJob("filesystem", async ({ run }) => {
       const { log, message } = await run(5, "", { IMPORTER_ENDPOINT: "me:hunter2@host.test/disk?token=hunter3" });

@@ -1,12 +1,12 @@
 /**
  * The worker under CDI's controller, which expects the behaviour of CDI's own importer.
  */
-import { requireSource } from "../../contract/config.ts";
 import type { Environment } from "../../contract/config.ts";
 import { WORKER_FAILED } from "../../contract/outcome.ts";
 import type { SettingName } from "../../contract/settings.ts";
 import { failureEnding } from "../../contract/termination.ts";
 import type { Mode } from "./mode.ts";
+import { VOLUME_POLICIES } from "./volume-policy.ts";
 
 const NO_CONTROLLER =
   "no controller seems to run this worker: without --standalone it deletes an existing disk, and may exit with 0 without a new one";
@@ -19,9 +19,9 @@ export function underCdi(env: Environment): Mode {
   return {
     audience: "worker",
     warnings: env["OWNER_UID"] ? [] : [NO_CONTROLLER],
-    sourceOf: requireSource,
+    trustsInput: false,
     keepsTar: true,
-    existingDisk: "delete",
+    volumePolicy: VOLUME_POLICIES.new,
     // CDI may expect an empty volume after a failure.
     resumesOn: [],
     failure: (error, site, secrets) => failureEnding(error, site, { ownController: false, knowsChecksums, secrets }),

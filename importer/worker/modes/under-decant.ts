@@ -1,19 +1,20 @@
 /**
  * The worker under decant's controller, which distinguishes terminal errors from retryable ones.
  */
-import { reportsTerminalErrors, requireSource } from "../../contract/config.ts";
+import { reportsTerminalErrors } from "../../contract/config.ts";
 import type { Environment } from "../../contract/config.ts";
 import { errorCode, WORKER_FAILED } from "../../contract/outcome.ts";
 import { failureEnding } from "../../contract/termination.ts";
 import type { Mode } from "./mode.ts";
+import { VOLUME_POLICIES } from "./volume-policy.ts";
 
 export function underDecant(env: Environment): Mode {
   return {
     audience: "cluster",
-    sourceOf: requireSource,
+    trustsInput: false,
     hidesNodeIdentity: true,
     waitsForSidecar: true,
-    existingDisk: "delete",
+    volumePolicy: VOLUME_POLICIES.new,
     resumesOn: ["filesystem", "block"],
     reportsDetails: true,
     failure(error, site, secrets) {

@@ -5,14 +5,15 @@
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { OPTION, wordRemedy } from "../../../formats/remedy.ts";
 import { EXTRA_HEADER_PREFIX, malformedSettings, SERVICE_LINK, unpacksArchive } from "../../contract/config.ts";
-import type { Environment, WorkerConfig } from "../../contract/config.ts";
 import { settings } from "../../contract/settings.ts";
 import type { SettingName } from "../../contract/settings.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { readOwnCertificates } from "../../http/connection/tls-trust.ts";
 import { ownCertificates } from "../source/connection.ts";
+import type { WorkerRequest } from "../request.ts";
+import type { Worker } from "../worker.ts";
 
-type Job = WorkerConfig & { readonly volume: Volume["kind"]; readonly resume?: boolean | undefined };
+type Job = WorkerRequest & { readonly volume: Volume["kind"] };
 type Rule = readonly [names: readonly SettingName[], needs: string, applies: (job: Job) => boolean];
 
 /** Variables of the launcher, of every command, and of the tests' network guard. */
@@ -30,7 +31,7 @@ const RULES: readonly Rule[] = [
   [
     ["DECANT_STATE_DIR"],
     `${wordRemedy(OPTION.resume, "job")} and a block volume`,
-    (job) => job.resume === true && job.volume === "block",
+    (job) => job.options.resume === true && job.volume === "block",
   ],
   [["IMPORTER_ENDPOINT", "IMPORTER_CHECKSUM"], "an IMPORTER_SOURCE other than none", (job) => job.source !== "none"],
   [["DECANT_FORMAT", "DECANT_MEMBER"], "a disk image", (job) => job.source !== "none" && !unpacksArchive(job)],
@@ -82,8 +83,9 @@ const RULES: readonly Rule[] = [
   ],
 ];
 
-export function unusedSettings(env: Environment, job: Job): string[] {
-  const malformed = malformedSettings(env);
+export function unusedSettings({ env, args }: Worker, job: Job): string[] {
+  const givenAs = args?.givenAs ?? new Map<string, string>();
+  const malformed = malformedSettings(env).filter((name) => !givenAs.has(name));
   const reasonFor = (name: string): string | undefined => {
     const setting = name.startsWith(EXTRA_HEADER_PREFIX) ? `${EXTRA_HEADER_PREFIX}<n>` : name;
     if (!Object.hasOwn(settings, setting)) return isMeantForUs(name) ? "decant has no such setting" : undefined;
@@ -91,9 +93,10 @@ export function unusedSettings(env: Environment, job: Job): string[] {
     const [, needs] = RULES.find(([names, , applies]) => names.some((one) => one === setting) && !applies(job)) ?? [];
     return needs && `it needs ${needs}`;
   };
-  return Object.keys(env).flatMap((name) => {
-    const reason = env[name] ? reasonFor(name) : undefined;
-    return reason === undefined ? [] : `the setting ${quoted(name)} has no effect: ${reason}`;
+  const given = new Set([...Object.keys(env).filter((name) => env[name]), ...givenAs.keys()]);
+  return [...given].flatMap((name) => {
+    const reason = reasonFor(name);
+    return reason === undefined ? [] : `the setting ${quoted(givenAs.get(name) ?? name)} has no effect: ${reason}`;
   });
 }
 

@@ -10,7 +10,7 @@ import { errnoName, SourceError } from "../../errors.ts";
 import { findLogin, isDockerConfig } from "../../sources/oci/docker-config.ts";
 import { parseImageReference } from "../../sources/oci/reference.ts";
 import type { Log } from "../log.ts";
-import type { WorkerPaths } from "../paths.ts";
+import type { Worker } from "../worker.ts";
 import { readSecretHeaders } from "./secret-headers.ts";
 
 type Keys = readonly [user: string, password: string, token?: string];
@@ -21,20 +21,12 @@ const AWS_KEYS: Keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSI
 const PULL_KEY = ".dockerconfigjson";
 
 /** The configuration with all its secrets. @throws UsageError, SourceError SOURCE_DENIED */
-export function readSourceConfig({
-  env,
-  paths,
-  log,
-}: {
-  readonly env: Environment;
-  readonly paths: WorkerPaths;
-  readonly log: Log;
-}): WorkerConfig {
-  return readConfig({ ...env, ...credentialVariables(env, log) }, readSecretHeaders(paths.extraHeaders));
+export function readSourceConfig({ env, args, paths, log }: Worker): WorkerConfig {
+  const credentials = credentialVariables(readConfig(env, [], args?.settings), log);
+  return readConfig({ ...env, ...credentials }, readSecretHeaders(paths.extraHeaders), args?.settings);
 }
 
-function credentialVariables(env: Environment, log: Log): Environment {
-  const { secretDir, source, endpoint } = readConfig(env);
+function credentialVariables({ secretDir, source, endpoint }: WorkerConfig, log: Log): Environment {
   if (secretDir === undefined) return {};
   const read = (key: string | undefined): string | undefined => key && readKey(secretDir, key);
   const choices = [CDI_KEYS, BASIC_KEYS, ...(source === "s3" ? [AWS_KEYS] : [])];

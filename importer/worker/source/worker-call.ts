@@ -25,6 +25,7 @@ import type { Worker } from "../worker.ts";
 import { connectionOf, mergeHttp } from "./connection.ts";
 import { overlayUrls } from "./overlay-urls.ts";
 import { endpointOfDisk } from "./ready-file.ts";
+import type { WorkerRequest } from "../request.ts";
 
 const OUTAGE_LOG_INTERVAL_MS = 5000;
 
@@ -34,9 +35,11 @@ const REGISTRY_TUNNEL_USER_AGENT = "Go-http-client/1.1";
 const NO_NODE_IDENTITY =
   "The request was anonymous. Set secretRef, or ask an administrator to allow the node's cloud identity with decant controller --allow-node-identity.";
 
-export interface SourceRequest {
+export interface SourceUse {
   readonly kind: SourceTypeName;
   readonly resources: Resources;
+  /** The result of `overlayUrls`, if the caller has it already. */
+  readonly overlays?: readonly string[];
   readonly targetName?: string;
   /** The disk's file name, if a sidecar serves it. */
   readonly servedName?: Uint8Array | undefined;
@@ -52,19 +55,20 @@ export interface WorkerCall<Pending = string> {
 }
 
 /** Opens nothing yet. @throws UsageError, SourceError, Interrupted */
-export function workerCall(worker: Worker, config: WorkerConfig, request: SourceRequest): WorkerCall {
-  const { kind, resources, targetName, servedName, firstLength, onOpen } = request;
+export function workerCall(worker: Worker, config: WorkerRequest, use: SourceUse): WorkerCall {
+  const { kind, resources, targetName, servedName, firstLength, onOpen } = use;
   const named = requireEndpoint(config);
-  const options = importOptions(worker, config);
+  const { overlays = overlayUrls(config) } = use;
+  const options = { ...importOptions(worker, config), overlays: config.options.overlays ?? overlays };
   const connection = { ...connectionOf(config), firstLength };
   const source = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
   logOutages(connection, worker.log);
-  const configured = [source, ...overlayUrls(config)];
-  const images = [source, ...(options.overlays ?? []).map(String)];
+  const configured = [source, ...overlays];
+  const images = [source, ...options.overlays.map(String)];
   const access: SourceAccess = {
     decoding: worker.engine,
-    // Only a standalone worker's arguments can name other files.
-    typeOf: (name) => (worker.mode.options === undefined || configured.includes(name) ? kind : undefined),
+    // An untrusted name must not choose its own type, which could be a local file.
+    typeOf: (name) => (worker.mode.trustsInput && !configured.includes(name) ? undefined : kind),
     optionsFor(name, type, given) {
       onOpen?.(name === source);
       if (!configured.includes(name) && isOtherServer(name, images))
@@ -77,22 +81,11 @@ export function workerCall(worker: Worker, config: WorkerConfig, request: Source
 }
 
 /** The options that decide which disk is read, and how it is checked. @throws UsageError */
-export function importOptions({ env, signal, mode }: Worker, config: WorkerConfig): ConvertOptions {
+export function importOptions({ signal }: Worker, config: WorkerRequest): ConvertOptions {
   requireChecksum(config);
   const { checksum, member, architecture } = config;
   const service = URL_KINDS.find((kind) => kind === config.source && /^https?:/i.test(config.endpoint));
-  // A netrc file in the worker's image must not lend its logins to tenants.
-  const given = mode.options ?? { env: { ...env, NETRC: "" } };
-  return {
-    ...given,
-    checksum,
-    format: namedFormat(config),
-    member,
-    architecture,
-    service,
-    overlays: given.overlays ?? overlayUrls(config),
-    signal,
-  };
+  return { ...config.options, checksum, format: namedFormat(config), member, architecture, service, signal };
 }
 
 function namedFormat({ format }: WorkerConfig): ConvertOptions["format"] {
@@ -146,7 +139,7 @@ function serviceOptions(
       decoding: engine,
     },
     imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, checkpoint },
-    ...(mode.takesVmUrl && /^vi:/i.test(config.endpoint)
+    ...(mode.trustsInput && /^vi:/i.test(config.endpoint)
       ? { vsphere: { member: config.member ?? config.backingFile, snapshot: checkpoint.current, thumbprint } }
       : { vddk: { uuid, backingFile, thumbprint, checkpoint, socket: config.nbdkitSocket } }),
   };

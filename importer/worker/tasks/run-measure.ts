@@ -5,7 +5,6 @@
  */
 import { importSource } from "../../api/import-source.ts";
 import type { Policy } from "../../api/import-source.ts";
-import type { WorkerConfig } from "../../contract/config.ts";
 import { requireSource } from "../../contract/config.ts";
 import { EXIT_OK, errorCode, workerExit } from "../../contract/outcome.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
@@ -18,7 +17,8 @@ import { NULL_TARGET, openNullTarget } from "../../targets/null.ts";
 import { workerCall } from "../source/worker-call.ts";
 import { makeDoneFile, waitForReadyFile } from "../source/ready-file.ts";
 import type { Worker } from "../worker.ts";
-import { readSourceConfig } from "../source/source-secret.ts";
+import { readRequest } from "../request.ts";
+import type { WorkerRequest } from "../request.ts";
 
 /** The length of the first range request. This much of an image contains the headers of most formats. */
 const START_LENGTH = 256 * 1024;
@@ -33,7 +33,7 @@ class SizeFound extends Error {
 }
 
 export async function runMeasure(worker: Worker): Promise<TerminationMessage> {
-  const config = readSourceConfig(worker);
+  const config = readRequest(worker);
   let restarts = false;
   try {
     const size = await measure(worker, config);
@@ -47,7 +47,7 @@ export async function runMeasure(worker: Worker): Promise<TerminationMessage> {
   }
 }
 
-async function measure(worker: Worker, config: WorkerConfig): Promise<number> {
+async function measure(worker: Worker, config: WorkerRequest): Promise<number> {
   const { engine, signal, mode } = worker;
   const kind = requireSource(config);
   if (kind === "none") throw new UsageError("a blank disk cannot be measured");

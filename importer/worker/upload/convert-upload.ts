@@ -4,7 +4,7 @@
 import type { UploadOptions } from "../../contract/upload-http.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { Worker } from "../worker.ts";
-import { noScratchReasonOf, readConfig } from "../../contract/config.ts";
+import { noScratchReasonOf } from "../../contract/config.ts";
 import { withAlgorithm } from "../../io/checksum.ts";
 import { importInto } from "../import-image.ts";
 import { Call } from "../../api/call.ts";
@@ -23,6 +23,7 @@ import { FormatError } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { readSparse } from "../../../formats/helpers/byte-stream.ts";
+import { readRequest } from "../request.ts";
 
 export interface UploadRequest extends UploadOptions {
   /** The body's length, if known. */
@@ -31,10 +32,10 @@ export interface UploadRequest extends UploadOptions {
 
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
 export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<Report> {
-  const { env, paths, log } = worker;
-  const base = readConfig(env);
+  const { paths, log } = worker;
+  const base = readRequest(worker);
   const { checksum, format = base.format, member = base.member } = request;
-  const config = { ...base, format, member, overlays: undefined, checksum: checksum && withAlgorithm(checksum) };
+  const config = { ...base, format, member, checksum: checksum && withAlgorithm(checksum) };
   const kind = volumeKind(paths);
   const options = importOptions(worker, config);
   await using resources = new Resources();

@@ -37,7 +37,8 @@ export class VolumeKept extends Error {}
  * @throws UsageError, TargetError, VolumeKept
  */
 export function checkVolume(kind: Volume["kind"], { paths, mode }: Worker, config: WorkerConfig): void {
-  if (mode.existingDisk === "delete") return;
+  const { isNew, overwrites, acceptsExisting } = mode.volumePolicy;
+  if (isNew) return;
   if (kind === "filesystem" && !fs.existsSync(paths.data)) {
     throw new UsageError(`there is neither a directory ${paths.data} nor a device ${paths.device}`, {
       remedy: "Put the volume at one of these paths, or name it with DECANT_DATA_DIR or DECANT_BLOCK_DEVICE.",
@@ -51,10 +52,10 @@ export function checkVolume(kind: Volume["kind"], { paths, mode }: Worker, confi
   }
   const isArchive = unpacksArchive(config);
   // An archive on a block volume is refused when the target is opened.
-  if (isArchive ? kind === "block" : mode.existingDisk === "replace") return;
+  if (isArchive ? kind === "block" : overwrites) return;
   const content = targetCall("read", name, () => (isArchive ? filesIn : kind === "block" ? dataOn : diskIn)(name));
   if (content === undefined) return;
-  if (content.isFinished && mode.existingDisk === "keep") throw new VolumeKept(content.found);
+  if (content.isFinished && acceptsExisting) throw new VolumeKept(content.found);
   const keep = content.isFinished ? "To keep that and succeed, pass --keep-existing. " : "";
   const what = content.isFinished ? `${isArchive ? "files" : "a disk"} (${content.found})` : content.found;
   throw new UsageError(`${name} already holds ${what}, and was left unchanged`, {

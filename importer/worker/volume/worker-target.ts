@@ -35,8 +35,7 @@ export function openWorkerTarget(
 ): AnyTarget {
   if (!unpacksArchive(config)) return openWorkerDisk(kind, worker, config, resume, aborted);
   const { paths, mode, log } = worker;
-  if (kind === "filesystem")
-    return openDirectoryTarget(paths.data, mode.existingDisk === "delete", (text) => log.warn(text));
+  if (kind === "filesystem") return openDirectoryTarget(paths.data, mode.volumePolicy.isNew, (text) => log.warn(text));
   throw new UsageError("cannot unpack an archive to a block volume", {
     remedy: "Use a PVC with volumeMode Filesystem.",
   });
@@ -59,7 +58,7 @@ export function openWorkerDisk(
   }
   return openFileTarget(target, target, {
     ...common,
-    force: mode.existingDisk === "delete" || mode.existingDisk === "replace",
+    force: mode.volumePolicy.overwrites,
     resume,
     mode: DISK_MODE,
     owner: undefined,

@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { define } from "../../../cmd/import.ts";
 import { parseGoFlags } from "../../../cmd/options/go-flags.ts";
 import { standaloneOptions } from "../../../cmd/options/standalone-options.ts";
+import { readConfig } from "../../../importer/contract/config.ts";
 
 const MD5 = "a".repeat(32);
 
@@ -14,17 +15,23 @@ function merge(args, env = {}) {
 
 describe("standaloneOptions", () => {
   for (const [args, variable, same, other, expected] of [
-    [["/a"], "IMPORTER_ENDPOINT", "file:///a", "/b", "/a"],
-    [["--size", "16Mi"], "IMPORTER_IMAGE_SIZE", "16MiB", "16M", "16777216"],
-    [["--checksum", `md5:${MD5}`], "IMPORTER_CHECKSUM", MD5.toUpperCase(), "b".repeat(32), `md5:${MD5}`],
-    [["-f", "vpc"], "DECANT_FORMAT", "vhd", "raw", "vpc"],
-    [["--insecure"], "INSECURE_TLS", "1", "false", "true"],
-    [["--outage-timeout=0"], "DECANT_OUTAGE_SECONDS", "0.0", "1", "0"],
+    [["/a"], "IMPORTER_ENDPOINT", "file:///a", "/b", { endpoint: "/a" }],
+    [["--size", "16Mi"], "IMPORTER_IMAGE_SIZE", "16MiB", "16M", { imageSize: 16_777_216 }],
+    [["--checksum", `md5:${MD5}`], "IMPORTER_CHECKSUM", MD5.toUpperCase(), "b".repeat(32), { checksum: `md5:${MD5}` }],
+    [["-f", "vpc"], "DECANT_FORMAT", "vhd", "raw", { format: "vpc" }],
+    [["--insecure"], "INSECURE_TLS", "1", "false", { insecureTls: true }],
+    [["--outage-timeout=0"], "DECANT_OUTAGE_SECONDS", "0.0", "1", { outageSeconds: 0 }],
+    [["--stall-timeout=100"], "DECANT_STALL_SECONDS", "1e2", "5m", { stallMs: 100_000 }],
+    [["--source=s3"], "IMPORTER_SOURCE", "s3", "gcs", { source: "s3" }],
+    [["--member=a"], "DECANT_MEMBER", "a", "b", { member: "a" }],
+    [["--snapshot=a"], "IMPORTER_CURRENT_CHECKPOINT", "a", "b", { checkpoint: { current: "a" } }],
+    [["--thumbprint=a"], "IMPORTER_THUMBPRINT", "a", "b", { thumbprint: "a" }],
+    [["--architecture=a"], "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", "a", "b", { architecture: "a" }],
   ] as const) {
     it(`takes ${variable} in either way or in both, unless they differ`, () => {
       const env = { [variable]: `${same}\n` };
       for (const merged of [merge(args), merge([], env), merge(args, env)])
-        assert.equal(merged.env[variable], expected);
+        assert.partialDeepStrictEqual(readConfig({ ...merged.env, PREALLOCATION: "0" }, [], merged.settings), expected);
       assert.throws(() => merge(args, { [variable]: other }), new RegExp(`${variable} have different values`));
     });
   }

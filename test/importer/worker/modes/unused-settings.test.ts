@@ -5,7 +5,7 @@ import { unusedSettings } from "../../../../importer/worker/modes/unused-setting
 
 function warningsOf(more, volume = "filesystem", resume = false) {
   const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: "https://host.test/", PREALLOCATION: "false", ...more };
-  return unusedSettings(env, { ...readConfig(env), volume, resume });
+  return unusedSettings({ env }, { ...readConfig(env), volume, options: { resume } });
 }
 
 describe("unusedSettings", () => {

@@ -1,0 +1,41 @@
+/**
+ * What a worker is asked to do: its variables, its Secret and its arguments, as one typed object.
+ */
+import { advise, OPTION } from "../../formats/remedy.ts";
+import type { ConvertOptions } from "../api/types.ts";
+import { requireSource, SOURCE_KINDS, unpacksArchive } from "../contract/config.ts";
+import type { WorkerConfig } from "../contract/config.ts";
+import { UsageError } from "../errors.ts";
+import { sourceTypeOf } from "../sources/registry.ts";
+import type { SourceTypeName } from "../sources/registry.ts";
+import type { Mode } from "./modes/mode.ts";
+import { readSourceConfig } from "./source/source-secret.ts";
+import type { Worker } from "./worker.ts";
+
+export interface WorkerRequest extends WorkerConfig {
+  /** The options of `convert` that have no variable. */
+  readonly options: ConvertOptions;
+}
+
+/** @throws UsageError, SourceError SOURCE_DENIED */
+export function readRequest(worker: Worker): WorkerRequest {
+  const { mode, args } = worker;
+  const env = mode.withDefaults?.(worker.env, args?.settings) ?? worker.env;
+  // A tenant gets no option that reads local files, such as `follow`, and no login from the image's netrc file.
+  const options = mode.trustsInput ? { ...args?.options } : { env: { ...env, NETRC: "" } };
+  return { ...readSourceConfig({ ...worker, env }), options };
+}
+
+/** Only a trusted request may name the sources that a DataVolume lacks, such as a path. @throws UsageError */
+export function sourceOf(request: WorkerRequest, { trustsInput }: Mode): SourceTypeName | "none" {
+  if (!trustsInput) return requireSource(request);
+  if (request.contentType === "archive" && !unpacksArchive(request))
+    throw new UsageError("IMPORTER_CONTENTTYPE=archive needs an http or https URL");
+  const { verify, digest, overlays } = request.options;
+  if ((unpacksArchive(request) || request.source === "none") && (verify ?? digest ?? overlays) !== undefined)
+    throw new UsageError(
+      advise`${OPTION.verify}, ${OPTION.digest} and ${OPTION.overlay} need a disk image as the source`,
+    );
+  const type = SOURCE_KINDS.some((kind) => kind === request.source) ? undefined : sourceTypeOf(request.endpoint);
+  return type === request.source ? type : requireSource(request);
+}
