@@ -6,6 +6,7 @@
  */
 import { PackedExtents } from "../../formats/archives/packed-extents.ts";
 import { alignDown, alignUp } from "../../formats/helpers/bytes.ts";
+import { partitionPoint } from "../../formats/helpers/partition-point.ts";
 import type { Extent } from "../../formats/disk-format.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { partAt } from "./joined-files.ts";
@@ -30,10 +31,14 @@ interface Range {
  */
 type FindData = (offset: number) => Range;
 
+/** So many ranges take about 4 MB. */
+const MAX_REMEMBERED = 65_536;
+
 /** @param grain the alignment of holes; the unaligned edges of a hole count as data */
 export function dataRanges(file: RandomAccess, grain = 1): DataRanges {
   const { segments } = file.spec;
-  const find = segments === undefined ? findInFile(file) : findInSegments(new PackedExtents(segments), file.size);
+  const find =
+    segments === undefined ? remembering(findInFile(file)) : findInSegments(new PackedExtents(segments), file.size);
   let data: Range = { start: 0, end: 0 };
   // A generator, because a raw disk is one extent that may have millions of holes.
   function* parts(start: number, hostStart: number, hostEnd: number): Generator<Extent> {
@@ -59,6 +64,20 @@ export function dataRanges(file: RandomAccess, grain = 1): DataRanges {
 
 function widened({ start, end }: Range, grain: number): Range {
   return { start: alignDown(start, grain), end: end === Infinity ? end : alignUp(end, grain) };
+}
+
+/** Lists the ranges once, from the file's start, because a fragmented image's extents jump back and forth among them. */
+function remembering(find: FindData): FindData {
+  const ranges: Range[] = [];
+  let listed = 0;
+  return (offset) => {
+    while (listed <= offset && ranges.length < MAX_REMEMBERED) {
+      const range = find(listed);
+      ranges.push(range);
+      listed = range.end;
+    }
+    return ranges[partitionPoint(ranges.length, (index) => (ranges[index] as Range).end <= offset)] ?? find(offset);
+  };
 }
 
 function findInFile(file: RandomAccess): FindData {

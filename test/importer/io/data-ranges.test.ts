@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import type { Extent } from "../../../formats/disk-format.ts";
 import { dataRanges } from "../../../importer/io/data-ranges.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
+import { loadKernel } from "../../../importer/system/kernel.ts";
 import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
 import { memoryFolder } from "../../support/system/temporary-folder.ts";
 import { segmentsOf } from "../../support/builders/segments.ts";
@@ -37,6 +38,20 @@ function shown(extents: Iterable<Extent>): unknown[] {
 }
 
 describe("dataRanges", () => {
+  it("asks the kernel twice for each range, in whatever order the extents come", { skip: requireHoles() }, (test) => {
+    const pieces = [0, 1, 2, 3].map((at) => [at * 1024 * KIB, 512 * KIB] as const);
+    withSparse(4096 * KIB, pieces, (fd) => {
+      const seek = test.mock.method(loadKernel(), "seek");
+      const ranges = dataRanges(openLocalAccess({ fd, name: "x", size: 4096 * KIB }));
+      for (let step = 0; step < 1024; step++) {
+        const at = ((step * 389) % 1024) * 4 * KIB;
+        const kind = at % (1024 * KIB) < 512 * KIB ? "data" : "zero";
+        assert.deepEqual(shown(ranges.split(plainExtent(0, 4 * KIB, at))), [[kind, 0, 4 * KIB, at]]);
+      }
+      assert.equal(seek.mock.callCount(), 2 * pieces.length + 1);
+    });
+  });
+
   it("splits plain data at the file's holes", { skip: requireHoles() }, () => {
     withSparse(
       1024 * KIB,
