@@ -12,7 +12,7 @@ import { defaultThreads, openCpuQuota } from "./cpu-quota.ts";
 import { RUN_BYTES } from "./race.ts";
 import { pushDisk } from "./registry-image.ts";
 import { runOf } from "./row.ts";
-import type { Contender, RowResult, RunContext, Workload } from "./row.ts";
+import type { Timings, RowResult, RunContext, Workload } from "./row.ts";
 import type { Place } from "./servers.ts";
 
 export const EXPORT = "curl the export; qemu-img -W -m 16";
@@ -33,8 +33,6 @@ interface Conditions {
   readonly cpuLimit?: number;
   /** The target is beside the corpus, instead of in memory. */
   readonly toDisk?: boolean;
-  /** The source is not in the page cache. */
-  readonly isUncached?: boolean;
 }
 
 /** @param peers names from cmd/bench/peers.ts or from this file */
@@ -44,7 +42,7 @@ export function conversion(
   peers: readonly string[],
   conditions: Conditions = {},
 ): Workload {
-  const { cpuLimit, toDisk = false, isUncached = false } = conditions;
+  const { cpuLimit, toDisk = false } = conditions;
   const more = Object.entries(MORE_PEERS)
     .filter(([name]) => peers.includes(name))
     .map(([name, command]) => {
@@ -59,7 +57,6 @@ export function conversion(
       name: await locate(image, place, context),
       file: corpus.make(image),
       expected: await corpus.digestOf(image),
-      isUncached,
       peerNames: peers,
       more,
       variables: {
@@ -85,7 +82,7 @@ export function conversion(
 
 /** @throws Error unless decant and every peer ran, and wrote the right disk */
 export function contendersOf(entries: Work["entries"], peers: readonly string[]): RowResult {
-  const contender = (name: string): Contender => {
+  const contender = (name: string): Timings => {
     const entry = entries.find((one) => (name === "decant" ? one.peer : one.name) === name);
     if (entry === undefined) throw new Error(`${name}: not installed`);
     const failure = noteOf(entry);

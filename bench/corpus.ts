@@ -61,17 +61,9 @@ export class Corpus {
     return file;
   }
 
-  /** The raw disk that an image was made from; undefined if that disk is not kept. */
-  #diskOf(name: string): string | undefined {
-    const recipe = RECIPES[name];
-    const disk = recipe === undefined ? name : recipe.disk;
-    return disk === undefined ? undefined : this.make(disk);
-  }
-
-  /** The content that every tool must decode the image to; undefined if the tools can only be compared with each other. */
-  async digestOf(name: string): Promise<string | undefined> {
-    const disk = this.#diskOf(name);
-    if (disk === undefined) return undefined;
+  /** The content that every tool must decode the image to. */
+  async digestOf(name: string): Promise<string> {
+    const disk = this.make(RECIPES[name]?.disk ?? name);
     const digest = this.#digests.get(disk) ?? digestContent(disk, Infinity);
     this.#digests.set(disk, digest);
     return await digest;

@@ -7,8 +7,8 @@ export interface Recipe {
   /** The input: a disk, or the output of another recipe. */
   readonly from: string;
   readonly command: string;
-  /** The disk that it decodes to; undefined if that disk is not kept. */
-  readonly disk: string | undefined;
+  /** The disk that it decodes to. */
+  readonly disk: string;
 }
 
 /** A filesystem, and smaller ones for slow decoders: their shares of the corpus's size and content. */
@@ -21,17 +21,22 @@ export const DISKS: Readonly<Record<string, readonly [size: number, content: num
 const convert = (format: string, options = ""): string =>
   `qemu-img convert -f raw -O ${format}${options} "$FROM" "$OUT"`;
 
-/** The disk several times over, for rows in which start-up counts less. */
-const repeated = (times: number): string =>
-  `
-size=$(stat -c %s "$FROM")
-trap 'rm -f "$OUT.repeated"' EXIT
-truncate -s $((${times} * size)) "$OUT.repeated"
-for at in $(seq 0 ${times - 1}); do
-  qemu-img convert -n --target-is-zero -f raw "$FROM" --target-image-opts \\
-    "driver=raw,offset=$((at * size)),size=$size,file.filename=$(echo "$OUT" | sed 's/,/,,/g').repeated"
-done
-qemu-img convert -f raw -O qcow2 "$OUT.repeated" "$OUT"`.trim();
+/**
+ * A qcow2 as a guest leaves it: written in pieces of 256 KiB in a scattered order, with a snapshot that was taken halfway
+ * and deleted later. Copy-on-read writes the pieces, and an odd multiplier shuffles them.
+ */
+const USED = `
+count=$(($(stat -c %s "$FROM") / 262144))
+fill() { for at in $(seq $1 $2); do echo "read -q $((at * 40503 % count * 256))k 256k"; done | qemu-io -C -t unsafe "$OUT" > /dev/null; }
+qemu-img create -f qcow2 -F raw -b "$FROM" "$OUT"
+fill 1 $((count / 2))
+qemu-img snapshot -c halfway "$OUT"
+fill $((count / 2)) $count
+qemu-img snapshot -d halfway "$OUT"
+qemu-img rebase -u -b "" "$OUT"`;
+
+const GZIP = `gzip -6 -c "$FROM" > "$OUT"`;
+const ZSTD = `zstd -q -3 -c "$FROM" > "$OUT"`;
 
 /** A disk without free space, of 1/16 of the size: this machine's programs, after zeros that hide the tar's header. */
 const FULL_DISK = `(head -c 1M /dev/zero; tar -c /usr/bin /usr/lib) 2> /dev/null | head -c $(($(stat -c %s "$FROM") / 16)) > "$OUT"`;
@@ -46,13 +51,18 @@ export const RECIPES: Readonly<Record<string, Recipe>> = {
   "zlib.qcow2": of("disk.raw", convert("qcow2", " -c")),
   "optimized.vmdk": of("disk.raw", convert("vmdk", " -o subformat=streamOptimized")),
   "vm.ova": of("disk.raw", `tar -cf "$OUT" -C "$(dirname "$FROM")" optimized.vmdk`, "optimized.vmdk"),
-  "raw.gz": of("disk.raw", `gzip -6 -c "$FROM" > "$OUT"`),
-  "raw.zst": of("disk.raw", `zstd -q -3 -c "$FROM" > "$OUT"`),
+  "used.qcow2": of("disk.raw", USED),
+  "used.qcow2.zst": of("disk.raw", ZSTD, "used.qcow2"),
+  "raw.gz": of("disk.raw", GZIP),
+  "raw.zst": of("disk.raw", ZSTD),
+  "small.raw.gz": of("small.raw", GZIP),
+  "small.raw.zst": of("small.raw", ZSTD),
   "small-6.raw.xz": of("small.raw", XZ),
   "dense.raw": of("dense.raw", FULL_DISK, "disk.raw"),
   // The dictionary and parts of `-mx=5` on many cores, with the fastest match finder.
   "dense.raw.7z": of("dense.raw", `7zz a -t7z -mx=1 -md=16m -mmt2 "$OUT" "$FROM"`),
   "tiny.qcow2": of("tiny.raw", convert("qcow2")),
   "tiny.qcow2.bz2": of("tiny.raw", `bzip2 -c "$FROM" > "$OUT"`, "tiny.qcow2"),
-  "twofold.qcow2": { from: "disk.raw", command: repeated(2), disk: undefined },
+  "empty.raw": of("empty.raw", `truncate -r "$FROM" "$OUT"`, "tiny.raw"),
+  "empty.qcow2": of("empty.raw", convert("qcow2")),
 };

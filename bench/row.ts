@@ -31,13 +31,14 @@ export interface RunContext {
 }
 
 export interface RowResult {
-  readonly decant: Contender;
-  readonly peers: readonly Contender[];
+  readonly decant: Timings;
+  readonly peers: readonly Timings[];
   /** The size of the image as it is stored. */
   readonly sourceBytes?: number;
 }
 
-export interface Contender {
+/** The measurements of decant or of one peer. */
+export interface Timings {
   readonly name: string;
   /** One for each round, in order. */
   readonly runs: readonly Run[];
@@ -54,21 +55,16 @@ export function runOf({ seconds, cpuSeconds, peakRssBytes }: Required<Run>): Run
   return { seconds, cpuSeconds, peakRssBytes };
 }
 
-export function medianSeconds({ runs }: Contender): number {
+export function medianSeconds({ runs }: Timings): number {
   return median(runs.map(({ seconds }) => seconds));
 }
 
 /** Undefined if the memory was not measured. */
-export function peakMegabytes({ runs }: Contender): number | undefined {
+export function peakMegabytes({ runs }: Timings): number | undefined {
   const peaks = runs.flatMap(({ peakRssBytes }) => peakRssBytes ?? []);
   return peaks.length === 0 ? undefined : Math.round(Math.max(...peaks) / 1e6);
 }
 
-export function fastestPeer({ peers }: RowResult): Contender {
+export function fastestPeer({ peers }: RowResult): Timings {
   return peers.reduce((best, peer) => (medianSeconds(peer) < medianSeconds(best) ? peer : best));
-}
-
-/** The fastest peer's time divided by decant's: above 1, decant is faster. */
-export function ratioOf(result: RowResult): number {
-  return medianSeconds(fastestPeer(result)) / medianSeconds(result.decant);
 }

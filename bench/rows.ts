@@ -4,6 +4,8 @@
 import { conversion, EXPORT, NBDCOPY, QEMU_FROM_URL } from "./conversion.ts";
 import type { Row, Workload } from "./row.ts";
 import { clone } from "./transfer/clone.ts";
+import { cloneBlock } from "./transfer/clone-block.ts";
+import { compareUrl } from "./transfer/compare.ts";
 import { compressQcow2, ovaToQcow2 } from "./transfer/qcow2-output.ts";
 import { upload } from "./transfer/upload.ts";
 import { toVolume } from "./volume/to-volume.ts";
@@ -25,8 +27,14 @@ export const ROWS: readonly Row[] = [
     conversion("plain.qcow2", "https", [CURL], POD)),
   row("pod-zlib", "Compressed qcow2 over HTTPS, 0.75 cores", 2,
     conversion("zlib.qcow2", "https", [CURL], POD)),
-  row("http-delay", "Uncompressed qcow2 over HTTP, 100 ms delay", 1,
-    conversion("plain.qcow2", "http 100 ms", [CURL])),
+  row("pod-zstd", "Small raw disk in zstd over HTTPS, 0.75 cores", 1,
+    conversion("small.raw.zst", "https", ["curl | zstd --sparse"], POD)),
+  row("pod-gzip", "Small raw disk in gzip over HTTPS, 0.75 cores", 1,
+    conversion("small.raw.gz", "https", [`curl | igzip | ${DD}`], POD)),
+  row("pod-xz", "Small raw disk in xz over HTTPS, 0.75 cores", 1,
+    conversion("small-6.raw.xz", "https", ["curl | xz"], POD)),
+  row("pod-empty", "Empty qcow2 over HTTPS, 0.75 cores", 0.2,
+    conversion("empty.qcow2", "https", [CURL], POD)),
   row("http-zstd", "Raw disk in zstd over HTTP, 100 ms delay", 1.2,
     conversion("raw.zst", "http 100 ms", ["curl | zstd --sparse"])),
   row("http-gzip", "Raw disk in gzip over HTTP", 2,
@@ -46,36 +54,33 @@ export const ROWS: readonly Row[] = [
     conversion("plain.qcow2", "local", [QEMU])),
   row("local-to-disk", "Uncompressed qcow2 file to a local disk", 1.2,
     conversion("plain.qcow2", "local", [QEMU], { toDisk: true })),
-  row("local-large", "Large uncompressed qcow2 file", 1,
-    conversion("twofold.qcow2", "local", [QEMU])),
-  row("local-uncached", "Large uncompressed qcow2 file, not cached", 1,
-    conversion("twofold.qcow2", "local", [QEMU], { isUncached: true })),
   row("local-bzip2", "Tiny qcow2 file in bzip2", 1,
     conversion("tiny.qcow2.bz2", "local", [`lbzip2; ${QEMU}`])),
   row("local-7z", "Tiny, full raw disk in 7z", 1,
     conversion("dense.raw.7z", "local", [`7zz | ${DD}`])),
 
+  row("used-file", "Used qcow2 file", 1,
+    conversion("used.qcow2", "local", [QEMU])),
+  row("used-zstd", "Used qcow2 in zstd over HTTPS", 1,
+    conversion("used.qcow2.zst", "https", [`curl | zstd; ${QEMU}`])),
+
   row("volume-100", "qcow2 file to a 100 GiB volume", 1,
     toVolume("fresh.qcow2", "fast", 100)),
-  row("volume-100-direct", "qcow2 file to a 100 GiB volume, direct writes", 1,
-    toVolume("fresh.qcow2", "fast", 100, { isDirect: true })),
   row("volume-100-pod", "qcow2 over HTTPS to a 100 GiB volume, 0.75 cores", 1.2,
     toVolume("fresh.qcow2", "fast", 100, POD)),
-  row("volume-4-pod", "qcow2 over HTTPS to a 4 GiB volume, 0.75 cores", 1.5,
-    toVolume("fresh.qcow2", "fast", 4, POD)),
-  row("volume-4-pod-direct", "qcow2 over HTTPS to a 4 GiB volume, 0.75 cores, direct writes", 1.5,
-    toVolume("fresh.qcow2", "fast", 4, { ...POD, isDirect: true })),
+  row("volume-100-pod-direct", "qcow2 over HTTPS to a 100 GiB volume, 0.75 cores, direct writes", 1.5,
+    toVolume("fresh.qcow2", "fast", 100, { ...POD, isDirect: true })),
   row("volume-fragmented", "Fragmented qcow2 file to a 32 GiB volume", 4,
     toVolume("trimmed.qcow2", "fast", 32)),
-  row("volume-fragmented-pod", "Fragmented qcow2 in zstd over HTTPS to a 32 GiB volume, 0.75 cores", 4,
-    toVolume("trimmed.qcow2.zst", "fast", 32, POD)),
   // This volume is small because every byte of it must be written, which takes 9 seconds for each GiB.
   row("volume-slow-pod", "qcow2 in zstd over HTTPS to a slow 1 GiB volume, 0.75 cores", 0.95,
     toVolume("fresh.qcow2.zst", "slow", 1, POD)),
 
   row("ova", "OVA file to qcow2", 1, ovaToQcow2),
   row("compress", "qcow2 file to compressed qcow2", 1, compressQcow2),
+  row("compare", "Comparing a compressed qcow2 over HTTPS with its disk", 1, compareUrl),
   row("clone", "Clone between two workers", 1, clone),
+  row("clone-block", "Clone of a mostly empty 16 GiB block volume", 1, cloneBlock),
   row("upload", "Upload through the proxy", 0.85, upload),
 ];
 

@@ -14,7 +14,7 @@ import { cacheFolder, Corpus, FULL, QUICK } from "./corpus.ts";
 import type { CorpusSize } from "./corpus.ts";
 import { mergeResults, readResults, resultFile, revision, writeResults } from "./result-file.ts";
 import type { Results } from "./result-file.ts";
-import { ratioOf } from "./row.ts";
+import { measureUntilSteady, showRatio } from "./ratio.ts";
 import type { Row, RowResult, RunContext } from "./row.ts";
 import { chooseRows } from "./rows.ts";
 import { withServers } from "./servers.ts";
@@ -28,7 +28,7 @@ Measures decant against the fastest other tools, and compares the ratios with a 
 
   --only nbd,volume  the rows with these ids, or whose ids contain one of them
   --quick            smaller images, with a baseline of their own
-  --runs 3           the number of rounds
+  --runs 3           the number of rounds; a scattered row gets up to five more
   --baseline FILE    default bench/results/full.json, or quick.json
   --save             make this run the baseline
 
@@ -129,8 +129,8 @@ async function measureRow({ id, measure }: Row, context: RunContext): Promise<Ro
   const load = await backgroundLoad();
   const warning = load > BUSY_CORES ? `; unreliable, because other work used ${load.toFixed(1)} cores` : "";
   try {
-    const result = await measure(context);
-    say(`${id}: ratio ${ratioOf(result).toFixed(2)}${warning}`);
+    const result = await measureUntilSteady({ measure }, context);
+    say(`${id}: ratio ${showRatio(result)} in ${result.decant.runs.length} rounds${warning}`);
     return result;
   } catch (error) {
     say(`${id}: ${messageOf(error)}`);

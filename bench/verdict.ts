@@ -4,11 +4,9 @@
 import { alignColumns } from "../cmd/bench/result-table.ts";
 import { setupChanges } from "./result-file.ts";
 import type { Results } from "./result-file.ts";
-import { fastestPeer, medianSeconds, peakMegabytes, ratioOf } from "./row.ts";
+import { NOISE, ratioOf, roundRatios, scatterOf, showRatio } from "./ratio.ts";
+import { medianSeconds, peakMegabytes } from "./row.ts";
 import type { Row, RowResult } from "./row.ts";
-
-/** Ratios of the same code differ by up to this share between runs. */
-const NOISE = 0.2;
 
 /** The exit code of each verdict, the worst first. */
 const EXIT_CODES = { FAILED: 1, SLOWER: 1, "MORE MEMORY": 1, "not compared": 3, ok: 0 };
@@ -40,11 +38,10 @@ export function judge(
 function verdictOf(now: RowResult | undefined, before: RowResult | undefined): Verdict {
   if (now === undefined) return "FAILED";
   if (before === undefined || peerNames(before) !== peerNames(now)) return "not compared";
-  const [own, peer] = [now.decant.runs, fastestPeer(now).runs];
-  const leastRatio = ratioOf(before) * (1 - NOISE);
-  if (own.every(({ seconds }, round) => (peer[round]?.seconds ?? 0) / seconds < leastRatio)) return "SLOWER";
+  const [lowest = ratioOf(before)] = scatterOf(roundRatios(before)) ?? [];
+  if (roundRatios(now).every((ratio) => ratio < lowest * (1 - NOISE))) return "SLOWER";
   const mostBytes = (peakMegabytes(before.decant) ?? Infinity) * 1e6 * (1 + NOISE);
-  return own.every(({ peakRssBytes = 0 }) => peakRssBytes > mostBytes) ? "MORE MEMORY" : "ok";
+  return now.decant.runs.every(({ peakRssBytes = 0 }) => peakRssBytes > mostBytes) ? "MORE MEMORY" : "ok";
 }
 
 function peerNames({ peers }: RowResult): string {
@@ -52,13 +49,13 @@ function peerNames({ peers }: RowResult): string {
 }
 
 function figureCells({ goal }: Row, now: RowResult | undefined, before: RowResult | undefined): string[] {
-  const expected = [before === undefined ? "-" : ratioOf(before).toFixed(2), goal.toFixed(2)];
+  const expected = [before === undefined ? "-" : showRatio(before), goal.toFixed(2)];
   if (now === undefined) return ["-", "-", "-", ...expected, "-"];
   const ratio = ratioOf(now);
   return [
     medianSeconds(now.decant).toFixed(2),
     String(peakMegabytes(now.decant) ?? "-"),
-    ratio.toFixed(2),
+    showRatio(now),
     ...expected,
     ratio >= goal ? "reached" : `${Math.ceil((1 - ratio / goal) * 100)} % short`,
   ];

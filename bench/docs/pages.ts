@@ -7,7 +7,16 @@ import type { ManyImports } from "../../test/cluster/load/many-imports.ts";
 import { readResults, resultFile } from "../result-file.ts";
 import type { Results } from "../result-file.ts";
 import { speedChart } from "./speed-chart.ts";
-import { COMMON_ROWS, controllerTable, fullTable, memoryTable, sizingTable, slowerRows, speedTable } from "./tables.ts";
+import {
+  CHART_ROWS,
+  COMMON_ROWS,
+  controllerTable,
+  fullTable,
+  memoryTable,
+  sizingTable,
+  slowerRows,
+  speedTable,
+} from "./tables.ts";
 
 const ROOT = path.join(import.meta.dirname, "../..");
 const MARKED_PART = /<!-- bench:docs (\w+) -->.*?<!-- end -->/gs;
@@ -35,7 +44,7 @@ export function generatedFiles(): Record<string, string> {
   return {
     ...Object.fromEntries(["docs/reference/performance.md", "bench/README.md"].map((page) => [page, filled(page)])),
     // The chart includes the largest losses, so that it does not flatter.
-    "docs/images/speed.svg": speedChart(results, [...new Set([...COMMON_ROWS, ...slower.slice(0, 2)])], machine),
+    "docs/images/speed.svg": speedChart(results, [...new Set([...CHART_ROWS, ...slower.slice(0, 2)])], machine),
   };
 }
 

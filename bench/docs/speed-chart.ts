@@ -1,9 +1,10 @@
 /**
  * The README's chart: decant's time and its fastest peer's.
  */
+import { showFigure } from "../ratio.ts";
 import type { Results } from "../result-file.ts";
 import { fastestPeer, medianSeconds } from "../row.ts";
-import type { Row } from "../row.ts";
+import type { Row, Timings } from "../row.ts";
 
 const WIDTH = 940;
 const TOP = 88;
@@ -19,10 +20,11 @@ export function speedChart(results: Results, shown: readonly Row[], machine: str
     return result === undefined ? [] : [{ title, entries: [result.decant, fastestPeer(result)] }];
   });
   const scale = LONGEST_BAR / Math.max(...rows.flatMap(({ entries }) => entries.map(medianSeconds)));
-  const bar = (y: number, seconds: number, name: string, colour: string): string => {
-    const width = Math.round(seconds * scale);
+  const bar = (y: number, entry: Timings, colour: string): string => {
+    const width = Math.round(medianSeconds(entry) * scale);
+    const seconds = entry.runs.map((run) => run.seconds);
     return `<rect x="${LEFT}" y="${y}" width="${width}" height="${BAR_HEIGHT - 1}" fill="${colour}"/>
-<text x="${LEFT + width + 6}" y="${y + 12}" font-size="12">${seconds.toFixed(2)} s · ${name}</text>`;
+<text x="${LEFT + width + 6}" y="${y + 12}" font-size="12">${showFigure(seconds, (time) => time.toFixed(1))} s · ${entry.name}</text>`;
   };
   const groups: string[] = [];
   let height = TOP;
@@ -30,7 +32,7 @@ export function speedChart(results: Results, shown: readonly Row[], machine: str
     groups.push(`<text x="${LEFT - 10}" y="${height + 20}" text-anchor="end">${title}</text>`);
     for (const entry of entries) {
       const isOwn = entry.name === "decant";
-      groups.push(bar(height, medianSeconds(entry), entry.name, isOwn ? "#0969da" : "#afb8c1"));
+      groups.push(bar(height, entry, isOwn ? "#0969da" : "#afb8c1"));
       height += BAR_HEIGHT;
     }
     height += ROW_GAP;

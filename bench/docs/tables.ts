@@ -3,12 +3,14 @@
  */
 import { median } from "../../cmd/bench/bench-report.ts";
 import type { ManyImports } from "../../test/cluster/load/many-imports.ts";
+import { ratioOf, showFigure, showRatio } from "../ratio.ts";
 import type { Results } from "../result-file.ts";
-import { fastestPeer, medianSeconds, peakMegabytes, ratioOf } from "../row.ts";
-import type { Contender, Row, RowResult } from "../row.ts";
+import { fastestPeer, medianSeconds, peakMegabytes } from "../row.ts";
+import type { Timings, Row, RowResult } from "../row.ts";
 import { chooseRows, ROWS } from "../rows.ts";
 
-export const COMMON_ROWS = chooseRows([
+/** The rows of the README's chart, which all end in a raw disk. */
+export const CHART_ROWS = chooseRows([
   "https-zlib",
   "https-plain",
   "http-gzip",
@@ -21,21 +23,30 @@ export const COMMON_ROWS = chooseRows([
   "local-plain",
 ]);
 
-/** The rows by which a worker is sized, and the threads that can share the bulk of their work. */
-const SIZING = [
-  { id: "https-plain", image: "Uncompressed qcow2", threads: 1 },
-  { id: "https-zlib", image: "Compressed qcow2", threads: 8 },
-  { id: "http-zstd", image: "Raw disk in zstd", threads: 1 },
-  { id: "http-gzip", image: "Raw disk in gzip", threads: 1 },
-  { id: "http-xz", image: "Raw disk in xz", threads: 8 },
+/** The rows of the performance page, which include every lead that the README claims. */
+export const COMMON_ROWS = [
+  ...CHART_ROWS,
+  ...chooseRows(["used", "volume-fragmented", "ova", "compare", "clone", "clone-block"]),
 ];
 
-const megabytes = (contender: Contender): string => String(peakMegabytes(contender) ?? "-");
+/** The rows by which a worker is sized. All ran under its default CPU limit. */
+const SIZING = {
+  "pod-plain": "Uncompressed qcow2",
+  "pod-zlib": "Compressed qcow2",
+  "pod-zstd": "Raw disk in zstd",
+  "pod-gzip": "Raw disk in gzip",
+  "pod-xz": "Raw disk in xz",
+};
+
+/** This row has next to no data, so its time is the start-up. */
+const START_UP = "pod-empty";
+
+const megabytes = (contender: Timings): string => String(peakMegabytes(contender) ?? "-");
 
 const COLUMNS = {
   "Fastest peer": (result) => `\`${fastestPeer(result).name.replaceAll("|", String.raw`\|`)}\``,
   Seconds: ({ decant }) => medianSeconds(decant).toFixed(1),
-  Ratio: (result) => ratioOf(result).toFixed(2),
+  Ratio: showRatio,
   Goal: (_, { goal }) => goal.toFixed(2),
   "decant, MB": ({ decant }) => megabytes(decant),
   "Peer, MB": (result) => megabytes(fastestPeer(result)),
@@ -67,22 +78,23 @@ export function slowerRows({ rows }: Results): Row[] {
 }
 
 export function sizingTable({ rows }: Results): string {
-  const cells = SIZING.map(({ id, image, threads }) => {
-    const result = rows[id];
-    return result === undefined
-      ? [image, "not measured"]
-      : [image, ...[100, 1000].map((link) => cpuLimitFor(link, result, threads))];
+  const cells = Object.entries(SIZING).map(([id, image]) => {
+    const [result, startUp] = [rows[id], rows[START_UP]];
+    if (result === undefined || startUp === undefined) return [image, "not measured"];
+    return [image, megabitRate(result, startUp, "seconds"), megabitRate(result, startUp, "cpuSeconds")];
   });
-  return markdown(1, [["Image", "CPU limit for 100 Mbit/s", "CPU limit for 1 Gbit/s"], ...cells]);
+  return markdown(1, [["Image", "Mbit/s at `750m`", "Mbit/s for each core"], ...cells]);
 }
 
-/** The CPU time of the import, spread over the time that the link needs for the image. @param link in Mbit/s */
-export function cpuLimitFor(link: number, { decant, sourceBytes = NaN }: RowResult, threads: number): string {
-  const megabits = (sourceBytes * 8) / 1e6;
-  const perCore = megabits / median(decant.runs.map(({ cpuSeconds = NaN }) => cpuSeconds));
-  const fastest = Math.max(megabits / medianSeconds(decant), threads * perCore);
-  const limit = `\`${Math.ceil((10 * Math.min(link, fastest)) / perCore) * 100}m\``;
-  return link <= fastest ? limit : `${limit}, for only ${Math.floor(fastest / 10) * 10} Mbit/s`;
+/** The downloaded megabits for each second on this clock, without start-up, to two digits. */
+function megabitRate(
+  { decant, sourceBytes = NaN }: RowResult,
+  startUp: RowResult,
+  clock: "seconds" | "cpuSeconds",
+): string {
+  const times = ({ runs }: Timings): number[] => runs.map((run) => run[clock] ?? NaN);
+  const rates = times(decant).map((time) => (sourceBytes * 8) / 1e6 / (time - median(times(startUp.decant))));
+  return showFigure(rates, (rate) => rate.toLocaleString("en", { maximumSignificantDigits: 2 }));
 }
 
 /** @param runs by what they created */

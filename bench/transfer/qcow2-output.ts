@@ -14,7 +14,7 @@ const QEMU = "qemu-img convert -W -m 16 -O qcow2";
 export const ovaToQcow2 = toQcow2("vm.ova", "", "tar; qemu-img -W -m 16", `tar -xf "$IMAGE" && ${QEMU} *.vmdk`);
 export const compressQcow2 = toQcow2("plain.qcow2", "-c", "qemu-img -c -W -m 16", `${QEMU} -c "$IMAGE"`);
 
-/** @param flags decant's @param peerCommand lacks only the target */
+/** @param flags further options for decant @param peerCommand the peer's command, without its target */
 function toQcow2(image: string, flags: string, peerName: string, peerCommand: string): Workload {
   return {
     source: { image, place: "local" },

@@ -39,7 +39,7 @@ const MAKE_IMAGE = `
   touch -d yesterday $2
   sync -f .`;
 
-type Image = `${"fresh" | "trimmed"}.qcow2${"" | ".zst"}`;
+type Image = "fresh.qcow2" | "fresh.qcow2.zst" | "trimmed.qcow2";
 
 interface Conditions {
   /** In cores. With a limit, the image is downloaded over HTTPS, as in a pod. */

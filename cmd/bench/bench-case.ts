@@ -27,8 +27,6 @@ export interface BenchSource {
   readonly label?: string;
   /** The file behind `name`, if a server on this machine serves it. */
   readonly file?: string;
-  /** Each run reads that file from its disk. */
-  readonly isUncached?: boolean;
   /** Expected digest of the disk (see content-digest.ts), if known independently of decant. */
   readonly expected?: string | undefined;
   /** Names of the peer commands to run; undefined runs all. */
@@ -51,7 +49,7 @@ export interface CaseOptions {
   readonly measuresSteps?: boolean;
 }
 
-export interface BenchCase extends Pick<BenchSource, "name" | "file" | "isUncached" | "expected" | "variables"> {
+export interface BenchCase extends Pick<BenchSource, "name" | "file" | "expected" | "variables"> {
   readonly work: Pick<Work, "source" | "wrappers" | "format" | "storedBytes" | "virtualSize">;
   /** decant with each thread count. */
   readonly own: readonly Contender[];

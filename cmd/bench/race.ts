@@ -20,7 +20,7 @@ import type { Sink } from "./sink.ts";
 import { noRoomToCompare, temporaryDirectory } from "./temporary-directory.ts";
 import { summariseSteps } from "./throughput.ts";
 import type { Step } from "./throughput.ts";
-import { dropPageCache, warmMemory, warmPageCache } from "./warm-memory.ts";
+import { warmMemory, warmPageCache } from "./warm-memory.ts";
 
 export interface RaceOptions {
   readonly sink: Sink;
@@ -144,8 +144,8 @@ class CaseRunner {
     try {
       sink.prepare();
       const machine = readMachine();
-      const { file, isUncached } = this.#benchCase;
-      if (file !== undefined) (isUncached === true ? dropPageCache : warmPageCache)(file, machine);
+      const { file } = this.#benchCase;
+      if (file !== undefined) warmPageCache(file, machine);
       warmMemory(this.#mostMemory, machine);
       const { run, measured } = await this.#measure(tally.contender, sink, scratch.path, machine);
       const own = tally.contender.peer === "decant" ? ownFigures(measured.stdout) : null;

@@ -18,7 +18,3 @@ export function warmPageCache(file: string, { freeMemory }: Machine): void {
   const stats = fs.statSync(file, { throwIfNoEntry: false });
   if (stats?.isFile() === true && stats.size <= freeMemory / 2) spawnSync("cat", ["--", file], { stdio: "ignore" });
 }
-
-export function dropPageCache(file: string): void {
-  spawnSync("dd", [`if=${file}`, "iflag=nocache", "count=0"], { stdio: "ignore" });
-}

@@ -24,16 +24,8 @@ describe("Corpus", { skip }, () => {
       for (const image of Object.keys(RECIPES)) {
         const disk = await convertInto(folder, corpus.make(image));
         const expected = await corpus.digestOf(image);
-        if (expected === undefined) assert.equal(image, "twofold.qcow2");
-        else assert.equal(await digestContent(disk, Infinity), expected, image);
+        assert.equal(await digestContent(disk, Infinity), expected, image);
       }
-    });
-  });
-
-  it("repeats the disk twice", async () => {
-    await withTemporaryFolder(async (folder) => {
-      const disk = await convertInto(folder, tinyCorpus(folder, []).make("twofold.qcow2"));
-      assert.ok(fs.readFileSync(disk).equals(Buffer.concat(Array(2).fill(baseDisk(TINY.virtualSize)))));
     });
   });
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { cpuLimitFor, slowerRows, speedTable } from "../../bench/docs/tables.ts";
+import { sizingTable, slowerRows, speedTable } from "../../bench/docs/tables.ts";
 import { chooseRows } from "../../bench/rows.ts";
 import { results, rowResult } from "../support/builders/bench-results.ts";
 
@@ -8,14 +8,14 @@ import { results, rowResult } from "../support/builders/bench-results.ts";
 const IMPORT = { ...rowResult([2], [2]), sourceBytes: 125e6 };
 
 describe("the manual's tables", () => {
-  it("size a worker by its CPU time for each byte", () => {
-    assert.equal(cpuLimitFor(100, IMPORT, 1), "`400m`");
-    assert.equal(cpuLimitFor(1000, IMPORT, 8), "`4000m`");
+  it("size a worker by its measured time and CPU time, without start-up", () => {
+    const table = sizingTable(results({ "pod-zlib": IMPORT, "pod-empty": rowResult([1], [1]) }));
+    assert.match(table, /Compressed qcow2 +\| +1,000 \| +500 \|/);
   });
 
-  it("promise no rate that the threads cannot reach", () => {
-    assert.equal(cpuLimitFor(1000, IMPORT, 1), "`2000m`, for only 500 Mbit/s");
-    assert.equal(cpuLimitFor(10_000, IMPORT, 8), "`8000m`, for only 2000 Mbit/s");
+  it("show the range of a scattered row", () => {
+    const run = results({ nbd: rowResult([1, 1, 1], [2.15, 1.54, 1.2]), ova: rowResult([1, 1, 1], [1.4, 1.2, 1.3]) });
+    assert.match(speedTable(run, chooseRows(["nbd", "ova"])), / 1\.20–2\.15 \|\n.* 1\.30 \|$/);
   });
 
   it("list every loss, the largest first", () => {

@@ -29,8 +29,16 @@ describe("judge", () => {
     });
   }
 
+  it("allows for the range of a scattered baseline", () => {
+    const baseline = results({ registry: rowResult([2, 2, 2], [2.4, 4, 5]) });
+    assert.equal(judge(ROWS, results({ registry: HALVED }), baseline).exitCode, 0);
+    assert.equal(judge(ROWS, results({ registry: rowResult([5, 5, 5], [4, 4, 4]) }), baseline).exitCode, 1);
+  });
+
   it("takes the ratio to the fastest peer", () => {
-    const run = results({ registry: { ...USUAL, peers: [8, 3, 5].map((seconds) => contender("peer", [seconds])) } });
+    const run = results({
+      registry: { ...USUAL, peers: [8, 3, 5].map((seconds) => contender("peer", Array(3).fill(seconds))) },
+    });
     assert.match(judge(ROWS, run, run).report, /registry +2\.00 +100 +1\.50/);
   });
 

@@ -1,9 +1,9 @@
 /** Results of `npm run bench` with chosen times. */
 import type { Results } from "../../../bench/result-file.ts";
-import type { Contender, RowResult } from "../../../bench/row.ts";
+import type { Timings, RowResult } from "../../../bench/row.ts";
 
 /** It keeps two cores busy. */
-export function contender(name: string, times: readonly number[], peakRssBytes = 100e6): Contender {
+export function contender(name: string, times: readonly number[], peakRssBytes = 100e6): Timings {
   return { name, runs: times.map((seconds) => ({ seconds, cpuSeconds: 2 * seconds, peakRssBytes })) };
 }
 

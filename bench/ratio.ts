@@ -1,0 +1,55 @@
+/**
+ * A row's ratio, and whether its rounds agree on it.
+ */
+import { median } from "../cmd/bench/bench-report.ts";
+import { fastestPeer } from "./row.ts";
+import type { RowResult, RunContext, Timings, Workload } from "./row.ts";
+
+/** Ratios of the same code differ by up to this share. */
+export const NOISE = 0.2;
+
+/** The rounds that are added, step by step, while a row is scattered. After three rounds, that makes five and eight. */
+const MORE_ROUNDS = [2, 3];
+
+/** For each round, the fastest peer's time divided by decant's: above 1, decant is faster. */
+export function roundRatios(result: RowResult): number[] {
+  const peer = fastestPeer(result).runs;
+  return result.decant.runs.map(({ seconds }, round) => (peer[round]?.seconds ?? NaN) / seconds);
+}
+
+export function ratioOf(result: RowResult): number {
+  return median(roundRatios(result));
+}
+
+/** The range of the values without their highest and lowest quarter, or undefined if it is within the noise. */
+export function scatterOf(values: readonly number[]): readonly [low: number, high: number] | undefined {
+  const sorted = values.toSorted((a, b) => a - b);
+  const outliers = Math.floor(values.length / 4);
+  const [low = NaN, high = NaN] = [sorted[outliers], sorted.at(-1 - outliers)];
+  return high > low * (1 + NOISE) ? [low, high] : undefined;
+}
+
+/** The median, or the range if the values are scattered. */
+export function showFigure(values: readonly number[], show: (value: number) => string): string {
+  return (scatterOf(values) ?? [median(values)]).map(show).join("–");
+}
+
+export function showRatio(result: RowResult): string {
+  return showFigure(roundRatios(result), (ratio) => ratio.toFixed(2));
+}
+
+/** Measures a row, and adds rounds while it is scattered. No round is discarded. */
+export async function measureUntilSteady({ measure }: Workload, context: RunContext): Promise<RowResult> {
+  let result = await measure(context);
+  for (const rounds of MORE_ROUNDS) {
+    if (scatterOf(roundRatios(result)) === undefined) break;
+    const more = await measure({ ...context, rounds });
+    const peers = result.peers.map((peer, at) => joined(peer, more.peers[at]));
+    result = { ...result, decant: joined(result.decant, more.decant), peers };
+  }
+  return result;
+}
+
+function joined({ name, runs }: Timings, more: Timings | undefined): Timings {
+  return { name, runs: [...runs, ...(more?.runs ?? [])] };
+}
