@@ -5,7 +5,13 @@ import type { Command } from "commander";
 import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
-import { addFileOptions, forceShareOption, memoryLimitOption } from "./options/image-options.ts";
+import {
+  addChoiceOptions,
+  addFileOptions,
+  forceShareOption,
+  memoryLimitOption,
+  withFormats,
+} from "./options/image-options.ts";
 import { adviceFor } from "./options/other-tools.ts";
 import { isDirectMode, sourceCacheOption } from "./options/qemu-img-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
@@ -22,6 +28,8 @@ const HELP = `Images of different sizes count as identical if the rest of the la
 --strict also requires equal sizes. To check a device that is larger than its image:
   decant compare --ignore-excess disk.qcow2 /dev/sdb
 
+--member, --configuration and --snapshot apply to whichever image is an archive or a VM.
+
 Exit codes:
   0    the disks are the same
   1    they differ; the first differing offset is printed
@@ -34,7 +42,8 @@ export function define(io: CommandIo): Command {
   const command = newCommand("compare", "Compares the decoded contents of two images.", HELP, io, SHORT_EXAMPLES)
     .argument("<a>", "an image, or - for standard input")
     .argument("<b>", "another");
-  addFileOptions(command)
+  addFileOptions(addChoiceOptions(command))
+    .addOption(withFormats(new CommonOption("-F, --second-format <name>", "the format of <b>; -f describes only <a>")))
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(sourceCacheOption())

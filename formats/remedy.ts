@@ -35,6 +35,8 @@ const UNWRITTEN_IS_ZERO = "the annotation decant.dev/unwritten-is-zero=true on t
 /** What each audience calls a setting, if it has one. */
 export const OPTION = {
   allDisks: { command: "--all-disks", library: "convertAllDisks()" },
+  /** For advice that other commands give too. */
+  convertAllDisks: { command: "convert --all-disks", library: "convertAllDisks()" },
   assumeZero: option("--assume-zero", "assumeZero"),
   cacert: option("--cacert", "cacert", { pod: "certConfigMap", job: "IMPORTER_CERT_DIR" }),
   cert: shared("--cert", "cert"),
@@ -68,6 +70,7 @@ export const OPTION = {
   reflink: option("--reflink", "reflink"),
   resume: shared("--resume", "resume"),
   scratch: option("--scratch", "scratch"),
+  secondFormat: option("-F", "secondFormat"),
   size: option("--size", "size", { job: "IMPORTER_IMAGE_SIZE or --size" }),
   snapshot: option("--snapshot", "snapshot", { pod: "one final checkpoint", job: "IMPORTER_CURRENT_CHECKPOINT" }),
   stallTimeout: option("--stall-timeout", "stallTimeout", {
@@ -90,6 +93,14 @@ export const OPTION = {
 /** Builds a remedy from a template: advise`Raise ${OPTION.stallTimeout}.` */
 export function advise(texts: TemplateStringsArray, ...parts: readonly Remedy[]): Remedy {
   return texts.flatMap((text, at) => [text, parts[at] ?? ""]);
+}
+
+/** The same advice, with another option in the place of `old`. */
+export function replaceOption(remedy: Remedy, old: Choice, other: Choice): Remedy {
+  if (remedy === old) return other;
+  if (typeof remedy === "string") return remedy;
+  if ("length" in remedy) return remedy.map((part) => replaceOption(part, old, other));
+  return Object.fromEntries(Object.entries(remedy).map(([to, part]) => [to, replaceOption(part, old, other)]));
 }
 
 /** For a remedy that needs a setting of decant's. @param instead what a user of CDI can do */

@@ -41,9 +41,11 @@ export interface Progress {
   readonly total: number | undefined;
   /** The part of `total` that is zeroed after the data is copied, at a rate that is not known yet. */
   readonly pendingZeros?: number;
+  /** The part of `done` and `total` that verifying and hashing read of the finished disk. It is added once they start. */
+  readonly checking?: { readonly done: number; readonly total: number } | undefined;
   /** Present while the server is unavailable and requests are being retried. */
   readonly reconnecting?: true;
-  /** What the import is waiting for while progress stands still, such as "the source to stop changing". */
+  /** What the import is waiting for while no data is copied, such as "the source to stop changing". */
   readonly waitingFor?: string;
   /** The number of the disk that this progress describes, from 1. Present only if several disks are converted. */
   readonly disk?: number;

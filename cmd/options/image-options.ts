@@ -41,13 +41,18 @@ export function addFileOptions(command: Command): Command {
 const FORMATS: readonly string[] = diskFormats.map((format) => format.name);
 
 export function formatOption(): Option {
-  return new CommonOption(
-    "-f, --format <name>",
-    "the source format, where vhd means vpc; default: detected from the content",
-    "the source format; default: detected",
-  )
-    .choices(FORMATS)
-    .argParser(parseFormat);
+  return withFormats(
+    new CommonOption(
+      "-f, --format <name>",
+      "the source format, where vhd means vpc; default: detected from the content",
+      "the source format; default: detected",
+    ),
+  );
+}
+
+/** Makes the option take the name of a disk format. */
+export function withFormats(option: Option): Option {
+  return option.choices(FORMATS).argParser(parseFormat);
 }
 
 export function parseFormat(given: string): string {

@@ -40,7 +40,7 @@ function barDisplay(): ProgressDisplay {
   let isStarted = false;
   return {
     update(progress) {
-      const { done, total = 0 } = progress;
+      const { done, total = 0 } = progress.checking ?? progress;
       if (isStarted) bar.update(total === 0 ? 0 : Math.floor((1000 * done) / total), describe(progress, rate));
       else bar.start(1000, 0, describe(progress, rate));
       isStarted = true;
@@ -61,12 +61,14 @@ function lineDisplay(io: CommandIo): ProgressDisplay {
 }
 
 function describe(progress: Progress, rate: Rate): ProgressText {
-  const { phase, done, total, waitingFor } = progress;
+  const { checking, disk } = progress;
+  const { done, total } = checking ?? progress;
+  const { phase, waitingFor } = checking === undefined ? progress : { phase: "Check", waitingFor: undefined };
   const wait = progress.reconnecting ? "server unavailable, retrying" : waitingFor && `waiting for ${waitingFor}`;
-  const speed = wait ? 0 : rate.sample(done);
+  const speed = wait ? 0 : rate.sample(progress.done);
   const known = total !== undefined && total > 0;
   return {
-    phase: progress.disk === undefined ? phase : `Disk ${progress.disk}`,
+    phase: disk === undefined ? phase : `${checking === undefined ? "Disk" : "Check disk"} ${disk}`,
     percent: known ? `${((100 * done) / total).toFixed(1)} %` : "",
     done: known ? `${showBytes(done)} of ${showBytes(total)}` : showBytes(done),
     rate: speed > 0 ? showRate(speed) : (wait ?? ""),

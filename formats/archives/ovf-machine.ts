@@ -47,7 +47,7 @@ export const NO_MACHINES: OvfMachines = { disks: [], cdroms: [], declared: [], d
 const HOW_TO_GET = advise`; ${OPTION.member} converts such a file alone`;
 
 const HOW_TO_GET_CD = {
-  local: advise`; ${OPTION.allDisks} writes it too`,
+  local: advise`; ${OPTION.convertAllDisks} writes it too`,
   pod: advise`; import it into another volume with ${OPTION.member}`,
   worker: "; extract it, and import it into another volume",
 };

@@ -193,7 +193,7 @@ export const TEXT_SIGNATURES: readonly Signature[] = [
     "Fetch the image itself: git lfs pull.",
   ),
   other("an OVF descriptor", /^(?=<).*<(?:\w+:)?Envelope\b.*ovf/s, {
-    local: advise`Use ${OPTION.follow} to read the local disk file that it names, or ${OPTION.allDisks} if it has several.`,
+    local: advise`Use ${OPTION.follow} to read the local disk file that it names, or ${OPTION.convertAllDisks} if it has several.`,
     job: advise`Use ${OPTION.follow} to read the local disk file that it names, or import the whole OVA.`,
     pod: "Use the disk file that it names, or the whole OVA.",
   }),

@@ -53,7 +53,7 @@ export function nameOf(name: string | URL): string {
   }
 }
 
-function isVirtualMachine(source: PendingSource): boolean {
+export function isVirtualMachine(source: PendingSource): boolean {
   return typeof source === "string" && sourceTypeOf(source) === "vddk";
 }
 
@@ -66,7 +66,9 @@ export interface SourceAccess {
   optionsFor(name: string, type: SourceTypeName, options: SourceOptions): SourceOptions;
 }
 
-interface Overrides extends Partial<HttpOptions>, Pick<ImageOptions, "service" | "join"> {
+export interface Overrides extends Partial<HttpOptions>, Pick<ImageOptions, "service" | "join" | "format"> {
+  /** The option `snapshot` is meant for another source of the call, unless this one is a VM too. */
+  readonly mayIgnoreSnapshot?: boolean;
   readonly allDisks?: boolean;
   /** For a registry, whose download begins while it is opened. */
   readonly copy?: DownloadCopy | undefined;
@@ -154,20 +156,26 @@ export class Call {
     overrides: Overrides = {},
     locking: Locking = this.options.forceShare === true ? "share" : "lock",
   ): Promise<Source> {
-    if (this.options.snapshot !== undefined && !isVirtualMachine(pending)) {
+    const { service, join, format, allDisks, copy, mayIgnoreSnapshot, ...http } = {
+      service: this.options.service,
+      join: this.options.join,
+      format: this.options.format,
+      ...overrides,
+    };
+    if (this.options.snapshot !== undefined && mayIgnoreSnapshot !== true && !isVirtualMachine(pending)) {
       throw new UsageError(advise`${OPTION.snapshot} applies only to vi:// sources`, {
         remedy: "decant reads only an image's current state; qemu-img convert -l extracts a snapshot.",
       });
     }
-    const { service, join, allDisks, copy, ...http } = {
-      service: this.options.service,
-      join: this.options.join,
-      ...overrides,
-    };
     if (typeof pending !== "string") return await this.#withSiblings(pending, join);
     const type = this.access?.typeOf(pending) ?? sourceTypeOf(pending, service);
     const common = await this.sourceOptions(pending, type, http);
-    const options = { ...common, registry: { ...common.registry, copy }, locks: new SourceLocks(locking) };
+    const options = {
+      ...common,
+      nbd: { format },
+      registry: { ...common.registry, copy },
+      locks: new SourceLocks(locking),
+    };
     const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
     return await this.#withSiblings(source, join, allDisks);
@@ -180,7 +188,7 @@ export class Call {
   }
 
   async sourceOptions(name: string, type: SourceTypeName, http: Partial<HttpOptions> = {}): Promise<SourceOptions> {
-    const { netrcFile, region, architecture, member, snapshot, thumbprint, format } = this.options;
+    const { netrcFile, region, architecture, member, snapshot, thumbprint } = this.options;
     const { env, signal, resources, decoding } = this;
     await checkCertificates(this.#http.trust);
     const auth = type === "http" || type === "vddk" ? netrcCredentials(name, netrcFile, env, this.warnings) : undefined;
@@ -190,7 +198,6 @@ export class Call {
       signal,
       resources,
       directReads: this.#directReads,
-      nbd: { format },
       s3: { region },
       registry: { architecture, member, decoding },
       vsphere: { member, snapshot, thumbprint },

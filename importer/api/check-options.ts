@@ -59,7 +59,8 @@ export const IMAGE_RULES: Rules<ImageOptions> = {
 };
 
 export const COMPARE_RULES: Rules<CompareOptions> = {
-  ...COMMON_RULES,
+  ...IMAGE_RULES,
+  secondFormat: IMAGE_RULES.format,
   strict: FLAG,
   ignoreExcess: FLAG,
   directSource: FLAG,

@@ -1,16 +1,20 @@
 /**
  * compare(): whether two images of any format hold the same disk.
  */
-import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
-import { readPieces } from "../engine/disk-reader.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { advise, OPTION, replaceOption, wordWarnings } from "../../formats/remedy.ts";
+import { DiskReader, readPieces } from "../engine/disk-reader.ts";
 import { firstDifference } from "../engine/first-difference.ts";
+import { RemoteComparison } from "../engine/remote/compare-remote.ts";
 import { UsageError } from "../errors.ts";
+import { interruptible } from "../system/event-loop-yielder.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
 import type { PendingSource } from "./call.ts";
-import { adoptSource, Call } from "./call.ts";
+import { adoptSource, Call, isVirtualMachine } from "./call.ts";
 import { COMPARE_RULES } from "./check-options.ts";
-import { interruptible, openImage } from "./open-image.ts";
+import { openImage } from "./open-image.ts";
+import type { OpenedImage } from "./open-image.ts";
 import type { CompareOptions, Comparison, ImageSource } from "./types.ts";
 
 /**
@@ -31,16 +35,47 @@ async function compareImages(
   call: Call,
   first: PendingSource,
   second: PendingSource,
-  { strict = false, ignoreExcess = false }: CompareOptions,
+  { strict = false, ignoreExcess = false, secondFormat }: CompareOptions,
 ): Promise<Comparison> {
-  const a = await openImage(call, first);
-  const b = await openImage(call, second, false);
+  // A snapshot is meant for whichever image is a VM.
+  const mayIgnoreSnapshot = [first, second].some(isVirtualMachine);
+  const a = await openImage(call, first, { mayIgnoreSnapshot });
+  const b = await openImage(call, second, { mayIgnoreSnapshot, ...call.withoutJoin, format: secondFormat }).catch(
+    adviseSecondFormat,
+  );
   const sizes = [a.virtualSize, b.virtualSize] as const;
   const warnings = wordWarnings([...call.warnings, ...call.notes, ...a.warnings, ...b.warnings]);
   if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };
-  // `await using` frees the decoders even if the comparison stops early, at the first difference.
-  await using left = interruptible(readPieces(a.image, a.file, call.decoding.decoders), call.signal);
-  await using right = interruptible(readPieces(b.image, b.file, call.decoding.decoders), call.signal);
-  const offset = await firstDifference(left, right, ignoreExcess ? a.virtualSize : Infinity);
+  const offset = await findDifference(call, a, b, ignoreExcess ? a.virtualSize : Infinity);
   return { equal: offset === undefined, firstDifference: offset ?? null, sizes, warnings };
+}
+
+async function findDifference(
+  { decoding: { decoders }, signal }: Call,
+  a: OpenedImage,
+  b: OpenedImage,
+  end: number,
+): Promise<number | undefined> {
+  const remote = [a, b].find(({ file }) => file.downloader !== undefined);
+  const local = [a, b].find(({ file }) => file.spec.remote === undefined);
+  if (remote !== undefined && local !== undefined) {
+    using reader = new DiskReader(local.image, local.file, decoders);
+    using comparison = new RemoteComparison(reader, decoders, signal);
+    return await comparison.firstDifference(remote.image, remote.file, end);
+  }
+  // `await using` frees the decoders even if the comparison stops early, at the first difference.
+  await using left = interruptible(readPieces(a.image, a.file, decoders), signal);
+  await using right = interruptible(readPieces(b.image, b.file, decoders), signal);
+  return await firstDifference(left, right, end);
+}
+
+/** Advice to set the format would otherwise name the option of the first image. */
+function adviseSecondFormat(error: unknown): never {
+  if (!(error instanceof FormatError) || error.advice === undefined) throw error;
+  const { code, message, advice, context, cause } = error;
+  throw new FormatError(code, message, {
+    remedy: replaceOption(advice, OPTION.format, OPTION.secondFormat),
+    context,
+    cause,
+  });
 }

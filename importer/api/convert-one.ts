@@ -185,7 +185,6 @@ async function runWithProgress(
   const { call } = callbacks;
   const tick = callbacks.guard(() => {
     const { signal, isReconnecting } = call;
-    // Reading a large disk back takes minutes in which the progress stands still, so tell the user what is going on.
     const check = digest ? "the digest of the whole disk" : verify && "the verification of the disk";
     const waitingFor = call.waitingFor ?? (attempts.progress.phase === "Complete" && check);
     if (!signal.aborted)

@@ -7,7 +7,8 @@ import { Resources } from "../system/resources.ts";
 import { adoptSource, Call } from "./call.ts";
 import { IMAGE_RULES } from "./check-options.ts";
 import { mapRows } from "./map-rows.ts";
-import { interruptible, openImage } from "./open-image.ts";
+import { interruptible } from "../system/event-loop-yielder.ts";
+import { openImage } from "./open-image.ts";
 import type { DiskMap, ImageOptions, ImageSource, OpenMap } from "./types.ts";
 
 /**

@@ -12,12 +12,10 @@ import { copyToTemporary, TemporaryFile } from "../targets/temporary-file.ts";
 import type { ImageFile } from "../processor/state.ts";
 import { unwrapSource } from "../sources/unwrap-source.ts";
 import type { Source } from "../sources/source.ts";
-import { EventLoopYielder } from "../system/event-loop-yielder.ts";
-import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { detectInFile } from "../unwrap/detect-image.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import type { PendingSource } from "./call.ts";
-import type { Call } from "./call.ts";
+import type { Call, Overrides } from "./call.ts";
 
 export interface OpenedImage extends ImageFile {
   readonly name: string;
@@ -29,12 +27,12 @@ export interface OpenedImage extends ImageFile {
 export async function unwrapImage(
   { options, resources, follows, followDirs }: Call,
   source: Source,
-  decoding: DecodeOptions,
+  decoding: DecodeOptions & Pick<Overrides, "format">,
   onDescriptor?: (xml: Uint8Array) => void,
 ): Promise<Unwrapped> {
   const unwrapped = await unwrapSource(source, {
-    ...decoding,
     format: options.format,
+    ...decoding,
     ...wantedWithin(source.selectedBy, options.member),
     configuration: options.configuration,
     archives: true,
@@ -53,14 +51,15 @@ export async function unwrapImage(
  * Opens an image with random access. A stream is first unwrapped into a temporary file.
  * @throws FormatError, SourceError
  */
-export async function openImage(call: Call, pending: PendingSource, isFirst = true): Promise<OpenedImage> {
-  const source = await call.open(pending, isFirst ? {} : call.withoutJoin);
-  const unwrapped = await unwrapImage(call, source, call.decoding);
+export async function openImage(call: Call, pending: PendingSource, overrides: Overrides = {}): Promise<OpenedImage> {
+  const source = await call.open(pending, overrides);
+  const { format: given } = { ...call.options, ...overrides };
+  const unwrapped = await unwrapImage(call, source, { ...call.decoding, format: given });
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
   // Detect the format again on the complete file, because a fixed VHD is recognised only by its footer.
   const format =
     unwrapped.file === undefined && source.guestDisk === undefined && ["raw", "vpc"].includes(unwrapped.format.name)
-      ? await detectInFile(file, unwrapped.head, { format: call.options.format })
+      ? await detectInFile(file, unwrapped.head, { format: given })
       : unwrapped.format;
   const image = await driveParser(format.open(file.size), file);
   const { virtualSize = file.size } = image;
@@ -69,15 +68,4 @@ export async function openImage(call: Call, pending: PendingSource, isFirst = tr
 
 async function temporaryCopy({ resources }: Call, stream: ByteStream): Promise<RandomAccess> {
   return await copyToTemporary(stream, resources.use(new TemporaryFile(os.tmpdir(), "TMPDIR")));
-}
-
-/** Lets a long synchronous iteration be cancelled and share the event loop. @throws Interrupted */
-export async function* interruptible<T>(items: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
-  const yielder = new EventLoopYielder();
-  throwIfInterrupted(signal);
-  for await (const item of items) {
-    yield item;
-    await yielder.due();
-    throwIfInterrupted(signal);
-  }
 }

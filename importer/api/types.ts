@@ -156,8 +156,11 @@ export type ConvertOptions = ImageOptions &
 
 export type AllDisksOptions = Omit<ConvertOptions, "member" | "size" | "overlays" | "resume" | "unwrap">;
 
-export type CompareOptions = CommonOptions &
+/** `format` describes the first image. `member`, `configuration` and `snapshot` apply to each image that has them. */
+export type CompareOptions = ImageOptions &
   Optional<{
+    /** The format of the second image. By default it is detected from the content. */
+    secondFormat: NonNullable<ImageOptions["format"]>;
     /** Treats disks of different sizes as different, even if the longer disk's extra bytes are all zeros. */
     strict: boolean;
     /** Ignores what the second disk, such as a larger device, holds after the end of the first. */

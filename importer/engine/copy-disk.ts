@@ -12,10 +12,11 @@ import type { RandomAccess } from "../io/random-access.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { RemoteCopier } from "./remote/copy-remote-disk.ts";
 import { routeExtent } from "./disk-outlet.ts";
-import type { DiskOutlet } from "./disk-outlet.ts";
+import type { CopyOutlet } from "./disk-outlet.ts";
 import { JobDownload } from "./remote/download-jobs.ts";
+import type { FileJob } from "./jobs/job.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./jobs/planner.ts";
-import { readAhead } from "./jobs/read-ahead.ts";
+import { readAhead } from "../io/read-ahead.ts";
 import { openBackgroundAccess } from "../io/background-access.ts";
 
 /**
@@ -27,7 +28,7 @@ import { openBackgroundAccess } from "../io/background-access.ts";
 export async function copyDisk(
   image: DiskImage,
   file: RandomAccess,
-  outlet: DiskOutlet,
+  outlet: CopyOutlet,
   signal?: AbortSignal,
 ): Promise<void> {
   const turns = new EventLoopYielder();
@@ -47,20 +48,25 @@ export async function copyDisk(
 async function copyInBatches(
   image: DiskImage,
   file: RandomAccess,
-  outlet: DiskOutlet,
+  outlet: CopyOutlet,
   pause: () => Promise<void>,
 ): Promise<void> {
   const planner = new JobPlanner(file.size, file.spec.remote === undefined ? RUN_LENGTH : REMOTE_RUN_LENGTH);
   const download = file.downloader && new JobDownload(file.downloader, outlet);
   const buffers: Buffer[] = [];
+  const submit = (job: FileJob): Promise<void> => outlet.pool.submit(job, (result) => outlet.jobDone(result));
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
     if (download !== undefined) return await download.run(planner.jobs(), pause);
     // Only jobs on the calling thread need read-ahead. With worker threads, reads and writes overlap anyway.
-    const jobs = outlet.pool.isInline
-      ? readAhead(planner.jobs(), openBackgroundAccess(file.spec), buffers)
-      : planner.jobs();
-    for await (const job of jobs) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
+    if (outlet.pool.isInline) {
+      for await (const { request: job, ...ahead } of readAhead(
+        planner.jobs(),
+        openBackgroundAccess(file.spec),
+        buffers,
+      ))
+        await submit({ ...job, input: { ...job.input, ahead } });
+    } else for (const job of planner.jobs()) await submit(job);
   };
   const holes = dataRanges(file, outlet.grain);
   for await (const extents of extentsAhead(image, file)) {

@@ -44,8 +44,13 @@ export interface DiskOutlet {
   expect?(dataBytes: number): void;
 }
 
+/** The part of an outlet that copying a random-access image uses. */
+export interface CopyOutlet extends Omit<DiskOutlet, "pool" | "checkFits" | "zeros"> {
+  readonly pool: Omit<JobPool, "threads" | "totals" | "close">;
+}
+
 /** Reports an extent to the outlet. @returns the extent if a job has to copy its data, otherwise undefined */
-export function routeExtent(extent: Extent, outlet: DiskOutlet): DataExtent | undefined {
+export function routeExtent(extent: Extent, outlet: CopyOutlet): DataExtent | undefined {
   outlet[extent.kind](extent.offset, extent.length);
   if (extent.kind !== "data") return undefined;
   if (extent.stored.encoding === "inline") outlet.inline(extent.stored.bytes, extent.offset);

@@ -7,9 +7,13 @@ import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskImage, Extent, Stored } from "../../formats/disk-format.ts";
+import { alignUp, MIB } from "../../formats/helpers/bytes.ts";
 import { dataRanges } from "../io/data-ranges.ts";
+import type { DataRanges } from "../io/data-ranges.ts";
 import { extentsToRead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import { RangeReader } from "../io/range-reader.ts";
+import type { ReadableFile } from "../io/range-reader.ts";
 import { beyondEnd, decodingFailed } from "./extent-errors.ts";
 
 /** A piece of the disk, all zeros if `bytes` is undefined. The bytes are valid until the next piece is requested. */
@@ -19,43 +23,62 @@ export interface DiskPiece {
   readonly bytes: Uint8Array | undefined;
 }
 
-/** Pieces with bytes are at most this long. */
-export const PIECE_LENGTH = 1024 * 1024;
-
 /** Yields the whole disk as ascending, contiguous pieces. The image's virtual size must be known. */
 export async function* readPieces(
   image: DiskImage,
   file: RandomAccess,
   decoders: DecoderChoice,
 ): AsyncGenerator<DiskPiece> {
-  const decoder = createBlockDecoder(decoders);
-  const reader = new ExtentReader(file, decoder);
-  const ranges = dataRanges(file);
-  const checkAliases = aliasCheck(image);
-  const size = image.virtualSize ?? 0;
-  try {
-    let offset = 0;
-    while (offset < size) {
-      for (const extent of await extentsToRead(image, file, offset, size - offset)) {
-        checkAliases(extent);
-        for (const part of ranges.split(extent)) yield* reader.pieces(part);
+  using reader = new DiskReader(image, file, decoders);
+  yield* reader.pieces(0, Infinity);
+}
+
+/** Reads ranges of a disk, one at a time and in any order, but no range twice. */
+export class DiskReader implements Disposable {
+  readonly #image: DiskImage;
+  readonly #file: RandomAccess;
+  readonly #decoder: BlockDecoder;
+  readonly #reader: ExtentReader;
+  readonly #ranges: DataRanges;
+  readonly #checkAliases: (extent: Extent) => void;
+
+  constructor(image: DiskImage, file: RandomAccess, decoders: DecoderChoice) {
+    this.#image = image;
+    this.#file = file;
+    this.#decoder = createBlockDecoder(decoders);
+    this.#reader = new ExtentReader(file, this.#decoder);
+    this.#ranges = dataRanges(file);
+    this.#checkAliases = aliasCheck(image);
+  }
+
+  /** Yields ascending, contiguous pieces of [start, end), as far as the disk reaches. */
+  async *pieces(start: number, end: number): AsyncGenerator<DiskPiece> {
+    const stop = Math.min(end, this.#image.virtualSize ?? 0);
+    for (let offset = start; offset < stop;) {
+      for (const extent of await extentsToRead(this.#image, this.#file, offset, stop - offset)) {
+        this.#checkAliases(extent);
+        for (const part of this.#ranges.split(extent)) yield* this.#reader.pieces(part);
         offset = extent.offset + extent.length;
       }
     }
-  } finally {
-    decoder.close();
+  }
+
+  [Symbol.dispose](): void {
+    this.#decoder.close();
   }
 }
 
 export class ExtentReader {
-  readonly #file: Pick<RandomAccess, "readAt">;
+  readonly #file: ReadableFile;
   readonly #decoder: BlockDecoder;
-  #stored = new Uint8Array(PIECE_LENGTH);
+  readonly #plainReader: RangeReader;
+  #stored = new Uint8Array(0);
   #decoded = new Uint8Array(0);
 
-  constructor(file: Pick<RandomAccess, "readAt">, decoder: BlockDecoder) {
+  constructor(file: ReadableFile, decoder: BlockDecoder) {
     this.#file = file;
     this.#decoder = decoder;
+    this.#plainReader = new RangeReader(file);
   }
 
   async *pieces(extent: Extent): AsyncGenerator<DiskPiece> {
@@ -67,10 +90,10 @@ export class ExtentReader {
   }
 
   async *#plain(offset: number, length: number, hostOffset: number): AsyncGenerator<DiskPiece> {
-    for (let at = 0; at < length; at += PIECE_LENGTH) {
-      const bytes = await this.#read(hostOffset + at, Math.min(PIECE_LENGTH, length - at));
-      if (bytes.length < Math.min(PIECE_LENGTH, length - at)) throw beyondEnd(offset + at);
-      yield { offset: offset + at, length: bytes.length, bytes };
+    for await (const piece of this.#plainReader.read(hostOffset, hostOffset + length)) {
+      const at = offset + piece.offset - hostOffset;
+      if (piece.bytes.length < piece.length) throw beyondEnd(at);
+      yield { ...piece, offset: at };
     }
   }
 
@@ -91,7 +114,7 @@ export class ExtentReader {
   }
 
   async #read(hostOffset: number, length: number): Promise<Uint8Array> {
-    if (this.#stored.length < length) this.#stored = new Uint8Array(length);
+    if (this.#stored.length < length) this.#stored = new Uint8Array(alignUp(length, MIB));
     const into = this.#stored.subarray(0, length);
     return into.subarray(0, await this.#file.readAt(into, hostOffset));
   }

@@ -16,7 +16,7 @@ export class DirectReads {
 
   /** Opens with O_DIRECT if possible, and otherwise drops the file's cache. @throws errors of node:fs */
   open(path: string | Buffer, flags: number, name: string): Descriptor {
-    const file = canAlignBuffers() && isCached(fs.statSync(path)) ? tryDirect(path, flags) : undefined;
+    const file = isCached(fs.statSync(path)) ? tryDirect(path, flags) : undefined;
     if (file !== undefined) return file;
     const fd = fs.openSync(path, flags);
     this.dropCache(fd, name);
@@ -41,7 +41,9 @@ function isCached(stat: fs.Stats): boolean {
   return stat.isFile() || stat.isBlockDevice();
 }
 
-function tryDirect(path: string | Buffer, flags: number): Descriptor | undefined {
+/** Undefined if direct reads are refused. @throws errors of node:fs */
+export function tryDirect(path: string | Buffer, flags: number): Descriptor | undefined {
+  if (!canAlignBuffers()) return undefined;
   using opening = new DisposableStack();
   try {
     const file = { fd: opening.adopt(fs.openSync(path, flags | fs.constants.O_DIRECT), fs.closeSync), direct: true };

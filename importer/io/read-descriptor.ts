@@ -1,12 +1,12 @@
 /**
- * One positioned read from a local file. With O_DIRECT the memory, offset and length must be aligned, so the bytes pass
- * through an aligned buffer.
+ * One positioned read from a local file. With O_DIRECT the memory, offset and length must be aligned, so the bytes of
+ * any other read pass through an aligned buffer.
  */
 import fs from "node:fs";
 import { promisify } from "node:util";
 import { alignUp, MIB } from "../../formats/helpers/bytes.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
-import { PAGE } from "../system/page-aligned.ts";
+import { isPageAligned, PAGE } from "../system/page-aligned.ts";
 
 export interface Descriptor {
   readonly fd: number;
@@ -25,18 +25,22 @@ const spareBuffers: Buffer[] = [];
 let pending = 0;
 
 /** @returns the count, which may be short, and is 0 only at the file's end @throws errors of node:fs */
-export function readSome({ fd, direct }: Descriptor, into: Uint8Array, position: number): number {
-  if (direct !== true) return fs.readSync(fd, into, 0, into.length, position);
+export function readSome(file: Descriptor, into: Uint8Array, position: number): number {
+  if (canReadInPlace(file, into, position)) return fs.readSync(file.fd, into, 0, into.length, position);
   using aligned = new AlignedRead(into, position);
-  return aligned.deliver(fs.readSync(fd, aligned.buffer, 0, aligned.length, aligned.position));
+  return aligned.deliver(fs.readSync(file.fd, aligned.buffer, 0, aligned.length, aligned.position));
 }
 
 /** As `readSome`, on one of libuv's threads. */
 export async function readSomeInBackground(file: Descriptor, into: Uint8Array, position: number): Promise<number> {
-  if (file.direct !== true) return (await read(file.fd, into, 0, into.length, position)).bytesRead;
+  if (canReadInPlace(file, into, position)) return (await read(file.fd, into, 0, into.length, position)).bytesRead;
   if (pending >= MAX_PENDING) return readSome(file, into, position);
   using aligned = new AlignedRead(into, position);
   return aligned.deliver((await read(file.fd, aligned.buffer, 0, aligned.length, aligned.position)).bytesRead);
+}
+
+function canReadInPlace({ direct }: Descriptor, into: Uint8Array, position: number): boolean {
+  return direct !== true || (position % PAGE === 0 && into.length % PAGE === 0 && isPageAligned(into));
 }
 
 /** A read that is widened to whole pages. */

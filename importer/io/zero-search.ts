@@ -26,6 +26,7 @@ export function splitZeros(
   emit: (start: number, end: number, zero: boolean) => void,
   grain = ZERO_GRAIN,
 ): void {
+  if (bytes.length > STRIDE && isZero(bytes)) return emit(0, bytes.length, true);
   let runStart = 0;
   let runZero = false;
   let at = 0;

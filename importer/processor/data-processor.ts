@@ -62,7 +62,7 @@ export class DataProcessor {
     const { meter, role } = this.#context;
     // The layers of a chain share their zeroing, so the chain adds it to their progress.
     const isLayer = role.overlay !== undefined || role.followedBy === "overlay";
-    return isLayer ? meter.copyProgress(this.#phase) : meter.progress(this.#phase);
+    return isLayer ? { ...meter.copyProgress(this.#phase), checking: meter.checking } : meter.progress(this.#phase);
   }
 
   usage(): Usage {

@@ -15,6 +15,13 @@ import type { ZeroRanges } from "../targets/zero-ranges.ts";
 import type { Usage } from "./usage.ts";
 import { waitedMsOf } from "../sources/source-facts.ts";
 
+/** Adds the checks to the totals, so that `done` never falls, and reaches `total` only at the end. */
+export function withChecks(progress: Progress, checking: Progress["checking"]): Progress {
+  if (checking === undefined) return progress;
+  const { done, total = done } = progress;
+  return { ...progress, done: done + checking.done, total: total + checking.total, checking };
+}
+
 export class Meter {
   readonly #source: Source;
   readonly #zeros: ZeroRanges | undefined;
@@ -22,6 +29,7 @@ export class Meter {
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
   #disk: { readonly outlet: DiskOutlet; dataBytes: number; expected: number; share: number } | undefined;
   #reached = 0;
+  #checks: { done: number; readonly total: number } | undefined;
   #pool: JobPool | undefined;
   readonly #targetMs = { zero: 0, flush: 0 };
   readonly #clock = startProcessClock();
@@ -81,13 +89,27 @@ export class Meter {
     this.#reached = Math.max(this.#reached, offset);
   }
 
-  /** The progress of copying and zeroing. */
+  /** Announces that verifying and hashing will read so many bytes of the finished disk. */
+  expectChecks(total: number): void {
+    if (total > 0) this.#checks = { done: 0, total };
+  }
+
+  countChecked(bytes: number): void {
+    if (this.#checks !== undefined) this.#checks.done += bytes;
+  }
+
+  get checking(): Progress["checking"] {
+    return this.#checks && { ...this.#checks };
+  }
+
+  /** The progress of copying, zeroing and checking. */
   progress(phase: Phase): Progress {
     const copying = this.copyProgress(phase);
     const dataBytes = (this.#pool?.totals().bytesWritten ?? 0) + (this.#disk?.outlet.ledger?.skippedBytes ?? 0);
     // A stream of unknown length has ended by the time that its holes are zeroed.
     const total = copying.total ?? (phase === "Resize" || phase === "Complete" ? copying.done : undefined);
-    return this.#zeros?.addTo({ ...copying, total }, dataBytes) ?? { ...copying, total };
+    const copied = { ...copying, total };
+    return withChecks(this.#zeros?.addTo(copied, dataBytes) ?? copied, this.checking);
   }
 
   copyProgress(phase: Phase): Progress {

@@ -10,6 +10,7 @@ import { fileVersion } from "../system/file-version.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Extent } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";
+import { RangeReader } from "../io/range-reader.ts";
 import { SourceError } from "../errors.ts";
 
 /**
@@ -18,26 +19,26 @@ import { SourceError } from "../errors.ts";
  * @throws SourceError, SOURCE_CHANGED if a file is modified meanwhile
  */
 export async function* sparseChunks(source: Source): AsyncGenerator<SparseChunk> {
-  const buffer = new Uint8Array(MIB);
   const { file } = source;
   if (file === undefined) {
+    const buffer = new Uint8Array(MIB);
     const stream = source.stream();
     for (let count; (count = await readFully(stream, buffer)) > 0;) yield buffer.subarray(0, count);
     return;
   }
 
   const version = fileVersion(file.spec.fd);
+  const reader = new RangeReader(file);
   const yielder = new EventLoopYielder();
   for (const { kind, offset, length } of extentsOf(file)) {
     if (kind !== "data") {
       yield length;
       continue;
     }
-    for (let at = offset; at < offset + length;) {
-      const bytes = buffer.subarray(0, Math.min(MIB - (at % MIB), offset + length - at));
-      if ((await file.readAt(bytes, at)) < bytes.length) throw changed(source);
-      yield bytes;
-      at += bytes.length;
+    for await (const piece of reader.read(offset, offset + length)) {
+      if (piece.bytes.length < piece.length) throw changed(source);
+      for (let at = -(piece.offset % MIB); at < piece.length; at += MIB)
+        yield piece.bytes.subarray(Math.max(0, at), at + MIB);
       await yielder.due();
     }
   }

@@ -3,6 +3,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { throwIfInterrupted } from "./or-interrupted.ts";
 
 /** The longest time that the event loop is blocked. */
 const MAX_BLOCKING_MS = 50;
@@ -18,5 +19,16 @@ export class EventLoopYielder {
   async #take(): Promise<void> {
     await nextTurn();
     this.#last = performance.now();
+  }
+}
+
+/** Lets a long synchronous iteration be cancelled and share the event loop. @throws Interrupted */
+export async function* interruptible<T>(items: Iterable<T> | AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
+  const yielder = new EventLoopYielder();
+  throwIfInterrupted(signal);
+  for await (const item of items) {
+    yield item;
+    await yielder.due();
+    throwIfInterrupted(signal);
   }
 }

@@ -22,6 +22,11 @@ export function pageAligned(length: number): Buffer<ArrayBuffer> {
   return memory.subarray(start, start + length);
 }
 
+/** False if the address is unavailable. */
+export function isPageAligned(memory: Uint8Array): boolean {
+  return loadKernel() !== undefined && pageStart(memory) === 0;
+}
+
 /** The distance to the next page boundary: 0 to 4095. */
 export function pageStart(memory: Uint8Array): number {
   const address = loadKernel()?.address(memory);

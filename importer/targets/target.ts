@@ -8,6 +8,7 @@
  */
 import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
+import type { ReadPiece } from "../io/range-reader.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
 import type { DiskWriterSpec } from "./disk-writer.ts";
 import type { Findings } from "./findings.ts";
@@ -79,6 +80,8 @@ export interface Target extends BaseTarget {
    * @throws TargetError TARGET_IO; UsageError for `null:`
    */
   readAt(into: Uint8Array, offset: number): number;
+  /** Reads the whole disk in order, if the target has a faster way than `readAt`. @throws TargetError */
+  readBack?(size: number): AsyncIterable<ReadPiece>;
   /** Skips holes: returns the first offset from `offset` on that may hold data, or Infinity. */
   nextData(offset: number): number;
   /** Sets the final length. A device only checks and records it. @throws TargetError as `begin` does */

@@ -15,14 +15,14 @@ export function logProgress(running: { readonly progress: Omit<Progress, "phase"
   let samples = 0;
   const timer = setInterval(() => {
     const { progress } = running;
-    const { done, total } = progress;
-    const speed = rate.sample(done);
+    const { done, total } = progress.checking ?? progress;
+    const speed = rate.sample(progress.done);
     if (++samples % SAMPLES_PER_LINE !== 0) return;
     if (!total) return log.info("progress", { text: `${Math.round(done / 1e6)} MB of an unknown total`, done });
     // Unlike the metric, the log falls back when an import restarts.
     const percent = new ProgressScale().update(done, total);
     const left = timeLeft(progress, speed);
-    const text = `${Math.floor(percent)} %${left === undefined ? "" : `, ${left.text}`}`;
+    const text = `${progress.checking ? "checked " : ""}${Math.floor(percent)} %${left === undefined ? "" : `, ${left.text}`}`;
     log.info("progress", { text, percent, secondsLeft: left?.seconds, done, total });
   }, SAMPLE_MS);
   return { [Symbol.dispose]: () => clearInterval(timer) };

@@ -8,6 +8,7 @@ import * as compare from "../../cmd/compare.ts";
 import type { DiskPiece } from "../../importer/engine/disk-reader.ts";
 import { firstDifference } from "../../importer/engine/first-difference.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
+import { buildTar } from "../support/builders/tar.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { withFolder } from "../support/system/loop-device.ts";
 import { assertProperty } from "../support/property.ts";
@@ -50,6 +51,30 @@ describe("decant compare", () => {
         assert.deepEqual([status, stdout], [1, `disks differ at offset ${at}\n`]);
       }
     }
+  });
+
+  it("selects the member of either image", async () => {
+    const tar = buildTar([
+      { name: "a.qcow2", content: sampleBytes("qcow2/two-partitions.qcow2") },
+      { name: "b.qcow2", content: sampleBytes("qcow2/zlib.qcow2") },
+    ]);
+    for (const [a, b] of [
+      [tar, disk],
+      [disk, tar],
+    ]) {
+      assert.match((await runCompare(a, b)).stderr, /--member/);
+      assert.equal((await runCompare(a, b, "--member", "a.qcow2")).status, 1);
+      assert.equal((await runCompare(a, b, "--member", "b.qcow2")).status, 0);
+    }
+  });
+
+  it("takes each image's format from its own option, and advises that option", async () => {
+    const [page, image] = [Buffer.from("<html><body>x</body></html>\n"), sampleBytes("qcow2/zlib.qcow2")];
+    assert.match((await runCompare(page, page)).stderr, /set --format to raw/);
+    assert.match((await runCompare(page, page, "-f", "raw")).stderr, /set -F to raw/);
+    assert.equal((await runCompare(page, page, "-f", "raw", "-F", "raw")).status, 0);
+    assert.equal((await runCompare(disk, image, "-f", "raw")).status, 0);
+    assert.equal((await runCompare(image, disk, "-F", "raw")).status, 0);
   });
 
   it("ignores only the second disk's excess with --ignore-excess", async () => {

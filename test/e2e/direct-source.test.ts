@@ -3,10 +3,13 @@
  */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
+import { readDevice } from "../../importer/targets/device/read-back.ts";
+import { encodeVolume } from "../../importer/worker/clone/send-volume.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildOvf } from "../support/builders/ova.ts";
 import { startDecant } from "../support/process/start-decant.ts";
@@ -34,6 +37,33 @@ describe("-T none", { skip: requireLoopDevices() || requireTools("qemu-img", "mk
           assert.equal(status, 0, stderr);
         }
         assert.ok(fs.readFileSync(`${cwd}/out`).equals(DISK));
+      }));
+  }
+
+  it("is how a clone's sender reads a device, without a copy in memory", (test) =>
+    withStaleDevice(async (device, cwd) => {
+      fs.writeFileSync(`${cwd}/disk.img`, DISK);
+      const sent = async (volume) => {
+        const hash = createHash("md5");
+        for await (const batch of encodeVolume(volume, "disk")) for (const bytes of batch) hash.update(bytes);
+        return hash.digest("hex");
+      };
+      const expected = await sent(cwd);
+      const copy = test.mock.method(Buffer.prototype, "copy");
+      assert.equal(await sent(device), expected);
+      assert.ok(copy.mock.calls.reduce((bytes, { result }) => bytes + result, 0) < MIB);
+    }));
+
+  for (const isRefused of [false, true]) {
+    it(`is how a device is read back${isRefused ? ", unless O_DIRECT is refused" : ""}`, (test) =>
+      withStaleDevice(async (_, __, fd) => {
+        const cached = fs.readFileSync(`/proc/self/fd/${fd}`);
+        const refuse = () => assert.fail(Object.assign(new Error("refused"), { code: "EINVAL" }));
+        if (isRefused) test.mock.method(fs, "openSync", refuse, { times: 1 });
+        const pieces = await Array.fromAsync(readDevice({ fd }, "x", [0, DISK.length]), ({ bytes }) =>
+          Buffer.from(bytes),
+        );
+        assert.ok(Buffer.concat(pieces).equals(isRefused ? cached : DISK));
       }));
   }
 

@@ -8,7 +8,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { chooseBudget } from "../../importer/api/defaults.ts";
 import { HOLD_LIMITS } from "../../importer/engine/stream/hold.ts";
-import { convert } from "../../importer/index.ts";
+import { compare, convert } from "../../importer/index.ts";
 import { openLog } from "../../importer/worker/log.ts";
 import { underDecant } from "../../importer/worker/modes/under-decant.ts";
 import { workerPaths } from "../../importer/worker/paths.ts";
@@ -85,6 +85,13 @@ describe("an image with a history", { skip: requireTools("qemu-img", "qemu-io") 
             if (spilledBytes > 0) spilled.add(way);
             fs.rmSync(input.target);
           }
+          disk[disk.length - 1] ^= 1;
+          fs.writeFileSync(input.target, disk);
+          const served = { bytes: input.bytes, etag: '"1"' };
+          const { firstDifference } = await withServer(served, ({ origin }) =>
+            compare(`${origin}/image`, input.target),
+          );
+          assert.equal(firstDifference, disk.length - 1, `seed ${seed}, compare`);
         });
       }
       if (isQcow2 && !IS_REPEAT) assert.deepEqual(spilled, new Set(["pipe", "checksum", "registry", "upload"]));

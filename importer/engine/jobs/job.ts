@@ -3,7 +3,7 @@
  *
  * Jobs are sent between threads, so they are typed arrays with one row of ITEM_FIELDS numbers per extent.
  */
-import type { EncodedStored, Stored } from "../../../formats/disk-format.ts";
+import type { EncodedStored, Extent, Stored } from "../../../formats/disk-format.ts";
 
 /** The message that tells a thread to exit after its last job. */
 export const STOP = "stop";
@@ -96,6 +96,22 @@ export function setItem(
   items[at + ITEM.storedLength] = storedLength;
   items[at + ITEM.decodedLength] = stored.encoding === "plain" ? storedLength : stored.decodedLength;
   items[at + ITEM.skip] = stored.encoding === "plain" ? 0 : stored.skip;
+}
+
+/** The extent that `setItem` has stored. */
+export function itemExtent(items: Float64Array, row: number): Extent {
+  const field = (column: number): number => itemField(items, row, column);
+  const place = { offset: field(ITEM.storedAt), length: field(ITEM.storedLength) };
+  const stored: Stored =
+    field(ITEM.encoding) === PLAIN
+      ? { ...place, encoding: "plain" }
+      : {
+          ...place,
+          encoding: itemEncoding(items, row),
+          decodedLength: field(ITEM.decodedLength),
+          skip: field(ITEM.skip),
+        };
+  return { kind: "data", offset: field(ITEM.offset), length: field(ITEM.length), stored };
 }
 
 export function itemField(items: Float64Array, row: number, column: number): number {

@@ -11,7 +11,7 @@ import { driveParser } from "../../io/drive-parser.ts";
 import { extentsAhead, extentsOf } from "../../io/extents-ahead.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import { routeExtent } from "../disk-outlet.ts";
-import type { DiskOutlet } from "../disk-outlet.ts";
+import type { CopyOutlet } from "../disk-outlet.ts";
 import { JobDownload } from "./download-jobs.ts";
 import { FileSweep } from "./file-sweep.ts";
 import { approachTable } from "./approach-table.ts";
@@ -20,7 +20,7 @@ import type { Network } from "./approach-table.ts";
 export class RemoteCopier {
   readonly #file: RandomAccess;
   readonly #network: Network;
-  readonly #outlet: DiskOutlet;
+  readonly #outlet: CopyOutlet;
   readonly #pause: () => Promise<void>;
   readonly #sweep: FileSweep;
   /** Total length of the data extents seen so far: on the virtual disk, and as stored in the image file. */
@@ -28,7 +28,7 @@ export class RemoteCopier {
   #storedBytes = 0;
 
   /** @param pause yields to the event loop, so that signals are handled */
-  constructor(file: RandomAccess, network: Network, outlet: DiskOutlet, pause: () => Promise<void>) {
+  constructor(file: RandomAccess, network: Network, outlet: CopyOutlet, pause: () => Promise<void>) {
     const download = new JobDownload(network.downloader, outlet);
     this.#network = network;
     this.#file = file;

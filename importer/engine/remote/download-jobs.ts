@@ -5,7 +5,7 @@
 import { alignUp, MIB } from "../../../formats/helpers/bytes.ts";
 import type { FillPiece, PieceDownloader, PieceSink, Span } from "../../io/pieces.ts";
 import { PAGE, pageStart } from "../../system/page-aligned.ts";
-import type { DiskOutlet } from "../disk-outlet.ts";
+import type { CopyOutlet } from "../disk-outlet.ts";
 import type { LedgerEntry } from "../jobs/job-ledger.ts";
 import type { FileJob } from "../jobs/job.ts";
 import { clearUnwritten } from "../../../formats/parsing/sector-bitmap.ts";
@@ -34,11 +34,11 @@ interface Part {
 export class JobDownload implements PieceSink<JobPiece> {
   readonly window = WINDOW;
   readonly #downloader: PieceDownloader;
-  readonly #outlet: DiskOutlet;
+  readonly #outlet: CopyOutlet;
   /** Buffers to reuse. There is at most one for each connection and for each job in the pool. */
   readonly #spare: Uint8Array[] = [];
 
-  constructor(downloader: PieceDownloader, outlet: DiskOutlet) {
+  constructor(downloader: PieceDownloader, outlet: CopyOutlet) {
     this.#downloader = downloader;
     this.#outlet = outlet;
   }

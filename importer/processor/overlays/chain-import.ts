@@ -11,6 +11,7 @@ import type { Source } from "../../sources/source.ts";
 import type { Target } from "../../targets/target.ts";
 import { ImportAttempts } from "../attempts.ts";
 import type { ImportEndpoints } from "../attempts.ts";
+import { withChecks } from "../meter.ts";
 import type { Report } from "../report.ts";
 import type { Role } from "../role.ts";
 import type { RunOptions } from "../run-options.ts";
@@ -80,7 +81,7 @@ class ChainImport implements Import {
   }
 
   get progress(): Progress {
-    return this.#target.zeros.addTo(this.#copyProgress());
+    return withChecks(this.#target.zeros.addTo(this.#copyProgress()), this.#attempts?.progress.checking);
   }
 
   /** Progress over the whole chain, in stored bytes of all its sources. */

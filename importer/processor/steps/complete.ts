@@ -15,7 +15,7 @@ import { digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, Input } from "../state.ts";
-import { verifyTarget } from "../verify.ts";
+import { verifiedSize, verifyTarget } from "../verify.ts";
 import { checkWarnings, imageWarnings, notesOf, reflinkWarnings, uncertainEndWarnings } from "../warnings.ts";
 import { givesSameDisk } from "../same-disk.ts";
 
@@ -42,6 +42,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     throwIfInterrupted(signal);
     if (role.followedBy !== "overlay") target.flush(options.verify);
   });
+  meter.expectChecks((options.verify ? verifiedSize(state) : 0) + (options.digest ? finalSize : 0));
   if (options.verify) await verifyTarget(context, state);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);

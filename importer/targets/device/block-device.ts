@@ -22,6 +22,8 @@ import { FirstMib } from "./first-mib.ts";
 import { flushWhenStalled, newOwnership, recheckMark } from "./ownership.ts";
 import { dataFinder } from "./old-content.ts";
 import type { CheckedPiece } from "./old-content.ts";
+import { readDevice } from "./read-back.ts";
+import type { ReadPiece } from "../../io/range-reader.ts";
 import { dropCache } from "../page-cache.ts";
 import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
@@ -183,6 +185,13 @@ export class BlockDeviceTarget implements Target {
       this.name,
       () => held + this.#readDevice(wanted.subarray(held), offset + held),
     );
+  }
+
+  async *readBack(size: number): AsyncGenerator<ReadPiece> {
+    this.#writer.drain();
+    const head = this.#head.subarray(0, size);
+    yield { offset: 0, length: head.length, bytes: head };
+    yield* readDevice({ fd: this.#fd, direct: this.#options.direct }, this.name, [head.length, size]);
   }
 
   nextData(offset: number): number {

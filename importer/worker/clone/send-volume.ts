@@ -13,6 +13,7 @@ import { SourceError, errnoName } from "../../errors.ts";
 import { isOwnName } from "../../extract/own-names.ts";
 import { storageFolders } from "../../extract/storage-folders.ts";
 import { packTree, walkTree } from "./pack-tree.ts";
+import { DirectReads } from "../../io/direct-reads.ts";
 import { encodeSparse, errorFrame } from "../../io/sparse-stream.ts";
 import { sparseChunks } from "../../sources/sparse-chunks.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
@@ -39,7 +40,7 @@ export async function* encodeVolume(volume: string, content: CloneContent): Asyn
   const locks = new SourceLocks("lock", "Stop the virtual machine that uses the volume");
   try {
     const isDirectory = fs.statSync(volume).isDirectory();
-    if (!isDirectory) disk = openFile(volume, locks);
+    if (!isDirectory) disk = openFile(volume, locks, new DirectReads());
     else if (content !== "files" && diskFileSize(volume) !== undefined)
       disk = openFile(path.join(volume, DISK_NAME), locks);
     else if (content === "disk") throw new SourceError("SOURCE_NOT_FOUND", `it has no file ${DISK_NAME}`);

@@ -57,6 +57,16 @@ describe("progressDisplay", () => {
     assert.deepEqual(JSON.parse(lines[20] ?? ""), { phase: "Convert", done: 21 });
   });
 
+  it("shows the percentage, rate and remaining time of a check", (context) => {
+    let done = 0;
+    context.mock.method(performance, "now", () => (1000 * done) / MIB);
+    const lines = linesOf(context, "plain", 10, () => {
+      const checking = { done: (done += MIB), total: 40 * MIB };
+      return { phase: "Complete", done: 60 * MIB + done, total: 100 * MIB, checking, waitingFor: "the digest" };
+    });
+    assert.match(lines[1], /^Check {2}25\.0 % .*MB\/s {2}30 s left\n$/);
+  });
+
   it("shows what the source waits for", (context) => {
     const lines = linesOf(context, "plain", 5, () => ({ phase: "Info", done: 1536, total: 0, waitingFor: "a host" }));
     assert.deepEqual(lines, ["Info  1.50 KiB  waiting for a host\n"]);

@@ -102,6 +102,24 @@ describe("convert()", () => {
     await assert.rejects(convert("blank:100Gi", "null:", options), { code: "INTERRUPTED" });
   });
 
+  it("reports progress within a hole that is being hashed", async () => {
+    const [controller, seen] = [new AbortController(), new Set()];
+    const onProgress = ({ checking, done, total }: Progress) => {
+      if (checking === undefined) return;
+      assert.ok(done < total && checking.total === 2 ** 40);
+      if (seen.add(checking.done).size === 3) controller.abort();
+    };
+    const options = { digest: true, signal: controller.signal, onProgress };
+    await assert.rejects(convert("blank:1Ti", "null:", options), { code: "INTERRUPTED" });
+  });
+
+  it("counts both checks to the end", () =>
+    withImage(async (source, target) => {
+      let last;
+      const { size } = await convert(source, target, { verify: true, digest: true, onProgress: (now) => (last = now) });
+      assert.deepEqual([last.checking, last.done], [{ done: 2 * size, total: 2 * size }, last.total]);
+    }));
+
   it("leaves no file after an abort or an exception from onProgress", () =>
     withImage(async (_, target, left) => {
       const controller = new AbortController();

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { detectFormat } from "../../../formats/registry.ts";
-import { PIECE_LENGTH, readPieces } from "../../../importer/engine/disk-reader.ts";
+import { readPieces } from "../../../importer/engine/disk-reader.ts";
 import { driveParser } from "../../../importer/io/drive-parser.ts";
 import { sampleBytes, samples } from "../../support/builders/sample-images.ts";
 import { withStored } from "../../support/drivers/job-files.ts";
@@ -18,7 +18,7 @@ async function read(bytes: Uint8Array, decoders: "auto" | "portable"): Promise<B
     for await (const piece of readPieces(image, file, decoders)) {
       assert.equal(piece.offset, offset);
       assert.ok(piece.length > 0 && (piece.bytes === undefined || piece.bytes.length === piece.length));
-      assert.ok(piece.bytes === undefined || piece.length <= 2 * PIECE_LENGTH);
+      assert.ok(piece.bytes === undefined || piece.length <= 2 * 1024 * 1024);
       if (piece.bytes === undefined) disk.fill(0, offset, offset + piece.length);
       else disk.set(piece.bytes, offset);
       offset += piece.length;

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { logProgress } from "../../../importer/worker/progress-log.ts";
 
-for (const [total, rate, expected] of [
+for (const [total, rate, expected, checking] of [
   [1e8, 1e3, "10 %, 1 min 30 s left"],
+  [1e8, 1e3, "checked 4 %, 1 min 30 s left", { done: 4e6, total: 94e6 }],
   [1e8, 0, "0 %"],
   [undefined, 1e3, "10 MB of an unknown total"],
 ] as const) {
@@ -11,7 +12,7 @@ for (const [total, rate, expected] of [
     context.mock.timers.enable({ apis: ["setInterval"] });
     let now = 0;
     context.mock.method(performance, "now", () => now);
-    const [progress, lines] = [{ done: 0, total }, []];
+    const [progress, lines] = [{ done: 0, total, checking }, []];
     const logging = logProgress({ progress }, { info: (_, { text }) => lines.push(text) });
     for (now = 500; now <= 30_000; now += 500) {
       progress.done = now * rate;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { readAhead, READS_AHEAD } from "../../../../importer/engine/jobs/read-ahead.ts";
+import { readAhead, READS_AHEAD } from "../../../importer/io/read-ahead.ts";
 
 const jobs = Array.from({ length: 20 }, (_, offset) => ({ input: { kind: "file", offset, length: 100_000 * offset } }));
 
@@ -26,9 +26,12 @@ describe("readAhead", () => {
   it("yields each job with its own bytes while the next ones are read", async () => {
     const file = slowFile();
     let count = 0;
-    for await (const { input } of readAhead(jobs, file)) {
+    for await (const {
+      request: { input },
+      bytes,
+    } of readAhead(jobs, file)) {
       await nextTurn();
-      assert.ok(Buffer.alloc(input.length, count++).equals(input.ahead.bytes));
+      assert.ok(Buffer.alloc(input.length, count++).equals(bytes));
     }
     assert.deepEqual([count, file.most], [jobs.length, READS_AHEAD]);
   });
@@ -36,7 +39,10 @@ describe("readAhead", () => {
   it("throws a read's error in its turn, once no read is running", async () => {
     const [file, offsets] = [slowFile(3), []];
     await assert.rejects(async () => {
-      for await (const { input } of readAhead(jobs, file)) offsets.push(input.offset);
+      for await (const {
+        request: { input },
+      } of readAhead(jobs, file))
+        offsets.push(input.offset);
     }, /bad sector/);
     assert.deepEqual([offsets, file.running], [[0, 1, 2], 0]);
   });

@@ -1,0 +1,95 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import { describe, it } from "node:test";
+import { KIB, MIB } from "../../../../formats/helpers/bytes.ts";
+import { compare, convert } from "../../../../importer/index.ts";
+import { EVERY_FORMAT, imageIn } from "../../../support/builders/all-formats.ts";
+import { noise } from "../../../support/builders/noise.ts";
+import { withServer } from "../../../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
+import { requireTools } from "../../../support/tools.ts";
+
+const DATA = noise(1, 2 * MIB).map((byte) => byte & 0x3f);
+const DISK = Buffer.concat([DATA, Buffer.alloc(2 * MIB), DATA.toReversed()]);
+
+const flipped = (disk, ...offsets) => {
+  const copy = Buffer.from(disk);
+  for (const at of offsets) copy[at] ^= 0x80;
+  return copy;
+};
+
+/** `use` gets a function that compares the served image with local bytes. */
+const withRemote = (bytes, use) =>
+  withTemporaryFolder((folder) =>
+    withServer({ bytes, etag: '"1"' }, (server) =>
+      use(async (local, { isRemoteSecond = false, ...options } = {}) => {
+        fs.writeFileSync(`${folder}/local`, local);
+        const names = [`${server.origin}/image`, `${folder}/local`];
+        return (await compare(...(isRemoteSecond ? names.reverse() : names), options)).firstDifference;
+      }, server),
+    ),
+  );
+
+/** A qcow2 whose clusters lie in the file in descending order, and its disk. */
+const backwards = () =>
+  withTemporaryFolder((cwd) => {
+    const writes = Array.from({ length: 64 }, (_, at) => `-c 'write -P ${at + 1} ${(63 - at) * 64}k 64k'`).join(" ");
+    execFileSync("sh", ["-ec", `qemu-img create -f qcow2 a 4M; qemu-io ${writes} a; qemu-img convert a b`], { cwd });
+    return ["a", "b"].map((name) => fs.readFileSync(`${cwd}/${name}`));
+  });
+
+describe("comparing a remote image", { skip: requireTools("qemu-img", "qemu-io") }, () => {
+  for (const format of EVERY_FORMAT) {
+    it(`needs no more requests than converting, and finds each difference: ${format.name}`, () => {
+      const { image, raw } = imageIn(format, DISK);
+      return withRemote(image, async (differenceFrom, { origin, requests }) => {
+        assert.equal(await differenceFrom(raw), null);
+        const count = requests.length;
+        await convert(`${origin}/image`, "null:");
+        assert.ok(count <= requests.length - count, `${count} of ${requests.length} requests`);
+        for (const at of [MIB + 1, 3 * MIB, raw.length - 1]) assert.equal(await differenceFrom(flipped(raw, at)), at);
+        assert.equal(await differenceFrom(flipped(raw, 3 * MIB, 5 * MIB)), 3 * MIB);
+      });
+    });
+  }
+
+  it("reports the lowest offset, whatever the order of the file and the format of the local image", async () => {
+    const [image, disk] = await backwards();
+    await withRemote(image, async (differenceFrom) => {
+      for (const format of EVERY_FORMAT) {
+        const local = imageIn(format, flipped(disk, 70 * KIB, 2 * MIB, 4 * MIB - 1)).image;
+        assert.equal(await differenceFrom(local), 70 * KIB, format.name);
+      }
+    });
+  });
+
+  it("pads the shorter disk with zeros, and ignores only the second disk's excess", () =>
+    withRemote(DISK, async (differenceFrom) => {
+      const [short, padded] = [DISK.subarray(0, 3 * MIB), Buffer.concat([DISK, Buffer.alloc(MIB)])];
+      const [long, afterHole] = [flipped(padded, 7 * MIB - 1), 4 * MIB + DISK.subarray(4 * MIB).findIndex(Boolean)];
+      assert.equal(await differenceFrom(padded), null);
+      assert.equal(await differenceFrom(long), 7 * MIB - 1);
+      assert.equal(await differenceFrom(long, { ignoreExcess: true }), null);
+      assert.equal(await differenceFrom(long, { ignoreExcess: true, isRemoteSecond: true }), 7 * MIB - 1);
+      assert.equal(await differenceFrom(short, { ignoreExcess: true }), afterHole);
+      assert.equal(await differenceFrom(short, { ignoreExcess: true, isRemoteSecond: true }), null);
+    }));
+
+  it("stops the download at the first difference", () =>
+    withTemporaryFolder((folder) => {
+      fs.writeFileSync(`${folder}/local`, flipped(DISK, 9));
+      const settings = { bytes: DISK, etag: '"1"', fault: () => ({ stallAfter: 3 * MIB }) };
+      return withServer(settings, async ({ origin, served }) => {
+        assert.equal((await compare(`${origin}/image`, `${folder}/local`)).firstDifference, 9);
+        assert.ok(served() < DISK.length);
+      });
+    }));
+
+  it("fails for a truncated image", async () => {
+    const [image, disk] = await backwards();
+    await withRemote(image.subarray(0, -100 * KIB), (differenceFrom) =>
+      assert.rejects(differenceFrom(disk), { code: /^FORMAT_/ }),
+    );
+  });
+});
