@@ -30,8 +30,9 @@ export async function tearDown(state: ClusterState): Promise<void> {
   await removeProxyRules(state);
   const sockets = shimSockets(state.folder);
   await retryUntil("processes do not end", () => killRest(state));
-  await retryUntil("mounts stay busy", () => unmountAll(state.folder));
+  // A kubelet's loop device holds the mount of a block volume. A device that is still in use detaches once it is free.
   for (const device of loopDevicesOf(state.folder)) execFileSync("losetup", ["--detach", device]);
+  await retryUntil("mounts stay busy", () => unmountAll(state.folder));
   for (const link of state.links) spawnSync("ip", ["link", "delete", link]); // it may not have come to be
   await retryUntil("cgroups stay busy", () => tryAll(state.cgroups, removeCgroup));
   for (const [name, value] of Object.entries(state.settings)) fs.writeFileSync(path.join("/proc/sys", name), value);
