@@ -119,7 +119,7 @@ function budgetRows(place: string | undefined, io: CommandIo): Row[] {
     ["parallel decoding (--memory-limit)", `${showBytes(usable)} of ${showBytes(freeMemory)} available memory`],
     ...(memoryShare < freeMemory ? [claimed] : []),
     ["decoded in parallel if two blocks fit", `${usable === 0 ? "nothing" : formats.join(", ")}${lack}`],
-    ["largest dictionary (--memory-limit)", showBytes(Math.min(memoryLimit, dictionaryRoom?.most ?? Infinity))],
+    ["largest dictionary (--memory-limit)", showBytes(Math.min(memoryLimit, dictionaryRoom?.bestCase ?? Infinity))],
   ];
 }
 

@@ -3,10 +3,10 @@
  */
 
 /**
- * `cluster` is a DataVolume's owner, `upload` its client, and `worker` a DataVolume's owner under CDI, who can set
+ * `cluster` is a DataVolume's owner, `upload` its client, and `underCdi` a DataVolume's owner under CDI, who can set
  * nothing of decant's. `job` runs the worker without a controller, and sets its variables.
  */
-export type Audience = "command" | "library" | "cluster" | "upload" | "worker" | "job";
+export type Audience = "command" | "library" | "cluster" | "upload" | "underCdi" | "job";
 
 /** Advice that differs by audience. `local` stands for the command and the library, and `pod` for the others. */
 type Choice = { readonly [To in Audience | "local" | "pod"]?: Remedy };
@@ -105,7 +105,7 @@ export function replaceOption(remedy: Remedy, old: Choice, other: Choice): Remed
 
 /** For a remedy that needs a setting of decant's. @param instead what a user of CDI can do */
 export function orUnderCdi(remedy: Remedy, instead: string): Remedy {
-  return { local: remedy, pod: remedy, worker: instead };
+  return { local: remedy, pod: remedy, underCdi: instead };
 }
 
 /** For a remedy that needs a controller. @param instead what a Job's author can do */

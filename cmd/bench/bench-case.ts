@@ -18,7 +18,7 @@ import type { SinkKind } from "./sink.ts";
 import { curlConfig, mayHoldSecret, shellFlags } from "./source-flags.ts";
 import type { SourceFlags } from "./source-flags.ts";
 import { STEP_NAMES } from "./throughput.ts";
-import type { Step } from "./throughput.ts";
+import type { MeasuredStep } from "./throughput.ts";
 
 export interface BenchSource {
   /** It may contain a password. */
@@ -55,7 +55,7 @@ export interface BenchCase extends Pick<BenchSource, "name" | "file" | "expected
   readonly own: readonly Contender[];
   readonly peers: readonly Contender[];
   /** Commands that do a part of the import. Their target is `null:`. */
-  readonly steps: readonly (readonly [Step, Contender])[];
+  readonly steps: readonly (readonly [MeasuredStep, Contender])[];
   readonly leftOut: readonly LeftOut[];
 }
 
@@ -111,7 +111,7 @@ function stepsOf(
   sink: SinkKind,
   { flags = {}, threads: [threads = 1] }: CaseOptions,
 ): BenchCase["steps"] {
-  const step = (key: Step, given: SourceFlags, more?: string): readonly [Step, Contender] => [
+  const step = (key: MeasuredStep, given: SourceFlags, more?: string): readonly [MeasuredStep, Contender] => [
     key,
     { ...decantGiven(threads, "null", given, more), name: STEP_NAMES[key], writesDisk: false },
   ];

@@ -11,7 +11,7 @@ import type { SourceFlags } from "./source-flags.ts";
 
 /**
  * With `null:` progress cannot be observed externally, so decant is asked to report it.
- * @param flags each followed by a space
+ * @param flags further options of decant convert, each followed by a space
  */
 function decantWith(threads: number, sink: SinkKind, flags: string): Contender {
   const command = (options: string): string =>

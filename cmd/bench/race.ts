@@ -19,7 +19,7 @@ import { allocatedBelow, fileSink, nullSink } from "./sink.ts";
 import type { Sink } from "./sink.ts";
 import { noRoomToCompare, temporaryDirectory } from "./temporary-directory.ts";
 import { summariseSteps } from "./throughput.ts";
-import type { Step } from "./throughput.ts";
+import type { MeasuredStep } from "./throughput.ts";
 import { warmMemory, warmPageCache } from "./warm-memory.ts";
 
 export interface RaceOptions {
@@ -71,7 +71,11 @@ export async function race(benchCase: BenchCase, options: RaceOptions): Promise<
   return { ...work, throughput, entries: tallies.map((tally) => tally.entry(reference, work)) };
 }
 
-function throughputOf(steps: ReadonlyMap<Step, ContenderRuns>, whole: readonly Run[], sink: Sink): Work["throughput"] {
+function throughputOf(
+  steps: ReadonlyMap<MeasuredStep, ContenderRuns>,
+  whole: readonly Run[],
+  sink: Sink,
+): Work["throughput"] {
   if (whole.length === 0) return summariseSteps({}, []);
   const runs = Object.fromEntries([...steps].map(([step, tally]) => [step, tally.runs]));
   const failures = [...steps.values()].flatMap(({ contender, failure }) =>

@@ -9,7 +9,7 @@ import type { Rate, Run, WorkThroughput } from "./bench-report.ts";
 
 export const STEP_NAMES = { source: "source alone", decode: "decoding to null:", import: "whole import" } as const;
 
-export type Step = keyof typeof STEP_NAMES;
+export type MeasuredStep = keyof typeof STEP_NAMES;
 
 /** With less data, starting decant takes about as long as converting. */
 const SMALL_DATA = 64 * MIB;
@@ -21,7 +21,10 @@ const TOO_SMALL =
 const BUSY =
   "The figures are unreliable, because decant waited for cores that other programs used. Measure on an idle machine.";
 
-export function summariseSteps(runs: Partial<Record<Step, readonly Run[]>>, notes: readonly string[]): WorkThroughput {
+export function summariseSteps(
+  runs: Partial<Record<MeasuredStep, readonly Run[]>>,
+  notes: readonly string[],
+): WorkThroughput {
   const whole = ownOf(runs.import ?? runs.decode);
   const agreeing = majority(whole, (run) => run.bottleneck);
   const [typical] = majority(agreeing, (run) => JSON.stringify(run.cpuUse));
@@ -40,7 +43,7 @@ export function summariseSteps(runs: Partial<Record<Step, readonly Run[]>>, note
 
 /** The steps that were measured, in order. */
 export function measuredSteps(throughput: WorkThroughput): (Rate & { readonly name: string })[] {
-  return (Object.keys(STEP_NAMES) as Step[]).flatMap((step) => {
+  return (Object.keys(STEP_NAMES) as MeasuredStep[]).flatMap((step) => {
     const rate = throughput[step];
     return rate === null ? [] : [{ ...rate, name: STEP_NAMES[step] }];
   });

@@ -49,7 +49,7 @@ const HOW_TO_GET = advise`; ${OPTION.member} converts such a file alone`;
 const HOW_TO_GET_CD = {
   local: advise`; ${OPTION.convertAllDisks} writes it too`,
   pod: advise`; import it into another volume with ${OPTION.member}`,
-  worker: "; extract it, and import it into another volume",
+  underCdi: "; extract it, and import it into another volume",
 };
 
 /** The children of a hardware item, by name. */

@@ -11,10 +11,10 @@ export interface Budget {
    */
   readonly memoryLimit: number;
   /**
-   * What a hard memory limit leaves for a dictionary, in bytes. A dictionary above `most` cannot fit, and is refused
-   * once it holds more than `safe`.
+   * What a hard memory limit leaves for a dictionary, in bytes. A dictionary above `bestCase` cannot fit, and is refused
+   * once it holds more than `usual`.
    */
-  readonly dictionaryRoom?: { readonly most: number; readonly safe: number } | undefined;
+  readonly dictionaryRoom?: { readonly bestCase: number; readonly usual: number } | undefined;
   /** Bytes for blocks that are decoded in parallel. If two blocks do not fit, they are decoded serially. */
   readonly parallelMemory: number;
   /** Lowers `parallelMemory` for other conversions and for output to tmpfs. It is costly, so only a parallel decoder calls it. */

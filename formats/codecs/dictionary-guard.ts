@@ -28,14 +28,14 @@ export class DictionaryGuard {
   fill(bytes: number): void {
     this.#filled += bytes;
     const [room, required] = [this.#room, this.#required];
-    if (room === undefined || required <= room.most || this.#filled <= room.safe) return;
+    if (room === undefined || required <= room.bestCase || this.#filled <= room.usual) return;
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the ${this.#name} data needs ${required} bytes of memory to decompress, but a cgroup's memory limit leaves ${room.most}`,
+      `the ${this.#name} data needs ${required} bytes of memory to decompress, but a cgroup's memory limit leaves ${room.bestCase}`,
       {
         remedy:
           "Raise the memory limit of the pod or cgroup, or recompress the image with a smaller dictionary or window.",
-        context: { required, allowed: room.most },
+        context: { required, allowed: room.bestCase },
       },
     );
   }

@@ -7,7 +7,7 @@ import type { Codec } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import { corruptData, missingLibrary } from "./errors.ts";
 import { StepDecoder } from "./step-decoder.ts";
-import type { Step, Stepper } from "./step-decoder.ts";
+import type { DecodeStep, Stepper } from "./step-decoder.ts";
 import type { Liblz4 } from "./system/liblz4.ts";
 import { openLiblz4 } from "./system/liblz4.ts";
 
@@ -66,7 +66,7 @@ class LegacyFrames implements Stepper {
     this.#library = library;
   }
 
-  step(input: Uint8Array, output: Uint8Array, isLast: boolean): Step {
+  step(input: Uint8Array, output: Uint8Array, isLast: boolean): DecodeStep {
     if (this.#pending.length > 0) {
       const produced = Math.min(output.length, this.#pending.length);
       output.set(this.#pending.subarray(0, produced));
@@ -90,7 +90,7 @@ class LegacyFrames implements Stepper {
     // The buffers are reused for the next legacy frame.
   }
 
-  #beginBlock(input: Uint8Array, isLast: boolean): Step {
+  #beginBlock(input: Uint8Array, isLast: boolean): DecodeStep {
     if (input.length < 4) return { consumed: 0, produced: 0, ended: isLast };
     const length = viewOf(input).getUint32(0, true);
     if (length > MAX_STORED_BLOCK) return { consumed: 0, produced: 0, ended: true };

@@ -5,7 +5,7 @@ import type { Decoder } from "./decoding-stream.ts";
 import { trailingData, truncatedData } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 
-export interface Step {
+export interface DecodeStep {
   readonly consumed: number;
   readonly produced: number;
   /** The compressed stream has ended and all its output is delivered. */
@@ -18,7 +18,7 @@ export interface Stepper {
    * @param isLast no input follows `input`
    * @throws FormatError
    */
-  step(input: Uint8Array, output: Uint8Array, isLast: boolean): Step;
+  step(input: Uint8Array, output: Uint8Array, isLast: boolean): DecodeStep;
   /** Called once. */
   close(): void;
 }

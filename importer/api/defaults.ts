@@ -15,8 +15,8 @@ import { NULL_TARGET } from "../targets/null.ts";
 const MAX_THREADS = 8;
 const MAX_PARALLEL_MEMORY = GIB;
 
-/** The memory that a conversion allocates besides its stream decoder: at least, with few threads, and at most. */
-const BASE_MEMORY = { least: 24 * MIB, usual: 80 * MIB, most: 256 * MIB };
+/** The memory that a conversion allocates besides its stream decoder. `usual` is with few threads. */
+const BASE_MEMORY = { bestCase: 24 * MIB, usual: 80 * MIB, worstCase: 256 * MIB };
 
 /** The part of the machine's or the container's memory that a dictionary may take by default. */
 const DICTIONARY_SHARE = 0.4;
@@ -48,8 +48,8 @@ export function budgetOf(machine: Machine, { threads, memoryLimit }: BudgetOptio
   return {
     threads: threads ?? defaultThreads(machine),
     memoryLimit: memoryLimit ?? Math.min(DEFAULT_MEMORY_LIMIT, Math.floor(ownMemoryLimit * DICTIONARY_SHARE)),
-    dictionaryRoom: { most: roomBeside(BASE_MEMORY.least), safe: roomBeside(BASE_MEMORY.usual) },
-    parallelMemory: Math.max(0, Math.floor(Math.min(wanted, memoryShare - BASE_MEMORY.most))),
+    dictionaryRoom: { bestCase: roomBeside(BASE_MEMORY.bestCase), usual: roomBeside(BASE_MEMORY.usual) },
+    parallelMemory: Math.max(0, Math.floor(Math.min(wanted, memoryShare - BASE_MEMORY.worstCase))),
   };
 }
 

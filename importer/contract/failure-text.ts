@@ -158,7 +158,8 @@ export function failureText(error: unknown, site: FailureSite): string {
   const code = errorCode(error);
   const context = contextOf(error);
   const words = MESSAGE_RULES.find(({ codes, when }) => codes.includes(code) && (when?.(site, context) ?? true));
-  const own = errorText(error, site.leadsWithCause === true ? "cluster" : "worker") + archiveAdvice(error, site.source);
+  const own =
+    errorText(error, site.leadsWithCause === true ? "cluster" : "underCdi") + archiveAdvice(error, site.source);
   const asCdi = (cause: string): string =>
     PREFIXES[site.stage](code, site) + (words?.text(cause, context, site) ?? cause);
   if (site.leadsWithCause !== true) return asCdi(own);

@@ -71,10 +71,10 @@ const WORKER_TERMINATED = 143;
  * exits with 0 and is reported in the termination message. Only decant's controller understands that for every terminal
  * error. A CDI controller understands it only for a checksum mismatch, and only if `knowsChecksums`.
  */
-export function workerExit(code: ErrorCode, ownController: boolean, knowsChecksums = true): number {
+export function workerExit(code: ErrorCode, exitsZeroIfTerminal: boolean, knowsChecksums = true): number {
   if (code === "INTERRUPTED") return WORKER_TERMINATED;
   if (code === "SOURCE_CHECKSUM" && knowsChecksums) return EXIT_OK;
-  return ownController && consequences[code].retry === "terminal" ? EXIT_OK : WORKER_FAILED;
+  return exitsZeroIfTerminal && consequences[code].retry === "terminal" ? EXIT_OK : WORKER_FAILED;
 }
 
 /** Returns an error's code. An error of an unknown class is a bug. */

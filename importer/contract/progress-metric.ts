@@ -19,11 +19,6 @@ export const CLONE_PROGRESS_METRIC = {
 /** The resolution is a hundredth of a percent. */
 const STEPS_PER_PERCENT = 100;
 
-/** The metric's line exactly as it must appear in a scrape. */
-export function progressLine(ownerUid: string, percent: number): string {
-  return `${PROGRESS_METRIC.name}{${PROGRESS_METRIC.label}="${ownerUid}"} ${percent}`;
-}
-
 /** Turns progress samples into a percentage that never decreases, even across phases and retries. */
 export class ProgressScale {
   #percent = 0;

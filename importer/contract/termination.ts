@@ -102,7 +102,8 @@ export function blankEnding(
 }
 
 export interface FailureOptions {
-  readonly ownController: boolean;
+  /** Whether a terminal error is reported with exit status 0, which only decant's controller understands. */
+  readonly exitsZeroIfTerminal: boolean;
   /** False under an older CDI, which would take a checksum mismatch that is reported with exit status 0 for success. */
   readonly knowsChecksums?: boolean;
   /** Strings to redact from the message. */
@@ -119,14 +120,15 @@ const REPLACE_POD = { scratchSpaceRequired: true, deadlinePassed: true } as cons
 
 /** The exit status and termination message for an error. */
 export function failureEnding(error: unknown, site: FailureSite, options: FailureOptions): Ending {
-  const { ownController, knowsChecksums, secrets } = options;
+  const { exitsZeroIfTerminal, knowsChecksums, secrets } = options;
   const code = errorCode(error);
-  const exit = workerExit(code, ownController, knowsChecksums);
+  const exit = workerExit(code, exitsZeroIfTerminal, knowsChecksums);
   if (code === "INTERRUPTED") return { exit, message: undefined, droppedLabels: [] };
   const text = withoutSecrets(failureText(error, site), secrets);
   const suffix = ` [${code}]`;
   if (exit !== EXIT_OK) return textEnding(exit, text, suffix);
-  const ours = ownController && consequences[code].retry === "terminal" ? ({ code, terminal: true } as const) : {};
+  const ours =
+    exitsZeroIfTerminal && consequences[code].retry === "terminal" ? ({ code, terminal: true } as const) : {};
   return jsonEnding({ ...(site.leadsWithCause === true && REPLACE_POD), message: text, ...ours }, suffix);
 }
 

@@ -20,7 +20,7 @@ import { WriteBehind, writeBehindSpec } from "./write-behind.ts";
 import type { WriteBehindSpec } from "./write-behind.ts";
 import { SLOT_BYTES, WriteQueue } from "./write-queue.ts";
 import type { WriteQueueSpec } from "./write-queue.ts";
-import type { Step } from "./zero-ranges.ts";
+import type { ZeroStep } from "./zero-ranges.ts";
 
 /** The settings and shared state of a writer, as plain data that can be sent to a thread. */
 export interface WriterSpec {
@@ -109,7 +109,7 @@ export class PositionedWriter {
   }
 
   /** Writes a long range of zeros. */
-  *zeroInSteps(range: Range): Generator<Step, void> {
+  *zeroInSteps(range: Range): Generator<ZeroStep, void> {
     for (const [start, end] of piecesOf([range], ZERO_LENGTH)) {
       this.zeroes(start, end - start);
       yield ["written", end - start];

@@ -16,17 +16,17 @@ export const MAX_RANGES = 65_536;
  * Some bytes of the ranges, and how they became zeros: `written` by this process, `filled` by a command that has the
  * kernel write them, or `cleared` in any other way. `undone` takes back bytes that were reported as cleared.
  */
-export type Step = readonly [how: "written" | "filled" | "cleared" | "undone", bytes: number];
+export type ZeroStep = readonly [how: "written" | "filled" | "cleared" | "undone", bytes: number];
 
 /** Long work split into short steps, so that it can be cancelled between them. */
-export type Steps = Iterable<Step> | AsyncIterable<Step>;
+export type ZeroSteps = Iterable<ZeroStep> | AsyncIterable<ZeroStep>;
 
 /** How a target makes ranges read as zeros. */
 export interface Zeroing {
   /** Whether unwritten ranges already read as zeros, so that nothing needs clearing. */
   startsZeroed(): boolean;
   /** Zeroes the ranges, which are in ascending order. */
-  clear(ranges: readonly Range[]): Steps;
+  clear(ranges: readonly Range[]): ZeroSteps;
   /** Whether zeros may take as long as data, so that progress has to count them. Default: false. */
   isSlow?(): boolean;
   /** Waits for writes in flight, which complete in any order. */
@@ -171,7 +171,7 @@ export class ZeroRanges {
     return this.#run(this.#zeroing.clear(ranges), (step) => this.#count(step), signal);
   }
 
-  #count([how, bytes]: Step): void {
+  #count([how, bytes]: ZeroStep): void {
     this.#clearingBytes += how === "undone" ? bytes : -bytes;
     if (how !== "undone" && this.#isSlow) this.#slowBytes += bytes;
     if (how === "written") this.writtenBytes += bytes;

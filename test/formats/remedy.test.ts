@@ -30,7 +30,7 @@ describe("a remedy", () => {
   });
 
   it("names no setting of decant's to a user of CDI", () => {
-    for (const option of Object.values(OPTION)) assert.doesNotMatch(wordRemedy(option, "worker") ?? "", /decant|--/i);
+    for (const option of Object.values(OPTION)) assert.doesNotMatch(wordRemedy(option, "underCdi") ?? "", /decant|--/i);
   });
 
   it("keeps other programs' flags", () => {

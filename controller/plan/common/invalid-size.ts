@@ -1,6 +1,6 @@
 /**
  * The warning about a DataVolume whose size was edited to an invalid value. Such an edit is not refused, because
- * deployment tools react to a refused update by deleting the object. An invalid size is refused only on creation.
+ * GitOps tools delete and recreate an object whose update is rejected. An invalid size is refused only on creation.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import type { DataVolume } from "../../api/cdi.ts";

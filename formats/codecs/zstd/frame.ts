@@ -9,8 +9,6 @@ import { hex, u64le, viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import { MEMORY_REMEDY } from "../errors.ts";
 
-/** The longest frame header; also more than a skippable frame's. */
-export const MAX_FRAME_HEADER_LENGTH = 18;
 /** ZSTD_WINDOWLOG_MAX: libzstd's hard limit on 64-bit machines. */
 const MAX_WINDOW_LENGTH = 2 ** 31;
 

@@ -34,7 +34,7 @@ import { BOOT_AREA } from "../target.ts";
 import type { BaseTarget, Preallocation, Target } from "../target.ts";
 import { ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
-import type { Step } from "../zero-ranges.ts";
+import type { ZeroStep } from "../zero-ranges.ts";
 import type { Findings } from "../findings.ts";
 import { oldSignatureWarnings } from "./old-signatures.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
@@ -282,7 +282,7 @@ export class BlockDeviceTarget implements Target {
   }
 
   /** Zeroes the ranges. Writing zeros may fill up a thin pool, so errors get advice on how to avoid those writes. */
-  async *#clear(ranges: readonly Range[]): AsyncGenerator<Step> {
+  async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep> {
     try {
       yield* this.#zeroing.clear(ranges);
     } catch (error) {

@@ -31,7 +31,7 @@ import { readTarget } from "../target-reader.ts";
 import type { Preallocation, Target } from "../target.ts";
 import { ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
-import type { Step } from "../zero-ranges.ts";
+import type { ZeroStep } from "../zero-ranges.ts";
 import { Findings } from "../findings.ts";
 
 export interface FileOptions {
@@ -270,7 +270,7 @@ class FileTarget implements Target {
     }
   }
 
-  *#clear(range: Range): Generator<Step, void> {
+  *#clear(range: Range): Generator<ZeroStep, void> {
     if (!this.#startsZeroed) {
       yield* this.#writer.zeroInSteps(range);
       return;

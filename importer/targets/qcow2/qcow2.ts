@@ -15,7 +15,7 @@ import { PositionedWriter } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import type { Target } from "../target.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
-import type { Step } from "../zero-ranges.ts";
+import type { ZeroStep } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import { compact } from "./compact.ts";
 import { writeMetadata } from "./metadata.ts";
@@ -119,7 +119,7 @@ export class Qcow2Target implements Target {
   }
 
   /** Unmaps the whole clusters in a range, and writes zeros to the partial clusters at its ends. */
-  #clear([start, end]: Range): Step {
+  #clear([start, end]: Range): ZeroStep {
     const from = Math.min(end, alignUp(start, CLUSTER_SIZE));
     const to = Math.max(from, alignDown(end, CLUSTER_SIZE));
     this.writeAt(new Uint8Array(from - start), start);

@@ -17,14 +17,15 @@ export function underCdi(env: Environment): Mode {
   const defines = (name: SettingName): boolean => env[name] !== undefined;
   const knowsChecksums = defines("IMPORTER_CHECKSUM") || !defines("IMPORTER_FINAL_CHECKPOINT");
   return {
-    audience: "worker",
+    audience: "underCdi",
     warnings: env["OWNER_UID"] ? [] : [NO_CONTROLLER],
     trustsInput: false,
     keepsTar: true,
     volumePolicy: VOLUME_POLICIES.new,
     // CDI may expect an empty volume after a failure.
     resumesOn: [],
-    failure: (error, site, secrets) => failureEnding(error, site, { ownController: false, knowsChecksums, secrets }),
+    failure: (error, site, secrets) =>
+      failureEnding(error, site, { exitsZeroIfTerminal: false, knowsChecksums, secrets }),
     exitWithoutMessage: WORKER_FAILED,
   };
 }

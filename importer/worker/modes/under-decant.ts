@@ -19,8 +19,8 @@ export function underDecant(env: Environment): Mode {
     reportsDetails: true,
     failure(error, site, secrets) {
       // A rejected login is always terminal: each restart would repeat the wrong password, and could lock the account.
-      const ownController = errorCode(error) === "SOURCE_LOGIN" || reportsTerminalErrors(env);
-      return failureEnding(error, { ...site, leadsWithCause: true }, { ownController, secrets });
+      const exitsZeroIfTerminal = errorCode(error) === "SOURCE_LOGIN" || reportsTerminalErrors(env);
+      return failureEnding(error, { ...site, leadsWithCause: true }, { exitsZeroIfTerminal, secrets });
     },
     exitWithoutMessage: WORKER_FAILED,
   };

@@ -47,7 +47,7 @@ export async function runTask(task: Task, worker: Worker, options: TaskOptions):
   } catch (caught) {
     const error = signal.aborted ? new Interrupted() : caught;
     log.error("the worker failed", error);
-    ending = failureEnding(error, { ...NO_SITE, leadsWithCause: true }, { ownController: true, secrets });
+    ending = failureEnding(error, { ...NO_SITE, leadsWithCause: true }, { exitsZeroIfTerminal: true, secrets });
   }
   writeTerminationLog(paths.terminationLog, ending.message);
   return ending.exit;

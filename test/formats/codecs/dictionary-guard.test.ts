@@ -18,8 +18,8 @@ describe("a dictionary of 8 MiB under a hard memory limit", { skip: requireTools
   ]) {
     it(`is refused only if it cannot fit and ${codec.name} fills it`, async () => {
       const file = compressWith(...command)(plain);
-      const decode = (most, safe) =>
-        readAll(codec.decode(new CountedInput(file), { ...DEFAULT_DECODING, dictionaryRoom: { most, safe } }));
+      const decode = (bestCase, usual) =>
+        readAll(codec.decode(new CountedInput(file), { ...DEFAULT_DECODING, dictionaryRoom: { bestCase, usual } }));
       await assert.rejects(decode(500_000, 400_000), { code: "FORMAT_OUT_OF_BOUNDS" });
       assert.ok((await decode(8 * MIB, 400_000)).equals(plain));
       assert.ok((await decode(2 * MIB, MIB)).equals(plain));

@@ -1,24 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
-import { PROGRESS_METRIC, progressLine, ProgressScale } from "../../../importer/contract/progress-metric.ts";
-import { assertProperty } from "../../support/property.ts";
-
-/** The pattern with which a controller reads the metric. */
-const FOUND = /^kubevirt_cdi_import_progress_total\{ownerUID="b856691e-1038-11e9"\} (\d{1,3}\.?\d*)$/;
-
-describe("progressLine", () => {
-  it("matches the pattern that controllers scrape", () => {
-    assert.equal(progressLine("uid", 45.5), 'kubevirt_cdi_import_progress_total{ownerUID="uid"} 45.5');
-    assert.equal(PROGRESS_METRIC.help, "The import progress in percentage");
-    assertProperty(
-      fc.property(fc.nat(), fc.integer({ min: 1 }), (done, total) => {
-        const percent = new ProgressScale().update(done, total);
-        assert.equal(Number(FOUND.exec(progressLine("b856691e-1038-11e9", percent))?.[1]), percent);
-      }),
-    );
-  });
-});
+import { ProgressScale } from "../../../importer/contract/progress-metric.ts";
 
 describe("ProgressScale", () => {
   it("returns a percentage rounded down to two decimals", () => {

@@ -18,8 +18,8 @@ function at(stage: WorkerStep): FailureSite {
   return { stage, source: "http", contentType: "kubevirt", endpoint: "http://host/disk.img" };
 }
 
-function fail(error: unknown, stage: WorkerStep, ownController = false, secrets: readonly string[] = []): Ending {
-  return failureEnding(error, at(stage), { ownController, secrets });
+function fail(error: unknown, stage: WorkerStep, exitsZeroIfTerminal = false, secrets: readonly string[] = []): Ending {
+  return failureEnding(error, at(stage), { exitsZeroIfTerminal, secrets });
 }
 
 const notFound = new SourceError("SOURCE_NOT_FOUND", "m", { context: { status: 404 } });

@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import {
-  FrameWalker,
-  isZstdMagic,
-  MAX_FRAME_HEADER_LENGTH,
-  readFrameHeader,
-} from "../../../../formats/codecs/zstd/frame.ts";
+import { FrameWalker, isZstdMagic, readFrameHeader } from "../../../../formats/codecs/zstd/frame.ts";
 import type { ZstdFrame } from "../../../../formats/codecs/zstd/frame.ts";
 import { samplePlain } from "../../../suites/codec.ts";
 
@@ -42,7 +37,6 @@ describe("zstd frame header", () => {
       for (let length = 0; length < header.length; length++) {
         assert.equal(readFrameHeader(header.subarray(0, length)), undefined);
       }
-      assert.ok(header.length <= MAX_FRAME_HEADER_LENGTH);
     });
   }
 

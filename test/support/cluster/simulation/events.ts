@@ -121,7 +121,7 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
     const gib = Number.parseInt(dataVolume?.spec.pvc.resources.requests.storage);
     if (dataVolume) await resize(cluster, dataVolume, `${Math.max(gib - 1, 1)}Gi`);
   },
-  /** A forced sync of the first manifest, which answers a refusal with a deletion. That excuses no lost disk. */
+  /** A forced GitOps sync of the first manifest: it deletes and recreates an object whose update is rejected. */
   async forceApply(world, a) {
     const dataVolume = pick(world.cluster.all("DataVolume", TEAM), a);
     if (dataVolume === undefined) return;

@@ -21,7 +21,7 @@ describe("a worker's termination message", () => {
   });
 
   it("carries the error code and the terminal flag of a failure", () => {
-    const options = { ownController: true, secrets: [] };
+    const options = { exitsZeroIfTerminal: true, secrets: [] };
     const site = { stage: "Convert", source: "http", contentType: "kubevirt", endpoint: "http://a.example/b" } as const;
     const small = failureEnding(new TargetError("TARGET_TOO_SMALL", "too small"), site, options);
     assert.equal(small.exit, 0);

@@ -97,7 +97,7 @@ function errorOf(code: ErrorCode): Error {
 }
 
 function endingOf(error: Error): { readonly message: string | undefined; readonly state: ContainerState } {
-  const { exit, message } = failureEnding(error, SITE, { ownController: true, secrets: [] });
+  const { exit, message } = failureEnding(error, SITE, { exitsZeroIfTerminal: true, secrets: [] });
   const reason = exit === 0 ? "Completed" : "Error";
   return { message, state: { terminated: { exitCode: exit, reason, ...(message !== undefined && { message }) } } };
 }
