@@ -29,7 +29,7 @@ export function pathsBeside(disk: string): ProgressPaths {
   return { checkpoint: checkpointPath(disk), copy: copyPath(disk) };
 }
 
-function pathsOfDevice(stateFolder: string, rdev: number): ProgressPaths {
+export function pathsOfDevice(stateFolder: string, rdev: number): ProgressPaths {
   const name = path.join(stateFolder, `device-${rdev}`);
   return { checkpoint: `${name}.decant-resume`, copy: copyPath(name) };
 }

@@ -7,7 +7,6 @@
  * whole logical sectors.
  */
 import fs from "node:fs";
-import path from "node:path";
 import { alignUp, hex, MIB } from "../../../formats/helpers/bytes.ts";
 import { KEEP_THIN } from "../../../formats/remedy.ts";
 import type { Remedy } from "../../../formats/remedy.ts";
@@ -31,6 +30,7 @@ import type { Range } from "../range-set.ts";
 import { allocateLocks } from "../shared-locks.ts";
 import { takenOver } from "../taken-over.ts";
 import { BOOT_AREA } from "../target.ts";
+import { pathsOfDevice } from "../progress-paths.ts";
 import type { BaseTarget, Preallocation, Target } from "../target.ts";
 import { ZeroCommands } from "../zero-commands.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
@@ -136,7 +136,7 @@ export class BlockDeviceTarget implements Target {
     });
     if (!direct) this.#stallTimer = flushWhenStalled(ownership);
     if (options.stateFolder === undefined) return;
-    const file = path.join(options.stateFolder, `device-${rdev}.decant-resume`);
+    const file = pathsOfDevice(options.stateFolder, rdev).checkpoint;
     this.checkpoints = new CheckpointStore(file, {
       name,
       fd,
