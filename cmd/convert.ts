@@ -124,7 +124,7 @@ export function define(io: CommandIo): Command {
     .addOption(threadsOption())
     .addOption(memoryLimitOption())
     .option(
-      "--scratch <folder>",
+      "--scratch <dir>",
       "directory for the spill file of a stream whose tables follow its data, and for data that waits for -c; default: the target's directory",
     )
     .optionsGroup("Output options:")

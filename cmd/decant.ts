@@ -96,7 +96,9 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
   }
   const subcommand = Object.hasOwn(subcommands, name) ? subcommands[name] : undefined;
   if (subcommand === undefined) {
-    io.stderr.write(`decant: unknown command "${name}"; see decant --help\n`);
+    const { suggestCommand } = await import("./options/command-line.ts");
+    const suggestion = suggestCommand(name, Object.keys(subcommands));
+    io.stderr.write(`decant: unknown command "${name}"${suggestion}; see decant --help\n`);
     return 2;
   }
   confineHeapLimitToMainThread();

@@ -73,7 +73,9 @@ export function define(io: CommandIo): Command {
 }
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const flags = parseGoFlags(args);
+  const flags = parseGoFlags(args, (flag) =>
+    define(io).options.some(({ short, long }) => flag === short || flag === long),
+  );
   if (flags.help) {
     parseCommand(define(io), [args.includes("-h") ? "-h" : "--help"]);
     return EXIT_OK;

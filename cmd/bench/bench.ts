@@ -117,7 +117,7 @@ export function define(io: CommandIo): Command {
     )
     .addOption(new CommonOption("--json <file>", "write all results as JSON"))
     .addOption(new CommonOption("--html <file>", "write an HTML report with charts"))
-    .option("--scratch <folder>", "directory for temporary files; default: the target file's directory, else TMPDIR")
+    .option("--scratch <dir>", "directory for temporary files; default: the target file's directory, else TMPDIR")
     .addOption(memoryLimitOption());
   return addConnectionOptions(addSourceOptions(command));
 }

@@ -73,3 +73,16 @@ function shortenHelp(command: Command, examples: readonly string[], { stdout }: 
     else stdout.write(wrapText(shortHelp(command, examples), stdout.columns));
   };
 }
+
+/** A suffix such as " (did you mean convert?)", or "". commander offers its suggestions only in an error's message. */
+export function suggestCommand(typo: string, names: readonly string[]): string {
+  const program = new Command().configureOutput({ writeErr: () => undefined }).exitOverride();
+  for (const name of names) program.command(name);
+  try {
+    program.parse(["--", typo], { from: "user" });
+  } catch (error) {
+    const [, suggestion] = /\n\(Did (.*)\)$/.exec(String(error)) ?? [];
+    if (suggestion !== undefined) return ` (did ${suggestion})`;
+  }
+  return "";
+}

@@ -29,15 +29,24 @@ const WITH_VALUE = ["log_backtrace_at", "log_dir", "log_file", "log_file_max_siz
 
 const TRUE = ["", "1", "t", "T", "true", "TRUE", "True"];
 
-/** @throws UsageError (exit 2) for an unknown flag or an invalid value */
-export function parseGoFlags(args: readonly string[]): WorkerFlags {
+/**
+ * @param isOption whether a standalone worker has this option
+ * @throws UsageError (exit 2) for an unknown flag or an invalid value
+ */
+export function parseGoFlags(args: readonly string[], isOption?: (flag: string) => boolean): WorkerFlags {
   const rest: string[] = [];
   // Without a level, -v is convert's --verbose.
   const isStandalone = args.some((arg) => /^--?standalone(?:=|$)/.test(arg));
   const spelt = args.map((arg, at) =>
     isStandalone && arg === "-v" && !/^\d+$/.test(args[at + 1] ?? "") ? "--verbose" : arg,
   );
-  const given = readGoFlags(spelt, [], ["standalone", "force", "keep-existing"], isStandalone ? rest : undefined);
+  const given = readGoFlags(spelt, [], ["standalone", "force", "keep-existing"], rest);
+  const [other] = rest;
+  if (!isStandalone && other !== undefined) {
+    const [flag] = /^-[^=]+/.exec(other) ?? [];
+    if (flag !== undefined && isOption?.(flag) !== true) throw undefinedFlag(other);
+    throw new UsageError(`${flag ?? "a source argument"} needs --standalone`);
+  }
   const [standalone, force, keeps] = [isOn(given, "standalone"), isOn(given, "force"), isOn(given, "keep-existing")];
   // Taking a value such as "yes" for false would choose the rules that delete an existing disk.
   if (!standalone && given.has("standalone")) throw new UsageError("--standalone takes no value");
@@ -67,8 +76,7 @@ export function readGoFlags(
     if ([...SWITCHES, ...switches].includes(name)) given.set(name, value ?? "");
     else if ([...WITH_VALUE, ...more].includes(name)) given.set(name, value ?? rest.shift() ?? missing(name));
     else if (others !== undefined) others.push(arg);
-    // Show no value and no URL, since they may hold secrets.
-    else throw new UsageError(`flag provided but not defined: ${arg.replace(/[=:?].*/s, "…").slice(0, 100)}`);
+    else throw undefinedFlag(arg);
   }
   return given;
 }
@@ -94,4 +102,9 @@ function readVerbosity(text: string | undefined): number {
 
 function missing(name: string): never {
   throw new UsageError(`flag needs an argument: -${name}`);
+}
+
+function undefinedFlag(arg: string): UsageError {
+  // Show no value and no URL, since they may hold secrets.
+  return new UsageError(`flag provided but not defined: ${arg.replace(/[=:?].*/s, "…").slice(0, 100)}`);
 }

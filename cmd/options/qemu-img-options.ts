@@ -112,6 +112,10 @@ export function fromQemuImg<Flags extends ConvertOptions>(
     if (type !== undefined) continue;
     preallocate = PREALLOCATIONS.find((mode) => option === `preallocation=${mode}`);
     if (preallocate !== undefined) continue;
+    if (OUTPUT_FORMATS.some((name) => name === option))
+      throw new UsageError("-o takes creation options, not a format", {
+        remedy: `Write -O ${option}, with a capital O.`,
+      });
     const remedy = option.includes("=") ? "Omit it, or use qemu-img convert." : "The target is the second argument.";
     throw new UsageError(`-o ${quoted(option)} is not supported for ${format ?? "raw"}`, { remedy });
   }

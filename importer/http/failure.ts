@@ -42,8 +42,20 @@ const TRANSIENT_CODES = new Set([
   "ERR_STREAM_PREMATURE_CLOSE",
 ]);
 
-/** The prefix of this client's own error code for a refused CONNECT. The proxy's status follows it. */
-export const PROXY_STATUS = "PROXY_STATUS_";
+/** The prefix of this client's own error code for a refused CONNECT. */
+const PROXY_STATUS = "PROXY_STATUS_";
+
+/** An error code such as PROXY_STATUS_502, or PROXY_STATUS_407_NTLM for an unsupported authentication scheme. */
+export function refusedTunnelCode(status: number | undefined, challenge: string | undefined): string {
+  const scheme = unsupportedScheme(challenge);
+  return `${PROXY_STATUS}${status}${scheme === undefined ? "" : `_${scheme}`}`;
+}
+
+/** A known scheme in a Proxy-Authenticate header that does not offer Basic. The header's own text is untrusted. */
+function unsupportedScheme(challenge: string | null | undefined): string | undefined {
+  const offers = (scheme: string): boolean => new RegExp(`(?:^|,)\\s*${scheme}\\b`, "i").test(challenge ?? "");
+  return offers("Basic") ? undefined : ["NTLM", "Negotiate", "Kerberos", "Digest", "Bearer"].find(offers);
+}
 
 /**
  * The message prefix of a failure to open a proxy tunnel. It marks such a failure in the text, because node-fetch
@@ -57,7 +69,10 @@ export const PROXY_REASON = "cannot open a tunnel: ";
  */
 export function connectionFailure(error: unknown, location: SourceLocation, proxy?: URL): Failure {
   const code = codeOf(error) ?? "";
-  if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), location);
+  if (code.startsWith(PROXY_STATUS)) {
+    const [status, scheme] = code.slice(PROXY_STATUS.length).split("_");
+    return proxyFailure(Number(status), scheme, location);
+  }
   // Drop Node.js's advice, which names a flag that decant does not have, and OpenSSL's codes and source path.
   const reason = reasonOf(error)
     .replace(/; if the root CA is installed locally.*/, "")
@@ -124,14 +139,27 @@ export function stallFailure(location: SourceLocation, limitMs: number, proxy?: 
   return failureOf(location, true, "SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } });
 }
 
-function proxyFailure(status: number, location: SourceLocation): Failure {
+function proxyFailure(status: number, scheme: string | undefined, location: SourceLocation): Failure {
   const message = `the proxy refused to connect to ${location.current.host}: it returned ${statusText(status)}`;
   const context = { status, proxy: true };
-  if (status === 407) return failureOf(location, false, "SOURCE_DENIED", message, { remedy: PROXY_REMEDY, context });
+  if (status === 407)
+    return failureOf(location, false, "SOURCE_DENIED", message, { remedy: proxyRemedy(scheme), context });
   return failureOf(location, isTransientStatus(status), "SOURCE_UNAVAILABLE", message, { context });
 }
 
-const PROXY_REMEDY = "Give the right user name and password in the proxy URL.";
+function proxyRemedy(unsupported: string | undefined): string {
+  return unsupported === undefined
+    ? "Give the right user name and password in the proxy URL."
+    : `The proxy asks for ${unsupported} authentication, and decant supports only Basic. Use a local proxy that logs in for you.`;
+}
+
+interface Refusal {
+  readonly status: number;
+  readonly headers: ResponseHeaders;
+  readonly sent?: Sent;
+  /** Whether the server has accepted an earlier request of this transfer. */
+  readonly isContinuation?: boolean;
+}
 
 /**
  * Describes a response with an unexpected status.
@@ -140,13 +168,14 @@ const PROXY_REMEDY = "Give the right user name and password in the proxy URL.";
  * @param proxy named in the message for plain http, where the response may come from the proxy itself
  */
 export function statusFailure(
-  { status, headers, sent }: { readonly status: number; readonly headers: ResponseHeaders; readonly sent?: Sent },
+  refusal: Refusal,
   location: SourceLocation,
   nowMs: number,
   asRegistry = false,
   proxy?: URL,
 ): Failure {
-  const remedy = remedyFor(status, headers, location, asRegistry, sent);
+  const { status, headers } = refusal;
+  const remedy = remedyFor(refusal, location, asRegistry);
   const isTransient = isTransientStatus(status);
   const retryAfterMs = isTransient ? parseRetryAfter(headers.get("retry-after"), nowMs) : undefined;
   const via = location.current.protocol === "http:" ? proxy?.host : undefined;
@@ -206,13 +235,11 @@ function isTransientStatus(status: number): boolean {
 }
 
 function remedyFor(
-  status: number,
-  headers: ResponseHeaders,
+  { status, headers, sent, isContinuation }: Refusal,
   location: SourceLocation,
   asRegistry: boolean,
-  sent: Sent | undefined,
 ): Remedy | undefined {
-  if (status === 407) return PROXY_REMEDY;
+  if (status === 407) return proxyRemedy(unsupportedScheme(headers.get("proxy-authenticate")));
   // nginx reports a missing client certificate with status 400, after the TLS handshake has succeeded.
   if (status === 400 && location.current.protocol === "https:" && headers.get("server")?.startsWith("nginx"))
     return CLIENT_REMEDY;
@@ -226,6 +253,8 @@ function remedyFor(
   if (!location.isTrusted && !asRegistry)
     return "Credentials and headers do not follow a redirect to another server. If that server needs them, use its URL.";
   const hasQuery = location.current.search !== "";
+  if (isContinuation === true && (sent !== "nothing" || hasQuery))
+    return "The credentials were accepted at first, and may have expired. Use credentials that last for the whole download.";
   const check = hasQuery ? "Check the credentials, including any in the URL's query." : "Check the credentials.";
   const isAnonymous = sent === "nothing" && !hasQuery;
   if ((status !== 401 && !isAnonymous) || sent === undefined || asRegistry) return check;

@@ -233,7 +233,8 @@ export class HttpClient {
         }
         outcome.body.close();
         const { asRegistry, proxies } = this.options;
-        return statusFailure(outcome, location.copy(hop), this.clock.now(), asRegistry, proxyFor(hop.url, proxies));
+        const refusal = { ...outcome, isContinuation: request.policy === "continuation" };
+        return statusFailure(refusal, location.copy(hop), this.clock.now(), asRegistry, proxyFor(hop.url, proxies));
       }
       outcome.body.close();
       const cookies = location.cookies.headerFor(hop.url);

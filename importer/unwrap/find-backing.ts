@@ -29,7 +29,8 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   const beside = [path.join(path.dirname(child.path), baseName(name))].find(isNew);
   const nearby = beside ?? likelyPaths([name], child).find(isNew);
   if (directory.has(recorded)) {
-    const doubt = nearby && `by its recorded path; in a copied folder, it should be ${quoted(path.normalize(nearby))}`;
+    const doubt =
+      nearby && `by its recorded path; in a copied directory, it should be ${quoted(path.normalize(nearby))}`;
     const parent = directory.open(name, child.path);
     const warnings = [...modifiedAfter(directory.parts, parent), ...(doubt ? [unverified(name, child, doubt)] : [])];
     return { parent, warnings };

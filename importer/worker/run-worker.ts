@@ -128,7 +128,7 @@ class WorkerRun {
     checkVolume(kind, this.#worker, request);
     this.#removeLeftovers(kind, request);
     const volume = probeVolume(kind, paths, request, mode.volumePolicy.overwrites && !mode.volumePolicy.isNew);
-    const warning = sizeWarning(volume, request.source === "none");
+    const warning = unpacksArchive(request) ? undefined : sizeWarning(volume, request.source === "none");
     if (warning !== undefined) this.#warn(warning);
     this.#stage = "choice";
     const source = sourceOf(request, mode);

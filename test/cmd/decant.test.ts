@@ -38,6 +38,12 @@ describe("decant", () => {
     assert.equal(option.status, 0);
   });
 
+  it("suggests a command for a misspelt one", async () => {
+    const { status, stderr } = await runDecant(["covert"]);
+    assert.equal(status, 2);
+    assert.match(stderr, /unknown command "covert" \(did you mean convert\?\)/);
+  });
+
   it("exits 2 for an unknown command", async () => {
     for (const name of ["frobnicate", "constructor", "--json"]) {
       const { status, stdout, stderr } = await runDecant([name]);

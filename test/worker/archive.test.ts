@@ -53,6 +53,13 @@ async function importArchive(
 }
 
 describe("importing an archive", { concurrency: 2 }, () => {
+  it("does not warn of a smaller disk, since it makes none", () =>
+    withPlace(async (place) => {
+      const { message, log } = await importArchive(place, archive, { IMPORTER_IMAGE_SIZE: "1Pi" });
+      assert.equal(message, COMPLETE);
+      assert.doesNotMatch(log, /will be smaller/);
+    }));
+
   it("leaves no file of an unfinished archive beside those of the corrected one", async () => {
     await withPlace(async (place) => {
       const env = { DECANT_CONTROLLER: "1" };

@@ -337,6 +337,17 @@ describe("a worker without --standalone", () => {
       assert.equal((await run(`${place.folder}/image`)).status, 1);
     }));
 
+  it("says that a source or an option of convert needs the flag, without showing its value", () =>
+    withFolder(async (folder) => {
+      for (const [arg, name] of [
+        ["http://127.0.0.1/disk?hunter2", "a source argument"],
+        ["--checksum=hunter2", "--checksum"],
+      ]) {
+        const { status, log } = await runWorker(workerPlace(folder), { args: [arg] });
+        assert.deepEqual([status, log], [2, `decant: ${name} needs --standalone [USAGE]\n`]);
+      }
+    }));
+
   it("refuses --force, and a value that would turn --standalone off", () =>
     withFolder(async (folder) => {
       for (const flag of ["--force", "--keep-existing", "--standalone=yes"])

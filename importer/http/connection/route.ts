@@ -5,7 +5,7 @@ import http from "node:http";
 import https from "node:https";
 import net from "node:net";
 import tls from "node:tls";
-import { PROXY_REASON, PROXY_STATUS } from "../failure.ts";
+import { PROXY_REASON, refusedTunnelCode } from "../failure.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { codeOf, SocketError } from "../redact.ts";
 import { connectPinned } from "./thumbprint.ts";
@@ -76,10 +76,10 @@ function tunnel({ url }: Route, proxy: Proxy, signal: AbortSignal): Promise<net.
       : http.request(proxy.url, options);
   return new Promise((resolve, reject) => {
     request.on("error", (error) => reject(new SocketError(PROXY_REASON + error.message, codeOf(error))));
-    request.on("connect", ({ statusCode }, socket) => {
+    request.on("connect", ({ statusCode, headers: answer }, socket) => {
       if (statusCode === 200) return resolve(socket);
       socket.destroy();
-      reject(new SocketError("refused", `${PROXY_STATUS}${statusCode}`));
+      reject(new SocketError("refused", refusedTunnelCode(statusCode, answer["proxy-authenticate"])));
     });
     request.end();
   });

@@ -18,7 +18,7 @@ describe("parseGoFlags", () => {
     const rows: readonly (readonly [args: readonly string[], text: RegExp])[] = [
       [["-fancy"], /^flag provided but not defined: -fancy$/],
       [["--"], /not defined/],
-      [["image.qcow2"], /not defined: image.qcow2/],
+      [["image.qcow2"], /^a source argument needs --standalone$/],
       [["-v"], /^flag needs an argument: -v$/],
       [["-v=many"], /^invalid verbosity -v=many/],
       [["-v=-1"], /invalid verbosity/],
