@@ -11,6 +11,8 @@ export interface SourceCases {
   readonly facts: (bytes: Buffer) => Promise<SourceFacts>;
   /** True for a source without a known size or random access. */
   readonly passesOnce: boolean;
+  /** True for a source on a server, which has no local path and offers random access only on demand. */
+  readonly isRemote?: boolean;
   /** The source's size is always a multiple of this. */
   readonly unit?: number;
 }
@@ -26,9 +28,9 @@ export function describeSource(kind: string, cases: SourceCases): void {
         const digest = createHash("sha256").update(bytes).digest("hex");
         assert.deepEqual([facts.length, facts.streamed, facts.afterEnd], [length, digest, 0]);
         assert.equal(facts.size, cases.passesOnce ? null : length);
-        assert.equal(facts.atRandom, cases.passesOnce ? null : digest);
+        assert.equal(facts.atRandom, cases.passesOnce || cases.isRemote ? null : digest);
         // A local source needs its path, so that it can be compared with the target's.
-        assert.ok(facts.path !== null || cases.passesOnce);
+        assert.ok(facts.path !== null || cases.passesOnce || cases.isRemote);
         assert.ok(facts.name.length > 0);
       });
     }
