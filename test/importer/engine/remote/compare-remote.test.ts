@@ -1,17 +1,20 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
-import { describe, it } from "node:test";
+import os from "node:os";
+import { describe, it, mock } from "node:test";
 import { KIB, MIB } from "../../../../formats/helpers/bytes.ts";
 import { compare, convert } from "../../../../importer/index.ts";
 import { EVERY_FORMAT, imageIn } from "../../../support/builders/all-formats.ts";
 import { noise } from "../../../support/builders/noise.ts";
+import { buildVhdx, PAYLOAD, writeLog } from "../../../support/builders/vhdx.ts";
 import { withServer } from "../../../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
 
-const DATA = noise(1, 2 * MIB).map((byte) => byte & 0x3f);
-const DISK = Buffer.concat([DATA, Buffer.alloc(2 * MIB), DATA.toReversed()]);
+/** Even compressed, the image must be large enough for range requests. */
+const DATA = noise(1, 2 * MIB).map((byte) => byte & 0x7f);
+const DISK = Buffer.concat([DATA, Buffer.alloc(2 * MIB), DATA.toReversed(), noise(2, MIB)]);
 
 const flipped = (disk, ...offsets) => {
   const copy = Buffer.from(disk);
@@ -19,14 +22,16 @@ const flipped = (disk, ...offsets) => {
   return copy;
 };
 
-/** `use` gets a function that compares the served image with local bytes. */
+/** `use` gets a function that compares the served image with local bytes, without temporary space. */
 const withRemote = (bytes, use) =>
   withTemporaryFolder((folder) =>
     withServer({ bytes, etag: '"1"' }, (server) =>
       use(async (local, { isRemoteSecond = false, ...options } = {}) => {
         fs.writeFileSync(`${folder}/local`, local);
         const names = [`${server.origin}/image`, `${folder}/local`];
-        return (await compare(...(isRemoteSecond ? names.reverse() : names), options)).firstDifference;
+        const tmpdir = mock.method(os, "tmpdir", () => `${folder}/missing`);
+        const comparing = compare(...(isRemoteSecond ? names.reverse() : names), options);
+        return (await comparing.finally(() => tmpdir.mock.restore())).firstDifference;
       }, server),
     ),
   );
@@ -48,7 +53,7 @@ describe("comparing a remote image", { skip: requireTools("qemu-img", "qemu-io")
         const count = requests.length;
         await convert(`${origin}/image`, "null:");
         assert.ok(count <= requests.length - count, `${count} of ${requests.length} requests`);
-        for (const at of [MIB + 1, 3 * MIB, raw.length - 1]) assert.equal(await differenceFrom(flipped(raw, at)), at);
+        for (const at of [MIB + 1, raw.length - 1]) assert.equal(await differenceFrom(flipped(raw, at)), at);
         assert.equal(await differenceFrom(flipped(raw, 3 * MIB, 5 * MIB)), 3 * MIB);
       });
     });
@@ -67,21 +72,29 @@ describe("comparing a remote image", { skip: requireTools("qemu-img", "qemu-io")
   it("pads the shorter disk with zeros, and ignores only the second disk's excess", () =>
     withRemote(DISK, async (differenceFrom) => {
       const [short, padded] = [DISK.subarray(0, 3 * MIB), Buffer.concat([DISK, Buffer.alloc(MIB)])];
-      const [long, afterHole] = [flipped(padded, 7 * MIB - 1), 4 * MIB + DISK.subarray(4 * MIB).findIndex(Boolean)];
+      const [long, afterHole] = [flipped(padded, 8 * MIB - 1), 4 * MIB + DISK.subarray(4 * MIB).findIndex(Boolean)];
       assert.equal(await differenceFrom(padded), null);
-      assert.equal(await differenceFrom(long), 7 * MIB - 1);
+      assert.equal(await differenceFrom(long), 8 * MIB - 1);
       assert.equal(await differenceFrom(long, { ignoreExcess: true }), null);
-      assert.equal(await differenceFrom(long, { ignoreExcess: true, isRemoteSecond: true }), 7 * MIB - 1);
+      assert.equal(await differenceFrom(long, { ignoreExcess: true, isRemoteSecond: true }), 8 * MIB - 1);
       assert.equal(await differenceFrom(short, { ignoreExcess: true }), afterHole);
       assert.equal(await differenceFrom(short, { ignoreExcess: true, isRemoteSecond: true }), null);
     }));
+
+  it("compares data that only a VHDX's log holds", () => {
+    const image = buildVhdx({ disk: DISK });
+    const changes = [{ offset: PAYLOAD + 8192, bytes: flipped(DISK.subarray(8192, 12_288), 5) }];
+    writeLog(image, [{ position: 0, sequenceNumber: 1n, changes }]);
+    return withRemote(image, async (differenceFrom) => assert.equal(await differenceFrom(DISK), 8197));
+  });
 
   it("stops the download at the first difference", () =>
     withTemporaryFolder((folder) => {
       fs.writeFileSync(`${folder}/local`, flipped(DISK, 9));
       const settings = { bytes: DISK, etag: '"1"', fault: () => ({ stallAfter: 3 * MIB }) };
       return withServer(settings, async ({ origin, served }) => {
-        assert.equal((await compare(`${origin}/image`, `${folder}/local`)).firstDifference, 9);
+        const options = { stallTimeout: 10 };
+        assert.equal((await compare(`${origin}/image`, `${folder}/local`, options)).firstDifference, 9);
         assert.ok(served() < DISK.length);
       });
     }));
