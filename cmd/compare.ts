@@ -26,7 +26,7 @@ const CANNOT_TELL = 2;
 
 const HELP = `Images of different sizes count as identical if the rest of the larger one is all zeros.
 --strict also requires equal sizes. To check a device that is larger than its image:
-  decant compare --ignore-excess disk.qcow2 /dev/sdb
+  decant compare -F raw --ignore-excess disk.qcow2 /dev/sdb
 
 --member, --configuration and --snapshot apply to whichever image is an archive or a VM.
 
@@ -36,14 +36,16 @@ Exit codes:
   2    error: an image is missing, corrupt or refused, or the usage is invalid
 `;
 
-const SHORT_EXAMPLES = ["disk.qcow2 disk.raw", "--ignore-excess disk.qcow2 /dev/sdb"];
+const SHORT_EXAMPLES = ["disk.qcow2 disk.raw", "-F raw --ignore-excess disk.qcow2 /dev/sdb"];
 
 export function define(io: CommandIo): Command {
   const command = newCommand("compare", "Compares the decoded contents of two images.", HELP, io, SHORT_EXAMPLES)
     .argument("<a>", "an image, or - for standard input")
     .argument("<b>", "another");
   addFileOptions(addChoiceOptions(command))
-    .addOption(withFormats(new CommonOption("-F, --second-format <name>", "the format of <b>; -f describes only <a>")))
+    .addOption(
+      withFormats(new CommonOption("-F, --second-format <name>", "as -f, for <b>; raw also turns unpacking off")),
+    )
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(sourceCacheOption())
@@ -80,9 +82,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     if (quiet) return result.equal ? SAME : DIFFERENT;
     io.stdout.write(`${describe(result, flags)}\n`);
     if (result.firstDifference !== null && result.firstDifference >= Math.min(...result.sizes)) {
-      io.stderr.write(
-        "decant: note: that is after the shorter disk's end; --ignore-excess compares up to the end of the first disk\n",
-      );
+      const advice = flags.ignoreExcess
+        ? "if the device is the larger one, name the image first"
+        : "--ignore-excess compares up to the end of the first disk";
+      io.stderr.write(`decant: note: that is after the shorter disk's end; ${advice}\n`);
     }
     return result.equal ? SAME : DIFFERENT;
   } catch (error) {

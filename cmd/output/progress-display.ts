@@ -65,7 +65,7 @@ function describe(progress: Progress, rate: Rate): ProgressText {
   const { done, total } = checking ?? progress;
   const { phase, waitingFor } = checking === undefined ? progress : { phase: "Check", waitingFor: undefined };
   const wait = progress.reconnecting ? "server unavailable, retrying" : waitingFor && `waiting for ${waitingFor}`;
-  const speed = wait ? 0 : rate.sample(progress.done);
+  const speed = wait ? 0 : rate.sample(progress);
   const known = total !== undefined && total > 0;
   return {
     phase: disk === undefined ? phase : `${checking === undefined ? "Disk" : "Check disk"} ${disk}`,

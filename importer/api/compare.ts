@@ -4,9 +4,10 @@
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION, replaceOption, wordWarnings } from "../../formats/remedy.ts";
 import { DiskReader, readPieces } from "../engine/disk-reader.ts";
+import type { DiskPiece } from "../engine/disk-reader.ts";
 import { firstDifference } from "../engine/first-difference.ts";
 import { RemoteComparison } from "../engine/remote/compare-remote.ts";
-import { UsageError } from "../errors.ts";
+import { SourceError, UsageError } from "../errors.ts";
 import { interruptible } from "../system/event-loop-yielder.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
@@ -40,9 +41,14 @@ async function compareImages(
   // A snapshot is meant for whichever image is a VM.
   const mayIgnoreSnapshot = [first, second].some(isVirtualMachine);
   const a = await openImage(call, first, { mayIgnoreSnapshot });
-  const b = await openImage(call, second, { mayIgnoreSnapshot, ...call.withoutJoin, format: secondFormat }).catch(
-    adviseSecondFormat,
-  );
+  if (ignoreExcess && a.virtualSize === 0) {
+    throw new SourceError("SOURCE_TRUNCATED", `${a.name} is empty, so nothing would be compared`, {
+      remedy: "Check the download or command that produced it.",
+    });
+  }
+  // A disk that still holds a compressed image must not pass for that image's content.
+  const reading = { ...call.withoutJoin, format: secondFormat, unwrap: secondFormat !== "raw" };
+  const b = await openImage(call, second, { mayIgnoreSnapshot, ...reading }).catch(inSecondImage);
   const sizes = [a.virtualSize, b.virtualSize] as const;
   const warnings = wordWarnings([...call.warnings, ...call.notes, ...a.warnings, ...b.warnings]);
   if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };
@@ -60,22 +66,29 @@ async function findDifference(
   const local = [a, b].find(({ file }) => file.spec.remote === undefined);
   if (remote !== undefined && local !== undefined) {
     using reader = new DiskReader(local.image, local.file, decoders);
-    using comparison = new RemoteComparison(reader, decoders, signal);
+    const pieces: DiskReader["pieces"] = (...range) =>
+      local === b ? ofSecondImage(reader.pieces(...range)) : reader.pieces(...range);
+    using comparison = new RemoteComparison({ pieces }, decoders, signal);
     return await comparison.firstDifference(remote.image, remote.file, end);
   }
   // `await using` frees the decoders even if the comparison stops early, at the first difference.
   await using left = interruptible(readPieces(a.image, a.file, decoders), signal);
-  await using right = interruptible(readPieces(b.image, b.file, decoders), signal);
+  await using right = interruptible(ofSecondImage(readPieces(b.image, b.file, decoders)), signal);
   return await firstDifference(left, right, end);
 }
 
-/** Advice to set the format would otherwise name the option of the first image. */
-function adviseSecondFormat(error: unknown): never {
-  if (!(error instanceof FormatError) || error.advice === undefined) throw error;
+async function* ofSecondImage(pieces: AsyncIterable<DiskPiece>): AsyncGenerator<DiskPiece> {
+  try {
+    yield* pieces;
+  } catch (error) {
+    inSecondImage(error);
+  }
+}
+
+/** Says which image is at fault, and makes advice to set the format name that image's option. */
+function inSecondImage(error: unknown): never {
+  if (!(error instanceof FormatError)) throw error;
   const { code, message, advice, context, cause } = error;
-  throw new FormatError(code, message, {
-    remedy: replaceOption(advice, OPTION.format, OPTION.secondFormat),
-    context,
-    cause,
-  });
+  const remedy = advice && replaceOption(advice, OPTION.format, OPTION.secondFormat);
+  throw new FormatError(code, `second image: ${message}`, { remedy, context, cause });
 }

@@ -13,7 +13,7 @@ import type { ImageFile } from "../processor/state.ts";
 import { unwrapSource } from "../sources/unwrap-source.ts";
 import type { Source } from "../sources/source.ts";
 import { detectInFile } from "../unwrap/detect-image.ts";
-import type { Unwrapped } from "../unwrap/unwrap.ts";
+import type { UnwrapOptions, Unwrapped } from "../unwrap/unwrap.ts";
 import type { PendingSource } from "./call.ts";
 import type { Call, Overrides } from "./call.ts";
 
@@ -27,7 +27,7 @@ export interface OpenedImage extends ImageFile {
 export async function unwrapImage(
   { options, resources, follows, followDirs }: Call,
   source: Source,
-  decoding: DecodeOptions & Pick<Overrides, "format">,
+  decoding: DecodeOptions & Pick<UnwrapOptions, "unwrap"> & Pick<Overrides, "format">,
   onDescriptor?: (xml: Uint8Array) => void,
 ): Promise<Unwrapped> {
   const unwrapped = await unwrapSource(source, {
@@ -51,10 +51,14 @@ export async function unwrapImage(
  * Opens an image with random access. A stream is first unwrapped into a temporary file.
  * @throws FormatError, SourceError
  */
-export async function openImage(call: Call, pending: PendingSource, overrides: Overrides = {}): Promise<OpenedImage> {
+export async function openImage(
+  call: Call,
+  pending: PendingSource,
+  { unwrap, ...overrides }: Overrides & Pick<UnwrapOptions, "unwrap"> = {},
+): Promise<OpenedImage> {
   const source = await call.open(pending, overrides);
   const { format: given } = { ...call.options, ...overrides };
-  const unwrapped = await unwrapImage(call, source, { ...call.decoding, format: given });
+  const unwrapped = await unwrapImage(call, source, { ...call.decoding, format: given, unwrap });
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
   // Detect the format again on the complete file, because a fixed VHD is recognised only by its footer.
   const format =

@@ -159,7 +159,7 @@ export type AllDisksOptions = Omit<ConvertOptions, "member" | "size" | "overlays
 /** `format` describes the first image. `member`, `configuration` and `snapshot` apply to each image that has them. */
 export type CompareOptions = ImageOptions &
   Optional<{
-    /** The format of the second image. By default it is detected from the content. */
+    /** The format of the second image, which by default is detected. With `raw`, it is not unpacked either. */
     secondFormat: NonNullable<ImageOptions["format"]>;
     /** Treats disks of different sizes as different, even if the longer disk's extra bytes are all zeros. */
     strict: boolean;

@@ -9,9 +9,13 @@ const WINDOW = 50;
 
 export class Rate {
   readonly #samples: [ms: number, done: number][] = [];
+  #isChecking = false;
 
   /** Returns bytes per second over the window. */
-  sample(done: number): number {
+  sample({ done, checking }: Pick<Progress, "done" | "checking">): number {
+    // The rate of copying says nothing about reading the disk back.
+    if (this.#isChecking !== (checking !== undefined)) this.#samples.length = 0;
+    this.#isChecking = checking !== undefined;
     this.#samples.push([performance.now(), done]);
     if (this.#samples.length > WINDOW) this.#samples.shift();
     const [first] = this.#samples;

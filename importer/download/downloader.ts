@@ -67,7 +67,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
       if (failure !== undefined || this.#closing.signal.aborted) throw failure ?? new Interrupted();
       const maxLength = this.connections === 1 ? Infinity : this.#segmentLength(queue, sink);
       const count = runLength(queue, maxLength, this.#furthest);
-      if (active.size >= this.connections) await wait(this.#tuned.next());
+      if (sink.skips?.(queue[0] as P) === true) queue.shift();
+      else if (active.size >= this.connections) await wait(this.#tuned.next());
       else if (this.connections === 1) queue.splice(0, await this.#fetch(queue, count, sink, true));
       else if (!sink.admits(queue[count - 1] as P)) await wait(sink.progress());
       else {
@@ -134,7 +135,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
   /**
    * Fetches the first `count` pieces as one run.
    * @param isAlone true with a single connection: wait until `sink` has room before each piece, and stop as soon as
-   *   more connections are allowed
+   *   more connections are allowed or a piece is skipped
    * @returns the number of pieces that were fetched
    */
   async #fetch<P extends Span>(
@@ -147,7 +148,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
     await this.#server.readRun(spanOf(pieces.slice(0, count)), async (fill) => {
       for (const piece of pieces.slice(0, count)) {
         if (isAlone) await this.#untilAdmitted(piece, sink);
-        if (isAlone && this.connections > 1) return;
+        if (isAlone && (this.connections > 1 || sink.skips?.(piece) === true)) return;
         this.#position = endOf(piece);
         this.#furthest = Math.max(this.#furthest, this.#position);
         const next = pieces[done + 1]?.offset ?? Infinity;

@@ -13,7 +13,7 @@ import type { DataRanges } from "../io/data-ranges.ts";
 import { extentsToRead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { RangeReader } from "../io/range-reader.ts";
-import type { ReadableFile } from "../io/range-reader.ts";
+import type { ReadableFile, ReadPiece } from "../io/range-reader.ts";
 import { beyondEnd, decodingFailed } from "./extent-errors.ts";
 
 /** A piece of the disk, all zeros if `bytes` is undefined. The bytes are valid until the next piece is requested. */
@@ -85,15 +85,15 @@ export class ExtentReader {
     const { offset, length } = extent;
     if (extent.kind !== "data") yield { offset, length, bytes: undefined };
     else if (extent.stored.encoding === "inline") yield { offset, length, bytes: extent.stored.bytes };
-    else if (extent.stored.encoding === "plain") yield* this.#plain(offset, length, extent.stored.offset);
-    else yield { offset, length, bytes: await this.#decode(extent.stored, offset, length) };
+    else if (extent.stored.encoding !== "plain")
+      yield { offset, length, bytes: await this.#decode(extent.stored, offset, length) };
+    else if (length > MIB) yield* this.#plain(offset, length, extent.stored.offset);
+    else yield whole({ offset, length, bytes: await this.#read(extent.stored.offset, length) });
   }
 
   async *#plain(offset: number, length: number, hostOffset: number): AsyncGenerator<DiskPiece> {
     for await (const piece of this.#plainReader.read(hostOffset, hostOffset + length)) {
-      const at = offset + piece.offset - hostOffset;
-      if (piece.bytes.length < piece.length) throw beyondEnd(at);
-      yield { ...piece, offset: at };
+      yield whole({ ...piece, offset: offset + piece.offset - hostOffset });
     }
   }
 
@@ -118,4 +118,9 @@ export class ExtentReader {
     const into = this.#stored.subarray(0, length);
     return into.subarray(0, await this.#file.readAt(into, hostOffset));
   }
+}
+
+function whole(piece: ReadPiece): DiskPiece {
+  if (piece.bytes.length < piece.length) throw beyondEnd(piece.offset);
+  return piece;
 }

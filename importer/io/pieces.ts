@@ -25,6 +25,8 @@ export interface PieceSink<P extends Span> {
    * Whether the sink is ready for this piece. If not, the download waits for `progress` before it requests the piece.
    */
   admits(piece: P): boolean;
+  /** Whether the piece has become unnecessary. `take` may still get it. */
+  skips?(piece: P): boolean;
   /** Resolves when `admits` may have changed. */
   progress(): Promise<unknown>;
   /** Calls `fill` for the piece, or for ascending parts of it. Pieces come in any order. */

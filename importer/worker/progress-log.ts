@@ -16,7 +16,7 @@ export function logProgress(running: { readonly progress: Omit<Progress, "phase"
   const timer = setInterval(() => {
     const { progress } = running;
     const { done, total } = progress.checking ?? progress;
-    const speed = rate.sample(progress.done);
+    const speed = rate.sample(progress);
     if (++samples % SAMPLES_PER_LINE !== 0) return;
     if (!total) return log.info("progress", { text: `${Math.round(done / 1e6)} MB of an unknown total`, done });
     // Unlike the metric, the log falls back when an import restarts.

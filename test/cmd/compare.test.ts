@@ -71,10 +71,19 @@ describe("decant compare", () => {
   it("takes each image's format from its own option, and advises that option", async () => {
     const [page, image] = [Buffer.from("<html><body>x</body></html>\n"), sampleBytes("qcow2/zlib.qcow2")];
     assert.match((await runCompare(page, page)).stderr, /set --format to raw/);
-    assert.match((await runCompare(page, page, "-f", "raw")).stderr, /set -F to raw/);
+    assert.match((await runCompare(page, page, "-f", "raw")).stderr, /second image: .*set -F to raw/);
     assert.equal((await runCompare(page, page, "-f", "raw", "-F", "raw")).status, 0);
     assert.equal((await runCompare(disk, image, "-f", "raw")).status, 0);
     assert.equal((await runCompare(image, disk, "-F", "raw")).status, 0);
+  });
+
+  it("does not take an unconverted copy for the disk with -F raw", async () => {
+    for (const image of [sampleBytes("qcow2/zlib.qcow2"), zlib.gzipSync(disk)])
+      assert.equal((await runCompare(image, image, "-F", "raw")).status, 1);
+  });
+
+  it("refuses an empty image with --ignore-excess, which any disk would match", async () => {
+    assert.match((await runCompare(Buffer.alloc(0), disk, "--ignore-excess")).stderr, /is empty.*SOURCE_TRUNCATED/);
   });
 
   it("ignores only the second disk's excess with --ignore-excess", async () => {

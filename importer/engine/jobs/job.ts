@@ -114,6 +114,14 @@ export function itemExtent(items: Float64Array, row: number): Extent {
   return { kind: "data", offset: field(ITEM.offset), length: field(ITEM.length), stored };
 }
 
+/** Where on the disk the job's data starts. */
+export function lowestOffset({ items }: Job): number {
+  return items.reduce(
+    (lowest, value, at) => (at % ITEM_FIELDS === ITEM.offset ? Math.min(lowest, value) : lowest),
+    Infinity,
+  );
+}
+
 export function itemField(items: Float64Array, row: number, column: number): number {
   return items[row * ITEM_FIELDS + column] ?? 0;
 }

@@ -1,14 +1,15 @@
 /**
  * Compares a remote image with a local disk, byte for byte and without a temporary copy.
  *
- * The image is downloaded as for a conversion, in file order, and each job is compared instead of written. A difference
- * is known to be the first only when everything before it has arrived, and then the download stops.
+ * The image is downloaded as for a conversion, in file order, and each job is compared instead of written. Once a
+ * difference is found, only the jobs that could hold an earlier difference are still downloaded.
  */
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import type { DiskImage, Extent } from "../../../formats/disk-format.ts";
-import { copyBytes } from "../../../formats/helpers/bytes.ts";
+import { copyBytes, MIB } from "../../../formats/helpers/bytes.ts";
+import { Interrupted } from "../../errors.ts";
 import { endOf } from "../../io/pieces.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import { EventLoopYielder, interruptible } from "../../system/event-loop-yielder.ts";
@@ -19,13 +20,10 @@ import type { DiskPiece, DiskReader } from "../disk-reader.ts";
 import { firstDifference } from "../first-difference.ts";
 import { ITEM_FIELDS, itemExtent } from "../jobs/job.ts";
 import type { Job } from "../jobs/job.ts";
-import { Coverage } from "./coverage.ts";
 
-/** Holes are compared last, because reading them from a device would leave the connection idle. So many may wait. */
+/** So much of a hole is compared at once. The rest waits, because reading it from a device would idle the connection. */
+const EARLY_HOLE_LENGTH = MIB;
 const MAX_WAITING_HOLES = 65_536;
-
-/** Ends the download when the rest cannot change the result. */
-class Decided extends Error {}
 
 /** Extents that follow each other on the disk, so that the local disk is read in long pieces. */
 interface Run {
@@ -36,13 +34,15 @@ interface Run {
 }
 
 export class RemoteComparison implements Disposable {
-  readonly #local: DiskReader;
+  readonly #local: Pick<DiskReader, "pieces">;
   readonly #signal: AbortSignal;
   readonly #decoder: BlockDecoder;
   readonly #remote: ExtentReader;
   readonly #yielder = new EventLoopYielder();
+  /** The runs that need no download: those to compare next, and the holes to compare last. */
+  readonly #due: Run[] = [];
   readonly #holes: Run[] = [];
-  readonly #inline: Extent[] = [];
+  #comparedBytes = 0;
   /** The bytes of the job that is being compared. */
   #input: { readonly offset: number; readonly bytes: Uint8Array } = { offset: 0, bytes: new Uint8Array(0) };
   /** Several connections deliver jobs, but the readers serve one at a time. */
@@ -50,7 +50,7 @@ export class RemoteComparison implements Disposable {
   /** Nothing from this offset on matters. Each difference lowers it. */
   #limit = Infinity;
 
-  constructor(local: DiskReader, decoders: DecoderChoice, signal: AbortSignal) {
+  constructor(local: Pick<DiskReader, "pieces">, decoders: DecoderChoice, signal: AbortSignal) {
     this.#local = local;
     this.#signal = signal;
     this.#decoder = createBlockDecoder(decoders);
@@ -63,18 +63,17 @@ export class RemoteComparison implements Disposable {
    */
   async firstDifference(image: DiskImage, file: RandomAccess, end: number): Promise<number | undefined> {
     const size = image.virtualSize ?? 0;
-    const seen = new Coverage(size);
     this.#limit = end;
     try {
-      await copyDisk(image, file, this.#outlet(seen), this.#signal);
-      if (seen.end < size) throw new Error(`the comparison has missed bytes after offset ${seen.end}`);
-    } catch (error) {
-      if (!(error instanceof Decided)) throw error;
+      await copyDisk(image, file, this.#outlet(), this.#signal);
     } finally {
-      // Other connections may still deliver jobs, which must not use the readers any more.
-      await this.#inTurn(() => Promise.reject(new Decided())).catch(() => undefined);
+      // After a failure, other connections may still deliver jobs, which must not use the readers any more.
+      await this.#inTurn(() => Promise.reject(new Interrupted())).catch(() => undefined);
     }
-    await this.#compare([...runsOf(this.#inline), ...this.#holes, { start: size, end, extents: [] }]);
+    await this.#compare([...this.#due, ...this.#holes]);
+    if (this.#comparedBytes < Math.min(size, this.#limit))
+      throw new Error("the comparison has missed a part of the disk");
+    await this.#compare([{ start: size, end, extents: [] }]);
     return this.#limit < end ? this.#limit : undefined;
   }
 
@@ -82,34 +81,35 @@ export class RemoteComparison implements Disposable {
     this.#decoder.close();
   }
 
-  #outlet(seen: Coverage): CopyOutlet {
+  #outlet(): CopyOutlet {
     const hole = (start: number, length: number): void => {
-      this.#holes.push({ start, end: start + length, extents: [] });
-      seen.add(start, start + length);
+      const split = start + Math.min(length, EARLY_HOLE_LENGTH);
+      this.#due.push({ start, end: split, extents: [] });
+      if (split < start + length) this.#holes.push({ start: split, end: start + length, extents: [] });
     };
     return {
       pool: {
         isInline: false,
         expectDecoding: () => undefined,
         submit: async (job, done) => {
-          await this.#inTurn(() => this.#compareJob(job, seen));
+          await this.#inTurn(() => this.#compareJob(job));
           done?.({ zeroRanges: new Float64Array(0) });
         },
         waitForJob: () => Promise.resolve(false),
         drain: () => this.#turn,
       },
+      skipsFrom: (offset) => offset >= this.#limit,
       data: () => undefined,
       jobDone: () => undefined,
       zero: hole,
       hole,
       inline: (bytes, offset) => {
-        const { length } = bytes;
-        this.#inline.push({ kind: "data", offset, length, stored: { encoding: "inline", bytes: Buffer.from(bytes) } });
-        seen.add(offset, offset + length);
+        const stored = { encoding: "inline", bytes } as const;
+        this.#due.push(...runsOf([{ kind: "data", offset, length: bytes.length, stored }]));
       },
       settle: () =>
         this.#inTurn(async () => {
-          await this.#compare(runsOf(this.#inline.splice(0)));
+          await this.#compare(this.#due.splice(0));
           if (this.#holes.length > MAX_WAITING_HOLES) await this.#compare(this.#holes.splice(0));
         }),
     };
@@ -120,13 +120,11 @@ export class RemoteComparison implements Disposable {
     return (this.#turn = this.#turn.then(work));
   }
 
-  async #compareJob({ input, items }: Job, seen: Coverage): Promise<void> {
+  async #compareJob({ input, items }: Job): Promise<void> {
     if (input.kind !== "downloaded") throw new Error("the image is not remote");
     this.#input = input;
     const runs = runsOf(Array.from({ length: items.length / ITEM_FIELDS }, (_, row) => itemExtent(items, row)));
     await this.#compare(runs);
-    for (const { start, end } of runs) seen.add(start, end);
-    if (seen.end >= this.#limit) throw new Decided();
   }
 
   async #compare(runs: readonly Run[]): Promise<void> {
@@ -137,6 +135,7 @@ export class RemoteComparison implements Disposable {
       await using remote = this.#decode(extents);
       await using local = interruptible(this.#local.pieces(start, end), this.#signal);
       const at = await firstDifference(remote, local, end - start);
+      this.#comparedBytes += end - start;
       if (at !== undefined) this.#limit = start + at;
     }
   }

@@ -65,6 +65,7 @@ export class RemoteCopier {
     for (const hole of tables.holes()) yield [hole];
     for (let index = 0; index < tables.count; index++) {
       const [table, file, { downloader }] = [tables.at(index), this.#file, this.#network];
+      if (this.#outlet.skipsFrom?.(table.maps.offset) === true) continue;
       const isNext = await approachTable(tables, index, copy);
       const readAt: RandomAccess["readAt"] = (into, offset) =>
         isNext && offset === table.offset ? downloader.readNext(into, offset) : file.readAt(into, offset);

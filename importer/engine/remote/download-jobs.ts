@@ -7,6 +7,7 @@ import type { FillPiece, PieceDownloader, PieceSink, Span } from "../../io/piece
 import { PAGE, pageStart } from "../../system/page-aligned.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
 import type { LedgerEntry } from "../jobs/job-ledger.ts";
+import { lowestOffset } from "../jobs/job.ts";
 import type { FileJob } from "../jobs/job.ts";
 import { clearUnwritten } from "../../../formats/parsing/sector-bitmap.ts";
 import { splitBlock } from "./split-block.ts";
@@ -80,6 +81,10 @@ export class JobDownload implements PieceSink<JobPiece> {
   admits({ parts }: JobPiece): boolean {
     const entry = parts[0]?.entry;
     return entry === undefined || this.#outlet.ledger?.admits(entry) !== false;
+  }
+
+  skips({ parts }: JobPiece): boolean {
+    return parts.every(({ job }) => this.#outlet.skipsFrom?.(lowestOffset(job)));
   }
 
   async progress(): Promise<void> {

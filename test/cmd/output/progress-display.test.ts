@@ -60,11 +60,12 @@ describe("progressDisplay", () => {
   it("shows the percentage, rate and remaining time of a check", (context) => {
     let done = 0;
     context.mock.method(performance, "now", () => (1000 * done) / MIB);
-    const lines = linesOf(context, "plain", 10, () => {
-      const checking = { done: (done += MIB), total: 40 * MIB };
-      return { phase: "Complete", done: 60 * MIB + done, total: 100 * MIB, checking, waitingFor: "the digest" };
+    const lines = linesOf(context, "plain", 15, () => {
+      const checking = { done: (done += MIB), total: 60 * MIB };
+      if (done <= 5 * MIB) return { phase: "Convert", done: 0, total: 60 * MIB };
+      return { phase: "Complete", done: 60 * MIB + done, total: 120 * MIB, checking, waitingFor: "the digest" };
     });
-    assert.match(lines[1], /^Check {2}25\.0 % .*MB\/s {2}30 s left\n$/);
+    assert.match(lines[2], /^Check {2}25\.0 % .*MB\/s {2}45 s left\n$/);
   });
 
   it("shows what the source waits for", (context) => {

@@ -7,6 +7,7 @@ import { KIB, MIB } from "../../../../formats/helpers/bytes.ts";
 import { compare, convert } from "../../../../importer/index.ts";
 import { EVERY_FORMAT, imageIn } from "../../../support/builders/all-formats.ts";
 import { noise } from "../../../support/builders/noise.ts";
+import { imageOf } from "../../../support/builders/qemu-images.ts";
 import { buildVhdx, PAYLOAD, writeLog } from "../../../support/builders/vhdx.ts";
 import { withServer } from "../../../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
@@ -88,16 +89,27 @@ describe("comparing a remote image", { skip: requireTools("qemu-img", "qemu-io")
     return withRemote(image, async (differenceFrom) => assert.equal(await differenceFrom(DISK), 8197));
   });
 
-  it("stops the download at the first difference", () =>
-    withTemporaryFolder((folder) => {
-      fs.writeFileSync(`${folder}/local`, flipped(DISK, 9));
-      const settings = { bytes: DISK, etag: '"1"', fault: () => ({ stallAfter: 3 * MIB }) };
-      return withServer(settings, async ({ origin, served }) => {
-        const options = { stallTimeout: 10 };
-        assert.equal((await compare(`${origin}/image`, `${folder}/local`, options)).firstDifference, 9);
-        assert.ok(served() < DISK.length);
-      });
-    }));
+  for (const [place, at] of [
+    ["data", 2 * MIB + 9],
+    ["a hole", 9],
+  ]) {
+    it(`downloads nothing after a difference in ${place}`, () =>
+      withTemporaryFolder((folder) => {
+        const disk = Buffer.concat([Buffer.alloc(2 * MIB), DISK]);
+        const bytes = imageOf(disk, "qcow2");
+        fs.writeFileSync(`${folder}/local`, flipped(disk, at));
+        return withServer(
+          { bytes, etag: '"1"', fault: () => ({ stallAfter: 3 * MIB }) },
+          async ({ origin, served }) => {
+            assert.equal(
+              (await compare(`${origin}/image`, `${folder}/local`, { stallTimeout: 10 })).firstDifference,
+              at,
+            );
+            assert.ok(served() < bytes.length);
+          },
+        );
+      }));
+  }
 
   it("fails for a truncated image", async () => {
     const [image, disk] = await backwards();
