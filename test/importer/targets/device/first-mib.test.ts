@@ -7,6 +7,7 @@ import { Findings } from "../../../../importer/targets/findings.ts";
 import { checkVolume, VolumeKept } from "../../../../importer/worker/volume/used-volume.ts";
 import { VolatileDevice } from "../../../support/fakes/volatile-device.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
+import { VOLUME_POLICIES } from "../../../../importer/worker/modes/volume-policy.ts";
 
 const MIB = 1024 * 1024;
 const MIDDLE = 8192;
@@ -31,7 +32,11 @@ function withVolume(sectorSize, use) {
     /** What a pod with --keep-existing does with the volume. */
     const verdict = () => {
       try {
-        checkVolume("block", { paths: { device: path }, mode: { existingDisk: "keep" } }, { source: "http" });
+        checkVolume(
+          "block",
+          { paths: { device: path }, mode: { volumePolicy: VOLUME_POLICIES.keep } },
+          { source: "http" },
+        );
         return "imports";
       } catch (error) {
         if (error instanceof VolumeKept) return "keeps";
