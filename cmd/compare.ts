@@ -82,10 +82,11 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     if (quiet) return result.equal ? SAME : DIFFERENT;
     io.stdout.write(`${describe(result, flags)}\n`);
     if (result.firstDifference !== null && result.firstDifference >= Math.min(...result.sizes)) {
-      const advice = flags.ignoreExcess
-        ? "if the device is the larger one, name the image first"
-        : "--ignore-excess compares up to the end of the first disk";
-      io.stderr.write(`decant: note: that is after the shorter disk's end; ${advice}\n`);
+      const shorter = result.sizes[0] < result.sizes[1] ? "first" : "second";
+      io.stderr.write(
+        `decant: note: the ${shorter} disk has only ${Math.min(...result.sizes)} bytes. If that is the copy, it is truncated. ` +
+          "If it is the image for a larger device, compare with --ignore-excess IMAGE DEVICE.\n",
+      );
     }
     return result.equal ? SAME : DIFFERENT;
   } catch (error) {

@@ -18,6 +18,9 @@ import { openImage } from "./open-image.ts";
 import type { OpenedImage } from "./open-image.ts";
 import type { CompareOptions, Comparison, ImageSource } from "./types.ts";
 
+/** Unrelated disks differ within this length. It is compared first, since a used image may store it at its file's end. */
+const START_LENGTH = 4096;
+
 /**
  * Compares the decoded contents. Without `strict`, the shorter disk counts as padded with zeros.
  * @throws FormatError, SourceError, UsageError, Interrupted
@@ -56,24 +59,28 @@ async function compareImages(
   return { equal: offset === undefined, firstDifference: offset ?? null, sizes, warnings };
 }
 
-async function findDifference(
-  { decoding: { decoders }, signal }: Call,
+async function findDifference(call: Call, a: OpenedImage, b: OpenedImage, end: number): Promise<number | undefined> {
+  const remote = [a, b].find(({ file }) => file.downloader !== undefined);
+  const local = [a, b].find(({ file }) => file.spec.remote === undefined);
+  if (remote === undefined || local === undefined) return await compareInOrder(call, a, b, end);
+  const atStart = await compareInOrder(call, a, b, Math.min(end, START_LENGTH));
+  if (atStart !== undefined) return atStart;
+  using reader = new DiskReader(local.image, local.file, call.decoding.decoders);
+  const pieces: DiskReader["pieces"] = (...range) =>
+    local === b ? ofSecondImage(reader.pieces(...range)) : reader.pieces(...range);
+  using comparison = new RemoteComparison({ pieces }, call.decoding.decoders, call.signal);
+  return await comparison.firstDifference(remote.image, remote.file, end);
+}
+
+async function compareInOrder(
+  { decoding, signal }: Call,
   a: OpenedImage,
   b: OpenedImage,
   end: number,
 ): Promise<number | undefined> {
-  const remote = [a, b].find(({ file }) => file.downloader !== undefined);
-  const local = [a, b].find(({ file }) => file.spec.remote === undefined);
-  if (remote !== undefined && local !== undefined) {
-    using reader = new DiskReader(local.image, local.file, decoders);
-    const pieces: DiskReader["pieces"] = (...range) =>
-      local === b ? ofSecondImage(reader.pieces(...range)) : reader.pieces(...range);
-    using comparison = new RemoteComparison({ pieces }, decoders, signal);
-    return await comparison.firstDifference(remote.image, remote.file, end);
-  }
   // `await using` frees the decoders even if the comparison stops early, at the first difference.
-  await using left = interruptible(readPieces(a.image, a.file, decoders), signal);
-  await using right = interruptible(ofSecondImage(readPieces(b.image, b.file, decoders)), signal);
+  await using left = interruptible(readPieces(a.image, a.file, decoding.decoders, end), signal);
+  await using right = interruptible(ofSecondImage(readPieces(b.image, b.file, decoding.decoders, end)), signal);
   return await firstDifference(left, right, end);
 }
 

@@ -23,14 +23,15 @@ export interface DiskPiece {
   readonly bytes: Uint8Array | undefined;
 }
 
-/** Yields the whole disk as ascending, contiguous pieces. The image's virtual size must be known. */
+/** Yields the disk up to `end` as ascending, contiguous pieces. The image's virtual size must be known. */
 export async function* readPieces(
   image: DiskImage,
   file: RandomAccess,
   decoders: DecoderChoice,
+  end = Infinity,
 ): AsyncGenerator<DiskPiece> {
   using reader = new DiskReader(image, file, decoders);
-  yield* reader.pieces(0, Infinity);
+  yield* reader.pieces(0, end);
 }
 
 /** Reads ranges of a disk, one at a time and in any order, but no range twice. */

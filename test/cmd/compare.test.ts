@@ -88,7 +88,7 @@ describe("decant compare", () => {
 
   it("ignores only the second disk's excess with --ignore-excess", async () => {
     const device = Buffer.concat([disk, Buffer.alloc(4096, 7)]);
-    assert.match((await runCompare(disk, device)).stderr, /--ignore-excess/);
+    assert.match((await runCompare(disk, device)).stderr, /first disk has only.*truncated.*--ignore-excess IMAGE/);
     const { status, stdout } = await runCompare(disk, device, "--ignore-excess");
     assert.deepEqual(
       [status, stdout],

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
+import { Readable } from "node:stream";
 import { describe, it, mock } from "node:test";
 import { KIB, MIB } from "../../../../formats/helpers/bytes.ts";
 import { compare, convert } from "../../../../importer/index.ts";
@@ -47,13 +48,13 @@ const backwards = () =>
 
 describe("comparing a remote image", { skip: requireTools("qemu-img", "qemu-io") }, () => {
   for (const format of EVERY_FORMAT) {
-    it(`needs no more requests than converting, and finds each difference: ${format.name}`, () => {
+    it(`needs the requests of converting and one for the start, and finds each difference: ${format.name}`, () => {
       const { image, raw } = imageIn(format, DISK);
       return withRemote(image, async (differenceFrom, { origin, requests }) => {
         assert.equal(await differenceFrom(raw), null);
         const count = requests.length;
         await convert(`${origin}/image`, "null:");
-        assert.ok(count <= requests.length - count, `${count} of ${requests.length} requests`);
+        assert.ok(count <= requests.length - count + 1, `${count} of ${requests.length} requests`);
         for (const at of [MIB + 1, raw.length - 1]) assert.equal(await differenceFrom(flipped(raw, at)), at);
         assert.equal(await differenceFrom(flipped(raw, 3 * MIB, 5 * MIB)), 3 * MIB);
       });
@@ -91,7 +92,7 @@ describe("comparing a remote image", { skip: requireTools("qemu-img", "qemu-io")
 
   for (const [place, at] of [
     ["data", 2 * MIB + 9],
-    ["a hole", 9],
+    ["a hole", 9000],
   ]) {
     it(`downloads nothing after a difference in ${place}`, () =>
       withTemporaryFolder((folder) => {
@@ -110,6 +111,14 @@ describe("comparing a remote image", { skip: requireTools("qemu-img", "qemu-io")
         );
       }));
   }
+
+  it("compares the disk's start first, wherever the file has it", async () => {
+    const [bytes] = await backwards();
+    await withServer({ bytes, etag: '"1"', fault: () => ({ stallAfter: MIB }) }, async ({ origin, served }) => {
+      assert.equal((await compare(`${origin}/image`, Readable.from([DISK]), { stallTimeout: 10 })).firstDifference, 0);
+      assert.ok(served() < bytes.length / 2);
+    });
+  });
 
   it("fails for a truncated image", async () => {
     const [image, disk] = await backwards();
