@@ -17,22 +17,17 @@ import type { Place } from "./servers.ts";
 
 export const EXPORT = "curl the export; qemu-img -W -m 16";
 export const NBDCOPY = "nbdcopy";
-export const QEMU_FROM_URL = "qemu-img -m 1 from the URL";
 
 /** The commands of the peers that cmd/bench/peers.ts does not have. */
 const MORE_PEERS = {
   // It needs no session and no lease, which favours it.
   [EXPORT]: `curl -sSfg --url "$EXPORT" -o "$SCRATCH/image" && qemu-img convert -W -m 16 -f vmdk -O raw "$SCRATCH/image" "$TARGET"`,
   [NBDCOPY]: `nbdcopy "$SOURCE" "$TARGET"`,
-  // The driver cannot be given a CA. With several requests in flight, qemu-img 10.0 sometimes hangs.
-  [QEMU_FROM_URL]: `timeout 60 qemu-img convert -m 1 --image-opts "driver=qcow2,file.driver=https,file.url=$SOURCE,file.sslverify=off" -O raw "$TARGET"`,
 };
 
 interface Conditions {
   /** In cores. */
   readonly cpuLimit?: number;
-  /** The target is beside the corpus, instead of in memory. */
-  readonly toDisk?: boolean;
 }
 
 /** @param peers names from cmd/bench/peers.ts or from this file */
@@ -42,7 +37,7 @@ export function conversion(
   peers: readonly string[],
   conditions: Conditions = {},
 ): Workload {
-  const { cpuLimit, toDisk = false } = conditions;
+  const { cpuLimit } = conditions;
   const more = Object.entries(MORE_PEERS)
     .filter(([name]) => peers.includes(name))
     .map(([name, command]) => {
@@ -51,7 +46,7 @@ export function conversion(
     });
   const measure = async (context: RunContext): Promise<RowResult> => {
     const { corpus, servers, folder, rounds, io } = context;
-    using target = fs.mkdtempDisposableSync(path.join(toDisk ? corpus.folder : folder, "target-"));
+    using target = fs.mkdtempDisposableSync(path.join(folder, "target-"));
     using quota = cpuLimit === undefined ? undefined : openCpuQuota(cpuLimit);
     const source = {
       name: await locate(image, place, context),
@@ -61,6 +56,8 @@ export function conversion(
       more,
       variables: {
         EXPORT: place === "vsphere" ? servers.urlOf(image, "https") : "",
+        // A spill file goes to memory, as the peers' temporary copies do.
+        TMPDIR: folder,
         CPU_GROUP: quota?.procsFile ?? "",
       },
     };

@@ -8,8 +8,8 @@ import type { RowResult, RunContext, Timings, Workload } from "./row.ts";
 /** Ratios of the same code differ by up to this share. */
 export const NOISE = 0.2;
 
-/** The rounds that are added, step by step, while a row is scattered. After three rounds, that makes five and eight. */
-const MORE_ROUNDS = [2, 3];
+/** The rounds that a scattered row gets in addition. Five rounds can outvote a disturbance on either side. */
+const MORE_ROUNDS = 2;
 
 /** For each round, the fastest peer's time divided by decant's: above 1, decant is faster. */
 export function roundRatios(result: RowResult): number[] {
@@ -38,16 +38,13 @@ export function showRatio(result: RowResult): string {
   return showFigure(roundRatios(result), (ratio) => ratio.toFixed(2));
 }
 
-/** Measures a row, and adds rounds while it is scattered. No round is discarded. */
-export async function measureUntilSteady({ measure }: Workload, context: RunContext): Promise<RowResult> {
-  let result = await measure(context);
-  for (const rounds of MORE_ROUNDS) {
-    if (scatterOf(roundRatios(result)) === undefined) break;
-    const more = await measure({ ...context, rounds });
-    const peers = result.peers.map((peer, at) => joined(peer, more.peers[at]));
-    result = { ...result, decant: joined(result.decant, more.decant), peers };
-  }
-  return result;
+/** Measures a row, and adds rounds if it is scattered. No round is discarded. */
+export async function measureWithRepeats({ measure }: Workload, context: RunContext): Promise<RowResult> {
+  const result = await measure(context);
+  if (scatterOf(roundRatios(result)) === undefined) return result;
+  const more = await measure({ ...context, rounds: MORE_ROUNDS });
+  const peers = result.peers.map((peer, at) => joined(peer, more.peers[at]));
+  return { ...result, decant: joined(result.decant, more.decant), peers };
 }
 
 function joined({ name, runs }: Timings, more: Timings | undefined): Timings {

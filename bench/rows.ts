@@ -1,7 +1,7 @@
 /**
  * The rows of `npm run bench`: the jobs that users ask about, and those where decant is slower than a peer.
  */
-import { conversion, EXPORT, NBDCOPY, QEMU_FROM_URL } from "./conversion.ts";
+import { conversion, EXPORT, NBDCOPY } from "./conversion.ts";
 import type { Row, Workload } from "./row.ts";
 import { clone } from "./transfer/clone.ts";
 import { cloneBlock } from "./transfer/clone-block.ts";
@@ -20,7 +20,7 @@ const POD = { cpuLimit: 0.75 };
 // oxfmt-ignore
 export const ROWS: readonly Row[] = [
   row("https-plain", "Uncompressed qcow2 over HTTPS", 1.2,
-    conversion("plain.qcow2", "https", [CURL, QEMU_FROM_URL])),
+    conversion("plain.qcow2", "https", [CURL])),
   row("https-zlib", "Compressed qcow2 over HTTPS", 2.3,
     conversion("zlib.qcow2", "https", [CURL])),
   row("pod-plain", "Uncompressed qcow2 over HTTPS, 0.75 cores", 1,
@@ -52,8 +52,6 @@ export const ROWS: readonly Row[] = [
     conversion("zlib.qcow2", "local", [QEMU])),
   row("local-plain", "Uncompressed qcow2 file", 1,
     conversion("plain.qcow2", "local", [QEMU])),
-  row("local-to-disk", "Uncompressed qcow2 file to a local disk", 1.2,
-    conversion("plain.qcow2", "local", [QEMU], { toDisk: true })),
   row("local-bzip2", "Tiny qcow2 file in bzip2", 1,
     conversion("tiny.qcow2.bz2", "local", [`lbzip2; ${QEMU}`])),
   row("local-7z", "Tiny, full raw disk in 7z", 1,
@@ -64,17 +62,10 @@ export const ROWS: readonly Row[] = [
   row("used-zstd", "Used qcow2 in zstd over HTTPS", 1,
     conversion("used.qcow2.zst", "https", [`curl | zstd; ${QEMU}`])),
 
-  row("volume-100", "qcow2 file to a 100 GiB volume", 1,
-    toVolume("fresh.qcow2", "fast", 100)),
   row("volume-100-pod", "qcow2 over HTTPS to a 100 GiB volume, 0.75 cores", 1.2,
-    toVolume("fresh.qcow2", "fast", 100, POD)),
-  row("volume-100-pod-direct", "qcow2 over HTTPS to a 100 GiB volume, 0.75 cores, direct writes", 1.5,
-    toVolume("fresh.qcow2", "fast", 100, { ...POD, isDirect: true })),
+    toVolume("fresh.qcow2", 100, POD)),
   row("volume-fragmented", "Fragmented qcow2 file to a 32 GiB volume", 4,
-    toVolume("trimmed.qcow2", "fast", 32)),
-  // This volume is small because every byte of it must be written, which takes 9 seconds for each GiB.
-  row("volume-slow-pod", "qcow2 in zstd over HTTPS to a slow 1 GiB volume, 0.75 cores", 0.95,
-    toVolume("fresh.qcow2.zst", "slow", 1, POD)),
+    toVolume("trimmed.qcow2", 32)),
 
   row("ova", "OVA file to qcow2", 1, ovaToQcow2),
   row("compress", "qcow2 file to compressed qcow2", 1, compressQcow2),

@@ -14,7 +14,7 @@ import { cacheFolder, Corpus, FULL, QUICK } from "./corpus.ts";
 import type { CorpusSize } from "./corpus.ts";
 import { mergeResults, readResults, resultFile, revision, writeResults } from "./result-file.ts";
 import type { Results } from "./result-file.ts";
-import { measureUntilSteady, showRatio } from "./ratio.ts";
+import { measureWithRepeats, showRatio } from "./ratio.ts";
 import type { Row, RowResult, RunContext } from "./row.ts";
 import { chooseRows } from "./rows.ts";
 import { withServers } from "./servers.ts";
@@ -28,7 +28,7 @@ Measures decant against the fastest other tools, and compares the ratios with a 
 
   --only nbd,volume  the rows with these ids, or whose ids contain one of them
   --quick            smaller images, with a baseline of their own
-  --runs 3           the number of rounds; a scattered row gets up to five more
+  --runs 3           the number of rounds; with --save, a scattered row gets two more
   --baseline FILE    default bench/results/full.json, or quick.json
   --save             make this run the baseline
 
@@ -110,7 +110,7 @@ async function main({ rows, size, rounds, baselineFile, saves }: Settings): Prom
       const { caFile } = servers;
       if (caFile !== undefined) Object.assign(process.env, { SSL_CERT_FILE: caFile, CURL_CA_BUNDLE: caFile });
       for (const row of rows) {
-        const result = await measureRow(row, { corpus, servers, folder: folder.path, rounds, io });
+        const result = await measureRow(row, { corpus, servers, folder: folder.path, rounds, io }, saves);
         if (signal.aborted) return;
         if (result === undefined) continue;
         measured[row.id] = result;
@@ -125,11 +125,12 @@ async function main({ rows, size, rounds, baselineFile, saves }: Settings): Prom
 }
 
 /** Undefined after printing why the row failed. */
-async function measureRow({ id, measure }: Row, context: RunContext): Promise<RowResult | undefined> {
+async function measureRow({ id, measure }: Row, context: RunContext, saves: boolean): Promise<RowResult | undefined> {
   const load = await backgroundLoad();
   const warning = load > BUSY_CORES ? `; unreliable, because other work used ${load.toFixed(1)} cores` : "";
   try {
-    const result = await measureUntilSteady({ measure }, context);
+    // The gate needs no further rounds, because one good round passes it.
+    const result = await (saves ? measureWithRepeats({ measure }, context) : measure(context));
     say(`${id}: ratio ${showRatio(result)} in ${result.decant.runs.length} rounds${warning}`);
     return result;
   } catch (error) {

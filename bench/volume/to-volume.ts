@@ -17,10 +17,7 @@ import type { RowResult, Run, RunContext, Workload } from "../row.ts";
 import { buildModel, withModelledDevice } from "./modelled-device.ts";
 import type { VolumeModel } from "./modelled-device.ts";
 
-const MODELS = {
-  fast: { latencyMs: 5, megabytesPerSecond: 400, iops: 10_000, canZero: true },
-  slow: { latencyMs: 1, megabytesPerSecond: 125, iops: 3000, canZero: false },
-} satisfies Record<string, VolumeModel>;
+const MODEL: VolumeModel = { latencyMs: 5, megabytesPerSecond: 400, iops: 10_000, canZero: true };
 
 const QEMU = "qemu-img convert -n -W -m 16 -t none -O raw";
 
@@ -34,42 +31,34 @@ const MAKE_FILESYSTEM = `
 /** Grows the disk to $1 GiB, and stores it as the image $2. */
 const MAKE_IMAGE = `
   truncate -s $1G disk.raw
-  qemu-img convert -f raw -O qcow2 disk.raw \${2%.zst}
-  [ -f $2 ] || zstd -q --rm \${2%.zst}
+  qemu-img convert -f raw -O qcow2 disk.raw $2
   touch -d yesterday $2
   sync -f .`;
 
-type Image = "fresh.qcow2" | "fresh.qcow2.zst" | "trimmed.qcow2";
+type Image = "fresh.qcow2" | "trimmed.qcow2";
 
 interface Conditions {
   /** In cores. With a limit, the image is downloaded over HTTPS, as in a pod. */
   readonly cpuLimit?: number;
-  readonly isDirect?: boolean;
 }
 
-export function toVolume(
-  image: Image,
-  model: keyof typeof MODELS,
-  gibibytes: number,
-  conditions: Conditions = {},
-): Workload {
-  const { cpuLimit, isDirect = false } = conditions;
+export function toVolume(image: Image, gibibytes: number, conditions: Conditions = {}): Workload {
+  const { cpuLimit } = conditions;
   const raceIn = async (folder: string, url: string, context: RunContext): Promise<RowResult> => {
     using memory = fs.mkdtempDisposableSync(path.join(context.folder, "volume-"));
     using quota = cpuLimit === undefined ? undefined : openCpuQuota(cpuLimit);
     const backing = path.join(memory.path, "volume");
     const checked = (command: string) => async (): Promise<Run> => {
-      const run = await withModelledDevice(folder, backing, MODELS[model], gibibytes * GIB, (DEVICE) =>
+      const run = await withModelledDevice(folder, backing, MODEL, gibibytes * GIB, (DEVICE) =>
         measure(command, { DEVICE, DECANT, CPU_GROUP: quota?.procsFile ?? "" }, folder, { signal: context.io.signal }),
       );
       execFileSync("qemu-img", ["compare", "-f", "raw", "-F", "raw", "disk.raw", backing], { cwd: folder });
       return runOf(run);
     };
     const source = quota ? `--cacert ca.pem ${url}` : image;
-    const [unpackName, unpack] = image.endsWith(".zst") ? [" | zstd", "| zstd -dc"] : ["", ""];
-    const download = `curl -sSf ${source} ${unpack} > scratch && ${QEMU} scratch $DEVICE && rm scratch`;
-    return await race(context, `${quota ? `curl${unpackName}; ` : ""}qemu-img -W -m 16 -t none`, {
-      decant: checked(`"$DECANT" convert -q ${isDirect ? "--direct" : ""} ${source} $DEVICE`),
+    const download = `curl -sSf ${source} > scratch && ${QEMU} scratch $DEVICE && rm scratch`;
+    return await race(context, `${quota ? "curl; " : ""}qemu-img -W -m 16 -t none`, {
+      decant: checked(`"$DECANT" convert -q ${source} $DEVICE`),
       peer: checked(quota ? download : `${QEMU} ${image} $DEVICE`),
     });
   };

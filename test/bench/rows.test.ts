@@ -18,7 +18,7 @@ describe("the benchmark's rows", () => {
   });
 
   it("are chosen by a whole id, or else by a part", () => {
-    assert.deepEqual(idsFor("volume-100"), ["volume-100"]);
+    assert.deepEqual(idsFor("clone"), ["clone"]);
     assert.deepEqual(idsFor("https", "https-zlib", "nbd"), ["https-plain", "https-zlib", "nbd"]);
     assert.deepEqual(chooseRows([""]), ROWS);
     assert.throws(() => idsFor("nbd", "nothing"), /no row matches nothing/);
