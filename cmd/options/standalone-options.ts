@@ -6,10 +6,11 @@ import fs from "node:fs";
 import os from "node:os";
 import type { Command } from "commander";
 import { nameOf } from "../../importer/api/call.ts";
+import { MAX_STALL_SECONDS } from "../../importer/api/check-options.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import type { ConvertOptions } from "../../importer/api/types.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { readHeaders, readSeconds, readTruth, urlSecrets } from "../../importer/contract/config.ts";
+import { readHeaders, readTruth, urlSecrets } from "../../importer/contract/config.ts";
 import type { Environment, ParsedSettings } from "../../importer/contract/config.ts";
 import { settings } from "../../importer/contract/settings.ts";
 import type { SettingName } from "../../importer/contract/settings.ts";
@@ -34,7 +35,7 @@ export function standaloneOptions(
 ): Omit<WorkerArguments, "secrets"> & { env: Environment; warnings: string[] } {
   // The worker sends the lines of --verbose to its log.
   const { overlay, size, verbose: _, ...flags } = command.opts<StandaloneFlags>();
-  const env = withoutController(io.env);
+  const env = standaloneEnvironment(io.env);
   const givenAs = new Map<string, string>();
   const either = <T>(
     flag: string,
@@ -42,7 +43,7 @@ export function standaloneOptions(
     variable: SettingName,
     parse: (text: string) => T,
   ): T | undefined => {
-    // An unset variable in an argument must not turn a check off.
+    // An unset shell variable, as in --checksum "$SUM", must not turn a check off.
     if (value === "") throw new UsageError(`${flag} is empty`);
     const text = env[variable];
     const ofVariable = text ? orUndefined(() => parse(text)) : undefined;
@@ -114,7 +115,7 @@ export function secretsIn(texts: readonly string[]): string[] {
     .flatMap((text) => [text, `http://${text}`].flatMap(urlSecrets));
 }
 
-function withoutController(given: Environment): Record<string, string | undefined> {
+function standaloneEnvironment(given: Environment): Record<string, string | undefined> {
   const env = { ...given };
   // A Secret or ConfigMap that was made from a file ends with a newline.
   for (const name of Object.keys(settings)) env[name] &&= env[name].replace(/[\r\n]+$/, "");
@@ -135,10 +136,11 @@ function normalSum(text: string): string {
 
 /** Takes every spelling of a number that the flag takes. */
 function seconds(text: string): number | undefined {
-  return readSeconds(String(Number(text)));
+  const value = Number(text);
+  return value >= 0 && value <= MAX_STALL_SECONDS ? value : undefined;
 }
 
-/** A malformed value is passed on as it is, for the worker to report in its log and termination message. */
+/** Ignores a parse error. The worker reads the original text again, and reports it in its termination message. */
 function orUndefined<T>(parse: () => T): T | undefined {
   try {
     return parse();

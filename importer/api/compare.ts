@@ -18,7 +18,7 @@ import { openImage } from "./open-image.ts";
 import type { OpenedImage } from "./open-image.ts";
 import type { CompareOptions, Comparison, ImageSource } from "./types.ts";
 
-/** Unrelated disks differ within this length. It is compared first, since a used image may store it at its file's end. */
+/** Unrelated disks usually differ within this length. It is compared first, since a used image may store it last. */
 const START_LENGTH = 4096;
 
 /**

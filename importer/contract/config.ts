@@ -369,7 +369,7 @@ function readPreallocation(text: string | undefined): boolean {
 }
 
 /** Returns undefined for a malformed value, or for more than one day. */
-export function readSeconds(text: string): number | undefined {
+function readSeconds(text: string): number | undefined {
   return /^\d{1,5}(\.\d{1,3})?$/.test(text) && Number(text) <= 86_400 ? Number(text) : undefined;
 }
 

@@ -1,7 +1,7 @@
 /**
  * The interface of a target: a raw or qcow2 file, a block device, or `null:`.
  *
- * Only zeroing and `finish` are asynchronous. A target lives in the main thread; worker threads write through a
+ * Only zeroing, `readBack` and `finish` are asynchronous. A target lives in the main thread; worker threads write through a
  * DiskWriter created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize,
  * flush, commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths
  * are in bytes of the disk. The zeroed and written ranges of one image never overlap.

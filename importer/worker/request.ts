@@ -13,7 +13,7 @@ import { readSourceConfig } from "./source/source-secret.ts";
 import type { Worker } from "./worker.ts";
 
 export interface WorkerRequest extends WorkerConfig {
-  /** The options of `convert` that have no variable. */
+  /** The flags, as options of `convert`. For a setting that also has a variable, read the request's own field. */
   readonly options: ConvertOptions;
 }
 
@@ -21,7 +21,7 @@ export interface WorkerRequest extends WorkerConfig {
 export function readRequest(worker: Worker): WorkerRequest {
   const { mode, args } = worker;
   const env = mode.withDefaults?.(worker.env, args?.settings) ?? worker.env;
-  // A tenant gets no option that reads local files, such as `follow`, and no login from the image's netrc file.
+  // A tenant gets no option that reads local files, such as `follow`, and no login from a netrc file in the container.
   const options = mode.trustsInput ? { ...args?.options } : { env: { ...env, NETRC: "" } };
   return { ...readSourceConfig({ ...worker, env }), options };
 }

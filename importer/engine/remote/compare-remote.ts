@@ -21,7 +21,7 @@ import { firstDifference } from "../first-difference.ts";
 import { ITEM_FIELDS, itemExtent } from "../jobs/job.ts";
 import type { Job } from "../jobs/job.ts";
 
-/** So much of a hole is compared at once. The rest waits, because reading it from a device would idle the connection. */
+/** This much of each hole is compared immediately. The rest waits, since reading it would leave the connection idle. */
 const EARLY_HOLE_LENGTH = MIB;
 const MAX_WAITING_HOLES = 65_536;
 

@@ -22,7 +22,7 @@ export interface Mode {
   readonly warnsOfUnusedSettings?: boolean;
   /** A warning about the size of a finished disk.img. */
   sizeAdvice?(size: number): string | undefined;
-  /** Adds the variables that this mode need not set. @throws UsageError */
+  /** Supplies defaults for the variables that a controller would set. @throws UsageError */
   withDefaults?(env: Environment, parsed?: ParsedSettings): Environment;
   /** Whether S3 sources are denied the node's cloud identity unless DECANT_ALLOW_NODE_IDENTITY is set. */
   readonly hidesNodeIdentity?: boolean;

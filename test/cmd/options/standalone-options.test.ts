@@ -22,6 +22,7 @@ describe("standaloneOptions", () => {
     [["--insecure"], "INSECURE_TLS", "1", "false", { insecureTls: true }],
     [["--outage-timeout=0"], "DECANT_OUTAGE_SECONDS", "0.0", "1", { outageSeconds: 0 }],
     [["--stall-timeout=100"], "DECANT_STALL_SECONDS", "1e2", "5m", { stallMs: 100_000 }],
+    [["--outage-timeout=1.2345"], "DECANT_OUTAGE_SECONDS", "1.2345", "1", { outageSeconds: 1.2345 }],
     [["--source=s3"], "IMPORTER_SOURCE", "s3", "gcs", { source: "s3" }],
     [["--member=a"], "DECANT_MEMBER", "a", "b", { member: "a" }],
     [["--snapshot=a"], "IMPORTER_CURRENT_CHECKPOINT", "a", "b", { checkpoint: { current: "a" } }],
