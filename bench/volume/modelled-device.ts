@@ -12,8 +12,6 @@ export interface VolumeModel {
   readonly latencyMs: number;
   readonly megabytesPerSecond: number;
   readonly iops: number;
-  /** It can zero a range without being sent zeros. */
-  readonly canZero: boolean;
 }
 
 export function buildModel(folder: string): void {
@@ -36,7 +34,7 @@ export async function withModelledDevice<T>(
   fs.closeSync(fd);
   const mount = path.join(folder, "mount");
   const disk = path.join(mount, "disk");
-  const settings = [model.latencyMs, model.megabytesPerSecond, model.iops, Number(model.canZero)].map(String);
+  const settings = [model.latencyMs, model.megabytesPerSecond, model.iops].map(String);
   const server = spawn(path.join(folder, "volume-model"), [backing, mount, ...settings], {
     stdio: "ignore",
   });

@@ -17,7 +17,7 @@ import type { RowResult, Run, RunContext, Workload } from "../row.ts";
 import { buildModel, withModelledDevice } from "./modelled-device.ts";
 import type { VolumeModel } from "./modelled-device.ts";
 
-const MODEL: VolumeModel = { latencyMs: 5, megabytesPerSecond: 400, iops: 10_000, canZero: true };
+const MODEL: VolumeModel = { latencyMs: 5, megabytesPerSecond: 400, iops: 10_000 };
 
 const QEMU = "qemu-img convert -n -W -m 16 -t none -O raw";
 

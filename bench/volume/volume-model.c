@@ -1,5 +1,5 @@
 // A model of a network volume: a FUSE filesystem with the one file MOUNT/disk, whose requests take time and may overlap.
-// Usage: volume-model BACKING MOUNT LATENCY_MS MB_PER_S IOPS CAN_ZERO
+// Usage: volume-model BACKING MOUNT LATENCY_MS MB_PER_S IOPS
 #define _GNU_SOURCE
 #define FUSE_USE_VERSION 312
 #include <errno.h>
@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static int backing, can_zero;
+static int backing;
 static double latency, rate, iops, busy_until;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -51,7 +51,6 @@ static int on_fsync(const char *path, int only_data, struct fuse_file_info *file
 }
 
 static int on_fallocate(const char *path, int mode, off_t offset, off_t length, struct fuse_file_info *file) {
-  if (!can_zero) return -EOPNOTSUPP;
   charge(0);
   return result(fallocate(backing, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, length));
 }
@@ -62,11 +61,10 @@ static void *on_init(struct fuse_conn_info *connection, struct fuse_config *conf
 }
 
 int main(int argc, char **argv) {
-  if (argc != 7 || (backing = open(argv[1], O_RDWR)) < 0) return 2;
+  if (argc != 6 || (backing = open(argv[1], O_RDWR)) < 0) return 2;
   latency = atof(argv[3]) / 1e3;
   rate = atof(argv[4]) * 1e6;
   iops = atof(argv[5]);
-  can_zero = atoi(argv[6]);
   struct fuse_operations operations = {
       .getattr = on_getattr, .read = on_read, .write = on_write, .fsync = on_fsync, .fallocate = on_fallocate, .init = on_init};
   char *args[] = {argv[0], "-f", "-omax_threads=64", argv[2]};

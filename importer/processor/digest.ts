@@ -4,6 +4,7 @@
 import { createHash } from "node:crypto";
 import { readPieces } from "../engine/disk-reader.ts";
 import type { DiskPiece } from "../engine/disk-reader.ts";
+import { piecesOf } from "../targets/range-set.ts";
 import { readBack, withProgress } from "./read-back.ts";
 import type { Context, ImageFile } from "./state.ts";
 
@@ -39,6 +40,6 @@ async function* withShortHoles(
 }
 
 function* holes(start: number, end: number): Generator<DiskPiece> {
-  for (let offset = start; offset < end; offset += zeros.length)
-    yield { offset, length: Math.min(zeros.length, end - offset), bytes: undefined };
+  for (const [from, to] of piecesOf([[start, end]], zeros.length))
+    yield { offset: from, length: to - from, bytes: undefined };
 }
