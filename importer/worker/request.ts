@@ -3,7 +3,8 @@
  */
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { ConvertOptions } from "../api/types.ts";
-import { requireSource, SOURCE_KINDS, unpacksArchive } from "../contract/config.ts";
+import { unpacksArchive } from "../contract/config.ts";
+import { requireSource, SOURCE_KINDS } from "../contract/validate-config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
 import { sourceTypeOf } from "../sources/registry.ts";

@@ -4,13 +4,8 @@
  *
  * The order of the steps follows CDI. This module never exits the process, and accesses it only through its parameters.
  */
-import {
-  refuseContentType,
-  refuseUnknownSelectors,
-  secretsOf,
-  tlsProfileOf,
-  unpacksArchive,
-} from "../contract/config.ts";
+import { secretsOf, tlsProfileOf, unpacksArchive } from "../contract/config.ts";
+import { refuseContentType, refuseUnknownSelectors } from "../contract/validate-config.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { FailureSite, WorkerStep } from "../contract/failure-text.ts";
@@ -229,7 +224,7 @@ class WorkerRun {
   }
 
   async #importImage(
-    kind: SourceTypeName,
+    sourceType: SourceTypeName,
     volume: Volume,
     request: WorkerRequest,
     overlays: readonly string[],
@@ -244,7 +239,7 @@ class WorkerRun {
     await using resources = new Resources();
     this.#stage = "connect";
     const call = workerCall(this.#worker, request, {
-      kind,
+      kind: sourceType,
       resources,
       servedName,
       overlays,

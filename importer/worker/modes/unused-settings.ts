@@ -4,7 +4,8 @@
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { OPTION, wordRemedy } from "../../../formats/remedy.ts";
-import { EXTRA_HEADER_PREFIX, malformedSettings, SERVICE_LINK, unpacksArchive } from "../../contract/config.ts";
+import { EXTRA_HEADER_PREFIX, malformedSettings, unpacksArchive } from "../../contract/config.ts";
+import { SERVICE_LINK } from "../../contract/validate-config.ts";
 import { settings } from "../../contract/settings.ts";
 import type { SettingName } from "../../contract/settings.ts";
 import type { Volume } from "../../contract/target-size.ts";
@@ -13,15 +14,15 @@ import { ownCertificates } from "../source/connection.ts";
 import type { WorkerRequest } from "../request.ts";
 import type { Worker } from "../worker.ts";
 
-type Job = WorkerRequest & { readonly volume: Volume["kind"] };
-type Rule = readonly [names: readonly SettingName[], needs: string, applies: (job: Job) => boolean];
+type Run = WorkerRequest & { readonly volume: Volume["kind"] };
+type Rule = readonly [names: readonly SettingName[], needs: string, applies: (run: Run) => boolean];
 
 /** Variables of the launcher, of every command, and of the tests' network guard. */
 const OTHER_VARIABLES = /^DECANT_(?:SIGHUP_IGNORED$|DECODERS$|TEST_)/;
 
 const from =
   (...kinds: readonly string[]) =>
-  ({ source }: Job): boolean =>
+  ({ source }: Run): boolean =>
     kinds.includes(source);
 const hasServer = from("http", "s3", "gcs", "registry", "imageio", "vddk", "nbd");
 const takesLogin = from("http", "s3", "registry", "imageio", "vddk");
@@ -31,41 +32,41 @@ const RULES: readonly Rule[] = [
   [
     ["DECANT_STATE_DIR"],
     `${wordRemedy(OPTION.resume, "job")} and a block volume`,
-    (job) => job.options.resume === true && job.volume === "block",
+    (run) => run.options.resume === true && run.volume === "block",
   ],
-  [["IMPORTER_ENDPOINT", "IMPORTER_CHECKSUM"], "an IMPORTER_SOURCE other than none", (job) => job.source !== "none"],
-  [["DECANT_FORMAT", "DECANT_MEMBER"], "a disk image", (job) => job.source !== "none" && !unpacksArchive(job)],
-  [["PREALLOCATION"], "a disk", (job) => !job.preallocation || !unpacksArchive(job)],
+  [["IMPORTER_ENDPOINT", "IMPORTER_CHECKSUM"], "an IMPORTER_SOURCE other than none", (run) => run.source !== "none"],
+  [["DECANT_FORMAT", "DECANT_MEMBER"], "a disk image", (run) => run.source !== "none" && !unpacksArchive(run)],
+  [["PREALLOCATION"], "a disk", (run) => !run.preallocation || !unpacksArchive(run)],
   [
     ["IMPORTER_IMAGE_SIZE"],
     "a disk on a filesystem volume",
-    (job) => job.source === "none" || (job.volume === "filesystem" && !unpacksArchive(job)),
+    (run) => run.source === "none" || (run.volume === "filesystem" && !unpacksArchive(run)),
   ],
   [
     ["FILESYSTEM_OVERHEAD"],
     "IMPORTER_IMAGE_SIZE and a filesystem volume",
-    (job) =>
-      job.filesystemOverhead === 0 ||
-      (job.volume === "filesystem" && (job.source === "none" || job.imageSize !== undefined)),
+    (run) =>
+      run.filesystemOverhead === 0 ||
+      (run.volume === "filesystem" && (run.source === "none" || run.imageSize !== undefined)),
   ],
-  [["DECANT_UNWRITTEN_IS_ZERO"], "a block volume", (job) => job.volume === "block"],
+  [["DECANT_UNWRITTEN_IS_ZERO"], "a block volume", (run) => run.volume === "block"],
   [["IMPORTER_ACCESS_KEY_ID", "IMPORTER_SECRET_KEY", "DECANT_SECRET_DIR"], "a source that takes a login", takesLogin],
-  [["IMPORTER_ACCESS_KEY_ID"], "IMPORTER_SECRET_KEY", (job) => job.secretKey !== undefined],
+  [["IMPORTER_ACCESS_KEY_ID"], "IMPORTER_SECRET_KEY", (run) => run.secretKey !== undefined],
   [
     ["IMPORTER_SECRET_KEY"],
     "IMPORTER_ACCESS_KEY_ID",
-    (job) => job.accessKey !== undefined || job.source === "registry",
+    (run) => run.accessKey !== undefined || run.source === "registry",
   ],
   [
     ["IMPORTER_ACCESS_KEY_ID", "IMPORTER_SECRET_KEY"],
     "DECANT_SECRET_DIR to be unset",
-    (job) => job.secretDir === undefined,
+    (run) => run.secretDir === undefined,
   ],
-  [["IMPORTER_CERT_DIR"], "a server whose certificate is verified", (job) => hasServer(job) && !job.insecureTls],
+  [["IMPORTER_CERT_DIR"], "a server whose certificate is verified", (run) => hasServer(run) && !run.insecureTls],
   [
     ["IMPORTER_CERT_DIR"],
     "certificates in PEM or DER format",
-    (job) => readOwnCertificates(ownCertificates(job)).certificates.length > 0,
+    (run) => readOwnCertificates(ownCertificates(run)).certificates.length > 0,
   ],
   [["IMPORTER_EXTRA_HEADER_<n>"], "a plain HTTP source", from("http")],
   [["IMPORTER_SESSION_TOKEN"], "an S3 source", from("s3")],
@@ -83,14 +84,14 @@ const RULES: readonly Rule[] = [
   ],
 ];
 
-export function unusedSettings({ env, args }: Worker, job: Job): string[] {
+export function unusedSettings({ env, args }: Worker, run: Run): string[] {
   const givenAs = args?.givenAs ?? new Map<string, string>();
   const malformed = malformedSettings(env).filter((name) => !givenAs.has(name));
   const reasonFor = (name: string): string | undefined => {
     const setting = name.startsWith(EXTRA_HEADER_PREFIX) ? `${EXTRA_HEADER_PREFIX}<n>` : name;
     if (!Object.hasOwn(settings, setting)) return isMeantForUs(name) ? "decant has no such setting" : undefined;
     if (malformed.includes(name)) return `its value is malformed (${settings[setting as SettingName].meaning})`;
-    const [, needs] = RULES.find(([names, , applies]) => names.some((one) => one === setting) && !applies(job)) ?? [];
+    const [, needs] = RULES.find(([names, , applies]) => names.some((one) => one === setting) && !applies(run)) ?? [];
     return needs && `it needs ${needs}`;
   };
   const given = new Set([...Object.keys(env).filter((name) => env[name]), ...givenAs.keys()]);

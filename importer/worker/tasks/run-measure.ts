@@ -5,7 +5,7 @@
  */
 import { importSource } from "../../api/import-source.ts";
 import type { Policy } from "../../api/import-source.ts";
-import { requireSource } from "../../contract/config.ts";
+import { requireSource } from "../../contract/validate-config.ts";
 import { EXIT_OK, errorCode, workerExit } from "../../contract/outcome.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
 import { UsageError } from "../../errors.ts";

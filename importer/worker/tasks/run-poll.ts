@@ -3,7 +3,7 @@
  */
 import type { Worker } from "../worker.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
-import { requireSource } from "../../contract/config.ts";
+import { requireSource } from "../../contract/validate-config.ts";
 import { UsageError } from "../../errors.ts";
 import { sourceDigest } from "../../sources/registry.ts";
 import { Resources } from "../../system/resources.ts";

@@ -1,15 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { hasOwnController, readConfig, secretsOf } from "../../../importer/contract/config.ts";
 import {
-  hasOwnController,
-  readConfig,
   refuseContentType,
   requireChecksum,
   requireEndpoint,
   requireSource,
-  secretsOf,
   SOURCE_KINDS,
-} from "../../../importer/contract/config.ts";
+} from "../../../importer/contract/validate-config.ts";
 import type { Environment, WorkerConfig } from "../../../importer/contract/config.ts";
 import { UsageError } from "../../../importer/errors.ts";
 
