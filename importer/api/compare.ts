@@ -44,14 +44,14 @@ async function compareImages(
   // A snapshot is meant for whichever image is a VM.
   const mayIgnoreSnapshot = [first, second].some(isVirtualMachine);
   const a = await openImage(call, first, { mayIgnoreSnapshot });
-  if (ignoreExcess && a.virtualSize === 0) {
+  // A disk that still holds a compressed image must not pass for that image's content.
+  const reading = { ...call.withoutJoin, format: secondFormat, unwrap: secondFormat !== "raw" };
+  const b = await openImage(call, second, { mayIgnoreSnapshot, ...reading }).catch(inSecondImage);
+  if (ignoreExcess && a.virtualSize === 0 && b.virtualSize > 0) {
     throw new SourceError("SOURCE_TRUNCATED", `${a.name} is empty, so nothing would be compared`, {
       remedy: "Check the download or command that produced it.",
     });
   }
-  // A disk that still holds a compressed image must not pass for that image's content.
-  const reading = { ...call.withoutJoin, format: secondFormat, unwrap: secondFormat !== "raw" };
-  const b = await openImage(call, second, { mayIgnoreSnapshot, ...reading }).catch(inSecondImage);
   const sizes = [a.virtualSize, b.virtualSize] as const;
   const warnings = wordWarnings([...call.warnings, ...call.notes, ...a.warnings, ...b.warnings]);
   if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };

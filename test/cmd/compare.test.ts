@@ -86,6 +86,10 @@ describe("decant compare", () => {
     assert.match((await runCompare(Buffer.alloc(0), disk, "--ignore-excess")).stderr, /is empty.*SOURCE_TRUNCATED/);
   });
 
+  it("finds two empty files the same with --ignore-excess", async () => {
+    assert.equal((await runCompare(Buffer.alloc(0), Buffer.alloc(0), "--ignore-excess")).status, 0);
+  });
+
   it("ignores only the second disk's excess with --ignore-excess", async () => {
     const device = Buffer.concat([disk, Buffer.alloc(4096, 7)]);
     assert.match((await runCompare(disk, device)).stderr, /first disk has only.*truncated.*--ignore-excess IMAGE/);
