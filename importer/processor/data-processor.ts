@@ -4,6 +4,7 @@
  * There is no error phase. When a step throws, the processor stops everything and aborts the target.
  */
 import { performance } from "node:perf_hooks";
+import { Interrupted } from "../errors.ts";
 import { nextPhase, transitions } from "../phases.ts";
 import type { Outcome, Phase, PhaseRecord, Progress } from "../phases.ts";
 import { orInterrupted, throwIfInterrupted } from "../system/or-interrupted.ts";
@@ -114,6 +115,9 @@ export class DataProcessor {
       options.saved?.settle(error, target);
       if (role.overlay === undefined) target.abort();
       await source.finish?.(false);
+      // Progress has shown the disk as written, so a user may think that only the check was skipped.
+      if (error instanceof Interrupted && this.#context.meter.checking !== undefined)
+        throw new Interrupted("interrupted during the check; the new disk is not usable, so repeat the import");
       throw source.explain?.(error) ?? error;
     }
   }

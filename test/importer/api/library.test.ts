@@ -110,7 +110,10 @@ describe("convert()", () => {
       if (seen.add(checking.done).size === 3) controller.abort();
     };
     const options = { digest: true, signal: controller.signal, onProgress };
-    await assert.rejects(convert("blank:1Ti", "null:", options), { code: "INTERRUPTED" });
+    await assert.rejects(convert("blank:1Ti", "null:", options), {
+      code: "INTERRUPTED",
+      message: /new disk is not usable/,
+    });
   });
 
   it("counts both checks to the end", () =>
