@@ -50,6 +50,7 @@ describe("a batch", { concurrency: true }, () => {
       assert.equal(code, 1);
       for (const text of [/cleaned up/, /Error: the cause/, /not run: 2\.mjs\n/, /^1 passed, [12] failed/m])
         assert.match(stdout, text);
+      assert.match(stdout, /the cause.*failing tests:/s);
       assert.doesNotMatch(stdout, /still alive/);
     });
   }
