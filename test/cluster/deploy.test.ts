@@ -232,6 +232,8 @@ describe("deploy/", { skip }, () => {
       ["decant-view", "viewer"],
     ] as const) {
       kubectl("create", "clusterrolebinding", user, `--clusterrole=${role}`, `--user=${user}`);
+      // The authorizer reads bindings from a cache.
+      await eventually(async () => assert.ok(await isAllowed({ user }, "get datavolumes cdi.kubevirt.io")));
     }
     assert.equal(await isAllowed({ user: "editor" }, "create datavolumes cdi.kubevirt.io"), true);
     assert.equal(await isAllowed({ user: "editor" }, "create datavolumes/source cdi.kubevirt.io"), true);
@@ -317,10 +319,14 @@ describe("deploy/", { skip }, () => {
 
     const page = readFileSync(path.join(DEPLOY, "../docs/operating/controller.md"), "utf8");
     const [commands = ""] = /^kubectl delete dataimportcron[^`]+/m.exec(page) ?? [];
+    // The terminating CRD may vanish after it was listed. Waiting here provokes that.
+    const wait = "{ kubectl wait --for=delete crd/cdis.cdi.kubevirt.io >&2; cat; }";
+    const script = commands.replace("xargs kubectl delete", `${wait} | $&`);
+    assert.notEqual(script, commands);
     const PATH = `${path.dirname(controlPlane.kubectl)}:${process.env["PATH"]}`;
     await withTemporaryFolder(async (HOME) => {
       const env = { ...isolatedEnv(), PATH, HOME, KUBECONFIG: controlPlane.kubeconfig };
-      execFileSync("sh", ["-ec", commands], { env, stdio: "pipe", timeout: 60_000 });
+      execFileSync("sh", ["-ec", script], { env, stdio: "pipe", timeout: 60_000 });
     });
     assert.equal(kubectl("get", "crd", "-o", "name"), "");
   });
