@@ -35,9 +35,6 @@ Environment:
   INSTALLER_PART_OF_LABEL       the label app.kubernetes.io/part-of of created objects
   INSTALLER_VERSION_LABEL       the label app.kubernetes.io/version
 
-Ports:
-  /healthz, /readyz and /metrics, on --metrics-port
-
 Exit codes:
   0    stopped by a signal
   1    the Lease was lost, the cluster is unreachable, or another controller is running

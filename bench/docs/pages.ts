@@ -7,16 +7,7 @@ import type { ManyImports } from "../../test/cluster/load/many-imports.ts";
 import { readResults, resultFile } from "../result-file.ts";
 import type { Results } from "../result-file.ts";
 import { speedChart } from "./speed-chart.ts";
-import {
-  CHART_ROWS,
-  COMMON_ROWS,
-  controllerTable,
-  fullTable,
-  memoryTable,
-  sizingTable,
-  slowerRows,
-  speedTable,
-} from "./tables.ts";
+import { CHART_ROWS, COMMON_ROWS, controllerTable, fullTable, sizingTable, slowerRows, speedTable } from "./tables.ts";
 
 const ROOT = path.join(import.meta.dirname, "../..");
 const MARKED_PART = /<!-- bench:docs (\w+) -->.*?<!-- end -->/gs;
@@ -30,9 +21,7 @@ export function generatedFiles(): Record<string, string> {
   const parts: Record<string, string> = {
     machine,
     sizing: sizingTable(results),
-    common: speedTable(results, COMMON_ROWS),
-    slower: speedTable(results, slower),
-    memory: memoryTable(results),
+    common: speedTable(results, [...new Set([...COMMON_ROWS, ...slower])]),
     controller: controllerTable({ imports: controllerRun("controller"), clones: controllerRun("clones") }),
     all: `${machine} The revision was ${results.revision}.\n\n${fullTable(results)}`,
   };

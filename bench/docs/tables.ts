@@ -57,11 +57,6 @@ export function speedTable(results: Results, rows: readonly Row[]): string {
   return markdown(2, cellsOf(results, rows, ["Fastest peer", "Seconds", "Ratio"]));
 }
 
-export function memoryTable(results: Results): string {
-  const rows = chooseRows(["https-zlib", "https-plain", "http-gzip", "http-xz", "registry", "local-plain"]);
-  return markdown(1, cellsOf(results, rows, ["decant, MB", "Peer, MB"]));
-}
-
 export function fullTable(results: Results): string {
   const ids = ["Id", ...ROWS.map(({ id }) => `\`${id}\``)];
   const cells = cellsOf(results, ROWS, Object.keys(COLUMNS) as Column[]);

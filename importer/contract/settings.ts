@@ -110,13 +110,14 @@ export const settings = {
     default: "false, also if malformed",
   },
   DECANT_NBDKIT_SOCKET: { meaning: "vddk: Unix socket of your nbdkit", default: "none" },
-  DECANT_DATA_DIR: { meaning: "for other runtimes: directory of the filesystem volume", default: "/data" },
-  DECANT_BLOCK_DEVICE: { meaning: "for other runtimes: the block volume", default: "/dev/cdi-block-volume" },
-  DECANT_SCRATCH_DIR: { meaning: "for other runtimes: directory of the scratch volume", default: "/scratch" },
-  DECANT_TERMINATION_LOG: { meaning: "for other runtimes: the termination message", default: "/dev/termination-log" },
-  DECANT_EXTRA_HEADERS_DIR: { meaning: "for other runtimes: directory of secret headers", default: "/extraheaders" },
+  // The rest are for runtimes that cannot use CDI's paths and port.
+  DECANT_DATA_DIR: { meaning: "directory of the filesystem volume", default: "/data" },
+  DECANT_BLOCK_DEVICE: { meaning: "the block volume", default: "/dev/cdi-block-volume" },
+  DECANT_SCRATCH_DIR: { meaning: "directory of the scratch volume", default: "/scratch" },
+  DECANT_TERMINATION_LOG: { meaning: "file of the termination message", default: "/dev/termination-log" },
+  DECANT_EXTRA_HEADERS_DIR: { meaning: "directory of secret headers", default: "/extraheaders" },
   DECANT_METRICS_PORT: {
-    meaning: "for other runtimes: port of the metrics endpoint; 0 picks a free one",
+    meaning: "port of the metrics endpoint; 0 picks a free one",
     default: "8443",
   },
 } as const satisfies Readonly<Record<string, Setting>>;

@@ -5,18 +5,21 @@ import { exitCodesHelp } from "../../cmd/options/image-options.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 import { runDecant } from "./process/run-decant.ts";
 
-const COMMANDS = [
-  "convert",
-  "inspect",
-  "map",
-  "compare",
-  "import",
-  "upload",
-  "bench",
-  "doctor",
-  "controller",
-  "upload-proxy",
-];
+/** Each command, with the page that has its examples. */
+const COMMANDS = {
+  convert: "tasks/convert.md",
+  inspect: "start/first-conversion.md",
+  map: undefined,
+  compare: undefined,
+  import: "start/first-pod.md",
+  upload: "tasks/upload.md",
+  bench: "tasks/measure-throughput.md",
+  doctor: undefined,
+  controller: undefined,
+  "upload-proxy": undefined,
+};
+const LIST = new Intl.ListFormat("en");
+const EXAMPLES = /^Examples:\n(?: {2}.*\n)+/m;
 const OPTION = /^ {2}(?:-\w, )?(-[\w-]+).*\n(?: {8}.*\n)*/gm;
 
 // The manual has fuller versions of these two parts of the help: in worker.md, and at the top of this page.
@@ -28,16 +31,18 @@ export async function generatedCommands(): Promise<string> {
   let page = `## Exit codes\n\nA command has these exit codes, unless its section lists others.\n\n\`\`\`text\n${exitCodes}\`\`\`\n\n## decant\n\n${block(await help())}`;
   const convert = await help("convert");
   const ofConvert = new Set(convert.match(OPTION)?.map(oneLine));
-  const network = Array.from(
-    /^Network options:.*?\n\n/ms.exec(convert)[0].matchAll(OPTION),
-    ([, flag]) => `\`${flag}\``,
-  );
-  for (const command of COMMANDS) {
+  const flagsOf = (group: string) =>
+    Array.from(
+      new RegExp(`^${group} options:.*?\n\n`, "ims").exec(convert)[0].matchAll(OPTION),
+      ([, flag]) => `\`${flag}\``,
+    );
+  for (const [command, guide] of Object.entries(COMMANDS)) {
     const shared: string[] = [];
     const text = (await help(command))
       .replace(exitCodesHelp(), "")
       .replace(WORKER_EXIT_CODES, "")
       .replace(CREDENTIAL_VARIABLES, "")
+      .replace(EXAMPLES, guide === undefined ? "$&" : "")
       .replace(/^ {2}-h, --help.*\n/m, "")
       .replaceAll(OPTION, (entry, flag) => {
         if (command === "convert" || !ofConvert.has(oneLine(entry))) return entry;
@@ -46,11 +51,23 @@ export async function generatedCommands(): Promise<string> {
       })
       .replaceAll(/^[\w ]*[Oo]ptions:\n(?! )/gm, "");
     page += `\n## decant ${command}\n\n${block(text)}`;
-    const list = shared.join(", ").replace(network.join(", "), "and all network options");
-    if (list !== "") page += `\nIt also takes these options of \`convert\`: ${list}.\n`;
+    if (shared.length > 0) page += `\nIt also takes these options of \`convert\`: ${byGroup(shared, flagsOf)}.\n`;
+    if (guide !== undefined) page += `\nSee the [examples](../${guide}).\n`;
     if (command === "import") page += "\nThe worker has [its own exit codes](../worker.md#exit-codes).\n";
   }
   return page;
+}
+
+/** Names a group instead of its flags, if most of them are in the list. */
+function byGroup(flags: string[], flagsOf: (group: string) => string[]): string {
+  const groups = ["network", "source"].flatMap((group) => {
+    const all = flagsOf(group);
+    const missing = all.filter((flag) => !flags.includes(flag));
+    if (missing.length > all.length / 2) return [];
+    flags = flags.filter((flag) => !all.includes(flag));
+    return `all ${group} options${missing.length === 0 ? "" : ` except ${LIST.format(missing)}`}`;
+  });
+  return LIST.format([...flags, ...groups]);
 }
 
 const help = async (...command: string[]) =>
