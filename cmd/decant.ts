@@ -45,7 +45,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     load: () => import("./controller.ts"),
   },
   "upload-proxy": { summary: "run the upload proxy", load: () => import("./upload-proxy.ts") },
-  doctor: { summary: "show which decoders and kernel features are in use", load: () => import("./doctor.ts") },
+  doctor: { summary: "check this machine's decoders and kernel, or a cluster", load: () => import("./doctor.ts") },
   completion: {
     summary: "print a completion script for bash, zsh or fish",
     load: async () => (await import("./completion.ts")).completionOf(definitions),
