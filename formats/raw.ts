@@ -92,7 +92,7 @@ class RawImage implements DiskImage {
       }
     }
     if (this.#rule === "require" && end === size) {
-      throw new FormatError("FORMAT_UNRECOGNISED", "the image is not vpc: it looks like raw");
+      throw new FormatError("FORMAT_UNRECOGNISED", "the image is not vpc: it has no VHD footer");
     }
     if (end > announced) yield [plainExtent(announced, end - announced)];
     const virtualSize = alignUp(end, SECTOR);

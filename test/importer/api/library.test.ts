@@ -116,6 +116,11 @@ describe("convert()", () => {
     });
   });
 
+  it("does not call a streamed qcow2 raw when it is no VHD, since that hint would give a wrong disk", async () => {
+    const stream = fs.createReadStream(new URL("../../../images/qcow2/two-partitions.qcow2", import.meta.url));
+    await assert.rejects(convert(stream, "null:", { format: "vpc" }), { message: /not vpc: it has no VHD footer$/ });
+  });
+
   it("counts both checks to the end", () =>
     withImage(async (source, target) => {
       let last;
