@@ -70,7 +70,7 @@ export class SavedProgress implements ProgressKeeper {
       this.#notUsed(this.isExplicit || checkpoints ? whyNotRestored(target) : notAsked);
     this.#hadCheckpoint = false;
     this.#copy?.begin(this.isExplicit ? OTHER_SOURCE : notAsked);
-    if (checkpoints?.isInUse === true || this.#copy?.hasDownload === true) return;
+    if (checkpoints?.isInUse === true || this.#copy?.hasDownload === true || this.#copy?.isGivenUp === true) return;
     if (this.isExplicit)
       this.#notResumable(this.#copy ? "the source is not a file on an HTTP server" : noPlaceOn(target));
     // A shorter import would not get to its first checkpoint anyway.
@@ -95,7 +95,7 @@ export class SavedProgress implements ProgressKeeper {
         this.#notUsed("the continued download failed its checks, so it starts again from zero");
       }
       copy.discard();
-    } else if (copy?.isInUse === true && lacksSpaceBesideCopy(error, target)) {
+    } else if ((copy?.isInUse === true || copy?.replacesRanges === true) && lacksSpaceBesideCopy(error, target)) {
       this.restartCause = "no-room-for-copy";
       copy.giveUp("the import ran out of space; it starts again from zero");
     } else if (copy?.isInUse === true && copy.keptBytes === 0 && !this.#hasBegun && isRefusal(error)) copy.discard();

@@ -120,7 +120,11 @@ async function unwrapDownload(
   const wrapper = wrapperOf(head, options);
   if (wrapper !== undefined && CHECKSUMMED.includes(wrapper.name)) download.file.trustContentChecksums();
   const needsCopy = hasCheckpoints === false || (!waitsForRanges && copy?.holds(identity) === true);
-  if (wrapper !== undefined || needsCopy) return await inOrder(stream, false);
+  if (wrapper !== undefined) return await inOrder(stream, false);
+  if (needsCopy && copy?.isGivenUp === false) {
+    copy.replacesRanges = true;
+    return await inOrder(stream, false);
+  }
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
   const unwrapped = await download.tryRanges(
     first,

@@ -1,7 +1,6 @@
 /**
  * Runs an import with the worker's policy for disk size, spill location and logging.
  */
-import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
 import { wordWarnings } from "../../formats/remedy.ts";
 import { unpacksArchive } from "../contract/config.ts";
@@ -18,16 +17,14 @@ import { blankSource } from "../sources/blank.ts";
 import type { Source } from "../sources/source.ts";
 import { finalDiskSize, requireRoom } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
-import { pathsBeside } from "../targets/progress-paths.ts";
 import type { AnyTarget } from "../extract/directory-target.ts";
 import { CopyFit } from "./volume/copy-fit.ts";
 import { contractLines } from "./log.ts";
-import { DISK_NAME } from "./paths.ts";
 import type { Worker } from "./worker.ts";
 import type { WorkerCall } from "./source/worker-call.ts";
 import { logProgress } from "./progress-log.ts";
 import { runMeasured } from "./throughput-log.ts";
-import { diskPath } from "./volume/worker-target.ts";
+import { diskPath, workerProgressPaths } from "./volume/worker-target.ts";
 import { WorkerSpill } from "./volume/spill-location.ts";
 import type { WorkerRequest } from "./request.ts";
 
@@ -50,7 +47,6 @@ export async function importInto(
   const fit = new CopyFit();
   const spill = new WorkerSpill(settings, volume.kind);
   let throughput: Throughput | undefined;
-  const folder = volume.kind === "block" ? paths.state : paths.data;
   const logged = new Set<Warning>();
   const imported = await importSource(call, {
     ...request,
@@ -59,8 +55,7 @@ export async function importInto(
     // A registry starts to write the copy as it is opened, which needs the target's lock.
     opensTargetFirst: request.options.resume === true,
     saving: {
-      // The next pod may see the same volume under another device number, so the name does not contain that.
-      paths: folder === undefined ? undefined : pathsBeside(path.join(folder, DISK_NAME)),
+      paths: workerProgressPaths(volume.kind, paths),
       preallocates: config.preallocation,
       onNote(note) {
         logged.add(note);

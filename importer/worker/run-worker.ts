@@ -180,7 +180,7 @@ class WorkerRun {
       request.source !== "none" &&
       !unpacksArchive(request) &&
       (request.overlays ?? request.options.overlays) === undefined;
-    return isOneImage && this.#worker.mode.resumesOn.includes(kind);
+    return isOneImage && (request.options.resume === true || this.#worker.mode.resumesOn.includes(kind));
   }
 
   #removeLeftovers(kind: Volume["kind"], request: WorkerRequest): void {

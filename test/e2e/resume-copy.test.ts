@@ -2,6 +2,7 @@
  * Downloads that no checkpoint covers, which are resumed from a copy of their bytes.
  */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { hash, randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
@@ -19,7 +20,7 @@ import { withStubRegistry } from "../support/servers/stub-registry.ts";
 import { withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { requireMemoryCgroups, withMemoryCgroup } from "../support/system/memory-cgroup.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
-import { requireLoopDevices, requireMounts } from "../support/tools.ts";
+import { requireLoopDevices, requireMounts, requireTools } from "../support/tools.ts";
 
 const DISK = randomBytes(8 * MIB)
   .fill(0, 0, 512)
@@ -299,6 +300,22 @@ describe("a copy is dropped", { skip: requireMounts() }, () => {
       const options = { size: 18 * MIB, preallocate: "falloc" };
       await finish(options, ["NOT_RESUMABLE", "DISK_GROWN"], Buffer.concat([DISK], options.size));
     }));
+
+  it("in favour of range requests if a used image's spill file does not fit", { skip: requireTools("qemu-img") }, () =>
+    withTemporaryFolder(async (cwd) => {
+      const disk = Buffer.alloc(64 * MIB, 1).fill(2, 2 * MIB, 3 * MIB);
+      const script = `qemu-img create -f qcow2 image 64M; qemu-io -c "write -P 1 0 64M" image
+        qemu-img snapshot -c old image; qemu-io -c "write -P 2 2M 1M" image`;
+      execFileSync("sh", ["-ec", script], { cwd });
+      const use = async ({ disk: target, run, names }) => {
+        const { notes } = await run({ outputFormat: "qcow2" });
+        assert.match(notes.findLast(({ code }) => code === "NOT_RESUMABLE").message, /starts again from zero/);
+        assert.deepEqual(names(), ["disk.img"]);
+        assert.ok((await convert(target, "null:", { digest: true })).digest.endsWith(hash("sha256", disk)));
+      };
+      await withTmpfs(80 * MIB, (place) => withDownload(fs.readFileSync(`${cwd}/image`), use, place));
+    }),
+  );
 
   it("from tmpfs if memory is short", { skip: requireMemoryCgroups() }, () =>
     onTmpfs(500, ({ disk, server }) =>

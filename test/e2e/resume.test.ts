@@ -110,6 +110,34 @@ describe("--resume", () => {
     ),
   );
 
+  it(
+    "continues a Job's block volume from a checkpoint, under another device number",
+    { skip: requireLoopDevices() },
+    () =>
+      withFixture((fixture) =>
+        withLoopDevice({ size: DISK.length, fill: "zeros" }, (first) =>
+          withLoopDevice({ size: DISK.length }, async (second) => {
+            const start = (device) =>
+              startWorker(workerPlace(fixture.folder, { device }), {
+                args: ["--standalone", "--resume", urlOf(fixture)],
+                env: { DECANT_STATE_DIR: fixture.folder },
+              });
+            const saved = () => fs.readdirSync(fixture.folder).filter((name) => /\.decant-\w+$/.test(name));
+            const killed = start(first);
+            await when(() => saved().length > 0, killed.ended);
+            killed.child.kill("SIGKILL");
+            await killed.ended;
+            assert.deepEqual(saved(), [".disk.img.decant-resume"]);
+            fs.writeFileSync(second, fs.readFileSync(first), { flush: true });
+            fixture.serve({});
+            const { status, log } = await start(second).ended;
+            assert.deepEqual([status, log.includes('"RESUMED"'), saved()], [0, true, []], log);
+            assert.ok(fs.readFileSync(second).equals(DISK));
+          }),
+        ),
+      ),
+  );
+
   it("keeps the download if a mistyped URL gives an error or a web page, whatever the options", () =>
     withFixture(async (fixture) => {
       const target = path.join(fixture.folder, "disk.raw");

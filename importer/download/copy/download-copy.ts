@@ -38,6 +38,8 @@ export class DownloadCopy {
   keptBytes = 0;
   /** Whether a checksum or digest will show if the copy is bad. */
   isVerified = false;
+  /** Whether the import has read in order only to keep a copy. Range requests would need no spill file. */
+  replacesRanges = false;
   readonly #path: string;
   readonly #events: CopyEvents;
   #file: CopyFile | undefined;
@@ -58,6 +60,10 @@ export class DownloadCopy {
 
   get isInUse(): boolean {
     return this.#file !== undefined;
+  }
+
+  get isGivenUp(): boolean {
+    return this.#isGivenUp;
   }
 
   /** Whether an earlier run has left a copy of this download. */

@@ -54,6 +54,8 @@ export interface BlockDeviceOptions {
   readonly aborted?: BaseTarget | undefined;
   /** Keep a checkpoint in this directory, and resume from a checkpoint found there. */
   readonly stateFolder?: string | undefined;
+  /** The checkpoint's path in `stateFolder`. By default it is named after the device's number. */
+  readonly checkpointFile?: string | undefined;
   /**
    * Have the kernel reread the partitions at commit. Off in a pod, because the node's kernel must not parse a tenant's
    * partition table.
@@ -136,7 +138,7 @@ export class BlockDeviceTarget implements Target {
     });
     if (!direct) this.#stallTimer = flushWhenStalled(ownership);
     if (options.stateFolder === undefined) return;
-    const file = pathsOfDevice(options.stateFolder, rdev).checkpoint;
+    const file = options.checkpointFile ?? pathsOfDevice(options.stateFolder, rdev).checkpoint;
     this.checkpoints = new CheckpointStore(file, {
       name,
       fd,

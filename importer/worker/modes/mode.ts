@@ -31,7 +31,7 @@ export interface Mode {
   /** Whether the wait for a node pull has no time limit. */
   readonly waitsForSidecar?: boolean;
   readonly volumePolicy: VolumePolicy;
-  /** The kinds of volume on which the next run continues a failed download. */
+  /** The kinds of volume on which the next run continues a failed download by default. */
   readonly resumesOn: readonly Volume["kind"][];
   /** Whether an error that no retry can mend removes the partial disk, unless the request asks to resume. */
   readonly cleansUp?: boolean;

@@ -10,6 +10,8 @@ import { loadKernel } from "../../system/kernel.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { openFileTarget } from "../../targets/file/file.ts";
 import { openBlockDevice } from "../../targets/device/open-device.ts";
+import { pathsBeside } from "../../targets/progress-paths.ts";
+import type { ProgressPaths } from "../../targets/progress-paths.ts";
 import type { BaseTarget, Target } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
 import type { WorkerPaths } from "../paths.ts";
@@ -23,6 +25,12 @@ const DISK_MODE = 0o660;
 export function diskPath(kind: Volume["kind"], paths: WorkerPaths, config: WorkerConfig): string {
   if (unpacksArchive(config)) return paths.data;
   return kind === "block" ? paths.device : path.join(paths.data, DISK_NAME);
+}
+
+/** The next pod may see the same block volume under another device number, so the names do not contain that. */
+export function workerProgressPaths(kind: Volume["kind"], paths: WorkerPaths): ProgressPaths | undefined {
+  const folder = kind === "block" ? paths.state : paths.data;
+  return folder === undefined ? undefined : pathsBeside(path.join(folder, DISK_NAME));
 }
 
 /** @throws TargetError */
@@ -44,7 +52,7 @@ export function openWorkerTarget(
 /** @throws TargetError */
 export function openWorkerDisk(
   kind: Volume["kind"],
-  { paths, mode }: Worker,
+  { paths, mode, args }: Worker,
   config: WorkerConfig,
   resume = false,
   aborted?: BaseTarget,
@@ -54,7 +62,14 @@ export function openWorkerDisk(
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
   if (kind === "block") {
     const zeros = { assumeZero: false, unwrittenIsZero: config.unwrittenIsZero, aborted };
-    return openBlockDevice(target, { ...common, ...zeros, stateFolder: resume ? paths.state : undefined });
+    // A controller's state directory ends with its pod, so the default name suffices there.
+    const checkpointFile = args?.options.resume ? workerProgressPaths(kind, paths)?.checkpoint : undefined;
+    return openBlockDevice(target, {
+      ...common,
+      ...zeros,
+      checkpointFile,
+      stateFolder: resume ? paths.state : undefined,
+    });
   }
   return openFileTarget(target, target, {
     ...common,
