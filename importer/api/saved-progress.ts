@@ -4,6 +4,7 @@
  * failure does to the copy.
  */
 import fs from "node:fs";
+import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
@@ -11,7 +12,7 @@ import type { Remedy } from "../../formats/remedy.ts";
 import { SYNC_INTERVAL } from "../download/copy/copy-file.ts";
 import { DownloadCopy, OTHER_SOURCE } from "../download/copy/download-copy.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
-import { Interrupted, SourceError, TargetError } from "../errors.ts";
+import { errnoName, Interrupted, SourceError, TargetError } from "../errors.ts";
 import type { Source } from "../sources/source.ts";
 import { osPath } from "../system/os-path.ts";
 import type { ProgressPaths } from "../targets/progress-paths.ts";
@@ -70,6 +71,7 @@ export class SavedProgress implements ProgressKeeper {
       this.#notUsed(this.isExplicit || checkpoints ? whyNotRestored(target) : notAsked);
     this.#hadCheckpoint = false;
     this.#copy?.begin(this.isExplicit ? OTHER_SOURCE : notAsked);
+    if (this.isExplicit && checkpoints?.isInUse === true) this.#checkFolder();
     if (checkpoints?.isInUse === true || this.#copy?.hasDownload === true || this.#copy?.isGivenUp === true) return;
     if (this.isExplicit)
       this.#notResumable(this.#copy ? "the source is not a file on an HTTP server" : noPlaceOn(target));
@@ -113,6 +115,17 @@ export class SavedProgress implements ProgressKeeper {
 
   close(): void {
     this.#copy?.close();
+  }
+
+  /** A checkpoint that cannot be written is otherwise reported only at the end, which an interrupted run never reaches. */
+  #checkFolder(): void {
+    if (this.#options.paths === undefined) return;
+    const folder = path.dirname(this.#options.paths.checkpoint);
+    try {
+      fs.accessSync(osPath(folder), fs.constants.W_OK);
+    } catch (error) {
+      this.#notResumable(`cannot write to ${folder} (${errnoName(error)})`);
+    }
   }
 
   /** An image that is refused by strict mode, or before its first write, may only need other options. */

@@ -138,6 +138,18 @@ describe("--resume", () => {
       ),
   );
 
+  it("says at once that a device's state directory is missing", { skip: requireLoopDevices() }, () =>
+    withFixture((fixture) =>
+      withLoopDevice({ size: DISK.length }, async (device) => {
+        fixture.serve({});
+        const notes = [];
+        const env = { ...isolatedEnv(), DECANT_STATE_DIR: `${fixture.folder}/missing` };
+        await run(fixture, device, { env, onNote: ({ code, message }) => notes.push(`${code}: ${message}`) });
+        assert.match(notes.join(), /^NOT_RESUMABLE: .*missing \(ENOENT\)$/);
+      }),
+    ),
+  );
+
   it("keeps the download if a mistyped URL gives an error or a web page, whatever the options", () =>
     withFixture(async (fixture) => {
       const target = path.join(fixture.folder, "disk.raw");
