@@ -17,7 +17,8 @@ import { reviveError } from "./thread-error.ts";
 import type { WorkerReply } from "./worker-thread.ts";
 
 // The heap of a worker holds messages of a few kilobytes; V8's defaults would let each grow by tens of megabytes.
-const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 } as const;
+// V8 would also reserve 512 MB of address space for each worker's code, and aborts if `ulimit -v` forbids that.
+const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, codeRangeSizeMb: 16 } as const;
 
 /** How long a thread may take to end by itself. */
 const END_GRACE_MS = 10_000;
