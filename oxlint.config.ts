@@ -51,7 +51,10 @@ const ENDPOINT_INTERNALS = folders(
 
 const ASK_THE_READING = "Use readMachine of importer/system/machine/machine.ts.";
 const MACHINE_CALLS = ["availableParallelism", "cpus", "totalmem", "freemem", "availableMemory", "constrainedMemory"];
-const MACHINE_PROPERTIES = MACHINE_CALLS.map((property) => ({ property, message: ASK_THE_READING }));
+const MACHINE_PROPERTIES = [
+  ...MACHINE_CALLS.map((property) => ({ property, message: ASK_THE_READING })),
+  { property: "statfsSync", message: "Use filesystemAt of importer/system/filesystem.ts." },
+];
 const MACHINE_INTERNALS: Ban = { group: ["**/machine/*", "!**/machine/machine.ts"], message: ASK_THE_READING };
 
 const FORMATS: Ban[] = [

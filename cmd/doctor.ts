@@ -13,6 +13,7 @@ import { parseProxy, proxySettings } from "../importer/http/connection/proxies.t
 import { systemBundle } from "../importer/http/connection/tls-trust.ts";
 import { openUnnamed } from "../importer/targets/temporary-file.ts";
 import { canAlignBuffers } from "../importer/system/direct-io.ts";
+import { filesystemAt } from "../importer/system/filesystem.ts";
 import { deviceGeometry, loadKernel } from "../importer/system/kernel.ts";
 import type { Kernel } from "../importer/system/kernel.ts";
 import { readMachine } from "../importer/system/machine/machine.ts";
@@ -165,8 +166,7 @@ function deviceRows(target: string, rdev: number, kernel: Kernel | undefined): R
 }
 
 function folderRows(folder: string, kernel: Kernel | undefined): Row[] {
-  const { bavail, bsize } = fs.statfsSync(folder);
-  const rows: Row[] = [["free space", showBytes(bavail * bsize)]];
+  const rows: Row[] = [["free space", showBytes(filesystemAt(folder).free)]];
   const fd = openUnnamed(folder);
   try {
     const length = 1024 * 1024;

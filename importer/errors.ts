@@ -194,3 +194,17 @@ export function toTargetError(error: unknown, doing: string, path: string, remed
     cause: error,
   });
 }
+
+/** Like `toTargetError`, but names the directory if that refused a new entry: the target itself may be writable. */
+export function toCreationError(cause: unknown, path: string, folder: string): TargetError {
+  const error = toTargetError(cause, "create", path);
+  if (errnoName(cause) !== "EACCES") return error;
+  return new TargetError(error.code, `${error.message}: the directory ${folder} is not writable`, {
+    remedy: {
+      ...PERMISSION,
+      local: "Make the directory writable for this user. Even a disk that replaces a file is written as a new file.",
+    },
+    context: error.context,
+    cause,
+  });
+}

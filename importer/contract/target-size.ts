@@ -16,7 +16,7 @@ export type Volume =
   | { readonly kind: "block"; readonly capacity: number }
   | {
       readonly kind: "filesystem";
-      /** Space available to an unprivileged user: f_bavail * f_bsize. */
+      /** Space available to an unprivileged user: f_bavail * f_frsize. */
       readonly free: number;
       /** The size of the whole filesystem. */
       readonly total?: number;

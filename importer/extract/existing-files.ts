@@ -1,12 +1,12 @@
 /**
  * Treats the files that a volume already holds as tar would, although the archive is unpacked beside them.
  */
-import fs from "node:fs";
 import { otherKind, readAttributes } from "../../formats/archives/tar/attributes.ts";
 import type { TarEntry } from "../../formats/archives/tar/tar.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
+import { filesystemAt } from "../system/filesystem.ts";
 import { refusalOf } from "../targets/file/refused-attributes.ts";
 import { bytesOf, namesOf } from "./entry-path.ts";
 import { keptFolderWarning, MAX_WARNINGS } from "./extract-archive.ts";
@@ -59,11 +59,9 @@ export class ExistingFiles {
    */
   #makeRoom({ name, extents }: TarEntry): void {
     if (!this.#isShort) {
-      const { bavail, bsize, files, ffree } = fs.statfsSync(this.#path);
-      // A filesystem without a limit on inodes reports none.
-      const lacksInodes = files > 0 && ffree < SPARE_INODES;
+      const { free, freeInodes } = filesystemAt(this.#path);
       const needed = Iterator.from(extents).reduce((sum, { length }) => sum + length, SPARE_ROOM);
-      if (!lacksInodes && bavail * bsize > needed) return;
+      if (freeInodes >= SPARE_INODES && free > needed) return;
       this.#isShort = true;
       this.#warn?.("the volume has no room for both versions, so the files that are being replaced are deleted now");
       this.#volume.within(Buffer.from(STAGING), (staged) => removeReplaced(staged, this.#volume));

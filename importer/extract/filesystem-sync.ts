@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import { targetCall } from "../errors.ts";
+import { filesystemAt } from "../system/filesystem.ts";
 import { kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 
@@ -27,7 +28,7 @@ export function openFilesystemSync(folder: string, kernel: Kernel | undefined): 
   const [major = 0, minor = 0] = os.release().split(/\D/, 2).map(Number);
   // Before Linux 5.8, syncfs succeeds even if writes were lost.
   if (kernel === undefined || major < 5 || (major === 5 && minor < 8)) return undefined;
-  const { type } = targetCall("open the directory", folder, () => fs.statfsSync(folder));
+  const { type } = targetCall("open the directory", folder, () => filesystemAt(folder));
   if (!REPORTS_LOST_WRITES.includes(type)) return undefined;
   const fd = targetCall("open the directory", folder, () => fs.openSync(folder, fs.constants.O_DIRECTORY));
   return {

@@ -12,6 +12,7 @@ import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file/file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./device/open-device.ts";
+import { modeOfNewFiles } from "./file/file-access.ts";
 import { CompressedQcow2Target } from "./qcow2/compressed.ts";
 import type { CompressionOptions } from "./qcow2/compressed.ts";
 import { Qcow2Target } from "./qcow2/qcow2.ts";
@@ -41,8 +42,6 @@ export interface TargetOptions {
   readonly resume?: boolean;
   /** The directory for a block device's checkpoint. If unset, an import to a device keeps no checkpoint. */
   readonly stateFolder?: string | undefined;
-  /** The umask for a new file. Default: the process's. */
-  readonly umask?: number;
   /**
    * If false, use only writes and truncation, as when koffi (the FFI package for system calls) is not installed.
    * Default: true.
@@ -50,7 +49,6 @@ export interface TargetOptions {
   readonly kernelCalls?: boolean;
 }
 
-const NEW_FILE_MODE = 0o666;
 const PERMISSION_BITS = 0o777;
 
 /**
@@ -99,7 +97,7 @@ function openRaw(name: string, options: TargetOptions): Target {
     if (force && existing?.isFile() === true) return openRaw(resolved, options);
     if (existing !== undefined) throw noFolder(name, undefined);
     refuseMissingDevice(name);
-    const mode = NEW_FILE_MODE & ~(options.umask ?? process.umask());
+    const mode = modeOfNewFiles(path.dirname(resolved));
     return openFileTarget(name, resolved, {
       preallocate,
       force,

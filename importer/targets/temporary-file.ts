@@ -126,7 +126,7 @@ export async function copyToTemporary(stream: ByteStream, file: TemporaryFile): 
  * Opens a file for reading and writing that has no name: its space is free again when it is closed, whatever happens.
  */
 export function openUnnamed(folder: string, remedy?: Remedy): number {
-  const name = path.join(folder, `.decant-${randomUUID()}`);
+  const name = temporaryPath(folder);
   const { O_RDWR, O_CREAT, O_EXCL, O_NOFOLLOW } = fs.constants;
   try {
     const fd = fs.openSync(osPath(name), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW, 0o600);
@@ -135,4 +135,8 @@ export function openUnnamed(folder: string, remedy?: Remedy): number {
   } catch (error) {
     throw toTargetError(error, "create a temporary file in", folder, remedy);
   }
+}
+
+export function temporaryPath(folder: string): string {
+  return path.join(folder, `.decant-${randomUUID()}`);
 }

@@ -1,11 +1,10 @@
 /**
  * Says whether a download's copy leaves the import enough space and memory.
  */
-import fs from "node:fs";
 import path from "node:path";
 import { MIB } from "../../../formats/helpers/bytes.ts";
+import { filesystemAt } from "../../system/filesystem.ts";
 import { memoryForFiles } from "../../system/machine/machine.ts";
-import { osPath } from "../../system/os-path.ts";
 
 /** More than an import usually writes between two checks. An import that runs out of space anyway starts again. */
 const SPARE_SPACE = 64 * MIB;
@@ -19,8 +18,7 @@ const SPARE_MEMORY = 256 * MIB;
  */
 export function shortageAt(file: string, needed: number): "space" | "memory" | undefined {
   const folder = path.dirname(file);
-  const { blocks, bavail, bsize } = fs.statfsSync(osPath(folder));
-  // ramfs and some FUSE filesystems state no size.
-  if (blocks > 0 && bavail * bsize < needed + SPARE_SPACE) return "space";
+  const { free, total } = filesystemAt(folder);
+  if (total > 0 && free < needed + SPARE_SPACE) return "space";
   return memoryForFiles(folder) < needed + SPARE_MEMORY ? "memory" : undefined;
 }

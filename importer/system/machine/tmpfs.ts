@@ -3,6 +3,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { filesystemAt } from "../filesystem.ts";
 import { deviceFolder } from "../kernel.ts";
 import { osPath } from "../os-path.ts";
 import { readOrEmpty } from "./cgroup.ts";
@@ -24,8 +25,8 @@ function roomAt(name: string): [filesystem: number, bytes: number][] {
       const backing = readOrEmpty(deviceFolder(stat.rdev), "loop/backing_file").trimEnd();
       return backing === "" ? [] : roomAt(backing);
     }
-    const { type, blocks, bavail, bsize } = fs.statfsSync(osPath(name));
-    return IN_MEMORY.has(type) ? [[stat.dev, blocks === 0 ? Infinity : bavail * bsize]] : [];
+    const { type, free, total } = filesystemAt(name);
+    return IN_MEMORY.has(type) ? [[stat.dev, total === 0 ? Infinity : free]] : [];
   } catch {
     return path.dirname(name) === name ? [] : roomAt(path.dirname(name));
   }

@@ -5,6 +5,7 @@ import fs from "node:fs";
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
+import { temporaryPath } from "../temporary-file.ts";
 import { aclForOwner, aclOfMode, POSIX_ACL } from "./posix-acl.ts";
 import type { Owner } from "./posix-acl.ts";
 import { refusalOf } from "./refused-attributes.ts";
@@ -13,10 +14,28 @@ import { refusalOf } from "./refused-attributes.ts";
 const COPIED_ATTRIBUTES = ["system.nfs4_acl", "security.selinux"];
 
 const GROUP_BITS = 0o070;
+const NEW_FILE_MODE = 0o666;
+const PRIVATE_MODE = 0o600;
 
 interface NewFile {
   readonly name: string;
   readonly fd: number;
+}
+
+/**
+ * The mode of any new file in `folder`, which follows its default ACL or else the umask. An empty file is created to
+ * find out. With this mode, a file that was created as private gets the ACL that it would have inherited.
+ */
+export function modeOfNewFiles(folder: string): number {
+  const probe = osPath(temporaryPath(folder));
+  try {
+    fs.closeSync(fs.openSync(probe, "wx", NEW_FILE_MODE));
+    const { mode } = fs.lstatSync(probe);
+    fs.unlinkSync(probe);
+    return mode & NEW_FILE_MODE;
+  } catch {
+    return PRIVATE_MODE; // creating the disk reports what is wrong
+  }
 }
 
 export function setMode({ name, fd }: NewFile, mode: number): Warning[] {

@@ -10,7 +10,8 @@ import path from "node:path";
 import { isZero } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { canUseDirectIo } from "../../system/direct-io.ts";
-import { errnoName, TargetError, targetCall, toTargetError, UsageError } from "../../errors.ts";
+import { errnoName, TargetError, targetCall, toCreationError, toTargetError, UsageError } from "../../errors.ts";
+import { filesystemAt } from "../../system/filesystem.ts";
 import { isUnsupported, kernelError } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
@@ -78,7 +79,7 @@ export function openFileTarget(name: string, finalPath: string, options: FileOpt
     return target;
   } catch (error) {
     target?.abort();
-    throw toTargetError(error, "create", name);
+    throw toCreationError(error, name, path.dirname(finalPath));
   }
 }
 
@@ -327,8 +328,7 @@ class FileTarget implements Target {
 
   #checkSpace(size: number): void {
     const allocated = fs.fstatSync(this.#fd).blocks * 512;
-    const { bavail, bsize } = fs.statfsSync(osPath(path.dirname(this.#finalPath)));
-    const free = bavail * bsize;
+    const { free } = filesystemAt(path.dirname(this.#finalPath));
     if (size - allocated <= free) return;
     throw new TargetError("TARGET_NO_SPACE", `${this.name} needs ${size} bytes, and its filesystem has ${free} left`, {
       remedy: {

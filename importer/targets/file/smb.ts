@@ -1,7 +1,7 @@
 /**
  * Workarounds for the ways in which a file on SMB differs from a local file.
  */
-import fs from "node:fs";
+import { filesystemAt } from "../../system/filesystem.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
 
@@ -15,7 +15,7 @@ const SMB_TYPES: readonly number[] = [0xff534d42, 0xfe534d42];
 
 /** On SMB, fallocate reports success but only sets the file's length, and Samba by default allocates nothing. */
 export function ignoresFallocate(folder: string): boolean {
-  return SMB_TYPES.includes(fs.statfsSync(osPath(folder)).type);
+  return SMB_TYPES.includes(filesystemAt(folder).type);
 }
 
 /**

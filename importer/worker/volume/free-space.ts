@@ -5,6 +5,7 @@
 import fs from "node:fs";
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { toTargetError } from "../../errors.ts";
+import { filesystemAt } from "../../system/filesystem.ts";
 import { loadKernel } from "../../system/kernel.ts";
 
 const POLL_MS = 20;
@@ -18,8 +19,7 @@ const MAX_WAIT_MS = 30_000;
 /** In bytes; `free` is what an unprivileged user can take. @throws TargetError */
 export function filesystemSpace(folder: string): { readonly free: number; readonly total: number } {
   try {
-    const { bavail, blocks, bsize } = fs.statfsSync(folder);
-    return { free: bavail * bsize, total: blocks * bsize };
+    return filesystemAt(folder);
   } catch (error) {
     throw toTargetError(error, "get the free space of", folder);
   }

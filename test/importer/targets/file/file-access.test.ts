@@ -43,6 +43,13 @@ describe("a replaced file", { skip: requireRoot() || requireTools("setfacl") }, 
     });
   }
 
+  it("needs a writable directory, which the error names", async () => {
+    await assert.rejects(replace("chown 1001 disk; chmod 755 .", 1001), {
+      code: "TARGET_DENIED",
+      message: /^cannot create (.*)\/disk: permission denied: the directory \1 is not writable$/,
+    });
+  });
+
   it("names an owner or group that it cannot keep in its ACL", async () => {
     const shared = await replace("chown 7:2000 disk; chmod 640 disk; setfacl -m u:9:rw,m::r disk", 1001);
     assert.equal(shared.after, "1001:2000 user::rw- user:7:rw- user:9:r-- group::r-- mask::rw- other::---");
@@ -54,4 +61,19 @@ describe("a replaced file", { skip: requireRoot() || requireTools("setfacl") }, 
     const { after, warnings } = await replace("chown 1001:8 disk; chmod 664 disk", 1001, false);
     assert.deepEqual([after, warnings], ["1001:1001 user::rw- group::r-- other::r--", ["MODE_NOT_SET"]]);
   });
+});
+
+describe("a new file", { skip: requireTools("setfacl") }, () => {
+  for (const acl of ["u:107:rw,g::-,o::-", "g::rwx,o::rx", "g:107:rw,m::r,o::-"]) {
+    it(`follows the default ACL ${acl}, as a file of the shell does`, () =>
+      withTemporaryFolder((cwd) => {
+        const run = (script: string) => execSync(script, { cwd, encoding: "utf8" });
+        run(`setfacl -dm ${acl} .; touch other`);
+        const target = openTarget(`${cwd}/disk`, { kernelCalls: false });
+        target.begin(512);
+        target.commit();
+        assert.equal(run("getfacl -cn disk"), run("getfacl -cn other"));
+        assert.equal(run("ls -A"), "disk\nother\n");
+      }));
+  }
 });

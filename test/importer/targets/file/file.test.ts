@@ -91,7 +91,9 @@ describe("file target", () => {
   it("is a private partial file until commit, then has the umask's mode", async () => {
     await withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
-      const target = openTarget(name, { umask: 0o027 });
+      const umask = process.umask(0o027);
+      const target = openTarget(name);
+      process.umask(umask);
       const partial = path.join(folder, ".disk.raw.decant-partial");
       assert.equal(fs.statSync(partial).mode & 0o777, 0o600);
       assert.equal(fs.existsSync(name), false);
