@@ -1,8 +1,5 @@
 /**
  * Copies a random-access image to a target, with jobs on all threads.
- *
- * Batches of extents are sorted by host offset and read in runs of up to 2 MiB. While no worker thread runs, libuv's
- * threads read ahead. The source is not memory-mapped, since truncating it would kill the process with SIGBUS.
  */
 import type { DiskImage } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";
@@ -14,10 +11,9 @@ import { RemoteCopier } from "./remote/copy-remote-disk.ts";
 import { routeExtent } from "./disk-outlet.ts";
 import type { CopyOutlet } from "./disk-outlet.ts";
 import { JobDownload } from "./remote/download-jobs.ts";
-import type { FileJob } from "./jobs/job.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./jobs/planner.ts";
-import { readAhead } from "../io/read-ahead.ts";
-import { openBackgroundAccess } from "../io/background-access.ts";
+import { jobsInDiskOrder } from "./local/disk-order.ts";
+import { JobReader } from "./local/read-jobs.ts";
 
 /**
  * @param image must have a known virtual size
@@ -44,7 +40,7 @@ export async function copyDisk(
   await outlet.ledger?.finish();
 }
 
-/** Lists extents in virtual order, and runs each batch of them in host order. */
+/** Lists extents in disk order. A local image is copied in that order, and each batch of a remote one in file order. */
 async function copyInBatches(
   image: DiskImage,
   file: RandomAccess,
@@ -52,21 +48,11 @@ async function copyInBatches(
   pause: () => Promise<void>,
 ): Promise<void> {
   const planner = new JobPlanner(file.size, file.spec.remote === undefined ? RUN_LENGTH : REMOTE_RUN_LENGTH);
-  const download = file.downloader && new JobDownload(file.downloader, outlet);
-  const buffers: Buffer[] = [];
-  const submit = (job: FileJob): Promise<void> => outlet.pool.submit(job, (result) => outlet.jobDone(result));
+  const runner = file.downloader ? new JobDownload(file.downloader, outlet) : new JobReader(file.spec, outlet);
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
-    if (download !== undefined) return await download.run(planner.jobs(), pause);
-    // Only jobs on the calling thread need read-ahead. With worker threads, reads and writes overlap anyway.
-    if (outlet.pool.isInline) {
-      for await (const { request: job, ...ahead } of readAhead(
-        planner.jobs(),
-        openBackgroundAccess(file.spec),
-        buffers,
-      ))
-        await submit({ ...job, input: { ...job.input, ahead } });
-    } else for (const job of planner.jobs()) await submit(job);
+    if (runner instanceof JobDownload) await runner.run(planner.jobs(), pause);
+    else await runner.run(jobsInDiskOrder(planner.pieces(), file.size));
   };
   const holes = dataRanges(file, outlet.grain);
   for await (const extents of extentsAhead(image, file)) {

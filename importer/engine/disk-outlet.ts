@@ -46,7 +46,7 @@ export interface DiskOutlet {
 
 /** The part of an outlet that copying a random-access image uses. */
 export interface CopyOutlet extends Omit<DiskOutlet, "pool" | "checkFits" | "zeros"> {
-  readonly pool: Omit<JobPool, "threads" | "totals" | "close">;
+  readonly pool: Omit<JobPool, "totals" | "close">;
   /** Whether the disk from this offset on has become unnecessary, so that a download may leave it out. */
   skipsFrom?(offset: number): boolean;
 }

@@ -1,7 +1,7 @@
 /**
  * Reads a local file on libuv's threads.
  */
-import { JoinedFiles, partAt } from "./joined-files.ts";
+import { JoinedFiles, partAt, partsOf } from "./joined-files.ts";
 import { cannotRead, FileSegments, openLocalAccess, truncatedWhileRead } from "./random-access.ts";
 import type { FilePart, RandomAccess, ReadSpec } from "./random-access.ts";
 import { readSomeInBackground } from "./read-descriptor.ts";
@@ -10,11 +10,10 @@ import { readSomeInBackground } from "./read-descriptor.ts";
 const MIN_BACKGROUND_READ = 64 * 1024;
 
 export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
-  if (spec.remote !== undefined) throw new Error("a remote file has no descriptor");
   const { segments, size } = spec;
-  const parts = spec.parts ?? [
-    { fd: spec.fd, direct: spec.direct, start: 0, size: segments === undefined ? size : Infinity },
-  ];
+  const parts = partsOf(spec);
+  // A direct read always waits for the storage.
+  const shortest = parts.some(({ direct }) => direct === true) ? 0 : MIN_BACKGROUND_READ;
   const name = spec.parts === undefined ? spec.name : `a file of ${spec.name}`;
   const readAt = async (into: Uint8Array, offset: number): Promise<number> => {
     let done = 0;
@@ -38,8 +37,7 @@ export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
   const whole: RandomAccess = {
     spec,
     size,
-    readAt: (into, offset) =>
-      into.length < MIN_BACKGROUND_READ ? immediate.readAt(into, offset) : readAt(into, offset),
+    readAt: (into, offset) => (into.length < shortest ? immediate.readAt(into, offset) : readAt(into, offset)),
     close: () => undefined,
   };
   return segments === undefined ? whole : new FileSegments(spec, whole, segments);

@@ -32,6 +32,13 @@ export class JoinedFiles implements RandomAccess {
   }
 }
 
+/** The files that hold a local image. The segments of an archive's member may lie anywhere in them. */
+export function partsOf(spec: ReadSpec): readonly FilePart[] {
+  if (spec.remote !== undefined) throw new Error("a remote file has no descriptor");
+  const size = spec.segments === undefined ? spec.size : Infinity;
+  return spec.parts ?? [{ fd: spec.fd, direct: spec.direct, start: 0, size }];
+}
+
 /** The part that contains `offset`; undefined past the end of the last part. */
 export function partAt(parts: readonly FilePart[], offset: number): FilePart | undefined {
   return parts[

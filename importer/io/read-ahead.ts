@@ -14,7 +14,6 @@ export interface FinishedRead<Request> {
   readonly request: Request;
   /** Valid until the next read is taken. Short only at the file's end. */
   readonly bytes: Uint8Array;
-  readonly waitedMs: number;
 }
 
 /**
@@ -27,34 +26,47 @@ export async function* readAhead<Request extends { readonly input: Span }>(
   spare: Buffer[] = [],
   depth = READS_AHEAD,
 ): AsyncGenerator<FinishedRead<Request>> {
-  const reads: { request: Request; buffer: Buffer; count: Promise<number> }[] = [];
-  const read = async ({ offset, length }: Span, buffer: Buffer): Promise<number> =>
-    await file.readAt(buffer.subarray(0, length), offset);
-  const waiting = requests[Symbol.iterator]();
-  const startNext = (): boolean => {
-    const { done, value: request } = waiting.next() as IteratorResult<Request, undefined>;
-    if (done === true) return false;
-    const [used, { length }] = [spare.pop(), request.input];
+  const taken: Buffer[] = [];
+  const read = async ({ input: { offset, length } }: Request): Promise<{ buffer: Buffer; count: number }> => {
+    const used = spare.pop();
     const buffer = used !== undefined && used.length >= length ? used : pageAligned(alignUp(length, MIB));
-    const count = read(request.input, buffer);
-    count.catch(() => undefined); // thrown when its turn comes
-    reads.push({ request, buffer, count });
-    return true;
+    taken.push(buffer);
+    return { buffer, count: await file.readAt(buffer.subarray(0, length), offset) };
   };
   try {
+    for await (const { request, result } of runAhead(requests, read, depth)) {
+      yield { request, bytes: result.buffer.subarray(0, result.count) };
+      spare.push(...taken.splice(0, 1));
+    }
+  } finally {
+    spare.push(...taken);
+  }
+}
+
+/** Yields the requests in order, each with the result of `read`, which runs for up to `depth` of them at once. */
+export async function* runAhead<Request, Result>(
+  requests: Iterable<Request>,
+  read: (request: Request) => Promise<Result>,
+  depth: number,
+): AsyncGenerator<{ readonly request: Request; readonly result: Result; readonly waitedMs: number }> {
+  const reads: { request: Request; result: Promise<Result> }[] = [];
+  const waiting = requests[Symbol.iterator]();
+  try {
     for (;;) {
-      while (reads.length < depth && startNext());
-      const [oldest] = reads;
-      if (oldest === undefined) return;
       const started = performance.now();
-      const bytes = oldest.buffer.subarray(0, await oldest.count);
-      yield { request: oldest.request, bytes, waitedMs: performance.now() - started };
-      reads.shift();
-      spare.push(oldest.buffer);
+      while (reads.length < depth) {
+        const next = waiting.next();
+        if (next.done === true) break;
+        const result = read(next.value);
+        result.catch(() => undefined); // thrown when its turn comes
+        reads.push({ request: next.value, result });
+      }
+      const oldest = reads.shift();
+      if (oldest === undefined) return;
+      yield { request: oldest.request, result: await oldest.result, waitedMs: performance.now() - started };
     }
   } finally {
     // Wait for the pending reads, because the caller closes the file next.
-    await Promise.allSettled(reads.map(({ count }) => count));
-    spare.push(...reads.map(({ buffer }) => buffer));
+    await Promise.allSettled(reads.map(({ result }) => result));
   }
 }

@@ -49,6 +49,8 @@ export interface Kernel {
   waitAndStartWriteback(fd: number, offset: number, length: number): Errno | undefined;
   /** Drops the file's clean pages from the cache. */
   dropCleanPages(fd: number): Errno | undefined;
+  /** Starts reading a range into the page cache. It is only advice, so it cannot fail. */
+  willNeed(fd: number, offset: number, length: number): void;
   /**
    * Seeks to the first data or hole at or after `offset`. Returns ENXIO at the end of the file, or if only a hole
    * follows.
@@ -102,7 +104,9 @@ const FICLONERANGE = 0x4020940d;
 const SYNC_FILE_RANGE_WAIT_BEFORE = 1;
 const SYNC_FILE_RANGE_WRITE = 2;
 
-const POSIX_FADV_DONTNEED = 4; // linux/fadvise.h
+// linux/fadvise.h
+const POSIX_FADV_WILLNEED = 3;
+const POSIX_FADV_DONTNEED = 4;
 
 // linux/fs.h, lseek
 const SEEK_DATA = 3;
@@ -263,6 +267,7 @@ function bindCalls(koffi: Koffi): Kernel {
       const number = fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); // returns the error number instead of setting errno
       return number === 0 ? undefined : errnoOf(number);
     },
+    willNeed: (fd, offset, length) => void fadvise(fd, offset, length, POSIX_FADV_WILLNEED),
     seek: (fd, what, offset) => retried(() => lseek(fd, offset, what === "data" ? SEEK_DATA : SEEK_HOLE)),
     lock: (fd) => failure(() => flock(fd, LOCK_EX_NB)),
     shareByte: (fd, offset) => failure(() => fcntl(fd, F_OFD_SETLK, byteLock(F_RDLCK, offset))),

@@ -1,5 +1,5 @@
 /**
- * Runs jobs: reads or receives the bytes, decodes them, skips zeros and writes. Each thread has one executor, which
+ * Runs jobs: decodes the bytes, skips zeros and writes. Each thread has one executor, which
  * reuses its buffers.
  */
 import { performance } from "node:perf_hooks";
@@ -7,25 +7,23 @@ import { crc32 } from "node:zlib";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
-import { alignUp, MIB } from "../../../formats/helpers/bytes.ts";
-import { openRandomAccess } from "../../io/read-spec.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
-import type { ReadSpec, SyncAccess } from "../../io/random-access.ts";
+import type { ReadSpec } from "../../io/random-access.ts";
 import { grainOf, openDiskWriter } from "../../targets/disk-writer.ts";
 import type { DiskWriter, DiskWriterSpec } from "../../targets/disk-writer.ts";
 import { Counters } from "../threads/counters.ts";
 import { DiskSums } from "../disk-sums.ts";
 import { beyondEnd, decodingFailed } from "../extent-errors.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "./job.ts";
-import type { FileJob, Job, JobInput, JobResult } from "./job.ts";
+import type { Job, JobResult } from "./job.ts";
 import { openReflink } from "../reflink.ts";
 import type { Reflink } from "../reflink.ts";
 import { splitZeros } from "../../io/zero-search.ts";
 
 /** The settings of a job executor, as plain data that can be sent to a thread. */
 export interface ExecutorSpec {
-  /** The local image file, for jobs that read their input themselves. */
+  /** The local image file, if there is one. */
   readonly read: ReadSpec | undefined;
   readonly slab: SharedArrayBuffer | undefined;
   /** Where to write. If undefined, the data is decoded and discarded. */
@@ -42,10 +40,10 @@ export interface ExecutorSpec {
   readonly stopped?: SharedArrayBuffer;
 }
 
-/** A job's input bytes. An extent's data starts at index `storedAt - base` of `bytes`. */
+/** A job's input bytes, and where each row's stored bytes start in them. */
 interface LoadedInput {
   readonly bytes: Uint8Array;
-  readonly base: number;
+  readonly positionOf: (row: number) => number;
 }
 
 /** Decoded clusters that follow each other on the disk are gathered up to this length before they are written. */
@@ -60,14 +58,12 @@ export const MIN_ZERO_RANGE = 64 * 1024;
 export class JobExecutor {
   readonly counters: Counters;
   readonly #spec: ExecutorSpec;
-  readonly #file: SyncAccess | undefined;
   readonly #slab: Uint8Array | undefined;
   readonly #writer: DiskWriter | undefined;
   readonly #reflink: Reflink | undefined;
   readonly #sums: DiskSums | undefined;
   readonly #decoder: BlockDecoder;
   readonly #stopped: Int32Array | undefined;
-  #readBuffer = Buffer.alloc(0);
   #gathered = Buffer.alloc(0);
   #gatheredLength = 0;
   #gatheredOffset = 0;
@@ -77,7 +73,6 @@ export class JobExecutor {
   constructor(spec: ExecutorSpec) {
     this.#spec = spec;
     this.counters = new Counters(spec.counters);
-    this.#file = spec.read === undefined ? undefined : openRandomAccess(spec.read);
     this.#slab = spec.slab === undefined ? undefined : new Uint8Array(spec.slab);
     this.#writer =
       spec.writer && openDiskWriter(spec.writer, spec.decoders, (ms) => this.counters.add("compressMs", ms));
@@ -87,21 +82,20 @@ export class JobExecutor {
     this.#stopped = spec.stopped === undefined ? undefined : new Int32Array(spec.stopped);
   }
 
-  /** @throws FormatError FORMAT_CORRUPT where the bytes do not decode; SourceError; TargetError */
+  /** @throws FormatError FORMAT_CORRUPT where the bytes do not decode; TargetError */
   run(job: Job): JobResult {
     this.#zeroRanges = [];
     this.#crc = job.needsCrc === true ? 0 : undefined;
-    const { bytes, base } = this.#load(job.input);
-    const isInFile = job.input.kind === "file";
-    const rows = job.items.length / ITEM_FIELDS;
-    for (let row = 0; row < rows; row++) {
+    const { items } = job;
+    const input = this.#load(job);
+    for (let row = 0; row < items.length / ITEM_FIELDS;) {
       if (this.#stopped !== undefined && Atomics.load(this.#stopped, 0) !== 0) break;
-      const storedAt = itemField(job.items, row, ITEM.storedAt);
-      const at = storedAt - base;
-      const stored = bytes.subarray(at, at + itemField(job.items, row, ITEM.storedLength));
-      if (itemField(job.items, row, ITEM.encoding) === PLAIN)
-        this.#plain(job.items, row, stored, isInFile ? storedAt : undefined);
-      else this.#encoded(job.items, row, stored);
+      if (itemField(items, row, ITEM.encoding) === PLAIN) row = this.#plain(job, row, input);
+      else {
+        const at = input.positionOf(row);
+        this.#encoded(items, row, input.bytes.subarray(at, at + itemField(items, row, ITEM.storedLength)));
+        row += 1;
+      }
     }
     this.#flush();
     return { zeroRanges: Float64Array.from(this.#zeroRanges), crc: this.#crc };
@@ -111,38 +105,44 @@ export class JobExecutor {
     this.#decoder.close();
   }
 
-  #load(input: JobInput): LoadedInput {
-    if (input.kind === "bytes") return { bytes: input.bytes, base: 0 };
+  #load({ input, items }: Job): LoadedInput {
+    const storedAt = (row: number): number => itemField(items, row, ITEM.storedAt);
+    if (input.kind === "bytes") return { bytes: input.bytes, positionOf: storedAt };
     if (input.kind === "slab") {
       if (this.#slab === undefined) throw new Error("job without a slab");
-      return { bytes: this.#slab, base: 0 };
+      return { bytes: this.#slab, positionOf: storedAt };
     }
-    const bytes = input.kind === "downloaded" ? input.bytes : this.#read(input);
+    const { bytes } = input;
     this.counters.add("bytesRead", bytes.length);
-    this.counters.add("reads", 1);
-    return { bytes, base: input.offset };
+    this.counters.add("reads", input.kind === "local" ? input.reads : 1);
+    if (input.kind === "downloaded") return { bytes, positionOf: (row) => storedAt(row) - input.offset };
+    this.counters.add("readMs", input.readMs);
+    return { bytes, positionOf: (row) => input.positions[row] as number };
   }
 
-  #read({ offset, length, ahead }: FileJob["input"]): Uint8Array {
-    if (ahead !== undefined) {
-      this.counters.add("readMs", ahead.waitedMs);
-      return ahead.bytes;
-    }
-    if (this.#file === undefined) throw new Error("job without a file");
-    // Round the size up: jobs differ in length by a few bytes, and each reallocation would leave a buffer as garbage.
-    if (this.#readBuffer.length < length) this.#readBuffer = pageAligned(alignUp(length, MIB));
-    const started = performance.now();
-    const count = this.#file.readAt(this.#readBuffer.subarray(0, length), offset);
-    this.counters.add("readMs", performance.now() - started);
-    return this.#readBuffer.subarray(0, count);
-  }
-
-  #plain(items: Float64Array, row: number, stored: Uint8Array, hostOffset: number | undefined): void {
+  /**
+   * Writes a plain row together with the plain rows that follow it both on the disk and in memory.
+   * @returns the next row
+   */
+  #plain({ items, input }: Job, first: number, { bytes, positionOf }: LoadedInput): number {
     this.#flush();
-    const offset = itemField(items, row, ITEM.offset);
-    const length = itemField(items, row, ITEM.length);
-    if (stored.length < length) throw beyondEnd(offset);
-    this.#put(stored.subarray(0, length), offset, hostOffset);
+    const [offset, at] = [itemField(items, first, ITEM.offset), positionOf(first)];
+    // Each row is reflinked from its own place in the image file.
+    const isShared = this.#reflink !== undefined && input.kind === "local";
+    const end = isShared ? first + 1 : items.length / ITEM_FIELDS;
+    let [row, length] = [first, 0];
+    do {
+      const stored = Math.min(itemField(items, row, ITEM.storedLength), bytes.length - at - length);
+      if (stored < itemField(items, row, ITEM.length)) throw beyondEnd(offset + length);
+      length += itemField(items, row++, ITEM.length);
+    } while (
+      row < end &&
+      itemField(items, row, ITEM.encoding) === PLAIN &&
+      itemField(items, row, ITEM.offset) === offset + length &&
+      positionOf(row) === at + length
+    );
+    this.#put(bytes.subarray(at, at + length), offset, isShared ? itemField(items, first, ITEM.storedAt) : undefined);
+    return row;
   }
 
   #encoded(items: Float64Array, row: number, stored: Uint8Array): void {

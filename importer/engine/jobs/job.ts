@@ -1,9 +1,10 @@
 /**
- * A job is a thread's unit of work: a contiguous range of the image file to read, decode and write.
+ * A job is a thread's unit of work: extents to decode and write, with their stored bytes.
  *
  * Jobs are sent between threads, so they are typed arrays with one row of ITEM_FIELDS numbers per extent.
  */
 import type { EncodedStored, Extent, Stored } from "../../../formats/disk-format.ts";
+import type { Span } from "../../io/pieces.ts";
 
 /** The message that tells a thread to exit after its last job. */
 export const STOP = "stop";
@@ -15,7 +16,7 @@ export const ITEM = {
   offset: 1,
   length: 2,
   /**
-   * Where the extent's stored bytes start. For a job whose input is `file` or `downloaded` this is a host offset.
+   * Where the extent's stored bytes start. For a job whose input is `local` or `downloaded` this is a host offset.
    * Otherwise it is a position in the job's memory: the stream's shared buffer, or the bytes sent with the job.
    */
   storedAt: 3,
@@ -37,12 +38,13 @@ export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
 ];
 
 export type JobInput =
-  /** The job reads [offset, offset + length) of the image file, unless `ahead` already holds those bytes. */
+  /** Ranges of a local image file, in shared memory. `positions` has the start of each row's bytes. */
   | {
-      readonly kind: "file";
-      readonly offset: number;
-      readonly length: number;
-      readonly ahead?: { readonly bytes: Uint8Array; readonly waitedMs: number };
+      readonly kind: "local";
+      readonly bytes: Uint8Array;
+      readonly positions: Uint32Array;
+      readonly reads: number;
+      readonly readMs: number;
     }
   /** The image file's bytes from `offset` on, in shared memory. */
   | { readonly kind: "downloaded"; readonly offset: number; readonly bytes: Uint8Array }
@@ -60,8 +62,10 @@ export interface Job {
   readonly needsCrc?: boolean;
 }
 
-export interface FileJob extends Job {
-  readonly input: Extract<JobInput, { kind: "file" }>;
+/** A job whose input, a contiguous range of the image file, is still to be downloaded. */
+export interface FileJob {
+  readonly input: Span;
+  readonly items: Float64Array;
 }
 
 /** The message that carries a job to a thread. The reply has the same number. */
@@ -115,7 +119,7 @@ export function itemExtent(items: Float64Array, row: number): Extent {
 }
 
 /** Where on the disk the job's data starts. */
-export function lowestOffset({ items }: Job): number {
+export function lowestOffset({ items }: FileJob): number {
   return items.reduce(
     (lowest, value, at) => (at % ITEM_FIELDS === ITEM.offset ? Math.min(lowest, value) : lowest),
     Infinity,

@@ -1,8 +1,8 @@
 /**
- * Collects data extents in batches, sorts them by host offset, and splits them into jobs that each read one contiguous
- * run.
+ * Collects data extents in batches, and splits a remote image's batch into jobs that each fetch one contiguous run.
  *
- * Host order turns many clusters into one read or HTTP range, in whatever order the guest wrote them.
+ * Host order turns many clusters into one HTTP range, in whatever order the guest wrote them. Checkpoints count these
+ * jobs, so an image must always yield the same ones.
  */
 import type { Stored } from "../../../formats/disk-format.ts";
 import { ITEM, ITEM_FIELDS, PLAIN, setItem } from "./job.ts";
@@ -21,7 +21,7 @@ export const REMOTE_RUN_LENGTH = 1024 * 1024;
  * The most bytes that one job reads of compressed extents. It is less than RUN_LENGTH, because every thread buffers
  * that much, and extra reads cost little next to decoding.
  */
-const ENCODED_RUN_LENGTH = 1024 * 1024;
+export const ENCODED_RUN_LENGTH = 1024 * 1024;
 
 /** Reading through a gap up to this length is cheaper than a second read. */
 const MAX_GAP = 64 * 1024;
@@ -60,19 +60,29 @@ export class JobPlanner {
   /** Yields the batch's jobs in host order, and leaves the planner empty. */
   *jobs(): Generator<FileJob> {
     let run = new Run(this.#hostSize, this.#runLength);
-    // Reuse one array for all extents, since an object for each would grow the heap by megabytes.
-    const piece = new Float64Array(ITEM_FIELDS);
-    for (const row of this.#hostOrder()) {
-      for (let at = 0, isLast = false; !isLast; at += this.#runLength) {
-        isLast = this.#copyPiece(row, at, piece);
-        if (!run.takes(piece)) {
-          yield run.job();
-          run = new Run(this.#hostSize, this.#runLength);
-        }
-        run.add(piece);
+    for (const piece of this.pieces(this.#hostOrder())) {
+      if (!run.takes(piece)) {
+        yield run.job();
+        run = new Run(this.#hostSize, this.#runLength);
       }
+      run.add(piece);
     }
     if (!run.isEmpty) yield run.job();
+  }
+
+  /**
+   * Yields the batch as rows that each fit into a job, and leaves the planner empty. A row is valid until the next one.
+   * @param order default: as the extents were added
+   */
+  *pieces(order?: Uint32Array): Generator<Float64Array> {
+    // Reuse one array for all extents, since an object for each would grow the heap by megabytes.
+    const piece = new Float64Array(ITEM_FIELDS);
+    for (let index = 0; index < this.#count; index++) {
+      for (let at = 0, isLast = false; !isLast; at += this.#runLength) {
+        isLast = this.#copyPiece(order?.[index] ?? index, at, piece);
+        yield piece;
+      }
+    }
     this.#count = 0;
   }
 
@@ -145,6 +155,6 @@ class Run {
   job(): FileJob {
     const items = new Float64Array(this.#fields);
     const end = Math.min(this.#end, this.#hostSize);
-    return { input: { kind: "file", offset: this.#start, length: Math.max(0, end - this.#start) }, items };
+    return { input: { offset: this.#start, length: Math.max(0, end - this.#start) }, items };
   }
 }

@@ -90,6 +90,7 @@ export class RemoteComparison implements Disposable {
     return {
       pool: {
         isInline: false,
+        threads: 1,
         expectDecoding: () => undefined,
         submit: async (job, done) => {
           await this.#inTurn(() => this.#compareJob(job));

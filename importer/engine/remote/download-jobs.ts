@@ -2,10 +2,10 @@
  * Runs the jobs of a remote image: this thread downloads each job's bytes into shared memory, and the pool decodes and
  * writes them.
  */
-import { alignUp, MIB } from "../../../formats/helpers/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import type { FillPiece, PieceDownloader, PieceSink, Span } from "../../io/pieces.ts";
-import { PAGE, pageStart } from "../../system/page-aligned.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
+import { JobBuffers } from "../jobs/job-buffers.ts";
 import type { LedgerEntry } from "../jobs/job-ledger.ts";
 import { lowestOffset } from "../jobs/job.ts";
 import type { FileJob } from "../jobs/job.ts";
@@ -37,7 +37,7 @@ export class JobDownload implements PieceSink<JobPiece> {
   readonly #downloader: PieceDownloader;
   readonly #outlet: CopyOutlet;
   /** Buffers to reuse. There is at most one for each connection and for each job in the pool. */
-  readonly #spare: Uint8Array[] = [];
+  readonly #buffers = new JobBuffers(MIB);
 
   constructor(downloader: PieceDownloader, outlet: CopyOutlet) {
     this.#downloader = downloader;
@@ -107,8 +107,7 @@ export class JobDownload implements PieceSink<JobPiece> {
 
   async #submit({ job, entry }: Part, fill: (into: Uint8Array) => Promise<void>): Promise<void> {
     const { length } = job.input;
-    const spare = this.#spare.pop();
-    const buffer = spare !== undefined && spare.length >= length ? spare : sharedBuffer(alignUp(length, MIB));
+    const buffer = this.#buffers.take(length);
     const bytes = buffer.subarray(0, length);
     await fill(bytes);
     await this.#outlet.pool.submit(
@@ -118,16 +117,10 @@ export class JobDownload implements PieceSink<JobPiece> {
         needsCrc: entry?.needsCrc === true,
       },
       (result) => {
-        this.#spare.push(buffer);
+        this.#buffers.release(buffer);
         this.#outlet.jobDone(result);
         if (entry !== undefined) this.#outlet.ledger?.done(entry, result.crc);
       },
     );
   }
-}
-
-function sharedBuffer(length: number): Uint8Array {
-  const memory = new Uint8Array(new SharedArrayBuffer(length + PAGE));
-  const start = pageStart(memory);
-  return memory.subarray(start, start + length);
 }

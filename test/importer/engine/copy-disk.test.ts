@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
@@ -9,6 +10,7 @@ import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { openJobPool } from "../../../importer/engine/threads/open-job-pool.ts";
 import { MAX_BATCH } from "../../../importer/engine/jobs/planner.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
+import { PositionedWriter } from "../../../importer/targets/positioned-writer.ts";
 import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { withJobFiles } from "../../support/drivers/job-files.ts";
@@ -105,6 +107,26 @@ describe("copyDisk", () => {
       });
     });
     assert.ok((await copy(image, file, 1)).equals(disk));
+  });
+
+  it("writes scattered clusters in disk order, 2 MiB at a time", async (context) => {
+    const [count, length] = [256, 64 * KIB];
+    const bytes = randomBytes(count * length);
+    const places = Array.from({ length: count }, (_, i) => ((i * 7) % count) * length);
+    const image = fakeImage(bytes.length, () => places.map((place, i) => plainExtent(i * length, length, place)));
+    const { mock } = context.mock.method(PositionedWriter.prototype, "write");
+    const disk = await copy(image, bytes, 1);
+    assert.ok(disk.equals(Buffer.concat(places.map((place) => bytes.subarray(place, place + length)))));
+    assert.deepEqual(
+      mock.calls.map(({ arguments: [, offset] }) => offset / KIB / KIB),
+      [0, 2, 4, 6, 8, 10, 12, 14],
+    );
+  });
+
+  it("does not complete a truncated extent with the bytes of the job's next read", async () => {
+    const extents = [plainExtent(0, 8 * KIB, 1020 * KIB), plainExtent(8 * KIB, 8 * KIB, 0)];
+    const image = fakeImage(16 * KIB, () => extents);
+    await assert.rejects(copy(image, Buffer.alloc(1024 * KIB, 1), 1), { code: "FORMAT_CORRUPT" });
   });
 
   it("does not read the holes of a sparse image file", { skip: requireHoles() }, async () => {

@@ -2,8 +2,15 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, describe, it } from "node:test";
 import { openBackgroundAccess } from "../../../importer/io/background-access.ts";
-import { openRandomAccess } from "../../../importer/io/read-spec.ts";
+import { JoinedFiles } from "../../../importer/io/joined-files.ts";
+import { FileSegments, openLocalAccess } from "../../../importer/io/random-access.ts";
 import { segmentsOf } from "../../support/builders/segments.ts";
+
+function openSynchronous(spec) {
+  if (spec.parts === undefined) return openLocalAccess(spec);
+  const joined = new JoinedFiles(spec, spec.parts);
+  return spec.segments === undefined ? joined : new FileSegments(spec, joined, spec.segments);
+}
 
 describe("openBackgroundAccess", () => {
   const fd = fs.openSync(process.execPath, "r");
@@ -19,7 +26,7 @@ describe("openBackgroundAccess", () => {
       for (let offset = 0; offset < 100 * UNIT; offset += 7 * UNIT) {
         const [actual, expected] = [Buffer.alloc(40 * UNIT, 1), Buffer.alloc(40 * UNIT, 1)];
         const count = await openBackgroundAccess(spec).readAt(actual, offset);
-        assert.deepEqual([count, actual], [openRandomAccess(spec).readAt(expected, offset), expected]);
+        assert.deepEqual([count, actual], [openSynchronous(spec).readAt(expected, offset), expected]);
       }
     }
   });

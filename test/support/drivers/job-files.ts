@@ -89,6 +89,12 @@ export function jobOf(input: JobInput, ...extents: readonly DataExtent[]): Job {
   return { input, items };
 }
 
+/** A job of `extents`, for which all of the local `image` has been read. */
+export function localJob(image: Uint8Array, ...extents: readonly DataExtent[]): Job {
+  const positions = Uint32Array.from(extents, ({ stored }) => stored.offset);
+  return jobOf({ kind: "local", bytes: image, positions, reads: 1, readMs: 0 }, ...extents);
+}
+
 export function plain(offset: number, length: number, storedAt: number): DataExtent {
   return { offset, length, stored: { encoding: "plain", offset: storedAt, length } };
 }

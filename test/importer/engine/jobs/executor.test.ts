@@ -7,7 +7,7 @@ import { JobExecutor } from "../../../../importer/engine/jobs/executor.ts";
 import type { Job, JobResult } from "../../../../importer/engine/jobs/job.ts";
 import type { DataExtent } from "../../../../importer/engine/jobs/planner.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
-import { jobOf, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
+import { jobOf, localJob, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
 import type { JobFiles, JobFilesOptions } from "../../../support/drivers/job-files.ts";
 
 const KIB = 1024;
@@ -58,14 +58,14 @@ function clusters(...numbers: readonly number[]): Uint8Array[] {
 }
 
 function whole(image: Uint8Array, extents: readonly DataExtent[]): Job {
-  return jobOf({ kind: "file", offset: 0, length: image.length }, ...extents);
+  return localJob(image, ...extents);
 }
 
 describe("JobExecutor", () => {
   it("copies several plain extents with one read", async () => {
     const image = Buffer.from(disk.subarray(CLUSTER, 3 * CLUSTER));
     const job = jobOf(
-      { kind: "file", offset: 512, length: 100 * KIB },
+      { kind: "downloaded", offset: 512, bytes: image.subarray(512, 512 + 100 * KIB) },
       plain(40 * KIB, 20_000, 512),
       plain(0, 9000, 60_000),
     );

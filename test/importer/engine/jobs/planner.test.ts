@@ -31,7 +31,6 @@ function plan(extents: readonly DataExtent[], hostSize = 1024 * MIB): Job[] {
 /** [host offset, length] of what each job reads. */
 function reads(jobs: readonly Job[]): [number, number][] {
   return jobs.map(({ input }) => {
-    assert.ok(input.kind === "file");
     return [input.offset, input.length];
   });
 }
@@ -146,7 +145,6 @@ describe("JobPlanner", () => {
         });
         const jobs = plan(extents);
         for (const job of jobs) {
-          assert.ok(job.input.kind === "file");
           for (let row = 0; row < job.items.length / ITEM_FIELDS; row++) {
             const start = itemField(job.items, row, ITEM.storedAt);
             const end = start + itemField(job.items, row, ITEM.storedLength);

@@ -8,7 +8,7 @@ import type { JobPool } from "../../../../importer/engine/threads/job-pool.ts";
 import { openJobPool } from "../../../../importer/engine/threads/open-job-pool.ts";
 import { Interrupted, SourceError, TargetError } from "../../../../importer/errors.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
-import { jobOf, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
+import { jobOf, localJob, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
 import type { JobFiles, JobFilesOptions } from "../../../support/drivers/job-files.ts";
 
 const KIB = 1024;
@@ -32,8 +32,8 @@ async function withPool(
 }
 
 /** A job that copies [offset, offset + length) of the file to the same offset. */
-function copy(offset: number, length: number): ReturnType<typeof jobOf> {
-  return jobOf({ kind: "file", offset, length }, plain(offset, length, offset));
+function copy(offset: number, length: number, image: Uint8Array = disk): ReturnType<typeof jobOf> {
+  return localJob(new Uint8Array(image.subarray(offset, offset + length)), plain(offset, length, 0));
 }
 
 for (const threads of [1, 2]) {
@@ -79,7 +79,7 @@ for (const threads of [1, 2]) {
     it("reports a job's zero ranges", async () => {
       const found: number[] = [];
       const use = async (pool: JobPool): Promise<void> => {
-        await pool.submit(copy(0, MIB), ({ zeroRanges }) => void found.push(...zeroRanges));
+        await pool.submit(copy(0, MIB, Buffer.alloc(MIB)), ({ zeroRanges }) => void found.push(...zeroRanges));
         await pool.drain();
       };
       await withPool(Buffer.alloc(MIB), threads, use, { startsZeroed: false });
@@ -89,7 +89,7 @@ for (const threads of [1, 2]) {
     it("stops at the first error, which keeps its class, code, context and cause", async () => {
       await withPool(disk, threads, async (pool) => {
         const stored = { encoding: "zlib", offset: 0, length: 4096, decodedLength: 64 * KIB, skip: 0 } as const;
-        const damaged = jobOf({ kind: "file", offset: 0, length: 4096 }, { offset: 5 * MIB, length: 64 * KIB, stored });
+        const damaged = localJob(disk, { offset: 5 * MIB, length: 64 * KIB, stored });
         const isTheFirst = (error: unknown): boolean => {
           assert.ok(error instanceof FormatError, String(error));
           assert.equal(error.code, "FORMAT_CORRUPT");
@@ -102,7 +102,7 @@ for (const threads of [1, 2]) {
           await pool.drain();
         }, isTheFirst);
         if (threads === 1) return; // submit has thrown it already
-        const beyond = jobOf({ kind: "file", offset: disk.length, length: 0 }, plain(0, 512, disk.length));
+        const beyond = localJob(disk, plain(0, 512, disk.length));
         await assert.rejects(pool.submit(beyond), isTheFirst);
         await assert.rejects(pool.drain(), isTheFirst);
         await assert.rejects(pool.waitForJob(), isTheFirst);
@@ -203,7 +203,7 @@ describe("job pool with workers", () => {
       const pool = openJobPool(spec, 2, true);
       try {
         let isDone = false;
-        const job = jobOf({ kind: "file", offset: 0, length: 32 * KIB }, { offset: 0, length: 64 * KIB, stored });
+        const job = localJob(deflateRawSync(cluster), { offset: 0, length: 64 * KIB, stored });
         await pool.submit(job, () => void (isDone = true));
         assert.ok(!isDone, "it is done by a worker");
         await pool.drain();
@@ -290,8 +290,8 @@ describe("job pool with workers", () => {
     await withPool(disk, 2, async (pool, { target }) => {
       await waitForWorkers(pool);
       // Too long for any machine to finish. Only its last item makes the target larger than the disk.
-      const long = jobOf(
-        { kind: "file", offset: 0, length: disk.length },
+      const long = localJob(
+        disk,
         ...Array.from({ length: 50_000 }, () => plain(0, disk.length, 0)),
         plain(disk.length, disk.length, 0),
       );

@@ -1,0 +1,65 @@
+/**
+ * Runs the jobs of a local image: libuv's threads read each job's bytes into shared memory, and the pool decodes and
+ * writes them. The image is not memory-mapped, since truncating it would kill the process with SIGBUS.
+ */
+import { openBackgroundAccess } from "../../io/background-access.ts";
+import { openCacheAdvice } from "../../io/cache-advice.ts";
+import { truncatedWhileRead } from "../../io/random-access.ts";
+import type { RandomAccess, ReadSpec } from "../../io/random-access.ts";
+import { READS_AHEAD, runAhead } from "../../io/read-ahead.ts";
+import type { CopyOutlet } from "../disk-outlet.ts";
+import { JobBuffers } from "../jobs/job-buffers.ts";
+import { RUN_LENGTH } from "../jobs/planner.ts";
+import type { LocalJob, PlacedRead } from "./disk-order.ts";
+import { prefetching } from "./prefetch.ts";
+
+/** Worker threads have jobs queued as well, each of which holds a buffer. */
+const AHEAD_OF_WORKERS = 3;
+
+export class JobReader {
+  readonly #file: RandomAccess;
+  readonly #outlet: CopyOutlet;
+  readonly #buffers = new JobBuffers(RUN_LENGTH);
+
+  constructor(spec: ReadSpec, outlet: CopyOutlet) {
+    this.#file = openBackgroundAccess(spec);
+    this.#outlet = outlet;
+  }
+
+  /** Resolves once all jobs are submitted. @throws SourceError, and the first error of any job */
+  async run(planned: IterableIterator<LocalJob>): Promise<void> {
+    const { pool } = this.#outlet;
+    const advise = openCacheAdvice(this.#file.spec);
+    const jobs = advise === undefined ? planned : prefetching(planned, advise);
+    const loaded = runAhead(jobs, (job) => this.#load(job), pool.isInline ? READS_AHEAD : AHEAD_OF_WORKERS);
+    for await (const { request, result: buffer, waitedMs } of loaded) {
+      const { items, positions, reads, length } = request;
+      // A stage's time is summed over the threads, and all of them wait for a late read.
+      const readMs = waitedMs * pool.threads;
+      const input = {
+        kind: "local",
+        bytes: buffer.subarray(0, length),
+        positions,
+        reads: reads.length,
+        readMs,
+      } as const;
+      await pool.submit({ input, items }, (result) => {
+        this.#buffers.release(buffer);
+        this.#outlet.jobDone(result);
+      });
+    }
+  }
+
+  async #load({ reads, length }: LocalJob): Promise<Uint8Array> {
+    const buffer = this.#buffers.take(length);
+    // No read may outlast a failure, because the file is closed next.
+    for (const outcome of await Promise.allSettled(reads.map((read) => this.#read(read, buffer))))
+      if (outcome.status === "rejected") throw outcome.reason;
+    return buffer;
+  }
+
+  async #read({ offset, length, position }: PlacedRead, buffer: Uint8Array): Promise<void> {
+    const count = await this.#file.readAt(buffer.subarray(position, position + length), offset);
+    if (count < length) throw truncatedWhileRead(this.#file.spec.name);
+  }
+}

@@ -1,0 +1,25 @@
+/**
+ * Asks the kernel to read ranges of a local image into the page cache, without waiting for them.
+ */
+import { PackedExtents } from "../../formats/archives/packed-extents.ts";
+import { loadKernel } from "../system/kernel.ts";
+import type { Kernel } from "../system/kernel.ts";
+import { partAt, partsOf } from "./joined-files.ts";
+import type { Span } from "./pieces.ts";
+import type { ReadSpec } from "./random-access.ts";
+
+/** Undefined without native calls, or if the image is read past the page cache. */
+export function openCacheAdvice(
+  spec: ReadSpec,
+  kernel: Pick<Kernel, "willNeed"> | undefined = loadKernel(),
+): ((range: Span) => void) | undefined {
+  const parts = partsOf(spec);
+  if (kernel === undefined || parts.some(({ direct }) => direct === true)) return undefined;
+  const segments = spec.segments && new PackedExtents(spec.segments);
+  return ({ offset, length }) => {
+    for (const stored of segments?.within(offset, offset + length) ?? [{ hostOffset: offset, length }]) {
+      const part = partAt(parts, stored.hostOffset);
+      if (part !== undefined) kernel.willNeed(part.fd, stored.hostOffset - part.start, stored.length);
+    }
+  };
+}
