@@ -8,7 +8,13 @@ import type { ConvertOptions, ConvertResult } from "../importer/index.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
 import { adviceFor } from "./options/other-tools.ts";
-import { addQemuImgOptions, fromQemuImg, outputFormatOption, PREALLOCATIONS } from "./options/qemu-img-options.ts";
+import {
+  addQemuImgOptions,
+  directOption,
+  fromQemuImg,
+  outputFormatOption,
+  preallocateOption,
+} from "./options/qemu-img-options.ts";
 import type { QemuImgFlags } from "./options/qemu-img-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { addConnectionOptions, libraryOptions, printWarnings } from "./options/connection-options.ts";
@@ -106,13 +112,9 @@ export function define(io: CommandIo): Command {
         "replace an existing file, which is then lost",
       ),
     )
-    .addOption(
-      new Option("--preallocate <mode>", "allocate the whole disk instead of leaving it sparse")
-        .choices(PREALLOCATIONS)
-        .default("off"),
-    )
+    .addOption(preallocateOption())
     .option("--resume", "continue an interrupted download; keeps a checkpoint or a copy of it until the end")
-    .option("--direct", "bypass the page cache (O_DIRECT)")
+    .addOption(directOption())
     .option("--reflink", "share blocks with a local image instead of copying them, on XFS and Btrfs")
     .option(
       "--unwritten-is-zero",

@@ -17,6 +17,8 @@ import type { Contender, Subject } from "./peers.ts";
 import type { SinkKind } from "./sink.ts";
 import { curlConfig, mayHoldSecret, shellFlags } from "./source-flags.ts";
 import type { SourceFlags } from "./source-flags.ts";
+import { storageWords } from "./storage-flags.ts";
+import type { StorageFlags } from "./storage-flags.ts";
 import { STEP_NAMES } from "./throughput.ts";
 import type { MeasuredStep } from "./throughput.ts";
 
@@ -45,6 +47,7 @@ export interface CaseOptions {
   /** Names of peers; undefined: all. */
   readonly peers: readonly string[] | undefined;
   readonly flags?: SourceFlags;
+  readonly storage?: StorageFlags;
   /** Also measures the source alone, and decoding without the target. */
   readonly measuresSteps?: boolean;
 }
@@ -66,12 +69,12 @@ export async function prepareCase(
   options: CaseOptions,
   io: CommandIo,
 ): Promise<BenchCase> {
-  const { name, peerNames, more = [], decantFlags } = source;
-  const { flags = {} } = options;
+  const { name, peerNames, more = [], decantFlags = "" } = source;
+  const { flags = {}, storage = {} } = options;
   const work = await describeSource(source, flags, io);
   const place = placeOf(name);
   const isLoopback = /^docker:\/\/(?:localhost|127\.\d+\.\d+\.\d+|\[::1\])(?::\d+)?\//.test(name);
-  const subject = { ...work, place, isLoopback, flags, isSecret: mayHoldSecret(name) };
+  const subject = { ...work, place, isLoopback, flags, storage, isSecret: mayHoldSecret(name) };
   const hasTool = (tool: string): boolean => isOnPath(tool, io.env["PATH"] ?? "");
   const { contenders, leftOut } = choosePeers(subject, sink, options.peers, hasTool);
   const isWanted = (peer: string): boolean => peerNames?.some((wanted) => wanted.includes(peer)) ?? true;
@@ -81,7 +84,7 @@ export async function prepareCase(
     ...(place === "file" && { name: absolutePath(name), file: name }),
     variables: { ...shellFlags(flags).variables, CURL_CONFIG: curlConfig(name, flags), ...source.variables },
     work,
-    own: options.threads.map((count) => decantGiven(count, sink, flags, decantFlags)),
+    own: options.threads.map((count) => decantGiven(count, sink, flags, ownStorage(sink, storage) + decantFlags)),
     peers: [...contenders.filter((one) => peerNames?.includes(one.name) ?? true), ...more],
     steps: options.measuresSteps === true ? stepsOf(name, sink, options) : [],
     leftOut: leftOut.map((one) => (isWanted(one.peer) ? one : { ...one, isIrrelevant: true })),
@@ -106,14 +109,22 @@ async function describeSource(
   return { source, wrappers, format: format ?? "raw", storedBytes, virtualSize };
 }
 
+function ownStorage(sink: SinkKind, storage: StorageFlags | undefined): string {
+  return [...storageWords("decant", sink, storage), ""].join(" ");
+}
+
 function stepsOf(
   name: string,
   sink: SinkKind,
-  { flags = {}, threads: [threads = 1] }: CaseOptions,
+  { flags = {}, storage, threads: [threads = 1] }: CaseOptions,
 ): BenchCase["steps"] {
-  const step = (key: MeasuredStep, given: SourceFlags, more?: string): readonly [MeasuredStep, Contender] => [
+  const step = (key: MeasuredStep, given: SourceFlags, more = ""): readonly [MeasuredStep, Contender] => [
     key,
-    { ...decantGiven(threads, "null", given, more), name: STEP_NAMES[key], writesDisk: false },
+    {
+      ...decantGiven(threads, "null", given, ownStorage("null", storage) + more),
+      name: STEP_NAMES[key],
+      writesDisk: false,
+    },
   ];
   const stored = { ...flags, format: undefined, member: undefined, configuration: undefined };
   return [

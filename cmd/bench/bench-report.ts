@@ -107,7 +107,7 @@ export interface Figures {
   readonly peakRssBytes: Spread;
   readonly groupPeakBytes: Spread | null;
   readonly bytesWritten: Spread | null;
-  /** Stored image size divided by the median time. The next field uses the median too. */
+  /** The bytes that decant read from the source, divided by this entry's median time, as is the next field. */
   readonly sourceBytesPerSecond: number | null;
   readonly virtualBytesPerSecond: number | null;
   /** This entry's median time divided by the first entry's: 2 means that decant was twice as fast. */
@@ -138,7 +138,7 @@ export function spreadOf(values: readonly number[]): Spread {
 export function figuresOf(
   runs: readonly Run[],
   reference: readonly Run[],
-  size: Pick<Work, "storedBytes" | "virtualSize">,
+  size: Pick<Work, "virtualSize">,
 ): Figures | null {
   if (runs.length === 0) return null;
   const of = (value: (run: Run) => number): Spread => spreadOf(runs.map(value));
@@ -154,7 +154,7 @@ export function figuresOf(
     peakRssBytes: of((run) => run.peakRssBytes),
     groupPeakBytes: known((run) => run.groupPeakBytes),
     bytesWritten: known((run) => run.bytesWritten),
-    sourceBytesPerSecond: rate(size.storedBytes),
+    sourceBytesPerSecond: rate(middleRun(reference)?.own?.bytesRead ?? null),
     virtualBytesPerSecond: rate(size.virtualSize),
     ratio: reference.length === 0 ? null : seconds.median / median(reference.map((run) => run.seconds)),
   };

@@ -19,11 +19,14 @@ import { HELP_SHOWN, newCommand, parseCommand } from "../options/command-line.ts
 import { report } from "../output/report-error.ts";
 import { addConnectionOptions, printTraces } from "../options/connection-options.ts";
 import { exitCodesHelp, memoryLimitOption } from "../options/image-options.ts";
+import { directOption, preallocateOption, sourceCacheOption, targetCacheOption } from "../options/qemu-img-options.ts";
 import { addSourceOptions } from "../options/source-options.ts";
 import type { SourceFlags } from "./source-flags.ts";
 import { CommonOption } from "../options/short-help.ts";
+import { storageWords } from "./storage-flags.ts";
+import type { StorageFlags } from "./storage-flags.ts";
 
-interface BenchOptions extends Omit<SourceFlags, "unwrap"> {
+interface BenchOptions extends Omit<SourceFlags, "unwrap">, StorageFlags {
   readonly unwrap: boolean;
   readonly verbose?: true;
   readonly runs: number;
@@ -118,7 +121,11 @@ export function define(io: CommandIo): Command {
     .addOption(new CommonOption("--json <file>", "write all results as JSON"))
     .addOption(new CommonOption("--html <file>", "write an HTML report with charts"))
     .option("--scratch <dir>", "directory for temporary files; default: the target file's directory, else TMPDIR")
-    .addOption(memoryLimitOption());
+    .addOption(memoryLimitOption())
+    .addOption(preallocateOption())
+    .addOption(directOption())
+    .addOption(targetCacheOption())
+    .addOption(sourceCacheOption());
   return addConnectionOptions(addSourceOptions(command));
 }
 
@@ -135,7 +142,10 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
   const command = define(io);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const options = { ...(command.args.length === 0 ? SAMPLE_ROUNDS : ROUNDS), ...command.opts() } as BenchOptions;
-  const { runs, warmup, to, threads: counts, peers: names, json, html, verbose, unwrap, ...flags } = options;
+  const { runs, warmup, to, threads: counts, peers: names, json, html, verbose, unwrap, ...others } = options;
+  const { direct, preallocate, t, T, ...flags } = others;
+  if (to === "null:" && storageWords("decant", "file", { direct, preallocate, t }).length > 0)
+    io.stderr.write("note: --direct, -t and --preallocate have no effect without --to [OPTION_UNUSED]\n");
   if (verbose === true) printTraces(io);
   const files = [json, html].filter((file) => file !== undefined);
   files.forEach(checkFolder);
@@ -150,6 +160,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
       threads: counts ?? [defaultThreads()],
       peers: names === "auto" ? undefined : names === "none" ? [] : names,
       flags: unwrap ? flags : { ...flags, unwrap },
+      storage: { direct, preallocate, t, T },
       measuresSteps: true,
       command: commandText(options, command.args.length),
     },
@@ -179,7 +190,8 @@ function commandText(options: BenchOptions, sources: number): string {
   const own = options.threads === undefined ? "" : ` --threads ${options.threads.join(",")}`;
   const names = typeof options.peers === "string" ? options.peers : options.peers.join(",");
   const over = ["the generated sample", "one source"][sources] ?? `${sources} sources`;
-  return `decant bench --runs ${runs} --warmup ${warmup}${own} --to ${to} --peers ${names}, over ${over}`;
+  const target = [to, ...storageWords("decant", "file", options)].join(" ");
+  return `decant bench --runs ${runs} --warmup ${warmup}${own} --to ${target} --peers ${names}, over ${over}`;
 }
 
 function rounds(least: number): (text: string) => number {

@@ -42,7 +42,7 @@ export function throughputChart(throughput: WorkThroughput): string {
     return row(name, `<i class="bar c0" style="width:${share(read, most)}"></i>`, value);
   });
   const sentences = conclusions(throughput).map((text) => `<p class="verdict">${escape(text)}</p>`);
-  const note = "bytes of the stored image per second, and of the disk's data; median, without start-up";
+  const note = "bytes read from the image per second, and of the disk's data; median, without start-up";
   return chart("Throughput", note, [...rows, ...sentences].join(""));
 }
 

@@ -9,6 +9,8 @@ import type { Entry, LeftOut } from "./bench-report.ts";
 import type { SinkKind } from "./sink.ts";
 import { flagBeyondPeers } from "./source-flags.ts";
 import type { SourceFlags } from "./source-flags.ts";
+import { storageWords, unmatchedFlag } from "./storage-flags.ts";
+import type { StorageFlags } from "./storage-flags.ts";
 
 /** The source that a command has to read. */
 export interface Subject {
@@ -23,6 +25,7 @@ export interface Subject {
   readonly isSecret?: boolean;
   /** The user's source and network options. */
   readonly flags?: SourceFlags;
+  readonly storage?: StorageFlags;
 }
 
 export interface Contender extends Pick<Entry, "name" | "peer"> {
@@ -99,7 +102,7 @@ export function choosePeers(
       continue;
     }
     const missing = Object.entries(tools).filter(([tool]) => !hasTool(tool));
-    const reason = obstacleTo(found, subject) ?? (missing.length > 0 ? notInstalled(missing) : undefined);
+    const reason = obstacleTo(found, subject, sink) ?? (missing.length > 0 ? notInstalled(missing) : undefined);
     if (reason === undefined) contenders.push(...withFileCommands(found, commands(subject, "file")));
     else leftOut.push({ peer, reason });
   }
@@ -111,9 +114,15 @@ function curl({ isSecret = false, flags = {} }: Subject): string {
 }
 
 /** Why commands that suit this kind of source cannot read this one as decant does. */
-function obstacleTo(commands: readonly PeerCommand[], { isSecret = false, flags = {} }: Subject): string | undefined {
+function obstacleTo(
+  commands: readonly PeerCommand[],
+  { place, isSecret = false, flags = {}, storage = {} }: Subject,
+  sink: SinkKind,
+): string | undefined {
   const isCurl = commands.every(({ command }) => command.includes(CONFIGURED_CURL));
-  const flag = flagBeyondPeers(flags, isCurl);
+  const reads = place !== "file" || commands.every(({ peer }) => peer === "qemu-img");
+  const writes = sink === "null" || commands.some(({ command }) => command.includes("qemu-img convert"));
+  const flag = flagBeyondPeers(flags, isCurl) ?? unmatchedFlag(storage, { reads, writes });
   if (flag !== undefined) return `cannot be given ${flag}`;
   return isSecret && !isCurl ? "its command line would show the URL's credentials or query" : undefined;
 }
@@ -145,11 +154,14 @@ function qemuImgTwice(peer: string, name: string, wrap: (convert: string) => str
 type Convert = (options: string) => string;
 
 /** The qemu-img command for an image of this format. */
-function qemuConvert({ format }: Subject, sink: SinkKind, image: string): Convert {
+function qemuConvert({ format, place, storage }: Subject, sink: SinkKind, image: string): Convert {
+  // -T does not apply to a download.
+  const given = storageWords("qemu-img", sink, place === "file" ? storage : { ...storage, T: undefined });
+  const flags = [...given, `-f ${format}`].join(" ");
   return (options) =>
     sink === "null"
-      ? `qemu-img convert -n${options} -f ${format} --target-image-opts ${image} "driver=null-co,size=$SIZE"`
-      : `qemu-img convert${options} -f ${format} -O raw ${image} "$TARGET" && sync "$TARGET"`;
+      ? `qemu-img convert -n${options} ${flags} --target-image-opts ${image} "driver=null-co,size=$SIZE"`
+      : `qemu-img convert${options} ${flags} -O raw ${image} "$TARGET" && sync "$TARGET"`;
 }
 
 /** Why qemu-img cannot use the null target, if it cannot. */

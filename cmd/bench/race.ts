@@ -97,7 +97,7 @@ class ContenderRuns {
     this.contender = contender;
   }
 
-  entry(reference: readonly Run[], work: Pick<Work, "storedBytes" | "virtualSize">): Entry {
+  entry(reference: readonly Run[], work: Pick<Work, "virtualSize">): Entry {
     const { name, peer, command } = this.contender;
     const { runs, failure, verdict } = this;
     return { name, peer, command, verdict, failure, runs, figures: figuresOf(runs, reference, work) };

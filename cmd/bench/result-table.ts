@@ -28,14 +28,19 @@ const BYTES: readonly Column[] = [
   { title: "peak MB", cell: ({ peakRssBytes }) => megabytes(peakRssBytes) },
   { title: "cgroup MB", cell: ({ groupPeakBytes }) => megabytes(groupPeakBytes) },
   { title: "read MB/s", cell: ({ sourceBytesPerSecond }) => megabytesPerSecond(sourceBytesPerSecond) },
-  { title: "disk MB/s", cell: ({ virtualBytesPerSecond }) => megabytesPerSecond(virtualBytesPerSecond) },
+  { title: "size MB/s", cell: ({ virtualBytesPerSecond }) => megabytesPerSecond(virtualBytesPerSecond) },
   { title: "wrote MB", cell: ({ bytesWritten }) => megabytes(bytesWritten) },
 ];
+
+const ALONE = [...TIME, ...BYTES].filter(({ title }) => ["seconds", "CPU s", "peak MB", "read MB/s"].includes(title));
 
 const LEGEND =
   `seconds: median, with start-up; range: minimum and maximum. ratio: seconds divided by the first row's; above 1,
 the first row is faster. peak: peak RSS of all processes; cgroup: peak cgroup memory, including page cache.
-read: stored image size per second; disk: virtual size per second.`.replaceAll("\n", " ");
+read: the bytes of the image that decant read, per second; size: the disk's size, with its zeros, per second.`.replaceAll(
+    "\n",
+    " ",
+  );
 
 /** @param columns the terminal's width */
 export function resultTable(report: BenchReport, columns: number): string {
@@ -47,8 +52,9 @@ export function resultTable(report: BenchReport, columns: number): string {
     ...works.map((work) => throughputText(work, columns)),
     ...(report.sink === "null:" ? ["To measure your storage too, name a new file on it with --to."] : []),
     wrap(title, columns, 0),
-    ...works.map((work) => workText(work, columns)),
-    wrap(LEGEND, columns, 0),
+    ...(works.every(isAlone)
+      ? [aloneText(works, columns)]
+      : [...works.map((work) => workText(work, columns)), wrap(LEGEND, columns, 0)]),
   ];
   return `${parts.join("\n\n")}\n`;
 }
@@ -64,9 +70,26 @@ function throughputText(work: Work, columns: number): string {
     wrap(`${shown(work.source)}: ${describeWork(work)}`, columns, 2),
     ...(rows.length === 0
       ? ["  decant failed; see below."]
-      : alignColumns([["", "image", "disk data", "seconds"], ...rows])),
+      : alignColumns([["", "read", "disk data", "seconds"], ...rows])),
     ...conclusions(work.throughput).map((text) => `  ${wrap(shown(text), columns - 2, 2)}`),
   ].join("\n");
+}
+
+/** Whether there is nothing to compare, and no failure to explain. */
+function isAlone({ entries }: Work): boolean {
+  return entries.length === 1 && entries.every((entry) => noteOf(entry) === undefined);
+}
+
+/** What the whole process took, in one row for each source. */
+function aloneText(works: readonly Work[], columns: number): string {
+  const entries = works.flatMap((work, at) =>
+    work.entries.map((entry) => ({
+      ...entry,
+      name: `${works.length > 1 ? `source ${at + 1}` : entry.name}, with start-up`,
+    })),
+  );
+  const skipped = new Set(works.map(({ leftOut }) => leftOutText(leftOut)).filter((text) => text !== ""));
+  return [...table(entries, ALONE), ...skipped.values().map((text) => wrap(`skipped: ${text}`, columns, 2))].join("\n");
 }
 
 function workText(work: Work, columns: number): string {

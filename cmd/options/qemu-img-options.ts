@@ -13,7 +13,7 @@ import { osPath } from "../../importer/system/os-path.ts";
 import { CommonOption } from "./short-help.ts";
 
 const OUTPUT_FORMATS = ["raw", "qcow2", "host_device"] as const;
-export const PREALLOCATIONS = ["off", "falloc", "full"] as const;
+const PREALLOCATIONS = ["off", "falloc", "full"] as const;
 const DIRECT_MODES = ["none", "off", "directsync"];
 const CACHE_MODES = [...DIRECT_MODES, "writeback", "writethrough", "unsafe"];
 
@@ -48,6 +48,22 @@ export function outputFormatOption(): Option {
     });
 }
 
+export function preallocateOption(): Option {
+  return new Option("--preallocate <mode>", "allocate the whole disk instead of leaving it sparse")
+    .choices(PREALLOCATIONS)
+    .default("off");
+}
+
+export function directOption(): Option {
+  return new Option("--direct", "bypass the page cache (O_DIRECT)");
+}
+
+export function targetCacheOption(): Option {
+  return new Option("-t <cache>", "the first three modes mean --direct; the disk is always flushed").choices(
+    CACHE_MODES,
+  );
+}
+
 export function sourceCacheOption(): Option {
   const help = "the first three modes read local images with O_DIRECT, for storage that another host may have written";
   return new Option("-T <cache>", help).choices(CACHE_MODES);
@@ -68,9 +84,7 @@ export function addQemuImgOptions(command: Command): Command {
     .option("-S <size>", "0 means --preallocate full; any other size leaves the disk sparse", (size: string) =>
       parseQuantity(size),
     )
-    .addOption(
-      new Option("-t <cache>", "the first three modes mean --direct; the disk is always flushed").choices(CACHE_MODES),
-    )
+    .addOption(targetCacheOption())
     .option("-n", "require the target to be an existing block device")
     .addOption(sourceCacheOption())
     .option("-W", "no effect: writes are always out of order")

@@ -22,8 +22,8 @@ describe("median", () => {
 
 describe("figuresOf", () => {
   it("gives median and range, rates at the median, and the ratio to the reference", () => {
-    const figures = figuresOf([run(4), run(2), run(3)], [run(1), run(1.5), run(9)], {
-      storedBytes: 6,
+    const figures = figuresOf([run(4), run(2), run(3)], [run(1), run(1.5, { own: { bytesRead: 6 } }), run(9)], {
+      storedBytes: 600,
       virtualSize: 60,
     });
     assert.deepEqual(figures?.seconds, { median: 3, min: 2, max: 4 });

@@ -17,6 +17,13 @@ describe("resultTable", () => {
     });
   }
 
+  it("adds only one row to the answer if there is no peer", () => {
+    const report = sampleReport();
+    const [work] = report.works;
+    const text = resultTable({ ...report, works: [{ ...work, entries: work.entries.slice(0, 1), leftOut: [] }] }, 80);
+    assert.match(text, /\n\n +seconds +CPU s +peak MB +read MB\/s\ndecant.*, with start-up[ \d.]+\n$/);
+  });
+
   it("prints no control characters from source names", () => {
     assert.doesNotMatch(resultTable(sampleReport(), 80).replaceAll("\n", ""), /\p{Cc}/u);
   });
