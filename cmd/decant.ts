@@ -1,4 +1,4 @@
-#!/usr/bin/env node
+#!/usr/bin/env -S node --disable-sigusr1
 /**
  * The command line's entry point. Subcommands are loaded on demand, so that `decant --version` starts quickly.
  */

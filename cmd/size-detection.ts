@@ -1,4 +1,4 @@
-#!/usr/bin/env node
+#!/usr/bin/env -S node --disable-sigusr1
 /**
  * `cdi-image-size-detection`, which CDI's controller runs to get the size of the disk in a PVC. The termination message
  * is the size in bytes. Failures are reported by the exit status and the log.

@@ -40,7 +40,7 @@ export function processWorker(io: CommandIo, verbosity: number, mode = controlle
   });
   redirectWarnings((fields) => log.warn("Node.js warning", fields));
   const engine = { ...chooseBudget({}, [paths.data, paths.scratch]), decoders: decoderChoice(env) };
-  return { env, paths, log, signal: io.signal, engine, mode };
+  return { env, paths, log, signal: io.signal, onProgressRequest: io.onProgressRequest, engine, mode };
 }
 
 function controllerMode(env: Environment): Mode {

@@ -8,6 +8,7 @@ import { lineWithoutSecrets, rememberUrlSecrets } from "../../importer/contract/
 import { TargetError } from "../../importer/errors.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
 import { consequences } from "../../importer/contract/outcome.ts";
+import { progressRequests } from "./progress-signal.ts";
 
 export interface TextOutput {
   write(text: string): void;
@@ -23,6 +24,8 @@ export interface CommandIo {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Aborted by SIGINT, SIGTERM and, except under nohup, SIGHUP. */
   readonly signal: AbortSignal;
+  /** Calls the listener at each SIGUSR1, until the result is disposed. */
+  readonly onProgressRequest?: ((listener: () => void) => Disposable) | undefined;
   /** Peak resident memory of the process so far, bytes. */
   maxRss(): number;
   exit(status: number): never;
@@ -51,6 +54,7 @@ export function processIo(): CommandIo {
       stop ??= stopOnSignals(ignoresHangUp ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"]);
       return stop.signal;
     },
+    onProgressRequest: progressRequests(),
     maxRss: peakMemory,
     exit: (status) => (stop?.signal.aborted === true ? endInterrupted(status) : process.exit(status)),
   };

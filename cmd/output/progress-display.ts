@@ -1,5 +1,6 @@
 /**
- * Shows progress: a bar on a terminal, a line every five seconds elsewhere, or ten JSON lines per second.
+ * Shows progress: a bar on a terminal, a line every five seconds elsewhere, or ten JSON lines per second. In every
+ * other style than JSON, SIGUSR1 prints a line.
  */
 import { createRequire } from "node:module";
 import { showRate } from "../../importer/contract/throughput.ts";
@@ -21,9 +22,28 @@ export interface ProgressDisplay {
 }
 
 export function progressDisplay(style: ProgressStyle, io: CommandIo): ProgressDisplay | undefined {
-  if (style === "none") return undefined;
   if (style === "json") return { update: (progress) => io.stderr.write(`${JSON.stringify(progress)}\n`) };
-  return style === "bar" || (style === "auto" && io.stderr.isTTY) ? barDisplay() : lineDisplay(io);
+  if (style === "none") return io.onProgressRequest && onRequest(io);
+  return onRequest(io, style === "bar" || (style === "auto" && io.stderr.isTTY) ? barDisplay() : lineDisplay(io));
+}
+
+/** Adds the lines that SIGUSR1 asks for. */
+function onRequest({ onProgressRequest, stderr }: CommandIo, display?: ProgressDisplay): ProgressDisplay {
+  const rate = new Rate();
+  let latest: Progress = { phase: "Info", done: 0, total: undefined };
+  const requests = onProgressRequest?.(() =>
+    stderr.write(`${stderr.isTTY ? "\r\u001B[K" : ""}${lineOf(latest, rate)}`),
+  );
+  return {
+    update(progress) {
+      rate.sample((latest = progress));
+      display?.update(progress);
+    },
+    stop() {
+      requests?.[Symbol.dispose]();
+      display?.stop?.();
+    },
+  };
 }
 
 function barDisplay(): ProgressDisplay {
@@ -53,11 +73,14 @@ function lineDisplay(io: CommandIo): ProgressDisplay {
   const rate = new Rate();
   let latest: Progress | undefined;
   const timer = setInterval(() => {
-    if (latest === undefined) return;
-    const { phase, percent, done, rate: speed, eta } = describe(latest, rate);
-    io.stderr.write(`${[phase, percent, done, speed, eta].filter((part) => part !== "").join("  ")}\n`);
+    if (latest !== undefined) io.stderr.write(lineOf(latest, rate));
   }, LINE_MS);
   return { update: (progress) => void (latest = progress), stop: () => clearInterval(timer) };
+}
+
+function lineOf(progress: Progress, rate: Rate): string {
+  const { phase, percent, done, rate: speed, eta } = describe(progress, rate);
+  return `${[phase, percent, done, speed, eta].filter((part) => part !== "").join("  ")}\n`;
 }
 
 function describe(progress: Progress, rate: Rate): ProgressText {

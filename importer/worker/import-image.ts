@@ -68,7 +68,7 @@ export async function importInto(
     },
     async run(running) {
       onStart?.(running);
-      using _ = logProgress(running, settings.log);
+      using _ = logProgress(running, settings);
       const report = await runMeasured(running, settings).catch(spill.explain).catch(fit.explain);
       ({ throughput } = report);
       return report;

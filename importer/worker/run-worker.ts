@@ -218,7 +218,7 @@ class WorkerRun {
     if (volume.kind === "block" && size === 0) return blankEnding("block", false);
     if (size === 0) requireRoom(request.imageSize ?? 0, volume);
     this.#import = blankInto(() => this.#openTarget(volume, request), size, this.#worker, signal);
-    using _ = logProgress(this.#import, this.#worker.log);
+    using _ = logProgress(this.#import, this.#worker);
     this.#finish(volume, request, await this.#import.run());
     return blankEnding(volume.kind, request.preallocation, diskFit(this.#worker, request, "grown"));
   }

@@ -26,6 +26,8 @@ export interface Worker {
   readonly log: Log;
   /** Aborted by a termination signal. */
   readonly signal: AbortSignal;
+  /** Calls the listener at each SIGUSR1, until the result is disposed. */
+  readonly onProgressRequest?: ((listener: () => void) => Disposable) | undefined;
   /** The machine's resources for the engine. */
   readonly engine: Budget & { readonly decoders: DecoderChoice };
 }

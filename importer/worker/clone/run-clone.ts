@@ -45,7 +45,7 @@ export async function runClone(worker: Worker, options: TaskOptions): Promise<Te
   const metrics = serveMetrics(worker, receiver, { isClone: true });
   log.info("clone started", { from: host ?? options.source });
   try {
-    using _ = logProgress(receiver, log);
+    using _ = logProgress(receiver, worker);
     const manifest = await receiver.receive(wire);
     syncDisk(volumeKind(paths) === "block" ? paths.device : paths.data, log);
     logFindings({ warnings: [], notes: receiver.notes }, worker);

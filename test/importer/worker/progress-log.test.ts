@@ -13,7 +13,7 @@ for (const [total, rate, expected, checking] of [
     let now = 0;
     context.mock.method(performance, "now", () => now);
     const [progress, lines] = [{ done: 0, total, checking }, []];
-    const logging = logProgress({ progress }, { info: (_, { text }) => lines.push(text) });
+    const logging = logProgress({ progress }, { log: { info: (_, { text }) => lines.push(text) } });
     for (now = 500; now <= 30_000; now += 500) {
       progress.done = now * rate;
       context.mock.timers.tick(500);
