@@ -97,8 +97,10 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
   const subcommand = Object.hasOwn(subcommands, name) ? subcommands[name] : undefined;
   if (subcommand === undefined) {
     const { suggestCommand } = await import("./options/command-line.ts");
-    const suggestion = suggestCommand(name, Object.keys(subcommands));
+    const advice = (await import("./options/other-tools.ts")).adviceForCommand(name);
+    const suggestion = advice !== undefined ? "" : suggestCommand(name, Object.keys(subcommands));
     io.stderr.write(`decant: unknown command "${name}"${suggestion}; see decant --help\n`);
+    if (advice !== undefined) io.stderr.write(`${advice}\n`);
     return 2;
   }
   confineHeapLimitToMainThread();

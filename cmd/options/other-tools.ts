@@ -1,5 +1,5 @@
 /**
- * What to do instead of an option that people know from qemu-img, curl or wget.
+ * What to do instead of an option or command that people know from qemu-img, curl or wget.
  */
 
 const ADVICE: readonly (readonly [options: string, advice: string])[] = [
@@ -23,4 +23,17 @@ const ADVICE: readonly (readonly [options: string, advice: string])[] = [
 /** @param option without its value */
 export function adviceFor(option: string): string | undefined {
   return ADVICE.find(([options]) => options.split(" ").includes(option))?.[1];
+}
+
+const COMMAND_ADVICE: typeof ADVICE = [
+  ["resize", "decant convert --size 20Gi IMAGE DISK writes a larger copy; qemu-img resize works in place."],
+  ["create", "Use decant convert blank:20Gi DISK, with -O qcow2 for a qcow2."],
+  ["check", "decant convert --strict IMAGE null: decodes all data; qemu-img check also checks refcounts, and repairs."],
+  ["measure", "decant convert IMAGE null: counts the bytes that it would write."],
+  ["commit rebase", "decant convert --follow IMAGE DISK flattens a chain; only qemu-img changes an image in place."],
+  ["amend bitmap dd snapshot", "Use qemu-img for that."],
+];
+
+export function adviceForCommand(name: string): string | undefined {
+  return COMMAND_ADVICE.find(([names]) => names.split(" ").includes(name))?.[1];
 }

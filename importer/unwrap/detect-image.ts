@@ -9,8 +9,9 @@ import { isShortHtmlPage } from "../../formats/identify/html-page.ts";
 import { identifyFile, identifyHead, refuseFileType } from "../../formats/identify/identify.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
 import { raw } from "../../formats/raw.ts";
-import { chooseFormat } from "../../formats/registry.ts";
+import { chooseFormat, detectFormat } from "../../formats/registry.ts";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { withTailCheck } from "../io/tail-stream.ts";
@@ -24,6 +25,8 @@ export interface DetectOptions {
   readonly unwrap?: boolean | undefined;
   /** The bytes are a download without a length, which may have broken off unnoticed. */
   readonly mayBeCut?: boolean | undefined;
+  /** The user, and not the source, said that the image is raw. */
+  readonly isCalledRaw?: boolean;
 }
 
 /** The lists to which detection adds its warnings and notes. */
@@ -50,6 +53,7 @@ export async function detectInFile(
   const format = chooseFormat(options.format, head, tail);
   if (format === raw && options.unwrap !== false) refuseFileType(identifyFile(head, tail, file.size), options.name);
   if (format.name === "raw") checkRawSize(head, file.size, options, remarks);
+  remarks.notes.push(...unconvertedNotes(head, tail, options));
   return format;
 }
 
@@ -71,8 +75,24 @@ export function detectInStream(
   const checked = withTailCheck(stream, (tail, size) => {
     if (identifies) refuseFileType(identifyFile(head, tail, size), options.name);
     checkRawSize(head, size, options, remarks);
+    remarks.notes.push(...unconvertedNotes(head, tail, options));
   });
   return { format, stream: checked };
+}
+
+/** The source's format is easily mistaken for the output's. It is only a note, since a guest may write any header. */
+function unconvertedNotes(head: Uint8Array, tail: Uint8Array, { isCalledRaw }: DetectOptions): Warning[] {
+  const { name } = isCalledRaw === true ? detectFormat(head, tail) : raw;
+  if (name === "raw") return [];
+  const omit = advise`; omit ${OPTION.format} to convert it`;
+  const advice = {
+    command: "; --format names the source's format, so -O raw was probably meant",
+    local: omit,
+    pod: omit,
+  };
+  return [
+    { code: "RAW_LOOKS_LIKE_IMAGE", message: `the source looks like a ${name} image, but was copied as it is`, advice },
+  ];
 }
 
 /** @throws SourceError SOURCE_TRUNCATED */

@@ -265,6 +265,7 @@ function innermost(
     format: verbatim === true || isTree === true ? "raw" : format,
     name: wrappers.length === 0 ? name : `the content of ${name}`,
     unwrap,
+    isCalledRaw: format === "raw" && verbatim !== true,
     // Only a source without wrappers can be truncated unnoticed, because a wrapper detects a missing end.
     mayBeCut: mayBeCut === true && wrappers.length === 0 && isTree !== true,
   };

@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { asError, targetCall, UsageError } from "../../errors.ts";
+import { asError, targetCall, UsageError, toCreationError } from "../../errors.ts";
 import { absolutePath, osPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
 import { refuseMissingDevice } from "../../targets/file/file-path-checks.ts";
@@ -70,8 +70,12 @@ export class DiskDirectory implements Disposable {
         },
       );
     }
-    this.#nearestFolder();
-    targetCall("create", this.#name, () => fs.mkdirSync(osPath(this.#name), { recursive: true }));
+    const parent = this.#nearestFolder();
+    try {
+      fs.mkdirSync(osPath(this.#name), { recursive: true });
+    } catch (error) {
+      throw toCreationError(error, this.#name, parent);
+    }
     this.#fd = targetCall("open the directory", this.#name, () => fs.openSync(osPath(this.#name), "r"));
   }
 
