@@ -133,6 +133,9 @@ export const KINDS: readonly Kind[] = [
 /** Read access to cached objects, for planners that follow references. */
 export interface Lookup {
   get<Name extends CachedKind>(kind: Name, namespace: string | undefined, name: string): CachedKinds[Name] | undefined;
+  allVolumes(): Iterable<Volume>;
+  /** The PV whose claimRef has the PVC's UID. */
+  volumeOf(claim: Claim): Volume | undefined;
   podsMounting(claim: Claim): readonly Pod[];
   /** The pods that mount the PVC and have not ended. */
   podsUsing(claim: Claim): readonly Pod[];

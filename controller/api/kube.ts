@@ -111,7 +111,10 @@ export interface Volume extends KubeObject {
     readonly persistentVolumeReclaimPolicy?: "Retain" | "Delete" | "Recycle";
     readonly storageClassName?: string;
     readonly volumeMode?: VolumeMode;
-    readonly csi?: { readonly driver: string };
+    readonly csi?: { readonly driver: string; readonly volumeAttributes?: StringMap };
+    readonly hostPath?: { readonly path: string };
+    readonly local?: { readonly path: string };
+    readonly nfs?: { readonly path: string };
     readonly nodeAffinity?: { readonly required?: { readonly nodeSelectorTerms?: readonly NodeSelectorTerm[] } };
   };
   readonly status?: {

@@ -134,12 +134,9 @@ export const ANNOTATIONS = {
   minimumSupportedSize: own("minimumSupportedPvcSize"),
   configAuthority: own("configAuthority"),
 
-  /** decant's own annotations start here. On a PV during the handover: the reclaim policy to restore afterwards. */
+  /** decant's own annotations start here. On a PV that decant retains: the reclaim policy that a handover restores. */
   originalReclaimPolicy: "decant.dev/original-reclaim-policy",
-  /**
-   * On a filled PV during the handover: `<namespace>/<name>/<uid>` of its target PVC. It is set and removed together
-   * with `originalReclaimPolicy`.
-   */
+  /** On a filled PV during the handover: `<namespace>/<name>/<uid>` of its target PVC. */
   meantFor: "decant.dev/meant-for",
   /**
    * The latest warning about a PVC that has no DataVolume. It is stored on that PVC, so that it is reported only once.

@@ -173,6 +173,14 @@ export class ClusterCache implements Lookup {
     return this.#stores[kind].get(namespace, name) as CachedKinds[Name] | undefined;
   }
 
+  allVolumes(): Iterable<Volume> {
+    return this.volumes.all();
+  }
+
+  volumeOf({ metadata: { namespace, name, uid = "" } }: Claim): Volume | undefined {
+    return this.volumes.by("claim", nameKey(namespace, name)).find(({ spec }) => spec.claimRef?.uid === uid);
+  }
+
   podsMounting({ metadata: { namespace, name } }: Claim): readonly Pod[] {
     return this.pods.by("claim", nameKey(namespace, name));
   }

@@ -28,6 +28,7 @@ import { leaveOutOfServiceNode, reportStalledObjects } from "./stalled-objects.t
 import { planStatus } from "./status/status.ts";
 import { reportStrandedVolume } from "./stranded-volume.ts";
 import { planTarget } from "./target/target.ts";
+import { dropDisposableVolumes, protectTemporaryVolumes } from "./temporary-volume.ts";
 import { planUpload } from "./upload/plan-upload.ts";
 import { planWorker } from "./worker/plan-worker.ts";
 
@@ -38,7 +39,7 @@ const STEP_GROUPS: Readonly<Record<string, readonly ((draft: DataVolumeDraft) =>
   repair: [repairAnnotations, dropCopiedState],
   // Only the first problem is reported, so a problem with the target PVC takes precedence over a stuck pod or deletion.
   target: [planTarget, reportStalledObjects, passImmediateBinding],
-  fill: [planFill, reportMissingVolume],
+  fill: [dropDisposableVolumes, planFill, reportMissingVolume],
   // recordGrantUse runs again, so that the grant is used up before the status reports the clone as finished.
   handover: [planHandover, planCloneEnd, recordGrantUse, markRecordedState, untrackTarget],
   status: [planStatus],
@@ -66,12 +67,9 @@ const HANDLED_KINDS = ["PersistentVolume", "ConfigMap", "VolumeCloneSource", "Vo
 export function planDataVolume(observed: ObservedDataVolume): readonly Action[] {
   const draft = new DataVolumeDraft(observed);
   const refused = refusedChange(observed);
-  if (refused === undefined) {
-    if (!narrowGrant(draft) && !replaceTooSmall(draft)) for (const step of STEPS) step(draft);
-  } else {
-    draft.problem("ErrChangeRefused", refused, { condition: "Running" });
-    planStatus(draft);
-  }
+  if (refused !== undefined) draft.problem("ErrChangeRefused", refused, { condition: "Running" });
+  if (!protectTemporaryVolumes(draft) || refused !== undefined) planStatus(draft);
+  else if (!narrowGrant(draft) && !replaceTooSmall(draft)) for (const step of STEPS) step(draft);
   return draft.actions;
 }
 

@@ -17,7 +17,6 @@ import type { DataVolumeDraft } from "../draft.ts";
 import { reservedVolume } from "../handover/volume-reservation.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { discard } from "../stalled-objects.ts";
-import { dropVolume } from "../temporary-volume.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { hasFinishedTarget } from "./grant.ts";
 import { checkTemporaryObject, copiesOnly } from "./permission.ts";
@@ -46,9 +45,6 @@ export function removeTemporaryObjects(draft: DataVolumeDraft): void {
   const claim = claimToFill(draft.observed);
   const isDone = target !== undefined && (isFilled(target) || (claim !== undefined && isFilled(claim)));
   for (const object of cloneObjects) {
-    const { restored } = cloneObjectNames(cloneTargetUid(object) ?? "");
-    if (object.kind === "PersistentVolumeClaim" && object.metadata.name === restored)
-      dropVolume(draft, object as Claim);
     if (object.kind === "VolumeSnapshot") dropSnapshotContent(draft, object as Snapshot);
     const isCurrent = cloneTargetUid(object) === target?.metadata.uid && !isTerminating(target);
     if (!isCurrent || (isDone && !isInHandover(object, draft.observed) && !isRetainedSender(object)))

@@ -4,7 +4,7 @@
  * afterwards. Deleting the prime, the target or the controller in between loses nothing, since the PV is found by its
  * reservation. Only administrators and the controller may change PVs, so tenants cannot forge a reservation.
  */
-import type { ObjectMeta, Volume } from "../../../api/kube.ts";
+import type { ObjectMeta, StringMap, Volume } from "../../../api/kube.ts";
 import type { MergePatch } from "../../../api/merge-patch.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -21,14 +21,17 @@ export function isReservedFor(volume: Volume, target: ObjectMeta): boolean {
 }
 
 export function reserveVolume(volume: Volume, target: ObjectMeta): MergePatch {
+  return retainVolume(volume, { [ANNOTATIONS.meantFor]: reservationFor(target) });
+}
+
+/** Sets the reclaim policy to Retain, and records the original policy unless it is recorded already. */
+export function retainVolume(volume: Volume, annotations: StringMap = {}): MergePatch {
+  const { originalReclaimPolicy } = ANNOTATIONS;
+  // Retain is the API server's default.
+  const original =
+    annotationsOf(volume)[originalReclaimPolicy] ?? volume.spec.persistentVolumeReclaimPolicy ?? "Retain";
   return {
-    metadata: {
-      annotations: {
-        // Retain is the API server's default.
-        [ANNOTATIONS.originalReclaimPolicy]: volume.spec.persistentVolumeReclaimPolicy ?? "Retain",
-        [ANNOTATIONS.meantFor]: reservationFor(target),
-      },
-    },
+    metadata: { annotations: { [originalReclaimPolicy]: original, ...annotations } },
     spec: { persistentVolumeReclaimPolicy: "Retain" },
   };
 }

@@ -15,7 +15,7 @@ import type { ObservedDataVolume } from "../observed.ts";
 import { wantsPrime } from "../prime/prime.ts";
 import { mayHoldRetainedDisk } from "../target/retained-volume.ts";
 import { wasProvisionedFor } from "../target/static-volumes.ts";
-import { dropVolume } from "../temporary-volume.ts";
+import { dropVolume, protectVolume } from "../temporary-volume.ts";
 import { endingOf } from "../worker/ending.ts";
 import { isFilledOtherwise } from "../worker/plan-worker.ts";
 import { SIZE_REMEDY, isMeasured } from "./measure.ts";
@@ -44,6 +44,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   const isNew = wasProvisionedFor(target, volume) && annotationsOf(target)[ANNOTATIONS.takenOver] === undefined;
   if (target.spec.volumeName && !isNew)
     return advise("Its volume existed before, so it is not replaced: create another DataVolume on a larger one");
+  if (!protectVolume(draft, target)) return false;
   const [user] = deleteData(draft, target, { madeFor: dataVolume, cause: "replaced" }, lookup);
   if (user !== undefined) return advise(`A larger PVC replaces this one once pod ${user.metadata.name} has ended`);
   if (draft.observed.target !== undefined) return false;

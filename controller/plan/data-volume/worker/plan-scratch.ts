@@ -8,7 +8,6 @@ import { claimBlocker } from "../../common/helper-objects.ts";
 import { stopped } from "../../common/pod/running-state.ts";
 import { rejectedCreate, rejectionReason } from "../../common/rejection.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { dropVolume } from "../temporary-volume.ts";
 import { hasScratch } from "./ending.ts";
 import { scratchName, workerNameOf } from "./object-name.ts";
 import { recordState } from "./record-state.ts";
@@ -43,12 +42,6 @@ export function planScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod, s
   // Replace the worker: the scratch PVC belongs to another pod, or cannot be deleted while this worker mounts it.
   removeWorker(draft, worker);
   return false;
-}
-
-/** Keeps a class with the reclaim policy Retain from leaving a scratch volume behind. */
-export function dropScratchVolume(draft: DataVolumeDraft, worker: Pod): void {
-  const { scratch } = draft.observed;
-  if (scratch !== undefined && isControlledBy(scratch, worker)) dropVolume(draft, scratch);
 }
 
 /** Waits until the previous pod's scratch PVC is gone, since mounting it again would block its deletion. */

@@ -16,7 +16,7 @@ import { checkRetainedVolume } from "../target/retained-volume.ts";
 import { refusedTakeOver } from "../target/take-over.ts";
 import { currentRequest, isForCurrentRequest, recordOverrides } from "./current-request.ts";
 import { endingOf } from "./ending.ts";
-import { dropScratchVolume, planScratch, waitForScratchName } from "./plan-scratch.ts";
+import { planScratch, waitForScratchName } from "./plan-scratch.ts";
 import { isCorrected } from "./pod-lifecycle.ts";
 import { refreshProxyCopy } from "./proxy-config-map.ts";
 import { reportWorker } from "./report-worker.ts";
@@ -36,7 +36,6 @@ export function planWorker(
 ): void {
   const { target, worker, orphans } = draft.observed;
   for (const orphan of orphans) removeWorker(draft, orphan);
-  if (worker !== undefined) dropScratchVolume(draft, worker);
   const claim = claimToFill(draft.observed);
   if (claim === undefined || isTerminating(claim) || isTerminating(target)) {
     if (worker !== undefined) removeWithClaim(draft, worker);

@@ -7,6 +7,7 @@
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/ownership.ts";
 import { isFilled } from "../../common/claim-state.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
@@ -22,7 +23,14 @@ export function isWorkerOf({ metadata: { ownerReferences = [] } }: Pod, claim: C
 }
 
 export function removeWorker(draft: DataVolumeDraft, pod: Pod): void {
-  if (!isTerminating(pod)) draft.delete(pod);
+  if (!isTerminating(pod) && !hasUnseenScratchVolume(draft.observed, pod)) draft.delete(pod);
+}
+
+/** The scratch PVC goes with its pod, so a PV that the cache lacks so far would miss its protection. */
+function hasUnseenScratchVolume({ scratch, lookup }: ObservedDataVolume, pod: Pod): boolean {
+  if (scratch === undefined || !isControlledBy(scratch, pod) || scratch.status?.phase === "Lost") return false;
+  const hasVolume = Boolean(scratch.spec.volumeName) || ["Running", "Succeeded"].includes(pod.status?.phase ?? "");
+  return hasVolume && lookup.volumeOf(scratch) === undefined;
 }
 
 /** Removes the worker of a PVC that is terminating or no longer needs filling. */
