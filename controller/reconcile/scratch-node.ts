@@ -1,6 +1,7 @@
 /**
  * Puts a scratch volume on the node of its disk. A class with Immediate binding would choose any node, and no pod could
- * then mount both volumes. Provisioners honour a selected node in either binding mode.
+ * then mount both volumes. Provisioners honour a selected node in either binding mode. With WaitForFirstConsumer the
+ * scheduler chooses instead, since a selected node would force provisioning and so rule out static volumes.
  */
 import type { Lookup } from "../api/kinds.ts";
 import type { Claim } from "../api/kube.ts";
@@ -10,6 +11,7 @@ import { ANNOTATIONS } from "../api/names.ts";
 import { controllerOf } from "../api/ownership.ts";
 import { mountedClaims } from "../api/pods.ts";
 import type { ApiClient } from "../kube/api-client.ts";
+import { waitsForFirstConsumer } from "../plan/common/storage-class.ts";
 import { topologyOf } from "../plan/data-volume/worker/worker-placement.ts";
 import { findNode } from "./cordoned-nodes.ts";
 
@@ -19,6 +21,7 @@ export async function selectScratchNode(claim: Claim, client: Pick<ApiClient, "f
   const owner = controllerOf(claim);
   const pod = owner?.kind === "Pod" ? lookup.get("Pod", namespace, owner.name) : undefined;
   if (pod === undefined || annotationsOf(claim)[ANNOTATIONS.selectedNode] !== undefined) return claim;
+  if (waitsForFirstConsumer(lookup.get("StorageClass", undefined, claim.spec.storageClassName ?? ""))) return claim;
   const disk = lookup.get("PersistentVolumeClaim", namespace, mountedClaims(pod)[0] ?? "");
   // Each driver has its own label for a node, whose value is usually the node's name.
   for (const [label, name] of topologyOf(lookup.get("PersistentVolume", undefined, disk?.spec.volumeName ?? ""))) {
