@@ -58,6 +58,7 @@ interface ControllerOptions {
   readonly maxImportsPerNode: string;
   readonly maxClones: string;
   readonly maxMeasuredSize: string;
+  readonly uploadScratchSize?: string;
   readonly metricsPort: string;
   readonly apiPort?: string;
   readonly peerNamespaces: string;
@@ -92,6 +93,7 @@ export function define(io: CommandIo): Command {
     .option("--image-pull-policy <policy>", `pull policy of worker pods: ${PULL_POLICIES.join(", ")}`, PULL_POLICIES[0])
     .option("--restart-terminal-errors", "restart importers after errors that a retry cannot fix, as CDI does")
     .option("--allow-node-identity", "let every tenant's S3 and GCS imports use the node's cloud identity")
+    .option("--upload-scratch-size <size>", "size of an upload's scratch volume; 0 means none (default: fits the disk)")
     .optionsGroup("Limits:")
     .addOption(
       new CommonOption(
@@ -185,6 +187,10 @@ function settingsOf(options: ControllerOptions, env: CommandIo["env"]): GivenSet
     maxImportsPerNode: wholeNumber("--max-imports-per-node", options.maxImportsPerNode, MAX_IMPORTS),
     maxClones: wholeNumber("--max-clones", options.maxClones, MAX_IMPORTS),
     maxMeasuredSize: quantity("--max-measured-size", options.maxMeasuredSize),
+    uploadScratchSize:
+      options.uploadScratchSize === undefined
+        ? undefined
+        : quantity("--upload-scratch-size", options.uploadScratchSize),
     restartsTerminalErrors: options.restartTerminalErrors === true,
     allowsNodeIdentity: options.allowNodeIdentity === true,
     recommendedLabels: Object.fromEntries(

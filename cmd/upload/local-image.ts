@@ -42,6 +42,8 @@ export class LocalImage implements Disposable {
   readonly metadata: UploadOptions;
   /** Stays equal while the file is unchanged, so that a later run resumes. A device's changes cannot be detected. */
   readonly id: string;
+  /** The most bytes that the worker's spill file can take, if `check` has found that out. */
+  maxSpill: number | undefined;
   readonly #path: string;
   readonly #source: Source;
   readonly #flags: ImageFlags;
@@ -67,12 +69,15 @@ export class LocalImage implements Disposable {
   async check(signal: AbortSignal): Promise<void> {
     const { format, member, archive } = this.#flags;
     if (archive) return;
-    const { virtualSize } = await inspectOr(this.#path, { format, member, signal }, (error) => {
+    const found = await inspectOr(this.#path, { format, member, signal }, (error) => {
       const hasMembers = error.code === "FORMAT_UNSUPPORTED" && "members" in error.context;
       const advice = hasMembers ? " To unpack a tar of files instead, pass --archive." : "";
       throw new FormatError(error.code, errorText(error) + advice);
     });
-    this.#virtualSize = virtualSize ?? undefined;
+    this.#virtualSize = found.virtualSize ?? undefined;
+    // A raw disk has no tables to wait for, but a streamed 7z archive is copied whole.
+    if (found.format === "raw" && !found.wrappers.includes("7z")) this.maxSpill = 0;
+    else if (found.wrappers.every((name) => name === "tar")) this.maxSpill = this.size;
   }
 
   /** Undefined for an archive, whose space requirement depends on the filesystem. Call `check` first. */

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { keyOf } from "../../controller/api/action.ts";
 import type { DataVolume } from "../../controller/api/cdi.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
-import type { AccessMode, Claim, VolumeMode } from "../../controller/api/kube.ts";
+import type { AccessMode, Claim, StringMap, VolumeMode } from "../../controller/api/kube.ts";
 import { annotationsOf } from "../../controller/api/metadata.ts";
 import { ANNOTATIONS, API_VERSION, GROUP } from "../../controller/api/names.ts";
 import { ApiClient } from "../../controller/kube/api-client.ts";
@@ -19,6 +19,7 @@ import { Outage, clusterError, printable } from "./remote-error.ts";
 
 export interface StorageFlags {
   readonly size?: number;
+  readonly scratchSize?: number;
   readonly storageClass?: string;
   readonly accessMode?: AccessMode;
   readonly volumeMode?: VolumeMode;
@@ -63,7 +64,7 @@ export class UploadTarget {
   }
 
   /** @throws UsageError if it exists and does not wait for this kind of upload */
-  async exists({ archive, size }: StorageFlags): Promise<boolean> {
+  async exists({ archive, size, scratchSize }: StorageFlags): Promise<boolean> {
     const objects = await this.#read().catch((error: unknown) =>
       Promise.reject(clusterError(`read ${this.#name}`, error)),
     );
@@ -86,13 +87,20 @@ export class UploadTarget {
     }
     if (size !== undefined)
       this.#waiting.notify(`${this.#name} exists, so --size does not apply; for another size, choose another name`);
+    if (scratchSize !== undefined) {
+      const remedy = `set its annotation ${ANNOTATIONS.scratchSize} instead`;
+      this.#waiting.notify(`${this.#name} exists, so --scratch-size does not apply; ${remedy}`);
+    }
     return true;
   }
 
-  async create(flags: StorageFlags & { readonly size: number }): Promise<void> {
+  async create(flags: StorageFlags & { readonly size: number }, maxSpill: number | undefined): Promise<void> {
     const { storageClass, accessMode, archive, forceBind } = flags;
     const size = `${Math.max(1, Math.ceil(flags.size / MIB))}Mi`;
-    const annotations = forceBind ? { [ANNOTATIONS.immediateBind]: "true" } : {};
+    const annotations = {
+      ...(forceBind && { [ANNOTATIONS.immediateBind]: "true" }),
+      ...scratchAnnotation(flags, maxSpill),
+    };
     const storage = {
       resources: { requests: { storage: size } },
       storageClassName: storageClass,
@@ -187,6 +195,12 @@ export class UploadTarget {
     const [dataVolume, claim] = await Promise.all(found);
     return { dataVolume, claim } as Objects;
   }
+}
+
+/** Without --scratch-size, it only lowers the cluster's default, which the operator may have set to 0. */
+function scratchAnnotation({ scratchSize }: StorageFlags, maxSpill: number | undefined): StringMap {
+  if (scratchSize !== undefined || maxSpill === 0) return { [ANNOTATIONS.scratchSize]: String(scratchSize ?? 0) };
+  return maxSpill === undefined ? {} : { [ANNOTATIONS.scratchLimit]: String(filesystemFor(maxSpill)) };
 }
 
 function hasSucceeded({ dataVolume, claim }: Objects): boolean {

@@ -81,6 +81,11 @@ export function define(io: CommandIo): Command {
         "Block",
       ]),
     )
+    .option(
+      "--scratch-size <size>",
+      "scratch space of a new DataVolume, or 0; default: at most what the image can need",
+      quantityArgument,
+    )
     .option("--no-force-bind", "on WaitForFirstConsumer storage, wait for a consumer instead of binding at once")
     .optionsGroup("Source options:")
     .addOption(formatOption())
@@ -166,7 +171,7 @@ async function upload(
   if (!(await target.exists(flags))) {
     const size = flags.size ?? defaultSize(await image?.virtualSize(notify, signal), flags);
     if (size === undefined) throw new UsageError(`--size is required to create the DataVolume ${name}`);
-    await target.create({ ...flags, size });
+    await target.create({ ...flags, size }, image?.maxSpill);
   } else if (flags.forceBind) await target.forceBind();
   await target.untilReady();
 

@@ -136,6 +136,8 @@ export interface Lookup {
   allVolumes(): Iterable<Volume>;
   /** The PV whose claimRef has the PVC's UID. */
   volumeOf(claim: Claim): Volume | undefined;
+  /** The scratch PVCs of a namespace's uploads. */
+  uploadScratchIn(namespace: string): readonly Claim[];
   podsMounting(claim: Claim): readonly Pod[];
   /** The pods that mount the PVC and have not ended. */
   podsUsing(claim: Claim): readonly Pod[];

@@ -156,8 +156,14 @@ export const ANNOTATIONS = {
   terminal: "decant.dev/terminal",
   /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
   uploadAddress: "decant.dev/upload-address",
-  /** Users set this to the size of an upload's scratch volume, or to 0 for none. */
+  /** Users set this to the size of an upload's scratch volume, or to 0 for none. The worker's pod records it in bytes. */
   scratchSize: "decant.dev/scratch-size",
+  /** `decant upload` sets this to the most scratch space that its file can need. It only lowers the default size. */
+  scratchLimit: "decant.dev/scratch-limit",
+  /** On an upload's scratch PVC: the name of a disk that lacks quota or space. */
+  scratchWantedBy: "decant.dev/scratch-wanted-by",
+  /** On an upload's scratch PVC: its worker has refused to be replaced. */
+  scratchInUse: "decant.dev/scratch-in-use",
   /** On the PVC that an upload fills: why its last worker got no scratch volume. It stays until the next worker exists. */
   noScratch: "decant.dev/no-scratch-reason",
   /** On a DataVolume: the webhook's signed permission to clone from another namespace. */
@@ -319,3 +325,6 @@ export function populatorSourceName(operation: Operation, dataVolumeUid: string)
 export function operationOfKind(kind: string | undefined): Operation | undefined {
   return (Object.keys(POPULATOR_KINDS) as Operation[]).find((operation) => POPULATOR_KINDS[operation] === kind);
 }
+
+/** Starts the name of a pod that receives an upload or a clone. */
+export const RECEIVER_PREFIX = "cdi-upload";

@@ -2,7 +2,7 @@
  * Owner references, which drive garbage collection and identify our objects. They are compared by UID, because names are reused.
  */
 import type { KubeObject, OwnerReference, Volume } from "./kube.ts";
-import { ANNOTATIONS } from "./names.ts";
+import { ANNOTATIONS, RECEIVER_PREFIX } from "./names.ts";
 
 /** @param owner must have been created, since the reference needs its UID */
 export function controllerReference(owner: KubeObject): OwnerReference {
@@ -17,6 +17,12 @@ export function controllerOf(object: KubeObject): OwnerReference | undefined {
 
 export function isControlledBy(object: KubeObject, owner: KubeObject): boolean {
   return owner.metadata.uid !== undefined && controllerOf(object)?.uid === owner.metadata.uid;
+}
+
+/** Whether an upload's worker owns the PVC. */
+export function isUploadScratch(claim: KubeObject): boolean {
+  const owner = controllerOf(claim);
+  return owner?.kind === "Pod" && owner.name.startsWith(`${RECEIVER_PREFIX}-`);
 }
 
 /**

@@ -12,7 +12,7 @@ import type { CachedKind, CachedKinds, Lookup } from "../api/kinds.ts";
 import type { Claim, KubeObject, Pod, Snapshot, Volume } from "../api/kube.ts";
 import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS, GROUP, LABELS } from "../api/names.ts";
-import { controllerOf, reservedFor } from "../api/ownership.ts";
+import { controllerOf, isUploadScratch, reservedFor } from "../api/ownership.ts";
 import { copyTargetUid, hasEnded, isWorker, mountedClaims } from "../api/pods.ts";
 import { evictOldest } from "./evict.ts";
 import { Store, nameKey } from "./store.ts";
@@ -82,6 +82,8 @@ const CLAIM_INDEXES = {
     return source === undefined ? [] : [sourceKey(source)];
   },
   storageSource: (claim: Claim) => (claim.status?.phase === "Bound" ? [] : byStorageSource(claim)),
+  /** Uploads' scratch PVCs, by namespace. */
+  uploadScratch: (claim: Claim) => (isUploadScratch(claim) ? [claim.metadata.namespace ?? ""] : []),
   uid: byUid as Indexer<Claim>,
   owner: byOwner as Indexer<Claim>,
   /** PVCs by the namespace and name of the populator source in their dataSourceRef. */
@@ -179,6 +181,10 @@ export class ClusterCache implements Lookup {
 
   volumeOf({ metadata: { namespace, name, uid = "" } }: Claim): Volume | undefined {
     return this.volumes.by("claim", nameKey(namespace, name)).find(({ spec }) => spec.claimRef?.uid === uid);
+  }
+
+  uploadScratchIn(namespace: string): readonly Claim[] {
+    return this.claims.by("uploadScratch", namespace);
   }
 
   podsMounting({ metadata: { namespace, name } }: Claim): readonly Pod[] {

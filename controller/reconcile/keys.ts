@@ -79,6 +79,7 @@ function keysFor(kind: CachedKind, object: KubeObject, cache: ClusterCache): rea
     case "PersistentVolumeClaim":
       return [
         ...claimKeys(object as Claim, cache),
+        ...wantingKeys(object),
         ...cronImportKeys(object),
         ...dependantKeys("pvc", namespace, name, cache),
       ];
@@ -131,6 +132,13 @@ function cloneObjectKeys(object: KubeObject, cache: ClusterCache): readonly stri
   if (target !== undefined) return keysOf("import", [target]);
   const [namespace, name, ...rest] = (annotationsOf(object)[ANNOTATIONS.cloneTarget] ?? "").split("/");
   return name === undefined || rest.length > 0 ? [] : [importKey(namespace, name)];
+}
+
+/** The key of the disk that waits for a scratch PVC's quota or space. */
+function wantingKeys(claim: KubeObject): readonly string[] {
+  const name = annotationsOf(claim)[ANNOTATIONS.scratchWantedBy];
+  // With a slash, a second key would stand for the same disk, and two of its plans could run at once.
+  return name === undefined || name.includes("/") ? [] : [importKey(claim.metadata.namespace, name)];
 }
 
 function cronImportKeys({ metadata: { namespace, labels } }: KubeObject): readonly string[] {

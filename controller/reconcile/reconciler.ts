@@ -32,6 +32,7 @@ import { selectedNodes } from "../plan/data-volume/prime/deleted-node.ts";
 import { isMeasured } from "../plan/data-volume/size/measure.ts";
 import { nodesOfUnreadyPods } from "../plan/data-volume/stalled-objects.ts";
 import { nodesOfWaitingVolume } from "../plan/data-volume/stranded-volume.ts";
+import { workerToRetire } from "../plan/data-volume/upload/idle-worker.ts";
 import { claimUsingProxyConfigMap } from "../plan/data-volume/worker/proxy-config-map.ts";
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
 import { execute, NAMESPACE_TERMINATING } from "./executor.ts";
@@ -46,6 +47,7 @@ import { grantOf, mayObserve } from "./permissions.ts";
 import { ProxyCertificates } from "./proxy-certificates.ts";
 import { ProxyCopies } from "./proxy-copies.ts";
 import { reread, risksData } from "./reread.ts";
+import type { retireWorker } from "./retire-worker.ts";
 import { Turns } from "./turns.ts";
 import { parseKey } from "./keys.ts";
 import type { ParsedKey } from "./keys.ts";
@@ -63,6 +65,7 @@ export interface ReconcilerOptions {
   readonly keyring: Keyring;
   readonly installation: () => Installation | undefined;
   readonly health?: () => InstallationHealth | undefined;
+  readonly retireWorker: typeof retireWorker;
   readonly progressOf: (key: string) => string | undefined;
   /**
    * Whether the work queue has so many waiting keys that plans should save API calls by not writing short-lived states.
@@ -75,6 +78,8 @@ interface RecentRejection {
   readonly waitMs: number;
   /** When the rejected call is retried. */
   readonly until: number;
+  /** How many scratch PVCs the namespace's uploads had. Each one that goes frees quota, which ends the backoff. */
+  readonly scratchClaims: number;
 }
 
 /**
@@ -124,6 +129,8 @@ export class Reconciler {
   /** @throws Error only if a planner has a bug */
   async work(key: string): Promise<WorkResult> {
     const parsed = parseKey(key);
+    const scratchClaims = parsed.of === "import" ? this.#options.cache.uploadScratchIn(parsed.namespace).length : 0;
+    if (scratchClaims < (this.#rejections.get(key)?.scratchClaims ?? 0)) this.#rejections.delete(key);
     const recent = this.#rejections.get(key);
     const isBackingOff = recent !== undefined && recent.until > this.#options.now();
     const rejected = isBackingOff ? recent.rejection : undefined;
@@ -142,7 +149,7 @@ export class Reconciler {
       execute(actions, this.#executor, rejected).finally(this.#turns.reserve(actions)),
     ]);
     if (execution.end === "rejected" && execution.rejection !== rejected)
-      return this.#backOff(key, execution.rejection);
+      return this.#backOff(key, execution.rejection, scratchClaims);
     return this.#resultOf(
       key,
       execution,
@@ -234,10 +241,24 @@ export class Reconciler {
     const nodes = [selectedNodes(first), nodesOfUnreadyPods(first), nodesOfWaitingVolume(first)];
     const lostNodes = await this.#nodes.among(nodes.flat());
     const primeEvents = prime === undefined ? [] : await this.#pending.takeNew(prime);
+    const retirement = await this.#retire(key, first);
     return {
-      plan: plan({ pending, proxyCopy, primeEvents, lostNodes }),
+      plan: plan({ pending, proxyCopy, primeEvents, lostNodes, retirement }),
       refreshInMs: soonest(...claimsDue, certificatesDue),
     };
+  }
+
+  async #retire(key: string, observed: ObservedDataVolume): Promise<ObservedDataVolume["retirement"]> {
+    const { retireWorker, keyring, log } = this.#options;
+    const pod = workerToRetire(observed);
+    if (pod === undefined) return undefined;
+    const worker = { host: pod.status?.podIP ?? "", targetUid: observed.target?.metadata.uid ?? "" };
+    try {
+      return { uid: pod.metadata.uid, isAccepted: await retireWorker(worker, keyring) };
+    } catch (error) {
+      log.warn("cannot ask an upload worker whether it is idle", { unit: key, cause: String(error) });
+      return undefined;
+    }
   }
 
   #planConfig(): readonly Action[] {
@@ -267,12 +288,12 @@ export class Reconciler {
    * Records a rejected API call and when to retry it. The key is requeued at once, so that the next pass can report the
    * rejection; that pass does not repeat the call.
    */
-  #backOff(key: string, rejection: Rejection): WorkResult {
+  #backOff(key: string, rejection: Rejection, scratchClaims: number): WorkResult {
     const { log, now } = this.#options;
     evictOldest(this.#rejections, ({ until }) => now() - until >= REMEMBERED_MS);
     const waitMs = nextDelayMs(BACKOFF, this.#rejections.get(key)?.waitMs);
-    this.#rejections.delete(key);
-    this.#rejections.set(key, { rejection, waitMs, until: now() + waitMs });
+    const isFirst = !this.#rejections.delete(key);
+    this.#rejections.set(key, { rejection: { ...rejection, isFirst }, waitMs, until: now() + waitMs, scratchClaims });
     if (rejection.reason !== NAMESPACE_TERMINATING) log.warn("API request rejected", { unit: key, ...rejection });
     return { result: "done", requeueAfterMs: 0 };
   }

@@ -15,8 +15,14 @@ export interface TlsCredentials {
   readonly ca: string;
 }
 
-/** The DNS name in the proxy's certificate. Upload workers accept no other client. */
+/** The DNS name in the proxy's certificate. Workers accept uploads from no other client. */
 export const PROXY_IDENTITY = "upload-proxy.decant.internal";
+
+/** The DNS name in the certificate with which the controller calls RETIRE_PATH. */
+export const CONTROLLER_IDENTITY = "controller.decant.internal";
+
+/** An upload worker answers 204 and stops accepting uploads, or 409 if it has received one. */
+export const RETIRE_PATH = "/retire";
 
 /**
  * The DNS name in a worker's certificate. Tenants can read the worker's key, so the certificate is valid for one role

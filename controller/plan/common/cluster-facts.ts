@@ -71,6 +71,8 @@ export interface ControllerSettings {
   readonly maxClones: number;
   /** The largest disk, in bytes, that is imported if its DataVolume requests no size. */
   readonly maxMeasuredSize: number;
+  /** The default size of an upload's scratch volume in bytes, or 0 for none. If undefined, it fits the disk. */
+  readonly uploadScratchSize?: number | undefined;
   /**
    * If true, importers exit with a failure even on errors that a retry cannot fix, so the kubelet restarts them, as it
    * does CDI's.

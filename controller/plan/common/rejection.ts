@@ -12,6 +12,8 @@ export interface Rejection {
   readonly reason: string;
   /** The API server's message, unchanged. */
   readonly message: string;
+  /** No other write for the same plan has been rejected recently. */
+  readonly isFirst?: boolean;
 }
 
 const QUOTA_TEXT = "exceeded quota:";
@@ -39,4 +41,4 @@ export function rejectionText({ message }: Rejection, needs: string): string {
 }
 
 export const NEEDS_TEMPORARY_CLAIM =
-  "Until it is filled, a disk has temporary PVCs as well: it needs room for twice its size, or three times to copy a snapshot. Each unfinished upload also holds a scratch PVC, unless it has the annotation decant.dev/scratch-size=0";
+  "Until it is filled, a disk has temporary PVCs as well: it needs room for twice its size, or three times to copy a snapshot";

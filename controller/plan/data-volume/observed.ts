@@ -62,6 +62,8 @@ export interface ObservedDataVolume {
   readonly primeEvents?: readonly { readonly isWarning: boolean; readonly reason: string; readonly message: string }[];
   /** The lost nodes among those that this import's pods or PVCs are tied to. */
   readonly lostNodes?: ReadonlyMap<string, NodeLoss>;
+  /** The answer of the upload worker with this UID, if it has just been asked to retire. */
+  readonly retirement?: { readonly uid: string | undefined; readonly isAccepted: boolean } | undefined;
   /** The last progress scraped from the worker, such as `45.31%`. */
   readonly progress: string | undefined;
   /** The DataVolume's verified permission to clone from another namespace. */

@@ -21,6 +21,7 @@ import type { ObservedDataVolume } from "./observed.ts";
 import { leaveDeletedNode } from "./prime/deleted-node.ts";
 import { planPrime, reportMissingVolume } from "./prime/prime.ts";
 import { dropCopiedState, markRecordedState } from "./recorded-state.ts";
+import { requestScratchVolumes } from "./scratch-shortage.ts";
 import { planExpansion, rejectedExpansion } from "./size/expand.ts";
 import { removeMeasuringPod } from "./size/measure.ts";
 import { replaceTooSmall } from "./size/replace-too-small.ts";
@@ -54,6 +55,7 @@ const STEP_GROUPS: Readonly<Record<string, readonly ((draft: DataVolumeDraft) =>
     recordFinishedDisk,
     removeMeasuringPod,
     planExpansion,
+    requestScratchVolumes,
   ],
 };
 

@@ -36,6 +36,9 @@ const CAPACITY_ERRORS: readonly ErrorCode[] = ["TARGET_TOO_SMALL", "TARGET_NO_SP
 /** CDI's tests search the response and the log for this. */
 const TOO_LARGE = "effective image size is larger than the reported available storage";
 
+/** A retired worker accepts uploads again after this time, in case the controller has failed to delete its pod. */
+const RETIREMENT_MS = 120_000;
+
 export class UploadSlot {
   current: UploadSession | undefined;
   isComplete = false;
@@ -43,6 +46,8 @@ export class UploadSlot {
   report: Report | undefined;
   readonly #worker: Worker;
   readonly #completion = Promise.withResolvers<void>();
+  #isUsed = false;
+  #retiredUntil = 0;
 
   constructor(worker: Worker) {
     this.#worker = worker;
@@ -52,8 +57,16 @@ export class UploadSlot {
     return this.#completion.promise;
   }
 
-  /** @throws HttpError */
-  requireFree(): void {
+  /** Refuses uploads from now on, unless one has ever begun. @returns whether it does */
+  retire(): boolean {
+    if (!this.#isUsed) this.#retiredUntil = performance.now() + RETIREMENT_MS;
+    return !this.#isUsed;
+  }
+
+  /** Call this before reading an upload's first byte. @throws HttpError */
+  admit(): void {
+    if (performance.now() < this.#retiredUntil) throw new HttpError(503, "the upload worker is being replaced");
+    this.#isUsed = true;
     if (this.isComplete) throw new HttpError(409, "the upload is already complete");
     const { current } = this;
     if (current !== undefined && !current.hasFailed && current.replaceableAt > performance.now()) {
@@ -63,7 +76,7 @@ export class UploadSlot {
 
   /** @throws HttpError */
   start(request: UploadRequest, id?: string): UploadSession {
-    this.requireFree();
+    this.admit();
     const previous = this.current;
     previous?.feed.fail(new SourceError("SOURCE_TRUNCATED", "the upload was replaced by a new one"));
 

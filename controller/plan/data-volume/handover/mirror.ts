@@ -15,6 +15,7 @@ import { claimEvent } from "../claim-events.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { mayGainSpace } from "../scratch-shortage.ts";
 import { mayDisplaceDisk } from "../upload/upload-scratch.ts";
 import { WORDING } from "../wording.ts";
 
@@ -134,8 +135,8 @@ export function copyPrimeEvents(draft: DataVolumeDraft): void {
   const prime = claimToFill(draft.observed);
   if (target === undefined || prime === undefined) return;
   for (const { isWarning, reason, message } of primeEvents) {
-    // virtctl gives up at a provisioning failure, although the upload will go on without its scratch volume.
-    if (isWarning && mayDisplaceDisk(draft.observed, prime)) continue;
+    // virtctl gives up at a provisioning failure, although a scratch volume is about to make room.
+    if (isWarning && (mayDisplaceDisk(draft.observed, prime) || mayGainSpace(draft.observed))) continue;
     draft.event(target, isWarning ? "Warning" : "Normal", reason, `[${prime.metadata.name}] : ${message}`);
   }
 }

@@ -5,6 +5,7 @@ import type { Condition } from "../../../api/cdi.ts";
 import { conditionsWith, newCondition } from "../../common/condition-times.ts";
 import type { ConditionState } from "../../common/condition-times.ts";
 import { invalidSizeText } from "../../common/invalid-size.ts";
+import { scratchHoldersText } from "../scratch-shortage.ts";
 import { EXPANSION_FAILED, SIZE_KEPT, expansionProblem, keptSizeText } from "../size/expand.ts";
 import { deferredSizeText } from "../size/replace-too-small.ts";
 import { unappliedOverrides } from "../worker/current-request.ts";
@@ -15,8 +16,13 @@ import { runningCondition } from "./running-condition.ts";
 import type { StatusView } from "./status-view.ts";
 
 export function conditionsOf(view: StatusView, phase: DataVolumePhase): readonly Condition[] {
-  const bound = boundCondition(view, phase);
-  const running = runningCondition(view, phase);
+  let bound = boundCondition(view, phase);
+  let running = runningCondition(view, phase);
+  const holders = phase === "Succeeded" ? undefined : scratchHoldersText(view.observed);
+  if (holders !== undefined) {
+    if (bound.status === "True") running = withSentence(running, holders);
+    else bound = withSentence(bound, holders);
+  }
   const ready = readyCondition(view, phase, { bound, running });
   const invalid = invalidSizeText(view.dataVolume.spec);
   const warned = invalid && newCondition("Ready", ready.status, ready.reason, sentences(invalid, ready.message));
@@ -44,6 +50,10 @@ function readyCondition(
   return claim === undefined
     ? { ...bound, type: "Ready" }
     : newCondition("Ready", "False", "", sentences(consumerText(view, phase), sizeText));
+}
+
+function withSentence({ type, status, reason, message }: ConditionState, text: string): ConditionState {
+  return newCondition(type, status, reason, sentences(message, text));
 }
 
 function sentences(...texts: readonly (string | undefined)[]): string | undefined {

@@ -1,5 +1,6 @@
 /** Plans the worker of an upload: a server that waits for data from the upload proxy. */
 import { TRANSFER_PORT } from "../../../../importer/contract/transfer.ts";
+import { defined } from "../../../api/defined.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -23,11 +24,16 @@ import {
   workerMetadata,
 } from "../worker/transfer-pod.ts";
 import { isWorkerOf } from "../worker/worker-removal.ts";
-import { noScratchReason, planUploadScratch } from "./upload-scratch.ts";
+import { replaceIdleWorker } from "./idle-worker.ts";
+import { noScratchReason, planUploadScratch, requestedScratchSize } from "./upload-scratch.ts";
 
 export function planUpload(draft: DataVolumeDraft): void {
   planPrime(draft);
-  planWorker(draft, startUploadWorker, planUploadScratch);
+  planWorker(
+    draft,
+    startUploadWorker,
+    (_, filled, pod) => !replaceIdleWorker(draft, filled, pod) && planUploadScratch(draft, filled, pod),
+  );
 
   const claim = claimToFill(draft.observed);
   if (claim?.metadata.uid === undefined) return;
@@ -50,8 +56,9 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   if (noScratch === undefined && scratch !== undefined) return waitForScratchName(draft, claim, scratch);
   const request = currentRequest(draft.observed, claim);
   const metadata = workerMetadata(claim, target);
+  const size = defined({ [ANNOTATIONS.scratchSize]: requestedScratchSize(draft.observed)?.toString() });
   startReceiver(draft, claim, {
-    metadata: { ...metadata, annotations: { ...metadata.annotations, ...OPEN_PORT_ANNOTATION } },
+    metadata: { ...metadata, annotations: { ...metadata.annotations, ...OPEN_PORT_ANNOTATION, ...size } },
     args: taskArgs("upload", draft.observed, `--uid=${target.metadata.uid}`),
     placement,
     attachments: [targetAttachment(claim)],

@@ -8,6 +8,7 @@ import { filesystemFor } from "../../../../importer/contract/target-size.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, NO_PROVISIONER } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/ownership.ts";
 import { ageMs, sinceMs } from "../../../api/time.ts";
 import { truncate } from "../../../api/truncate.ts";
 import { claimBlocker } from "../../common/helper-objects.ts";
@@ -17,11 +18,11 @@ import { rejectedCreate } from "../../common/rejection.ts";
 import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
-import { wasProvisionedFor } from "../target/static-volumes.ts";
+import { bindableVolumes, wasProvisionedFor } from "../target/static-volumes.ts";
 import { hasScratch } from "../worker/ending.ts";
 import { scratchName } from "../worker/object-name.ts";
 import { isScratchOf, planScratch } from "../worker/plan-scratch.ts";
-import { largestDisk } from "../worker/scratch-claim.ts";
+import { SCRATCH_MODES, largestDisk } from "../worker/scratch-claim.ts";
 import { topologyOf } from "../worker/worker-placement.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 
@@ -42,7 +43,8 @@ export function noScratchReason(observed: ObservedDataVolume, claim: Claim): str
   const { [ANNOTATIONS.noScratch]: recorded, [ANNOTATIONS.contentType]: contentType } = annotationsOf(claim);
   if (recorded) return truncate(recorded, MAX_REASON_BYTES);
   if (contentType === "archive") return "an archive gets none";
-  if (scratchSize(observed, claim) <= 0) return `the annotation ${ANNOTATIONS.scratchSize} is not a size above 0`;
+  if (scratchSize(observed, claim) <= 0)
+    return `the annotation ${ANNOTATIONS.scratchSize} is not set to a size above 0`;
   if (scratch !== undefined) {
     const { name, deletionTimestamp } = scratch.metadata;
     const isStuck = deletionTimestamp !== undefined && sinceMs(deletionTimestamp, now) >= MAX_WAIT_MS;
@@ -54,8 +56,7 @@ export function noScratchReason(observed: ObservedDataVolume, claim: Claim): str
 }
 
 /**
- * Provides the scratch PVC of an upload's worker, or replaces the worker. A worker that has started is never replaced
- * for lack of the volume.
+ * Provides the scratch PVC of an upload's worker, or replaces a worker that has not started.
  * @returns whether the worker's state is to be reported
  */
 export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
@@ -71,20 +72,34 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
   const isPending = (worker.status?.phase ?? "Pending") === "Pending";
   const wait = isPending ? volumeWait(observed, worker) : undefined;
   const restMs = MAX_WAIT_MS - (observed.scratch === undefined ? 0 : ageMs(observed.scratch, observed.now));
-  const overdue = wait && restMs <= 0 ? `it was not ready within ${MAX_WAIT_MS / 1000} s: ${wait}` : undefined;
+  const late = wait ? `it was not ready within ${MAX_WAIT_MS / 1000} s: ${wait}` : wantedReason(observed);
+  const overdue = restMs <= 0 ? late : undefined;
   const reason = isPending ? (noScratchReason(observed, claim) ?? failureOf(observed, claim) ?? overdue) : undefined;
   if (reason === undefined) {
-    if (wait !== undefined) draft.requeue(restMs);
+    if (isPending && late !== undefined) draft.requeue(restMs);
     // Every new worker waits for a moment, which is news only if the recorded state is that of an earlier worker.
     const isRoutine = wait !== undefined && annotationsOf(claim)[ANNOTATIONS.podPhase] === undefined;
     return planScratch(draft, claim, worker, scratchSize(observed, claim)) && !isRoutine;
   }
+  giveUpScratch(draft, claim, worker, reason);
+  return false;
+}
+
+/** Replaces the worker with a worker that has no scratch volume. */
+export function giveUpScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod, reason: string): void {
+  const { dataVolume, target } = draft.observed;
   const text = truncate(reason, MAX_REASON_BYTES);
   draft.annotate(claim, { [ANNOTATIONS.noScratch]: text });
   removeWorker(draft, worker);
   const message = `The upload goes on without a scratch volume, which some images need: ${text}`;
-  draft.event(observed.dataVolume ?? observed.target ?? claim, "Warning", "NoScratchSpace", message);
-  return false;
+  draft.event(dataVolume ?? target ?? claim, "Warning", "NoScratchSpace", message);
+}
+
+/** Why the worker should give its scratch volume to a disk, if one has asked for it. */
+export function wantedReason({ scratch, worker }: ObservedDataVolume): string | undefined {
+  const isOwn = scratch !== undefined && worker !== undefined && isControlledBy(scratch, worker);
+  const disk = isOwn ? annotationsOf(scratch)[ANNOTATIONS.scratchWantedBy] : undefined;
+  return disk === undefined ? undefined : `the disk ${disk} needed its quota or space`;
 }
 
 /**
@@ -96,19 +111,32 @@ export function mayDisplaceDisk({ scratch }: ObservedDataVolume, claim: Claim): 
 }
 
 /** The scratch PVC's request in bytes, or 0 for no scratch PVC. */
-function scratchSize({ dataVolume, target, cluster }: ObservedDataVolume, claim: Claim): number {
+function scratchSize(observed: ObservedDataVolume, claim: Claim): number {
+  const { dataVolume, target, cluster } = observed;
+  const { [ANNOTATIONS.scratchSize]: own, [ANNOTATIONS.scratchLimit]: limit = "" } = annotationsOf(
+    dataVolume ?? target,
+  );
+  const size = requestedScratchSize(observed) ?? filesystemFor(largestDisk(claim, cluster));
+  return own === undefined ? Math.min(size, quantityInBytes(limit) || Infinity) : size;
+}
+
+/** The size in bytes that the user, or else the operator, has chosen. */
+export function requestedScratchSize({ dataVolume, target, cluster }: ObservedDataVolume): number | undefined {
   const size = annotationsOf(dataVolume ?? target)[ANNOTATIONS.scratchSize];
-  return size === undefined ? filesystemFor(largestDisk(claim, cluster)) : (quantityInBytes(size) ?? 0);
+  return size === undefined ? cluster.settings.uploadScratchSize : (quantityInBytes(size) ?? 0);
 }
 
 /** Static volumes are meant for disks and may hold one, so scratch space takes them only from a class named for it. */
-function hasStaticVolumes({ cluster, volume }: ObservedDataVolume, claim: Claim): boolean {
+function hasStaticVolumes(observed: ObservedDataVolume, claim: Claim): boolean {
+  const { namespace, cluster, volume } = observed;
   if (cluster.config?.status?.scratchSpaceStorageClass) return false;
   const name = claim.spec.storageClassName;
+  const resources = { requests: { storage: String(scratchSize(observed, claim)) } };
+  const spec = { ...claim.spec, ...SCRATCH_MODES, resources };
   return (
     (findClass(cluster, name)?.provisioner ?? NO_PROVISIONER) === NO_PROVISIONER ||
     (volume !== undefined && !wasProvisionedFor(claim, volume)) ||
-    cluster.availableVolumes.some(({ spec }) => spec.storageClassName === name && spec.claimRef === undefined)
+    bindableVolumes(cluster, namespace, scratchName(claim.metadata.name), spec).length > 0
   );
 }
 

@@ -4,12 +4,12 @@
  */
 import { joinName } from "../../../api/join-name.ts";
 import type { Claim } from "../../../api/kube.ts";
-import { ANNOTATIONS } from "../../../api/names.ts";
+import { ANNOTATIONS, RECEIVER_PREFIX } from "../../../api/names.ts";
 import type { Operation } from "../../../api/names.ts";
 import { operationOfFilled } from "../claim-to-fill.ts";
 
 export function workerName(claimName: string, operation: Operation = "import"): string {
-  return joinName(operation === "import" ? "importer" : "cdi-upload", claimName);
+  return joinName(operation === "import" ? "importer" : RECEIVER_PREFIX, claimName);
 }
 
 export function workerNameOf(claim: Claim): string {

@@ -20,6 +20,8 @@ const MIB = 1024 * 1024;
 
 export const SCRATCH_VOLUME = "cdi-scratch-vol";
 
+export const SCRATCH_MODES = { accessModes: ["ReadWriteOnce"], volumeMode: "Filesystem" } as const;
+
 interface ScratchOptions {
   /** Whether the PVC to fill is a prime, whose node was chosen by the target's consumer. */
   readonly isPrime: boolean;
@@ -36,11 +38,7 @@ export function scratchMount(claim: Claim): Mount {
 export function scratchClaim(claim: Claim, pod: Pod, { isPrime, size }: ScratchOptions, facts: ClusterFacts): Claim {
   const storageClassName = facts.config?.status?.scratchSpaceStorageClass || claim.spec.storageClassName;
   const node = isPrime ? annotationsOf(claim)[ANNOTATIONS.selectedNode] : undefined;
-  const spec = {
-    accessModes: ["ReadWriteOnce"],
-    volumeMode: "Filesystem",
-    ...defined({ storageClassName }),
-  } as const;
+  const spec = { ...SCRATCH_MODES, ...defined({ storageClassName }) };
   const foreign = foreignMetadata(claim);
   return {
     apiVersion: "v1",

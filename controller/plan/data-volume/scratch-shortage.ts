@@ -1,0 +1,132 @@
+/**
+ * A disk that lacks quota or space asks the uploads in its namespace for their scratch volumes. It only annotates those
+ * PVCs. Each upload's own plan answers, since only an idle worker may be replaced (upload/idle-worker.ts).
+ */
+import { quantityInBytes } from "../../../importer/contract/quantity.ts";
+import type { Claim } from "../../api/kube.ts";
+import { annotationsOf, isTerminating } from "../../api/metadata.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { isUploadScratch } from "../../api/ownership.ts";
+import { operationOf } from "../common/claim-state.ts";
+import { claimBlocker } from "../common/helper-objects.ts";
+import { schedulerMessage } from "../common/pod/running-state.ts";
+import { claimToFill, primeRef } from "./claim-to-fill.ts";
+import type { DataVolumeDraft } from "./draft.ts";
+import type { ObservedDataVolume } from "./observed.ts";
+import { requestedBytes } from "./target/claim-size.ts";
+
+interface Shortage {
+  /** The scratch PVCs that take what the disk lacks. */
+  readonly holders: readonly Claim[];
+  /** Whether the disk fits once these are gone. */
+  readonly isEndedBy: (claims: readonly Claim[]) => boolean;
+}
+
+/** The API server lists the exceeded resources three times, as `name=quantity,…`. */
+const EXCEEDED_QUOTA = /exceeded quota: \S+, requested: (\S+), used: (\S+), limited: (\S+)/;
+const CLASS_RESOURCE = /^(.+)\.storageclass\.storage\.k8s\.io\//;
+
+/** CSI's status code for a full pool, and the words of the scheduler and of drivers that use another code. */
+const NO_SPACE = /ResourceExhausted|\bspace\b|capacity|free storage|insufficient (?:storage|free)/i;
+
+const MAX_NAMED_CLAIMS = 5;
+
+/** Asks for as few scratch volumes as will do, and for none if the disk would still not fit. */
+export function requestScratchVolumes(draft: DataVolumeDraft): void {
+  const { name, dataVolume, target, rejected } = draft.observed;
+  // A quota's usage drops a moment after a PVC is gone, so one rejection proves nothing.
+  if (isTerminating(dataVolume ?? target) || rejected?.isFirst === true) return;
+  const shortage = shortageOf(draft.observed);
+  if (shortage === undefined) return;
+  const unused = shortage.holders.filter(mayBeIdle);
+  const chosen = unused.filter((claim) => isTerminating(claim) || ANNOTATIONS.scratchWantedBy in annotationsOf(claim));
+  const others = unused.filter((claim) => !chosen.includes(claim)).sort((a, b) => bytesOf([b]) - bytesOf([a]));
+  if (!shortage.isEndedBy(unused)) return;
+  for (const claim of others) {
+    if (shortage.isEndedBy(chosen)) return;
+    chosen.push(claim);
+    draft.annotate(claim, { [ANNOTATIONS.scratchWantedBy]: name });
+  }
+}
+
+/** A sentence for the status of a disk that lacks quota or space. */
+export function scratchHoldersText(observed: ObservedDataVolume): string | undefined {
+  const names = (shortageOf(observed)?.holders ?? []).map(({ metadata }) => metadata.name).sort();
+  if (names.length === 0) return undefined;
+  const list = names.slice(0, MAX_NAMED_CLAIMS).join(", ") + (names.length > MAX_NAMED_CLAIMS ? " and more" : "");
+  return `Uploads hold scratch space in PVC ${list}. An upload that has received no data gives it up if that makes enough room`;
+}
+
+/** Whether a provisioner's lack of space may end, because another upload's scratch volume may go. */
+export function mayGainSpace(observed: ObservedDataVolume): boolean {
+  const others = observed.lookup.uploadScratchIn(observed.namespace).filter((claim) => claim !== observed.scratch);
+  return spaceShortage(observed, others)?.holders.some(mayBeIdle) === true;
+}
+
+function mayBeIdle(claim: Claim): boolean {
+  return !(ANNOTATIONS.scratchInUse in annotationsOf(claim));
+}
+
+function shortageOf(observed: ObservedDataVolume): Shortage | undefined {
+  const { namespace, scratch, lookup } = observed;
+  // An upload gives up its own scratch volume first.
+  if (scratch !== undefined && isUploadScratch(scratch)) return undefined;
+  const claims = lookup.uploadScratchIn(namespace);
+  return claims.length === 0 ? undefined : (quotaShortage(observed, claims) ?? spaceShortage(observed, claims));
+}
+
+function quotaShortage(observed: ObservedDataVolume, claims: readonly Claim[]): Shortage | undefined {
+  const { namespace, name, target, rejected } = observed;
+  if (rejected?.kind !== "PersistentVolumeClaim") return undefined;
+  if (target !== undefined && rejected.name !== name) {
+    const prime = primeRef(target);
+    // A clone's temporary PVCs count against the source's quota, and an upload can do without its scratch PVC.
+    if (prime.namespace !== namespace || (operationOf(target) === "upload" && rejected.name !== prime.name))
+      return undefined;
+  }
+  const [requested, used, limited] = (EXCEEDED_QUOTA.exec(rejected.message) ?? []).slice(1).map(parseResources);
+  if (requested === undefined) return undefined;
+  return {
+    holders: claims.filter((claim) => [...requested.keys()].some((resource) => usage([claim], resource) > 0)),
+    isEndedBy: (freed) =>
+      [...requested].every(
+        ([resource, amount]) =>
+          amount + (used?.get(resource) ?? 0) - usage(freed, resource) <= (limited?.get(resource) ?? 0),
+      ),
+  };
+}
+
+function parseResources(text: string): ReadonlyMap<string, number> {
+  const pairs = text.split(",").map((pair) => pair.split("="));
+  return new Map(pairs.map(([resource = "", quantity = ""]) => [resource, quantityInBytes(quantity) ?? 0]));
+}
+
+/** How much of a quota's resource the PVCs take. */
+function usage(claims: readonly Claim[], resource: string): number {
+  const className = CLASS_RESOURCE.exec(resource)?.[1];
+  const counted = claims.filter(({ spec }) => className === undefined || spec.storageClassName === className);
+  return resource.endsWith("requests.storage") ? bytesOf(counted) : counted.length;
+}
+
+/** Nothing tells how much space is missing, so the scratch volumes of the class go one after another. */
+function spaceShortage(observed: ObservedDataVolume, claims: readonly Claim[]): Shortage | undefined {
+  const { target, scratch, worker, pending, cluster } = observed;
+  const required = operationOf(target) === "import" ? scratch : undefined;
+  const waiting = [claimToFill(observed) ?? target, required].find((claim) => claim?.status?.phase === "Pending");
+  if (waiting === undefined) return undefined;
+  const causes = [
+    pending?.isWarning === true ? pending.message : undefined,
+    annotationsOf(target)[ANNOTATIONS.provisioningError],
+    schedulerMessage(worker),
+    required && claimBlocker(required, cluster)?.message,
+  ];
+  if (!NO_SPACE.test(causes.join())) return undefined;
+  return {
+    holders: claims.filter(({ spec }) => spec.volumeName && spec.storageClassName === waiting.spec.storageClassName),
+    isEndedBy: (freed) => freed.length > 0,
+  };
+}
+
+function bytesOf(claims: readonly Claim[]): number {
+  return claims.reduce((sum, { spec }) => sum + requestedBytes(spec), 0);
+}
