@@ -13,6 +13,9 @@ export const DECANT_IMAGE = "decant:test";
 /** Several are kept, so that switching branches does not rebuild. */
 const KEPT = 3;
 
+/** Only the standalone archive has these parts of the build context. */
+const NOT_IN_IMAGE = /^(?:\.ci\/|deploy\/|docs$|[^/]+\.md$)/;
+
 /**
  * The file's name. It is made if there is none for these sources: in minutes the first time, later in less than one.
  * @throws Error if images cannot be built here
@@ -42,7 +45,7 @@ function hashOfSources(): string {
   const hash = createHash("sha256").update(BASE);
   const ignore = fs.readFileSync(path.join(ROOT, ".dockerignore"), "utf8").split("\n");
   const places = ignore.filter((line) => line.startsWith("!")).map((line) => line.slice(1));
-  for (const file of ["Dockerfile", ...places].flatMap(filesIn).sort()) {
+  for (const file of ["Dockerfile", ...places.filter((place) => !NOT_IN_IMAGE.test(place))].flatMap(filesIn).sort()) {
     const full = path.join(ROOT, file);
     const content = createHash("sha256").update(fs.readFileSync(full)).digest("hex");
     hash.update(`${file} ${fs.statSync(full).mode & 0o111} ${content}\n`);
