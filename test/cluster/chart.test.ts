@@ -41,6 +41,7 @@ const FLAGS = {
   maxImportsPerNode: 2,
   maxClones: 0,
   maxMeasuredSize: "2Ti",
+  uploadScratchSize: 0,
   restartTerminalErrors: true,
   allowNodeIdentity: true,
   workerImage: "mirror.example.org/decant:1",

@@ -96,7 +96,10 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
         volumeMode: "Block",
       };
       assert.deepEqual(cluster.dataVolume?.["spec"], { source: { upload: {} }, storage });
-      assert.deepEqual(cluster.dataVolume["metadata"].annotations, { [ANNOTATIONS.immediateBind]: "true" });
+      assert.deepEqual(cluster.dataVolume["metadata"].annotations, {
+        [ANNOTATIONS.immediateBind]: "true",
+        [ANNOTATIONS.scratchLimit]: String(300 * MIB),
+      });
       await fails(cluster, [file], 2, /images\/disk is already populated.*destroys the data/);
     });
   });
@@ -114,6 +117,21 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       assert.equal(cluster.dataVolume?.["spec"].storage.resources.requests.storage, "300Mi");
     });
   });
+
+  for (const [name, bytes, flags, size] of [
+    ["no scratch space for a raw disk", zlib.gzipSync(patterned), [], "0"],
+    ["the default scratch space for a compressed image", zlib.gzipSync(image), [], undefined],
+    ["the default scratch space for a 7z archive", sampleBytes("7z/patterned.7z"), [], undefined],
+    ["the given scratch space", patterned, ["--scratch-size", "1Mi"], String(MIB)],
+    ["no scratch space with --scratch-size 0", image, ["--scratch-size", "0"], "0"],
+  ] as const) {
+    it(`asks for ${name}`, async () => {
+      await withUploadCluster(async (cluster) => {
+        await uploaded(cluster, fileOf(cluster, bytes), "--no-force-bind", ...flags);
+        assert.deepEqual(cluster.dataVolume?.["metadata"].annotations, size ? { [ANNOTATIONS.scratchSize]: size } : {});
+      });
+    });
+  }
 
   it("does not send holes", async () => {
     await withUploadCluster(async (cluster) => {

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { workerIdentity } from "../../importer/contract/transfer.ts";
+import { CONTROLLER_IDENTITY, RETIRE_PATH, workerIdentity } from "../../importer/contract/transfer.ts";
 import { EVERY_FORMAT, imageIn } from "../support/builders/all-formats.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { noise } from "../support/builders/noise.ts";
@@ -202,6 +202,27 @@ describe("a POST to the upload worker", options, () => {
         assertEnding(await worker.ended, UPLOAD_COMPLETE);
         assert.ok(fs.readFileSync(device).subarray(0, patterned.length).equals(patterned));
       });
+    });
+  });
+
+  it("retires for the controller alone, and only before its first upload", async () => {
+    await withTransferSite(async (site) => {
+      const [idle, busy] = await Promise.all([site.upload(), site.upload()]);
+      const retire = async ({ endpoint }, caller: object = site.identity(CONTROLLER_IDENTITY)) =>
+        (await send({ ...endpoint, ...caller, path: RETIRE_PATH })).status;
+      assert.equal(await retire(busy, {}), 404);
+      assert.equal(await retire(busy, site.identity(workerIdentity("receiver", TARGET_UID))), 401);
+      const { request, reply } = openRequest({ ...busy.endpoint, method: "POST", path: "/v1beta1/upload" });
+      await write(request, raw.subarray(0, 1));
+      await untilLogged(busy, "upload started");
+      assert.deepEqual([await retire(busy), await retire(idle), await retire(idle)], [409, 204, 204]);
+      request.end(raw.subarray(1));
+      assert.equal((await reply).status, 200);
+      await assertUploaded(busy, raw);
+
+      const tus = { path: "/v1beta1/tus/", headers: { "tus-resumable": "1.0.0", "upload-length": "512" } };
+      assert.equal((await send(idle.endpoint, image)).status, 503);
+      assert.equal((await send({ ...idle.endpoint, ...tus })).status, 503);
     });
   });
 

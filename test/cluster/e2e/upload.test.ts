@@ -174,6 +174,28 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
     });
   });
 
+  it("give up an idle scratch volume for a disk that lacks quota, but not after the first byte", async () => {
+    await withUploader(cluster, async (user) => {
+      const { imports } = user;
+      const quota = ["-n", imports.namespace, "quota", "storage"];
+      await cluster.kubectl(["create", ...quota, "--hard=requests.storage=900Mi"]);
+      await cluster.kubectl(["wait", ...quota, "--for=jsonpath={.status.used}"]);
+      const create = async (name: string, size: string): Promise<void> => {
+        const annotations = { [ANNOTATIONS.usePopulator]: "false", [ANNOTATIONS.scratchSize]: size };
+        await createDataVolume(user, name, { storage: storageOf(CSI_IMMEDIATE, "Block") }, annotations);
+        await untilReady(user, name);
+      };
+      await Promise.all([create("idle", "350Mi"), create("used", "400Mi")]);
+      assert.match(await post(user, await tokenFor(user, "used"), image.subarray(0, 100)), / 400$/);
+      await create("third", "0");
+      await imports.untilEvent("idle", "Warning NoScratchSpace: ", /the disk third needed/);
+      assert.equal((await imports.claim("used-scratch")).metadata.annotations?.[ANNOTATIONS.scratchInUse], "true");
+      await untilReady(user, "idle");
+      await uploadAsVirtctl(user, "idle", image);
+      await user.assertHolds("idle", patterned);
+    });
+  });
+
   it("refuse wrong tokens, direct calls to the worker and bad images, and then accept a valid image", async () => {
     await withUploader(cluster, async (user) => {
       const { imports } = user;

@@ -20,7 +20,7 @@ export const CSI_IMMEDIATE = "csi-immediate";
 export const CSI_WAIT = "csi-wait";
 export const LOCAL_PATH = "local-path";
 
-const LOCAL_PATH_PROVISIONER = "rancher.io/local-path";
+export const LOCAL_PATH_PROVISIONER = "rancher.io/local-path";
 const LOCAL_PATH_NAMESPACE = "local-path-storage";
 const LOCAL_PATH_SCRIPTS = "local-path-config";
 

@@ -346,6 +346,27 @@ describe("an upgrade from 0.6.0", () => {
   });
 });
 
+describe("an upgrade from 0.9.0", () => {
+  const names = ["importing", "uploading", "uploading-in-place"];
+
+  it("interrupts no import and no upload", async () => {
+    const cluster = await upgradedFrom("0.9.0", ({ model }) => (model.imageFor = () => undefined));
+    assert.deepEqual(
+      cluster.writes.filter((one) => !/CDI|^patch PersistentVolume /.test(one)),
+      [],
+    );
+  });
+
+  it("retains the scratch volumes in disks' directories, even if their workers have finished meanwhile", async () => {
+    const cluster = await upgradedFrom("0.9.0", (one) => {
+      one.model.imageFor = () => "image";
+      one.runWithoutController(100);
+    });
+    for (const name of names) assert.deepEqual(outcome(cluster, name), ["Succeeded", "image"]);
+    assert.equal(cluster.all("PersistentVolume").filter(({ status }) => status.phase === "Released").length, 3);
+  });
+});
+
 describe("an upgrade from 0.8.0", () => {
   it("interrupts no import, and no upload although it has no scratch volume", async () => {
     const cluster = await upgradedFrom("0.8.0", ({ model }) => (model.imageFor = () => undefined));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { defined } from "../../../controller/api/defined.ts";
 import { ANNOTATIONS, NO_PROVISIONER } from "../../../controller/api/names.ts";
 import { ApiError } from "../../../controller/kube/api-error.ts";
 import { isUnschedulable } from "../../../controller/plan/common/pod/running-state.ts";
@@ -36,6 +37,14 @@ async function assertFinishes(cluster) {
   assert.deepEqual([cluster.all(PVC).length, used.length, cluster.all("Pod").length], [1, 1, 0]);
 }
 
+function addStaticVolume(storage) {
+  return ({ api }, storageClassName) => {
+    const spec = { storageClassName, capacity: { storage }, accessModes: ["ReadWriteOnce"] };
+    const volume = { metadata: { name: "static" }, spec, status: { phase: "Available" } };
+    return api.create(ADMIN, { apiVersion: "v1", kind: "PersistentVolume", ...volume });
+  };
+}
+
 const OBSTACLES = {
   "a quota": [
     /^exceeded quota/,
@@ -57,13 +66,7 @@ const OBSTACLES = {
     ({ model }) =>
       (model.kubeletError = (pod) => (hasScratch(pod) ? ["FailedMount", "MountVolume failed"] : undefined)),
   ],
-  "a static volume that waits for a disk": [
-    /static volumes/,
-    ({ api }, storageClassName) => {
-      const volume = { metadata: { name: "static" }, spec: { storageClassName }, status: { phase: "Available" } };
-      return api.create(ADMIN, { apiVersion: "v1", kind: "PersistentVolume", ...volume });
-    },
-  ],
+  "a static volume that waits for a disk": [/static volumes/, addStaticVolume("2Gi")],
   "a class without a provisioner": [
     /static volumes/,
     (cluster, name) => editClass(cluster, name, { provisioner: NO_PROVISIONER }),
@@ -107,8 +110,43 @@ describe("an upload's scratch volume", () => {
     await assertFinishes(cluster);
   });
 
-  it("stays with a worker that has started, or that waits for something else", async () => {
-    const running = await waitingUpload(CSI_CLASS);
+  it("is not turned off by a static volume that is too small for it", async () => {
+    assert.ok(hasScratch(worker(await waitingUpload(CSI_CLASS, addStaticVolume("100Mi")))));
+  });
+
+  it("follows the annotation while the upload is idle", async () => {
+    const cluster = await waitingUpload(LOCAL_CLASS);
+    for (const [size, bytes] of [
+      ["5M", 5e6],
+      ["0", undefined],
+      [null, 1255 * 2 ** 20],
+    ]) {
+      await cluster.annotate(vm(cluster), { [ANNOTATIONS.scratchSize]: size });
+      await cluster.settle();
+      assert.equal(cluster.all(PVC).find(isScratch)?.spec.resources.requests.storage, bytes?.toString());
+    }
+    await assertFinishes(cluster);
+  });
+
+  for (const [uploadScratchSize, size, limit, bytes] of [
+    [0, undefined, undefined, undefined],
+    [0, undefined, "3M", undefined],
+    [0, "5M", "3M", 5e6],
+    [7e6, undefined, "8M", 7e6],
+    [undefined, undefined, "3M", 3e6],
+    [7e6, undefined, "typo", 7e6],
+  ]) {
+    it(`has ${bytes ?? 0} bytes for the default ${uploadScratchSize}, the size ${size} and the limit ${limit}`, async () => {
+      const configure = (one) => Object.assign(one, { settings: { ...one.settings, uploadScratchSize } }).restart();
+      const annotations = defined({ [ANNOTATIONS.scratchSize]: size, [ANNOTATIONS.scratchLimit]: limit });
+      const cluster = await waitingUpload(CSI_CLASS, configure, annotations);
+      assert.equal(cluster.all(PVC).find(isScratch)?.spec.resources.requests.storage, bytes?.toString());
+      await assertFinishes(cluster);
+    });
+  }
+
+  it("stays with a worker that has received data, or that waits for something else", async () => {
+    const running = await waitingUpload(CSI_CLASS, (one) => (one.isIdle = () => false));
     await running.annotate(vm(running), { [ANNOTATIONS.scratchSize]: "0" });
     const pulling = await waitingUpload(
       CSI_CLASS,

@@ -8,11 +8,12 @@
 import type { Action, ObjectKey } from "../../../controller/api/action.ts";
 import type { Claim, KubeObject, Pod, Snapshot, StorageClass, Volume } from "../../../controller/api/kube.ts";
 import { applyPatch, onlyChanges } from "../../../controller/api/merge-patch.ts";
-import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
+import { ANNOTATIONS, LABELS, NO_PROVISIONER } from "../../../controller/api/names.ts";
 import { hasEnded, hasPodRole, isWorker, mountedClaims, POD_ROLES } from "../../../controller/api/pods.ts";
 import { TARGET_VOLUME } from "../../../controller/plan/common/pod/pod-spec.ts";
 import { workerStatus } from "../../../controller/plan/common/pod/running-state.ts";
 import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { hasScratch } from "../../../controller/plan/data-volume/worker/ending.ts";
 import { CSI_PROVISIONER } from "./objects.ts";
 
 export type Change = Exclude<Action, { do: "event" | "requeue" }>;
@@ -36,6 +37,7 @@ type Mutable = KubeObject & { readonly spec?: unknown; readonly status?: unknown
 
 const BROKEN = { exitCode: 0, reason: "Completed", message: '{"message":"damaged","terminal":true}' };
 const DONE = { exitCode: 0, reason: "Completed", message: '{"message":"Import Complete"}' };
+const NEEDS_SCRATCH = { ...DONE, message: '{"scratchSpaceRequired":true}' };
 const TOO_SMALL = { ...DONE, message: '{"message":"[TARGET_TOO_SMALL]","code":"TARGET_TOO_SMALL","terminal":true}' };
 
 const CORDONED = {
@@ -81,6 +83,8 @@ export class ClusterModel {
   kubeletError: (pod: Pod) => readonly [reason: string, message: string] | undefined = () => undefined;
   /** The node or zone that a new volume is tied to, by the label `topology`. */
   topologyFor: (claim: Claim) => string | undefined = () => undefined;
+  /** The directory of a new volume. Deleting the volume also destroys the disks in and below that directory. */
+  directoryFor: (claim: Claim, volumeName: string) => string | undefined = () => undefined;
   /** The driver refuses to expand a volume beyond this. */
   maxExpandedSize = Infinity;
 
@@ -225,6 +229,7 @@ export class ClusterModel {
         if (bound?.spec.claimRef?.uid !== metadata.uid) return this.#patch(claim, { status: { phase: "Lost" } });
         continue;
       }
+      if (this.#classOf(claim).volumeBindingMode !== "WaitForFirstConsumer" && this.#reserveStatic(claim)) return true;
       const reserved = this.#volumes().find(({ metadata: { name }, spec: { claimRef } }) =>
         claimRef?.uid === undefined ? name === spec.volumeName : claimRef.uid === metadata.uid,
       );
@@ -239,6 +244,20 @@ export class ClusterModel {
     return false;
   }
 
+  /** The volumes of a class without a provisioner. If it has none, the model provisions them. */
+  #staticVolumes(claim: Claim): readonly Volume[] {
+    if (this.#classOf(claim).provisioner !== NO_PROVISIONER) return [];
+    return this.#volumes().filter(({ spec }) => spec.storageClassName === claim.spec.storageClassName);
+  }
+
+  #reserveStatic(claim: Claim): boolean {
+    const { namespace, name, uid } = claim.metadata;
+    const volumes = this.#staticVolumes(claim);
+    const free = volumes.find(({ spec }) => spec.claimRef === undefined);
+    if (free === undefined || volumes.some(({ spec }) => spec.claimRef?.uid === uid)) return false;
+    return this.#patch(free, { spec: { claimRef: { namespace, name, uid } } });
+  }
+
   /** A CSI provisioner leaves claims with a data source that it does not know alone; others do not. */
   #provision(): boolean {
     for (const claim of this.#claims()) {
@@ -246,6 +265,7 @@ export class ClusterModel {
       const { provisioner, volumeBindingMode } = this.#classOf(claim);
       const node = metadata.annotations?.[ANNOTATIONS.selectedNode];
       if (status?.phase !== "Pending" || metadata.deletionTimestamp !== undefined || spec.volumeName) continue;
+      if (this.#staticVolumes(claim).length > 0) continue;
       const content = provisioner === CSI_PROVISIONER ? this.#contentFor(claim) : "empty";
       if (content === undefined || requestedBytes(spec) < this.minVolumeSize) continue;
       if (volumeBindingMode === "WaitForFirstConsumer" && node === undefined) continue;
@@ -272,6 +292,8 @@ export class ClusterModel {
       this.#disks.set(name, content);
       const place = this.topologyFor(claim);
       const matchExpressions = [{ key: "topology", operator: "In", values: [place] }];
+      const path = this.directoryFor(claim, name);
+      const csi = { driver: provisioner, ...(path && { volumeAttributes: { subDir: path } }) };
       const made: Volume = {
         apiVersion: "v1",
         kind: "PersistentVolume",
@@ -280,7 +302,7 @@ export class ClusterModel {
           claimRef,
           persistentVolumeReclaimPolicy: (this.#classOf(claim) as any).reclaimPolicy ?? "Delete",
           capacity: spec.resources?.requests,
-          csi: { driver: provisioner },
+          ...(path && provisioner !== CSI_PROVISIONER ? { hostPath: { path } } : { csi }),
           ...(place && { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } }),
         },
       };
@@ -385,6 +407,8 @@ export class ClusterModel {
       for (const claim of this.#claimsOf(pod)) {
         const isWaiting = this.#classOf(claim).volumeBindingMode === "WaitForFirstConsumer";
         if (!isWaiting || claim.metadata.annotations?.[ANNOTATIONS.selectedNode] !== undefined) continue;
+        if (this.#reserveStatic(claim)) return true;
+        if (this.#staticVolumes(claim).length > 0) continue;
         // The scheduler backs off after a provisioner's refusal.
         if (this.provisioningError(claim) && this.find("Event", `warning-${claim.metadata.uid}`)) continue;
         return this.#patch(claim, { metadata: { annotations: { [ANNOTATIONS.selectedNode]: this.nodeName } } });
@@ -415,7 +439,7 @@ export class ClusterModel {
           return this.#patch(pod, { status: { containerStatuses: [container({ waiting })] } });
         }
         if (writes(pod)) this.#write(pod, "half");
-        const containerStatuses = [{ ...container({ running: {} }), ready: true }];
+        const containerStatuses = [{ ...container({ running: { startedAt: this.now.toISOString() } }), ready: true }];
         return this.#patch(pod, {
           status: { phase: "Running", podIP: `ip-of-${pod.metadata.uid}`, containerStatuses },
         });
@@ -447,6 +471,7 @@ export class ClusterModel {
   #resultOf(pod: Pod, content: Content) {
     const task = pod.spec.containers[0]?.command?.[2];
     if (task === "measure") return { ...DONE, message: `{"message":"${this.sizeOf(content)}"}` };
+    if (task === undefined && content.includes("resized") && !hasScratch(pod)) return NEEDS_SCRATCH;
     const claim = task === undefined ? this.#mounted(pod, TARGET_VOLUME) : undefined;
     return claim !== undefined && requestedBytes(claim.spec) < this.sizeOf(content) ? TOO_SMALL : DONE;
   }
@@ -510,6 +535,8 @@ export class ClusterModel {
       const meantFor = volume.metadata.annotations?.[ANNOTATIONS.meantFor];
       this.destroyed.push({ name, content: this.#disks.get(name) ?? "empty", of: claimRef.uid, meantFor });
       this.#disks.delete(name);
+      for (const other of directoryOf(volume) === undefined ? [] : this.#volumes())
+        if (`${directoryOf(other)}/`.startsWith(`${directoryOf(volume)}/`)) this.#disks.delete(other.metadata.name);
       this.#drop(volume);
       return true;
     }
@@ -541,6 +568,10 @@ export class ClusterModel {
   #classOf({ spec }: Claim): Partial<StorageClass> {
     return this.find<StorageClass>("StorageClass", spec.storageClassName ?? "") ?? {};
   }
+}
+
+function directoryOf({ spec }: Volume): string | undefined {
+  return spec.hostPath?.path ?? spec.csi?.volumeAttributes?.["subDir"];
 }
 
 function writes(pod: Pod): boolean {

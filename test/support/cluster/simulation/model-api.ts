@@ -25,6 +25,8 @@ export class ModelApi {
   readonly permissions = new Set<string>();
   /** By namespace, how many pods that have not ended it may have. */
   readonly podQuotas = new Map<string, number>();
+  /** By namespace, how many bytes its new PVCs may request together with the others. */
+  readonly claimQuotas = new Map<string, number>();
   /** The size up to which a PVC may be expanded. */
   storageQuota = Infinity;
   /** A LimitRange's minimum for new PVCs. */
@@ -84,6 +86,7 @@ export class ModelApi {
     if (this.#model.find(kind, metadata.name, metadata.namespace))
       throw new ApiError(409, "AlreadyExists", metadata.name);
     if (kind === "Pod") this.#checkQuota(metadata);
+    if (kind === "PersistentVolumeClaim") this.#checkClaimQuota(given);
     if (kind === "PersistentVolumeClaim" && requestedBytes(given.spec) < this.minClaimSize)
       throw new ApiError(403, "Forbidden", "minimum storage usage");
     const object = await this.#admit(user, this.#withDefaultClass(given), undefined);
@@ -135,6 +138,15 @@ export class ModelApi {
     const pods = this.#model.ofKind<any>("Pod").filter((pod) => pod.metadata.namespace === namespace && !hasEnded(pod));
     if (pods.length >= (this.podQuotas.get(namespace) ?? Infinity))
       throw new ApiError(403, "Forbidden", `pods "${name}" is forbidden: exceeded quota: ${namespace}`);
+  }
+
+  #checkClaimQuota({ kind, metadata: { namespace }, spec }): void {
+    const claims = this.#model.ofKind<any>(kind).filter(({ metadata }) => metadata.namespace === namespace);
+    const used = claims.reduce((sum, claim) => sum + requestedBytes(claim.spec), 0);
+    const amounts = { requested: requestedBytes(spec), used, limited: this.claimQuotas.get(namespace) ?? Infinity };
+    if (amounts.requested + used <= amounts.limited) return;
+    const parts = Object.entries(amounts).map(([name, bytes]) => `${name}: requests.storage=${bytes}`);
+    throw new ApiError(403, "Forbidden", `exceeded quota: storage, ${parts.join(", ")}`);
   }
 
   #withDefaultClass(object) {

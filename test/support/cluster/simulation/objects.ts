@@ -34,7 +34,7 @@ export function dataVolumeIn(namespace: string, name: string, from, className = 
   return cdiObject("DataVolume", namespace, name, { ...from, pvc: claimSpec(className) }, metadata);
 }
 
-/** A name with `bad` fails terminally, one with `typo` crashes, one with `endless` never ends, and one with `large` needs 2Gi. */
+/** A name with `bad` fails terminally, one with `typo` crashes, one with `endless` never ends, one with `resized` needs scratch space, and one with `large` needs 2Gi. */
 export const fromUrl = (name: string) => ({ source: { http: { url: `http://images.example.org/${name}` } } });
 export const fromClaim = (name: string, namespace = GOLDEN) => ({ source: { pvc: { namespace, name } } });
 export const fromDataSource = (name: string, namespace = GOLDEN) => ({

@@ -72,6 +72,8 @@ export class SimulatedCluster {
   readonly events: string[] = [];
   /** Called before the controller deletes an object. */
   onDelete: (object: any) => void = () => undefined;
+  /** An upload worker's answer when it is asked to retire. */
+  isIdle: (pod: any) => boolean = () => true;
   /** Called after every step of the controller or the model. */
   onStep: () => void = () => undefined;
   /** The controller is killed before its write of this number, and starts again. */
@@ -183,6 +185,7 @@ export class SimulatedCluster {
       settings: this.settings,
       keyring: this.keyring,
       installation: () => undefined,
+      retireWorker: async ({ host }) => this.isIdle(this.all("Pod").find(({ status }) => status.podIP === host)),
       progressOf: () => undefined,
       isQueueDeep: () => false,
     });

@@ -1,0 +1,148 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { ApiError } from "../../../controller/kube/api-error.ts";
+import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
+import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
+import { GOLDEN, PVC, TEAM, dataVolumeIn, fromUrl, stateOf } from "../../support/cluster/simulation/objects.ts";
+import { IMMEDIATE, messages, start, vm } from "../../support/cluster/simulation/one-disk.ts";
+import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
+
+const GIB = 2 ** 30;
+const UPLOAD = { source: { upload: {} } };
+const scratchClaims = (cluster) =>
+  cluster
+    .all(PVC)
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => name.endsWith("-scratch"));
+
+/** Idle uploads of 1Gi, with scratch volumes of so many GiB. */
+async function withUploads(sizes, className = LOCAL_CLASS, namespace = TEAM) {
+  const cluster = new SimulatedCluster();
+  cluster.model.imageFor = () => undefined;
+  for (const [name, size] of Object.entries(sizes)) {
+    const annotations = { ...IMMEDIATE, [ANNOTATIONS.scratchSize]: `${size}Gi` };
+    await cluster.api.create(ADMIN, dataVolumeIn(namespace, name, UPLOAD, className, annotations));
+  }
+  await cluster.settle(1);
+  return cluster;
+}
+
+/** Adds a disk of 1Gi. */
+async function addDisk(cluster, quotaGib, from = fromUrl("os")) {
+  cluster.api.claimQuotas.set(TEAM, quotaGib * GIB);
+  await start(cluster, from, LOCAL_CLASS);
+  await cluster.settle(10);
+  return [stateOf(vm(cluster)), ...scratchClaims(cluster)];
+}
+
+function rejectDisk({ api }, isRejected, resource, used) {
+  const create = api.create.bind(api);
+  const message = `exceeded quota: q, requested: ${resource}=1, used: ${resource}=${used}, limited: ${resource}=${used}`;
+  api.create = (user, object) =>
+    object.kind === PVC && isRejected()
+      ? Promise.reject(new ApiError(403, "Forbidden", message))
+      : create(user, object);
+}
+
+describe("a disk that lacks quota", () => {
+  it("takes as few scratch volumes as will do", async () => {
+    const cluster = await withUploads({ a: 1, b: 3, c: 2 });
+    assert.deepEqual(await addDisk(cluster, 6), ["ImportInProgress", "a-scratch"]);
+    assert.match(cluster.events.join(), /NoScratchSpace DataVolume: .*the disk vm needed its quota/);
+  });
+
+  it("takes none if it would still not fit, and names them", async () => {
+    const cluster = await withUploads({ a: 1, b: 3 });
+    assert.deepEqual(await addDisk(cluster, 2), ["ErrExceededQuota", "a-scratch", "b-scratch"]);
+    assert.match(messages(cluster), /exceeded quota.*scratch space in PVC a-scratch, b-scratch/);
+  });
+
+  it("passes over a worker that has received data", async () => {
+    const cluster = await withUploads({ a: 1, b: 3 });
+    cluster.isIdle = ({ metadata }) => metadata.name !== "cdi-upload-b";
+    assert.deepEqual(await addDisk(cluster, 6), ["ImportInProgress", "b-scratch"]);
+    assert.ok(!cluster.writes.includes("delete Pod cdi-upload-b"));
+  });
+
+  it("waits for a worker that cannot be reached", async () => {
+    const cluster = await withUploads({ a: 1 });
+    cluster.isIdle = () => assert.fail("no route");
+    assert.deepEqual(await addDisk(cluster, 2), ["ErrExceededQuota", "a-scratch"]);
+    cluster.isIdle = () => true;
+    await cluster.settle(10);
+    assert.equal(stateOf(vm(cluster)), "ImportInProgress");
+  });
+
+  it("takes the scratch volume of a worker that cannot start", async () => {
+    const cluster = await withUploads({ a: 1 });
+    cluster.model.kubeletError = ({ metadata }) =>
+      metadata.name === "cdi-upload-a" ? ["ErrImagePull", "timeout"] : undefined;
+    cluster.model.remove(cluster.all("Pod")[0]);
+    await cluster.settle(3);
+    assert.deepEqual(scratchClaims(cluster), ["a-scratch"]);
+    assert.deepEqual(await addDisk(cluster, 2), ["ImportInProgress"]);
+  });
+
+  it("gives a waiting client time to start", async () => {
+    const cluster = await withUploads({ a: 1 });
+    const [{ status }] = cluster.all("Pod");
+    cluster.model.now = new Date(status.containerStatuses[0].state.running.startedAt);
+    await cluster.annotate(cluster.find(PVC, TEAM, "a-scratch"), { [ANNOTATIONS.scratchWantedBy]: "vm" });
+    await cluster.settle(1);
+    assert.deepEqual(scratchClaims(cluster), ["a-scratch"]);
+    await cluster.settle();
+    assert.deepEqual(scratchClaims(cluster), []);
+  });
+
+  it("takes nothing for its own optional scratch volume", async () => {
+    assert.deepEqual(await addDisk(await withUploads({ a: 3 }), 5, UPLOAD), ["UploadReady", "a-scratch"]);
+  });
+
+  it("takes nothing after a single rejection", async () => {
+    const cluster = await withUploads({ a: 1 });
+    let tries = 0;
+    rejectDisk(cluster, () => tries++ === 0, "persistentvolumeclaims", 2);
+    // Each step of the model takes a second, which would end the first backoff before any plan sees it.
+    const { now } = cluster.model;
+    cluster.onStep = () => tries < 2 && !vm(cluster).status && (cluster.model.now = now);
+    assert.deepEqual(await addDisk(cluster, 9), ["ImportInProgress", "a-scratch"]);
+  });
+
+  for (const [resource, expected] of [
+    ["persistentvolumeclaims", ["ImportInProgress"]],
+    [`${LOCAL_CLASS}.storageclass.storage.k8s.io/requests.storage`, ["ImportInProgress"]],
+    ["other.storageclass.storage.k8s.io/requests.storage", ["ErrExceededQuota", "a-scratch"]],
+  ]) {
+    it(`takes a scratch volume only if that counts against ${resource}`, async () => {
+      const cluster = await withUploads({ a: 1 });
+      rejectDisk(cluster, () => scratchClaims(cluster).length > 0, resource, 2);
+      assert.deepEqual(await addDisk(cluster, 9), expected);
+    });
+  }
+});
+
+for (const className of [CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS]) {
+  describe(`an upload that the class ${className} cannot provision`, () => {
+    async function fail(error, namespace = TEAM) {
+      const cluster = await withUploads({ a: 1 }, className, namespace);
+      cluster.model.provisioningError = () => (cluster.model.destroyed.length === 0 ? error : undefined);
+      await start(cluster, UPLOAD, className, { annotations: IMMEDIATE });
+      await cluster.settle(10);
+      return cluster;
+    }
+
+    it("gets the space of an idle upload, without an event that stops virtctl", async () => {
+      const cluster = await fail("rpc error: code = ResourceExhausted");
+      assert.deepEqual(cluster.all("DataVolume").map(stateOf), ["UploadReady", "UploadReady"]);
+      assert.doesNotMatch(cluster.events.join(), /ProvisioningFailed PersistentVolumeClaim/);
+    });
+
+    it("takes nothing for another cause, or from another namespace", async () => {
+      for (const cluster of [await fail("no such Secret in the namespace"), await fail("no space left", GOLDEN)]) {
+        assert.deepEqual(cluster.model.destroyed, []);
+        assert.doesNotMatch(messages(cluster), /Uploads hold/);
+      }
+    });
+  });
+}
