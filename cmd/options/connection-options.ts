@@ -44,7 +44,10 @@ export function addConnectionOptions(command: Command): Command {
     new Option("--insecure", "skip TLS certificate verification"),
     new Option("--header-file <file>", "extra HTTP headers, one `Name: value` per line").argParser(readHeaders),
     new Option("--netrc-file <file>", "credentials by host; default: $NETRC, else ~/.netrc"),
-    new Option("--limit-rate <bytes>", "limit the total download rate, in bytes per second, e.g. 10M").argParser(rate),
+    new Option(
+      "--limit-rate <bytes>",
+      "read any source, also a local one, at this many bytes per second, e.g. 10M",
+    ).argParser(rate),
     new Option(
       "--stall-timeout <seconds>",
       `reconnect after this long without data; default: ${defaultHttpOptions.stallMs / 1000}`,

@@ -4,7 +4,6 @@
 
 const ADVICE: readonly (readonly [options: string, advice: string])[] = [
   ["-C", "Use --reflink for qemu-img's copy offloading, or --resume to continue a download."],
-  ["-r", "Use --limit-rate, which limits downloads."],
   [
     "--target-is-zero",
     "Omit it. If the device's unwritten blocks always stay zero, --unwritten-is-zero keeps it thin.",

@@ -30,6 +30,7 @@ export interface QemuImgFlags {
   readonly S?: number;
   readonly t?: string;
   readonly T?: string;
+  readonly r?: number;
   readonly W?: true;
   readonly m?: string;
   readonly n?: true;
@@ -87,6 +88,11 @@ export function addQemuImgOptions(command: Command): Command {
     .addOption(targetCacheOption())
     .option("-n", "require the target to be an existing block device")
     .addOption(sourceCacheOption())
+    .addOption(
+      new Option("-r <rate>", "--limit-rate, but 10M is binary, and 0 is no limit")
+        .argParser((rate) => parseQuantity(rate.replace(/[kmgtpe]$/i, "$&i")))
+        .conflicts("limitRate"),
+    )
     .option("-W", "no effect: writes are always out of order")
     .option("-m <count>", "no effect: see --threads", (count: string) => {
       if (/^[1-9]\d*$/.test(count)) return count;
@@ -104,6 +110,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
     t: cache,
     n,
     T: sourceCache,
+    r: rate,
     W: _W,
     m: _m,
     ...flags
@@ -139,6 +146,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
     compression: compresses === true ? compression : undefined,
     preallocate: sparse === 0 ? "full" : preallocate,
     direct: flags.direct === true || isDirectMode(cache),
+    limitRate: rate || flags.limitRate,
     directSource: isDirectMode(sourceCache),
   };
 }

@@ -10,8 +10,11 @@ import type { Environment } from "../contract/config.ts";
 import type { DownloadCopy } from "../download/copy/download-copy.ts";
 import { UsageError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
+import { systemClock } from "../http/timing/clock.ts";
 import { isReconnecting } from "../http/timing/outage.ts";
 import { DirectReads } from "../io/direct-reads.ts";
+import type { Pace } from "../io/random-access.ts";
+import { throttledFile, throttledStream } from "../io/throttle.ts";
 import { openReadable } from "../sources/readable.ts";
 import { listDisks, openSource, sourceTypeOf } from "../sources/registry.ts";
 import type { SourceOptions, SourceTypeName } from "../sources/registry.ts";
@@ -87,6 +90,7 @@ export class Call {
   readonly followDirs: readonly string[];
   readonly env: Environment;
   readonly #directReads: DirectReads | undefined;
+  readonly #pace: Pace | undefined;
   readonly #http: HttpOptions;
   readonly #target: string | undefined;
   readonly #cancel = new AbortController();
@@ -115,6 +119,7 @@ export class Call {
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
     this.env = options.env ?? process.env;
     this.#http = httpOptionsOf(options, this.env);
+    this.#pace = this.rateLimit?.pace(systemClock, this.signal);
     this.decoding = access?.decoding ?? {
       decoders: decoderChoice(this.env),
       ...chooseBudget(options, outputsOf(target, options.scratch)),
@@ -128,6 +133,10 @@ export class Call {
 
   get clientCertificate(): HttpOptions["clientCertificate"] {
     return this.#http.clientCertificate;
+  }
+
+  get rateLimit(): HttpOptions["rateLimit"] {
+    return this.#http.rateLimit;
   }
 
   get isReconnecting(): boolean {
@@ -167,18 +176,30 @@ export class Call {
         remedy: "decant reads only an image's current state; qemu-img convert -l extracts a snapshot.",
       });
     }
-    if (typeof pending !== "string") return await this.#withSiblings(pending, join);
+    if (typeof pending !== "string") return this.#throttled(await this.#withSiblings(pending, join));
     const type = this.access?.typeOf(pending) ?? sourceTypeOf(pending, service);
     const common = await this.sourceOptions(pending, type, http);
     const options = {
       ...common,
       nbd: { format },
-      registry: { ...common.registry, copy },
+      registry: { ...common.registry, copy, pace: this.#pace },
       locks: new SourceLocks(locking),
     };
     const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
-    return await this.#withSiblings(source, join, allDisks);
+    const whole = await this.#withSiblings(source, join, allDisks);
+    // The other types limit their own connections.
+    return type === "file" || type === "stdin" ? this.#throttled(whole) : whole;
+  }
+
+  #throttled(source: Source): Source {
+    const pace = this.#pace;
+    if (pace === undefined) return source;
+    return {
+      ...source,
+      file: source.file && throttledFile(source.file, pace),
+      stream: () => throttledStream(source.stream(), pace),
+    };
   }
 
   /** Lists the disks of a vSphere VM. Returns undefined for any other source. */

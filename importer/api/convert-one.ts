@@ -34,6 +34,8 @@ const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4
 /** Hooks that convertAllDisks() uses when the disk is one of several. */
 export interface ConvertHooks {
   readonly role?: Role;
+  /** The limit under which the archive is read. */
+  readonly rateLimit?: Call["rateLimit"];
   /** Called with each target that is opened, so that the caller can commit all disks together at the end. */
   readonly onTarget?: (target: Target) => void;
   readonly warningsOf?: (source: Source) => Call["warnings"];
@@ -43,7 +45,7 @@ export async function convertOne(
   adopt: (resources: Resources) => PendingSource,
   target: string | URL,
   options: ConvertOptions,
-  { warningsOf, role, onTarget }: ConvertHooks = {},
+  { warningsOf, role, onTarget, rateLimit }: ConvertHooks = {},
 ): Promise<ConvertResult> {
   const started = performance.now();
   await using resources = new Resources();
@@ -76,7 +78,11 @@ export async function convertOne(
   }).catch((error: unknown) => {
     throw callbacks.failure ?? error;
   });
-  const { seconds, bottleneck, cpuUse } = throughputOf(report.usage, performance.now() - started);
+  const { seconds, bottleneck, cpuUse, limitRate } = throughputOf(
+    report.usage,
+    performance.now() - started,
+    rateLimit ?? call.rateLimit,
+  );
   return {
     source: opened.source.name,
     wrappers: report.wrappers,
@@ -95,6 +101,7 @@ export async function convertOne(
     phases: report.phases,
     stages: stagesOf(report.usage),
     ...(bottleneck !== undefined && { bottleneck }),
+    ...(limitRate !== undefined && { limitRate }),
     ...(cpuUse !== undefined && { cpuUse }),
     warnings: wordWarnings(report.warnings),
     notes: wordWarnings(report.notes),

@@ -51,7 +51,7 @@ export type CommonOptions = Optional<{
   headers: Readonly<Record<string, string>> | readonly (readonly [name: string, value: string])[];
   /** Default: `$NETRC`, else `~/.netrc`. */
   netrcFile: string;
-  /** Download limit in bytes per second, over all connections of the call. */
+  /** Limits the bytes per second that are read, over all sources and connections of the call. */
   limitRate: number;
   /** Also reads the backing files or VMDK extent files that a local image refers to, if they are in its directory. */
   follow: boolean;
@@ -205,6 +205,8 @@ export interface ConvertResult {
    * process, so other work in it counts too.
    */
   readonly bottleneck?: Bottleneck;
+  /** The rate limit in bytes per second, if that made the source the bottleneck. */
+  readonly limitRate?: number;
   /** Where the CPU time went, if the CPU or its limit was the bottleneck, or if other programs took the cores. */
   readonly cpuUse?: CpuUse;
   readonly warnings: readonly Warning[];

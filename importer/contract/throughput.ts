@@ -17,6 +17,8 @@ export interface Throughput {
   readonly bytesFilled?: number;
   readonly seconds: number;
   readonly bottleneck?: Bottleneck | undefined;
+  /** The rate limit in bytes per second, if that made the source the bottleneck. */
+  readonly limitRate?: number;
   readonly cpuUse?: CpuUse | undefined;
 }
 
@@ -48,10 +50,11 @@ export function bottleneckText(bottleneck: Bottleneck, to: Audience, cpuUse: Cpu
 
 /** For example `read 10.0 MB/s, wrote 25.3 MB/s`, followed by the bottleneck if there is one. */
 export function throughputText(
-  { bytesRead, bytesWritten, bytesFilled = 0, seconds, bottleneck, cpuUse }: Throughput,
+  { bytesRead, bytesWritten, bytesFilled = 0, seconds, bottleneck, cpuUse, limitRate }: Throughput,
   to: Audience,
 ): string {
   const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate((bytesWritten + bytesFilled) / seconds)}`;
+  if (limitRate !== undefined) return `${rates}; limited by --limit-rate to ${showRate(limitRate)}`;
   return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to, cpuUse)}`;
 }
 

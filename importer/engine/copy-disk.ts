@@ -7,6 +7,7 @@ import { Interrupted } from "../errors.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
+import { PAGE } from "../system/page-aligned.ts";
 import { RemoteCopier } from "./remote/copy-remote-disk.ts";
 import { routeExtent } from "./disk-outlet.ts";
 import type { CopyOutlet } from "./disk-outlet.ts";
@@ -47,12 +48,13 @@ async function copyInBatches(
   outlet: CopyOutlet,
   pause: () => Promise<void>,
 ): Promise<void> {
-  const planner = new JobPlanner(file.size, file.spec.remote === undefined ? RUN_LENGTH : REMOTE_RUN_LENGTH);
-  const runner = file.downloader ? new JobDownload(file.downloader, outlet) : new JobReader(file.spec, outlet);
+  const runLength = runLengthOf(file);
+  const planner = new JobPlanner(file.size, runLength);
+  const runner = file.downloader ? new JobDownload(file.downloader, outlet) : new JobReader(file, outlet);
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
     if (runner instanceof JobDownload) await runner.run(planner.jobs(), pause);
-    else await runner.run(jobsInDiskOrder(planner.pieces(), file.size));
+    else await runner.run(jobsInDiskOrder(planner.pieces(), file.size, runLength));
   };
   const holes = dataRanges(file, outlet.grain);
   for await (const extents of extentsAhead(image, file)) {
@@ -69,4 +71,10 @@ async function copyInBatches(
     await pause();
   }
   await runBatch();
+}
+
+/** Under a low rate limit jobs are short, so that the writes are as even as the reads. */
+function runLengthOf({ spec, pace }: RandomAccess): number {
+  if (pace === undefined) return spec.remote === undefined ? RUN_LENGTH : REMOTE_RUN_LENGTH;
+  return Math.min(RUN_LENGTH, Math.max(PAGE, 2 ** Math.floor(Math.log2(pace.pieceLength))));
 }

@@ -15,16 +15,26 @@ import type { PieceDownloader, ReadCache } from "./pieces.ts";
 import { readSome } from "./read-descriptor.ts";
 import type { Descriptor } from "./read-descriptor.ts";
 
+/** A rate limit for local reads. */
+export interface Pace {
+  /** The most bytes that one read should take. */
+  readonly pieceLength: number;
+  /** Resolves when the limit allows so many more bytes. @throws Interrupted */
+  take(bytes: number): Promise<void>;
+}
+
 export interface RandomAccess {
   readonly size: number;
   /**
    * Fills `into` from `offset` on; several reads may be pending at once. A local file returns a number, and a remote
-   * file a promise.
+   * or throttled file a promise.
    * @returns how many bytes; fewer than asked only at the end of the file
    * @throws SourceError
    */
   readAt(into: Uint8Array, offset: number): number | Promise<number>;
   readonly spec: ReadSpec;
+  /** Set if a local file is throttled. Whatever reads it by its `spec` must keep to this pace. */
+  readonly pace?: Pace | undefined;
   /** Only for a remote file: downloads its data in long responses. */
   readonly downloader?: PieceDownloader | undefined;
   /** Only for a remote file: caches the image's tables. */
@@ -113,6 +123,7 @@ export function cannotRead(name: string, position: number, cause: unknown): Sour
 export class FileSegments implements RandomAccess {
   readonly spec: ReadSpec;
   readonly size: number;
+  readonly pace: Pace | undefined;
   readonly #segments: PackedExtents;
   readonly #file: RandomAccess;
 
@@ -122,6 +133,7 @@ export class FileSegments implements RandomAccess {
     this.size = spec.size;
     this.#segments = new PackedExtents(segments);
     this.#file = file;
+    this.pace = file.pace;
   }
 
   readAt(into: Uint8Array, offset: number): number | Promise<number> {

@@ -7,12 +7,13 @@ import { openBackgroundAccess } from "./background-access.ts";
 import type { Span } from "./pieces.ts";
 import type { RandomAccess } from "./random-access.ts";
 import { readAhead, READS_AHEAD } from "./read-ahead.ts";
+import { throttledFile } from "./throttle.ts";
 
 /** A cached read is short, so that its bytes stay in the CPU's cache. A direct read costs more for each call. */
 const CACHED = { length: MIB, depth: 1 };
 const DIRECT = { length: 2 * MIB, depth: READS_AHEAD };
 
-export type ReadableFile = Pick<RandomAccess, "readAt"> & Partial<Pick<RandomAccess, "spec">>;
+export type ReadableFile = Pick<RandomAccess, "readAt"> & Partial<Pick<RandomAccess, "spec" | "pace">>;
 
 export interface ReadPiece extends Span {
   /** Valid until the next piece is requested. Shorter than `length` only at the file's end. */
@@ -27,7 +28,7 @@ export class RangeReader {
   constructor(file: ReadableFile) {
     const { spec } = file;
     const isDirect = spec?.fd !== undefined && spec.direct === true;
-    this.#file = isDirect ? openBackgroundAccess(spec) : file;
+    this.#file = isDirect ? throttledFile(openBackgroundAccess(spec), file.pace) : file;
     this.#reads = isDirect ? DIRECT : CACHED;
   }
 

@@ -31,6 +31,10 @@ const MAJORITY = 0.55;
 /** A wait must exceed the share of every other cause by this much. */
 const LEAD = 0.15;
 
+export function isMostOfRun(ms: number, elapsedMs: number): boolean {
+  return ms >= MIN_JUDGED_MS && ms >= MAJORITY * elapsedMs;
+}
+
 /** @param elapsedMs the whole import, with the connecting and the failed attempts that `times` does not cover */
 export function bottleneckOf(
   times: Times,
@@ -39,7 +43,7 @@ export function bottleneckOf(
 ): Bottleneck | undefined {
   const { wallMs, cpuMs, sourceMs, targetMs, throttledMs } = times;
   const quota = cpuQuota < totalCores ? cpuQuota : undefined;
-  if (wallMs < MIN_JUDGED_MS || wallMs < MAJORITY * elapsedMs) return undefined;
+  if (!isMostOfRun(wallMs, elapsedMs)) return undefined;
   const isMost = (ms: number): boolean => ms >= MAJORITY * wallMs;
   const isSaturated = (ms: number): boolean => isMost(ms) && ms >= SATURATED * (wallMs - times.flushMs);
 

@@ -2,9 +2,10 @@
  * The bytes that an import has moved so far, and where its time went.
  */
 import type { Throughput } from "../contract/throughput.ts";
+import type { RateLimit } from "../http/timing/rate-limit.ts";
 import type { Stages } from "../phases.ts";
 import { readMachine } from "../system/machine/machine.ts";
-import { bottleneckOf } from "./bottleneck.ts";
+import { bottleneckOf, isMostOfRun } from "./bottleneck.ts";
 import type { Times } from "./bottleneck.ts";
 import { cpuUseOf } from "./cpu-use.ts";
 
@@ -39,10 +40,11 @@ export function stagesOf({ stages }: Pick<Usage, "stages">): Stages {
 }
 
 /** @param elapsedMs see `bottleneckOf` */
-export function throughputOf(usage: Usage, elapsedMs: number): Throughput {
+export function throughputOf(usage: Usage, elapsedMs: number, limit?: RateLimit): Throughput {
   const { bytesRead, bytesWritten, bytesFilled, times } = usage;
   const machine = readMachine();
-  const bottleneck = bottleneckOf(times, machine, elapsedMs);
+  const isLimited = limit !== undefined && isMostOfRun(limit.limitingMs, elapsedMs);
+  const bottleneck = isLimited ? "source" : bottleneckOf(times, machine, elapsedMs);
   const cpuUse = cpuUseOf(usage, machine, bottleneck);
   return {
     bytesRead,
@@ -51,6 +53,7 @@ export function throughputOf(usage: Usage, elapsedMs: number): Throughput {
     seconds: Math.ceil(elapsedMs) / 1000,
     bottleneck,
     cpuUse,
+    ...(isLimited && { limitRate: limit.bytesPerSecond }),
   };
 }
 

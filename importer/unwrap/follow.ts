@@ -14,6 +14,7 @@ import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { JoinedFiles } from "../io/joined-files.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import { throttledFile } from "../io/throttle.ts";
 import { detectInFile, readHead } from "./detect-image.ts";
 import { findBacking } from "./find-backing.ts";
 import { findParent } from "./find-parent.ts";
@@ -66,7 +67,7 @@ export async function followReferences(
     ...unwrapped,
     format: opened,
     ...(chain.layers.length > 1 && { chain: chain.layers }),
-    file: new JoinedFiles({ name: file.spec.name, size, parts }, parts),
+    file: throttledFile(new JoinedFiles({ name: file.spec.name, size, parts }, parts), file.pace),
     stream: undefined,
   };
 }

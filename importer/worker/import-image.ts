@@ -69,7 +69,7 @@ export async function importInto(
     async run(running) {
       onStart?.(running);
       using _ = logProgress(running, settings);
-      const report = await runMeasured(running, settings).catch(spill.explain).catch(fit.explain);
+      const report = await runMeasured(running, settings, call.rateLimit).catch(spill.explain).catch(fit.explain);
       ({ throughput } = report);
       return report;
     },

@@ -4,6 +4,7 @@
 import { performance } from "node:perf_hooks";
 import { throughputText } from "../contract/throughput.ts";
 import type { Throughput } from "../contract/throughput.ts";
+import type { RateLimit } from "../http/timing/rate-limit.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import { stagesOf, throughputOf } from "../processor/usage.ts";
@@ -17,10 +18,10 @@ export interface MeasuredReport extends Report {
 }
 
 /** Runs the import. Each line's figures cover all the time since its start. */
-export async function runMeasured(attempts: Import, { mode, log }: Worker): Promise<MeasuredReport> {
+export async function runMeasured(attempts: Import, { mode, log }: Worker, limit?: RateLimit): Promise<MeasuredReport> {
   const started = performance.now();
   const write = (message: string, usage: Usage): Throughput => {
-    const throughput = throughputOf(usage, performance.now() - started);
+    const throughput = throughputOf(usage, performance.now() - started, limit);
     const text = throughputText(throughput, mode.audience);
     log.info(message, { text, ...throughput, stages: stagesOf(usage) });
     return throughput;

@@ -28,6 +28,7 @@ import type { DiskDirectory } from "./disk-directory.ts";
 const OF_ARCHIVE: ConvertOptions = {
   checksum: undefined,
   checksumFile: undefined,
+  limitRate: undefined,
   follow: false,
   join: false,
   cert: undefined,
@@ -75,7 +76,11 @@ export async function convertOva(
       opened.unshift(target);
     };
     const [index, settings] = [(isCd ? cdroms : disks).indexOf(drive), { ...OF_ARCHIVE, ...own, ...(isCd && AS_ISO) }];
-    const converted = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, { role, onTarget });
+    const converted = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, {
+      role,
+      onTarget,
+      rateLimit: call.rateLimit,
+    });
     const { virtualSize: _, ...names } = listEntryOf(drive);
     const { virtualSize } = converted;
     const wrappers = names.file === "" ? [] : [...reader.wrappers, ...converted.wrappers];

@@ -34,7 +34,11 @@ export interface LocalJob {
  * @param pieces   rows of a job, in disk order
  * @param hostSize length of the image file; no job reads past it
  */
-export function* jobsInDiskOrder(pieces: Iterable<Float64Array>, hostSize: number): Generator<LocalJob> {
+export function* jobsInDiskOrder(
+  pieces: Iterable<Float64Array>,
+  hostSize: number,
+  runLength = RUN_LENGTH,
+): Generator<LocalJob> {
   const items = new Float64Array(MAX_ROWS * ITEM_FIELDS);
   let [rows, length, hostEnd] = [0, 0, 0];
   for (const piece of pieces) {
@@ -42,7 +46,7 @@ export function* jobsInDiskOrder(pieces: Iterable<Float64Array>, hostSize: numbe
     // The row of an extent that the file cuts short is short too. Otherwise it would get the next read's bytes.
     const stored = Math.max(0, Math.min(itemField(piece, 0, ITEM.storedLength), hostSize - start));
     const gap = start > hostEnd && start - hostEnd < GAP_LIMIT ? start - hostEnd : 0;
-    const longest = piece[ITEM.encoding] === PLAIN ? RUN_LENGTH : ENCODED_RUN_LENGTH;
+    const longest = piece[ITEM.encoding] === PLAIN ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
     if (rows === MAX_ROWS || (rows > 0 && length + gap + stored > longest)) {
       yield placeReads(items.slice(0, rows * ITEM_FIELDS));
       rows = 0;

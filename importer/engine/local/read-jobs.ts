@@ -5,8 +5,9 @@
 import { openBackgroundAccess } from "../../io/background-access.ts";
 import { openCacheAdvice } from "../../io/cache-advice.ts";
 import { truncatedWhileRead } from "../../io/random-access.ts";
-import type { RandomAccess, ReadSpec } from "../../io/random-access.ts";
+import type { RandomAccess } from "../../io/random-access.ts";
 import { READS_AHEAD, runAhead } from "../../io/read-ahead.ts";
+import { throttledFile } from "../../io/throttle.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
 import { JobBuffers } from "../jobs/job-buffers.ts";
 import { RUN_LENGTH } from "../jobs/planner.ts";
@@ -21,15 +22,16 @@ export class JobReader {
   readonly #outlet: CopyOutlet;
   readonly #buffers = new JobBuffers(RUN_LENGTH);
 
-  constructor(spec: ReadSpec, outlet: CopyOutlet) {
-    this.#file = openBackgroundAccess(spec);
+  constructor({ spec, pace }: RandomAccess, outlet: CopyOutlet) {
+    this.#file = throttledFile(openBackgroundAccess(spec), pace);
     this.#outlet = outlet;
   }
 
   /** Resolves once all jobs are submitted. @throws SourceError, and the first error of any job */
   async run(planned: IterableIterator<LocalJob>): Promise<void> {
     const { pool } = this.#outlet;
-    const advise = openCacheAdvice(this.#file.spec);
+    // The kernel's reads would escape a rate limit.
+    const advise = this.#file.pace ? undefined : openCacheAdvice(this.#file.spec);
     const jobs = advise === undefined ? planned : prefetching(planned, advise);
     const loaded = runAhead(jobs, (job) => this.#load(job), pool.isInline ? READS_AHEAD : AHEAD_OF_WORKERS);
     for await (const { request, result: buffer, waitedMs } of loaded) {

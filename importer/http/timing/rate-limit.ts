@@ -1,9 +1,12 @@
 /**
- * A download rate limit shared by all connections. After each read, a connection reserves the time that its bytes take
+ * The rate limit of a call, shared by all its connections and local files. Each read reserves the time that its bytes take
  * at the limit, and waits until that reservation ends.
  */
+import { setMaxListeners } from "node:events";
+import type { Pace } from "../../io/random-access.ts";
 import type { Throttle } from "../response/body-reader.ts";
 import type { Clock } from "./clock.ts";
+import { pause } from "./clock.ts";
 
 /**
  * How much unused time a reader may make up for with a burst. Without this, every slightly late timer would lower the
@@ -17,15 +20,20 @@ const CREDIT_MS = 100;
  */
 const PIECES_PER_SECOND = 8;
 
+/** A reader that gets this share of the limit is held back by nothing else. */
+const REACHED = 0.9;
+
 export class RateLimit {
   /** Bytes that one read should take at most. */
   readonly pieceLength: number;
-  readonly #bytesPerSecond: number;
+  readonly bytesPerSecond: number;
+  #firstMs: number | undefined;
+  #totalMs = 0;
   #reservedUntilMs = 0;
 
   /** @param bytesPerSecond at least 1 */
   constructor(bytesPerSecond: number) {
-    this.#bytesPerSecond = bytesPerSecond;
+    this.bytesPerSecond = bytesPerSecond;
     this.pieceLength = Math.max(1, Math.floor(bytesPerSecond / PIECES_PER_SECOND));
   }
 
@@ -36,9 +44,30 @@ export class RateLimit {
     };
   }
 
+  /** For local sources. */
+  pace(clock: Clock, signal: AbortSignal): Pace {
+    setMaxListeners(0, signal); // each pending read waits on it
+    return {
+      pieceLength: this.pieceLength,
+      take: async (bytes) => {
+        const ms = this.reserve(bytes, Number(clock.ticks()) / 1e6);
+        // A timer takes at least a millisecond, which would slow down thousands of small reads. The debt stays reserved.
+        if (ms >= 1) await pause(ms, clock, signal);
+      },
+    };
+  }
+
+  /** For how long the limit has set the speed; 0 if the reads were slower anyway. */
+  get limitingMs(): number {
+    return this.#totalMs >= REACHED * (this.#reservedUntilMs - (this.#firstMs ?? 0)) ? this.#totalMs : 0;
+  }
+
   /** @returns the milliseconds to wait before delivering the bytes */
   reserve(bytes: number, nowMs: number): number {
-    this.#reservedUntilMs = Math.max(this.#reservedUntilMs, nowMs - CREDIT_MS) + (bytes * 1000) / this.#bytesPerSecond;
+    const ms = (bytes * 1000) / this.bytesPerSecond;
+    this.#firstMs ??= nowMs;
+    this.#totalMs += ms;
+    this.#reservedUntilMs = Math.max(this.#reservedUntilMs, nowMs - CREDIT_MS) + ms;
     return Math.max(0, this.#reservedUntilMs - nowMs);
   }
 }

@@ -40,12 +40,15 @@ import type { Source } from "../source.ts";
 import { withAmbientCredentials } from "../ambient-credentials.ts";
 import type { DownloadCopy } from "../../download/copy/download-copy.ts";
 import type { DirectReads } from "../../io/direct-reads.ts";
+import type { Pace } from "../../io/random-access.ts";
 
 export interface ContainerImageOptions {
   /** Network settings. Basic credentials in them are used for the registry. */
   readonly http: HttpOptions;
   /** Set if a local archive is to bypass the page cache. */
   readonly directReads?: DirectReads | undefined;
+  /** Limits the rate of a local archive. */
+  readonly pace?: Pace | undefined;
   /** Default: the credentials in `http`, else those in the auth files that `env` points to. */
   readonly login?: RegistryLogin | undefined;
   /** If this is a pull secret (`.dockerconfigjson`), its credentials are used. */
@@ -83,7 +86,8 @@ const MAX_INDEXES = 4;
  */
 export async function openContainerImage(text: string, options: ContainerImageOptions): Promise<ContainerImage> {
   const reference = parseImageReference(text);
-  if (reference.kind === "archive") return await openIn(OciArchive.open(reference, options.directReads), text, options);
+  if (reference.kind === "archive")
+    return await openIn(OciArchive.open(reference, options.directReads, options.pace), text, options);
   const given = givenLogin(reference, options);
   return await withAmbientCredentials(
     async () => given ?? (await storedLogin(reference, options.env)),

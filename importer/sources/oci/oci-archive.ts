@@ -19,7 +19,7 @@ import { checkFulfilled, checkNeed } from "../../io/drive-parser.ts";
 import { SourceError } from "../../errors.ts";
 import { FileStream } from "../../io/file-stream.ts";
 import { openLocalAccess } from "../../io/random-access.ts";
-import type { LocalAccess } from "../../io/random-access.ts";
+import type { LocalAccess, Pace } from "../../io/random-access.ts";
 import { openFile } from "../file.ts";
 import type { Source } from "../source.ts";
 import { checkContent } from "./content-digest.ts";
@@ -29,6 +29,7 @@ import { MAX_MANIFEST_LENGTH, parseManifest } from "./manifest.ts";
 import type { Descriptor, ImageIndex, ImageManifest } from "./manifest.ts";
 import type { ArchiveReference } from "./reference.ts";
 import type { DirectReads } from "../../io/direct-reads.ts";
+import { throttledFile } from "../../io/throttle.ts";
 
 const INDEX = "index.json";
 const BLOB = /^blobs\/sha(?:256|512)\/[0-9a-f]{64,128}$/;
@@ -49,17 +50,20 @@ interface LayoutFiles {
 export class OciArchive implements ImageStore {
   readonly #reference: ArchiveReference;
   readonly #files: LayoutFiles;
+  readonly #pace: Pace | undefined;
 
-  private constructor(reference: ArchiveReference, files: LayoutFiles) {
+  private constructor(reference: ArchiveReference, files: LayoutFiles, pace: Pace | undefined) {
+    this.#pace = pace;
     this.#reference = reference;
     this.#files = files;
   }
 
   /** @throws SourceError; FormatError FORMAT_UNRECOGNISED if it is not a tar with an image layout */
-  static open(reference: ArchiveReference, directReads?: DirectReads): OciArchive {
+  static open(reference: ArchiveReference, directReads?: DirectReads, pace?: Pace): OciArchive {
     return new OciArchive(
       reference,
       (reference.isDirectory === true ? directoryFiles : tarFiles)(reference.path, directReads),
+      pace,
     );
   }
 
@@ -83,7 +87,7 @@ export class OciArchive implements ImageStore {
   }
 
   async blob({ digest }: Descriptor): Promise<StoredBlob> {
-    const stream = new FileStream(this.#open(blobName(digest)));
+    const stream = new FileStream(throttledFile(this.#open(blobName(digest)), this.#pace));
     return await Promise.resolve({ stream, resumes: () => 0 });
   }
 
