@@ -4,6 +4,7 @@
 import type { DiskImage } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";
 import { Interrupted } from "../errors.ts";
+import { dataBytesFrom } from "../io/data-bytes.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
@@ -57,12 +58,20 @@ async function copyInBatches(
     else await runner.run(jobsInDiskOrder(planner.pieces(), file.size, runLength));
   };
   const holes = dataRanges(file, outlet.grain);
+  let listedBytes = 0;
+  let needsTotal = outlet.expect !== undefined && file.spec.remote === undefined;
   for await (const extents of extentsAhead(image, file)) {
     for (const extent of extents) {
       for (const part of holes.split(extent)) {
-        if (planner.isFull) await runBatch();
+        if (planner.isFull) {
+          if (needsTotal)
+            outlet.expect?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, pause)));
+          needsTotal = false;
+          await runBatch();
+        }
         const data = routeExtent(part, outlet);
         if (data !== undefined) planner.add(data);
+        listedBytes += data?.length ?? 0;
       }
     }
     await outlet.settle();

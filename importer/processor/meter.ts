@@ -28,6 +28,7 @@ export class Meter {
   #counted: CountedStream | undefined;
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
   #disk: { readonly outlet: DiskOutlet; dataBytes: number; expected: number; share: number } | undefined;
+  #streamLength: number | undefined;
   #reached = 0;
   #checks: { done: number; readonly total: number } | undefined;
   #pool: JobPool | undefined;
@@ -39,8 +40,9 @@ export class Meter {
     this.#source = source;
   }
 
-  /** Counts the source's bytes as stored, before any decompression. */
-  countSource(stream: ByteStream): ByteStream {
+  /** Counts the source's bytes as stored, before any decompression. @param length given if only a part is read */
+  countSource(stream: ByteStream, length?: number): ByteStream {
+    this.#streamLength = length;
     return (this.#counted = new CountedStream(stream));
   }
 
@@ -120,7 +122,8 @@ export class Meter {
       return { phase, done: this.#reached, total: capacity };
     }
     if (this.#disk === undefined) {
-      return { phase, done: this.streamedBytes ?? 0, total: this.#source.transferred?.().total ?? this.#source.size };
+      const total = this.#source.transferred?.().total ?? this.#streamLength ?? size;
+      return { phase, ...(this.#source.dataProgress?.() ?? { done: this.streamedBytes ?? 0, total }) };
     }
     const disk = this.#disk;
     const { bytesWritten, bytesZeroed } = disk.outlet.pool.totals();

@@ -41,6 +41,8 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
    * @throws SourceError
    */
   confirm?(): Promise<readonly Warning[] | undefined>;
+  /** For a stream that skips holes: its progress in the bytes that have to be fetched. */
+  dataProgress?(): { readonly done: number; readonly total: number };
   /** How often the stream has been resumed so far. */
   resumes?(): number;
   /** Reopens the source after it was closed; undefined if it can be read only once. @throws the errors of opening */

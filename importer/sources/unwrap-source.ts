@@ -58,7 +58,7 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
   /** Set if a download that is read in order is to be resumable. */
   readonly resuming?: Resuming | undefined;
   /** Lets the caller count or hash the source's bytes, before any decompression, if they are read as a stream. */
-  readonly wrapStream: (stream: ByteStream) => ByteStream;
+  readonly wrapStream: (stream: ByteStream, length?: number) => ByteStream;
 }
 
 /** @throws FormatError, SourceError */

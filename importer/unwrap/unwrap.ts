@@ -105,7 +105,7 @@ interface Detected extends Findings {
 export async function unwrapFile(
   outer: RandomAccess,
   given: UnwrapOptions,
-  counted: (stream: ByteStream) => ByteStream = (stream) => stream,
+  counted: (stream: ByteStream, length: number) => ByteStream = (stream) => stream,
 ): Promise<Unwrapped> {
   const found = noFindings();
   let file = outer;
@@ -120,13 +120,13 @@ export async function unwrapFile(
     const member =
       wrapper.name === "tar" ? await openMember(wrapper, file, options.member, selecting(options)) : undefined;
     if (member === undefined)
-      return await unwrapStream(counted(new FileStream(file)), options, () => Promise.resolve(file), found);
+      return await unwrapStream(counted(new FileStream(file), file.size), options, () => Promise.resolve(file), found);
     addWrapper(found, wrapper);
     addMember(found, member);
     options = within(member.name, options);
     if (member.split !== undefined) return { ...found, ...member.split, file: member.file, stream: undefined };
     if (member.checkedStream !== undefined)
-      return await unwrapStream(counted(member.checkedStream), options, undefined, found);
+      return await unwrapStream(counted(member.checkedStream, member.file.size), options, undefined, found);
     file = member.file;
   }
 }

@@ -106,8 +106,8 @@ export async function openInput(context: Context<BaseTarget>, unwrapping = unwra
     follow:
       options.follow === true ? { resources: inputs, target: target.name, folders: options.followDirs } : undefined,
     onDescriptor: (xml) => (descriptor = xml),
-    wrapStream(stream) {
-      const counted = meter.countSource(activities.use(stream));
+    wrapStream(stream, length) {
+      const counted = meter.countSource(activities.use(stream), length);
       checksummed = options.checksum && new ChecksummedStream(counted, options.checksum);
       return checksummed ?? counted;
     },

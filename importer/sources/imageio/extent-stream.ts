@@ -18,6 +18,8 @@ const PIECE_LENGTH = 2 * 1024 * 1024;
 const MAX_AT_ONCE = 4;
 
 export class ExtentStream implements ByteStream {
+  /** The bytes that have to come over the network. */
+  readonly dataLength: number;
   readonly #file: RemoteFile;
   readonly #size: number;
   readonly #wanted: Iterator<DataRun>;
@@ -30,6 +32,7 @@ export class ExtentStream implements ByteStream {
   constructor(file: RemoteFile, { size, runs }: DiskExtents, connections: number) {
     this.#file = file;
     this.#size = size;
+    this.dataLength = runs.reduce((sum, { start, end }) => sum + end - start, 0);
     this.#wanted = piecesOf(runs);
     const atOnce = Math.max(1, Math.min(connections, MAX_AT_ONCE));
     this.#pieces = new PieceQueue(atOnce, { fetch: (run) => this.#fetch(run) });

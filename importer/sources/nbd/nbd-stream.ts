@@ -18,6 +18,9 @@ const MAX_CONCURRENT_READS = 64;
 /** The number of bytes that one block status request asks about. */
 const STATUS_LENGTH = 1024 * 1024 * 1024;
 
+/** A server that is slow to report block status is not asked ahead for longer than this. */
+const MAX_SURVEY_MS = 5000;
+
 interface Run {
   readonly end: number;
   readonly isZero: boolean;
@@ -38,6 +41,9 @@ export class NbdStream implements ByteStream {
   #atRun = 0;
   #asked: number;
   #askedRun = 0;
+  /** The zeros that were delivered, and those that `#survey` has found. */
+  readonly #zeros = { passed: 0, found: 0 };
+  #surveying: Promise<void> | undefined;
 
   /** @param readLength the longest read, unless the server's limit is lower */
   constructor(client: NbdClient, readLength: number, range: PieceRange = { start: 0, end: client.size }) {
@@ -68,6 +74,7 @@ export class NbdStream implements ByteStream {
       ? zerosAtOnce(run.end - this.#at, into, maxZeros)
       : await this.#pieces.take(into, this.#at);
     this.#at += count;
+    if (run.isZero) this.#zeros.passed += count;
     if (this.#at === run.end) this.#atRun += 1;
     return run.isZero ? -count : count;
   }
@@ -75,6 +82,28 @@ export class NbdStream implements ByteStream {
   /** Does not close the client, which belongs to the caller. */
   close(): void {
     this.#pieces.close();
+  }
+
+  /** Leaves out the zeros that are known. @param surveys looks for those ahead too, in the background */
+  progress(surveys: boolean): { done: number; total: number } {
+    // If the connection fails, the reads report that.
+    if (surveys) this.#surveying ??= this.#survey().catch(() => undefined);
+    const { passed, found } = this.#zeros;
+    const done = this.#at - passed;
+    return { done, total: Math.max(done, this.#end - Math.max(passed, found)) };
+  }
+
+  async #survey(): Promise<void> {
+    const deadline = performance.now() + MAX_SURVEY_MS;
+    for (let at = 0; at < this.#end && !this.#pieces.isClosed && performance.now() < deadline;) {
+      const status = await this.#client.blockStatus(at, Math.min(STATUS_LENGTH, this.#end - at));
+      if (status === undefined) return;
+      for (const { length, isZero } of status) {
+        if (isZero) this.#zeros.found += length;
+        at += length;
+      }
+      at = alignUp(at, this.#client.blockSize);
+    }
   }
 
   /** Fetches the next block status. If the server provides none, the whole range counts as data. */

@@ -38,11 +38,14 @@ export async function openNbd(uri: string, { http, signal, format }: NbdOptions)
     client.close();
     throw error;
   }
-  return { ...nbdSource(name, client, READ_LENGTH), guestDisk: (format ?? "raw") === "raw" ? "plain" : undefined };
+  return {
+    ...nbdSource(name, client, READ_LENGTH, true),
+    guestDisk: (format ?? "raw") === "raw" ? "plain" : undefined,
+  };
 }
 
-/** Closing the source closes the client. */
-export function nbdSource(name: string, client: NbdClient, readLength: number): Source {
+/** Closing the source closes the client. @param surveys see `NbdStream.progress` */
+export function nbdSource(name: string, client: NbdClient, readLength: number, surveys = false): Source {
   const stream = new NbdStream(client, readLength);
   return {
     name,
@@ -51,6 +54,7 @@ export function nbdSource(name: string, client: NbdClient, readLength: number): 
     file: undefined,
     guestDisk: "plain",
     stream: () => stream,
+    dataProgress: () => stream.progress(surveys),
     close: () => {
       stream.close();
       client.close();
