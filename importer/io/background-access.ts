@@ -27,6 +27,7 @@ export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
           throw cannotRead(name, position, error);
         },
       );
+      if (bytesRead === 0 && part.grows === true) break;
       if (bytesRead === 0) throw truncatedWhileRead(name);
       done += bytesRead;
     }

@@ -4,12 +4,13 @@
  * SEEK_DATA and SEEK_HOLE are called lazily, so a file without holes costs two calls. If they are unavailable,
  * everything counts as data.
  */
+import fs from "node:fs";
 import { PackedExtents } from "../../formats/archives/packed-extents.ts";
 import { alignDown, alignUp } from "../../formats/helpers/bytes.ts";
 import { partitionPoint } from "../../formats/helpers/partition-point.ts";
 import type { Extent } from "../../formats/disk-format.ts";
 import { loadKernel } from "../system/kernel.ts";
-import { partAt } from "./joined-files.ts";
+import { partAt, partsOf } from "./joined-files.ts";
 import type { RandomAccess } from "./random-access.ts";
 
 export interface DataRanges {
@@ -37,8 +38,7 @@ const MAX_REMEMBERED = 65_536;
 /** @param grain the alignment of holes; the unaligned edges of a hole count as data */
 export function dataRanges(file: RandomAccess, grain = 1): DataRanges {
   const { segments } = file.spec;
-  const find =
-    segments === undefined ? remembering(findInFile(file)) : findInSegments(new PackedExtents(segments), file.size);
+  const find = segments === undefined ? findInFile(file) : findInSegments(new PackedExtents(segments), file.size);
   let data: Range = { start: 0, end: 0 };
   // A generator, because a raw disk is one extent that may have millions of holes.
   function* parts(start: number, hostStart: number, hostEnd: number): Generator<Extent> {
@@ -82,19 +82,23 @@ function remembering(find: FindData): FindData {
 
 function findInFile(file: RandomAccess): FindData {
   const kernel = loadKernel();
-  const { fd, parts = fd === undefined ? [] : [{ fd, start: 0, size: file.size }] } = file.spec;
-  return (offset) => {
+  const parts = file.spec.remote === undefined ? partsOf(file.spec) : [];
+  const find: FindData = (offset) => {
     const part = partAt(parts, offset);
     if (kernel === undefined || part === undefined)
       return { start: part === undefined && parts.length > 0 ? offset : 0, end: Infinity };
     const partEnd = part.start + part.size;
+    const length = part.grows === true ? fs.fstatSync(part.fd).size : part.size;
     const start = kernel.seek(part.fd, "data", offset - part.start);
-    if (start === "ENXIO") return { start: partEnd, end: partEnd }; // nothing but a hole follows
+    if (start === "ENXIO") return { start: part.start + length, end: partEnd }; // nothing but a hole follows
     if (typeof start === "string") return { start: part.start, end: partEnd }; // a filesystem that cannot tell
     const end = kernel.seek(part.fd, "hole", start);
     const dataEnd = typeof end === "string" ? partEnd : part.start + end;
     return { start: part.start + start, end: dataEnd >= file.size ? Infinity : dataEnd };
   };
+  const remembered = remembering(find);
+  // A running VM may since have filled a hole, also with old data that it copied from a backing file.
+  return (offset) => (partAt(parts, offset)?.grows === true ? find : remembered)(offset);
 }
 
 function findInSegments(segments: PackedExtents, size: number): FindData {

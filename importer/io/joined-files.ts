@@ -23,6 +23,7 @@ export class JoinedFiles implements RandomAccess {
       if (part === undefined) break;
       const file = openLocalAccess({ ...part, name: `a file of ${this.spec.name}` });
       done += file.readAt(into.subarray(done), offset + done - part.start);
+      if (part.grows === true) break;
     }
     return done;
   }
@@ -36,7 +37,7 @@ export class JoinedFiles implements RandomAccess {
 export function partsOf(spec: ReadSpec): readonly FilePart[] {
   if (spec.remote !== undefined) throw new Error("a remote file has no descriptor");
   const size = spec.segments === undefined ? spec.size : Infinity;
-  return spec.parts ?? [{ fd: spec.fd, direct: spec.direct, start: 0, size }];
+  return spec.parts ?? [{ fd: spec.fd, direct: spec.direct, grows: spec.grows, start: 0, size }];
 }
 
 /** The part that contains `offset`; undefined past the end of the last part. */

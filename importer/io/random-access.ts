@@ -92,6 +92,7 @@ class LocalFile implements LocalAccess {
     let done = 0;
     while (done < wanted) {
       const count = this.#readSome(into.subarray(done, wanted), offset + done);
+      if (count === 0 && this.spec.grows === true) break;
       if (count === 0) throw truncatedWhileRead(this.spec.name);
       done += count;
     }

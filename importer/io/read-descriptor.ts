@@ -12,6 +12,8 @@ export interface Descriptor {
   readonly fd: number;
   /** The file was opened with O_DIRECT. */
   readonly direct?: boolean | undefined;
+  /** The file may grow, so its stated size is only a bound, and a read is short at its present end. */
+  readonly grows?: boolean | undefined;
 }
 
 const read = promisify(fs.read);

@@ -15,7 +15,7 @@ export type Locking = "lock" | "share";
 
 export class SourceLocks {
   readonly warnings: Warning[] = [];
-  readonly #locking: Locking;
+  readonly isShared: boolean;
   readonly #remedy: Remedy;
   readonly #files: {
     readonly fd: number;
@@ -28,7 +28,7 @@ export class SourceLocks {
     locking: Locking,
     remedy = advise`Shut down the virtual machine, or use ${OPTION.forceShare} to read it anyway.`,
   ) {
-    this.#locking = locking;
+    this.isShared = locking === "share";
     this.#remedy = remedy;
   }
 
@@ -37,7 +37,7 @@ export class SourceLocks {
    * @throws SourceError SOURCE_UNAVAILABLE
    */
   add(fd: number, name: string): void {
-    const isShared = this.#locking === "share";
+    const { isShared } = this;
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
     if (holder === undefined) {
       this.#files.push({ fd, name, size: fs.fstatSync(fd).size, version: fileVersion(fd) });
@@ -46,6 +46,11 @@ export class SourceLocks {
     const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
     if (holder === "qemu" && !isShared) throw new SourceError("SOURCE_UNAVAILABLE", use, { remedy: this.#remedy });
     this.#warn(use);
+  }
+
+  /** Whether another process holds one of the files, or has written to it. Ask while the files are open. */
+  get hasWriter(): boolean {
+    return this.warnings.length > 0 || this.#files.some(({ fd, version }) => fileVersion(fd) !== version);
   }
 
   /** The time since the most recent write to any of the files. */

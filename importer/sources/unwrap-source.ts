@@ -24,6 +24,7 @@ import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
 import type { Unwrapped, UnwrapOptions, OpenIndex } from "../unwrap/unwrap.ts";
 import { cacheTables } from "../io/table-prefetch.ts";
+import { allowGrowth } from "./changes/growing-image.ts";
 
 /** Bytes of a remote image read up front. They usually hold the first tables, saving a round trip for each. */
 const REMOTE_HEAD_LENGTH = MIB / 2;
@@ -44,6 +45,8 @@ export interface Resuming {
 export interface UnwrapSourceOptions extends UnwrapOptions {
   /** Whether every byte must be read in order, as a checksum requires. */
   readonly inOrder: boolean;
+  /** All data will be read, which reveals a truncated image even if it is allowed to grow. */
+  readonly readsData?: boolean;
   /** How to open the files that the image refers to. If undefined, they are never opened. */
   readonly follow?: FollowOptions | undefined;
   /** Read the image with one GET, because range requests have failed. */
@@ -78,7 +81,11 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const streamed = (stream: ByteStream): Promise<Unwrapped> => unwrapStream(wrapStream(stream), options, randomAccess);
 
   if (!options.inOrder && source.file !== undefined) {
-    const unwrapped = await unwrapFile(source.file, options, wrapStream);
+    const opened = await unwrapFile(source.file, options, wrapStream);
+    // A writer's lock may be invisible, as from another host, so a qcow2 is expected to grow even without one.
+    const isLikely = options.readsData === true && opened.format.name === "qcow2";
+    const mayGrow = source.locks?.isShared === true && (isLikely || source.locks.hasWriter);
+    const unwrapped = mayGrow ? await allowGrowth(opened) : opened;
     const { follow } = options;
     if (follow === undefined || source.path === undefined) return unwrapped;
     if (!source.path.isWellFormed()) {

@@ -40,7 +40,8 @@ export async function followReferences(
   if (file === undefined || wrappers.length > 0 || (await linksOf(file, format)) === undefined) return unwrapped;
   const directory = new ImageDirectory(imagePath, options);
   const chain = new Chain(directory);
-  const view = await chain.open(directory.open(`./${path.basename(imagePath)}`, imagePath), format);
+  const growsTo = file.spec.fd !== undefined && file.spec.grows === true ? file.size : undefined;
+  const view = await chain.open(directory.open(`./${path.basename(imagePath)}`, imagePath, growsTo), format);
   const { parts } = directory;
   const image: DiskImage = {
     format: format.name,

@@ -73,9 +73,10 @@ export class ImageDirectory {
   /**
    * Opens a file and adds it to `parts`. A file that is opened twice is added only once.
    * @param referrer the path of the file that contains `name`
+   * @param growsTo the bound on the size of a file that may grow
    * @throws FormatError for a file that is not allowed; SourceError; UsageError if the file is the target
    */
-  open(name: string, referrer: string): ImageFilePart {
+  open(name: string, referrer: string, growsTo?: number): ImageFilePart {
     const named = pathOf(name, referrer);
     const { fd, direct, stat } = this.#openInside(named, quoted(name));
     const inode = `${stat.dev}:${stat.ino}`;
@@ -88,7 +89,8 @@ export class ImageDirectory {
       fd,
       direct,
       path: named,
-      size: Number(stat.size),
+      size: growsTo ?? Number(stat.size),
+      grows: growsTo !== undefined,
       start: last === undefined ? 0 : last.start + last.size,
     };
     this.parts.push(part);

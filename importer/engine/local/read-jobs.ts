@@ -4,12 +4,12 @@
  */
 import { openBackgroundAccess } from "../../io/background-access.ts";
 import { openCacheAdvice } from "../../io/cache-advice.ts";
-import { truncatedWhileRead } from "../../io/random-access.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import { READS_AHEAD, runAhead } from "../../io/read-ahead.ts";
 import { throttledFile } from "../../io/throttle.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
 import { JobBuffers } from "../jobs/job-buffers.ts";
+import { ITEM, ITEM_FIELDS, itemField } from "../jobs/job.ts";
 import { RUN_LENGTH } from "../jobs/planner.ts";
 import type { LocalJob, PlacedRead } from "./disk-order.ts";
 import { prefetching } from "./prefetch.ts";
@@ -52,16 +52,25 @@ export class JobReader {
     }
   }
 
-  async #load({ reads, length }: LocalJob): Promise<Uint8Array> {
+  async #load({ reads, length, items }: LocalJob): Promise<Uint8Array> {
     const buffer = this.#buffers.take(length);
     // No read may outlast a failure, because the file is closed next.
-    for (const outcome of await Promise.allSettled(reads.map((read) => this.#read(read, buffer))))
+    for (const outcome of await Promise.allSettled(reads.map((read) => this.#read(read, buffer, items))))
       if (outcome.status === "rejected") throw outcome.reason;
     return buffer;
   }
 
-  async #read({ offset, length, position }: PlacedRead, buffer: Uint8Array): Promise<void> {
+  async #read({ offset, length, position }: PlacedRead, buffer: Uint8Array, items: Float64Array): Promise<void> {
     const count = await this.#file.readAt(buffer.subarray(position, position + length), offset);
-    if (count < length) throw truncatedWhileRead(this.#file.spec.name);
+    if (count < length) cutRows(items, offset + count, offset + length);
+  }
+}
+
+/** Takes [start, end) of the file out of the rows. The end of a growing file is known only once it is read. */
+function cutRows(items: Float64Array, start: number, end: number): void {
+  for (let row = 0; row < items.length / ITEM_FIELDS; row++) {
+    const storedAt = itemField(items, row, ITEM.storedAt);
+    if (storedAt < end && storedAt + itemField(items, row, ITEM.storedLength) > start)
+      items[row * ITEM_FIELDS + ITEM.storedLength] = Math.max(0, start - storedAt);
   }
 }

@@ -98,6 +98,7 @@ export async function openInput(context: Context<BaseTarget>, unwrapping = unwra
     ...unwrapping,
     // A checksum covers the stored bytes, so they must be read in order.
     inOrder: options.checksum !== undefined || unwrapping.isTree === true,
+    readsData: true,
     asOneStream: role.ranges === "unusable",
     waitsForRanges: role.ranges === "needed" || target.checkpoints?.exists === true,
     hasProgress: target.checkpoints?.exists === true || copy?.exists === true,

@@ -8,7 +8,7 @@
  * 3. Damaged data gets the same check, since its cause may be an unfinished copy.
  * 4. The next attempt waits until the file has stopped changing (`reopen-when-stable.ts`).
  */
-import { FormatError } from "../../../formats/errors.ts";
+import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import type { Safeguards } from "../../download/remote-file.ts";
 import { confirmStill, RECENT_MS } from "./still-written.ts";
 import { SourceError } from "../../errors.ts";
@@ -86,11 +86,11 @@ export async function confirmUnchanged(
 
 /**
  * Called before an error finally ends the import. If the error says that the data is damaged, checks whether the real
- * cause is that the remote file is still being written.
+ * cause is that the file is still being written.
  * @throws SourceError SOURCE_CHANGED, which replaces `error`
  */
 export async function confirmDamaged(
-  { download, capacity }: Source,
+  { name, download, capacity, locks }: Source,
   error: unknown,
   signal: AbortSignal,
 ): Promise<void> {
@@ -98,6 +98,21 @@ export async function confirmDamaged(
     error instanceof FormatError
       ? error.code !== "FORMAT_UNSUPPORTED"
       : error instanceof SourceError && error.code === "SOURCE_CHECKSUM";
+  if (
+    error instanceof FormatError &&
+    error.advice === REMEDY.truncatedOrCorrupt &&
+    !signal.aborted &&
+    locks?.isShared === true &&
+    locks.hasWriter
+  ) {
+    throw new SourceError(
+      "SOURCE_CHANGED",
+      `${name} is in use, and was inconsistent as it was read: ${error.message}`,
+      {
+        remedy: "Try again, or convert a snapshot, or shut down the virtual machine.",
+      },
+    );
+  }
   if (isDamage && download !== undefined && capacity === undefined) await confirmStill(download, STABLE_MS, signal);
 }
 
