@@ -1,6 +1,8 @@
 /**
  * Answers the processor's questions about a source, whatever kind it is.
  */
+import fs from "node:fs";
+import { SECTOR } from "../../formats/helpers/bytes.ts";
 import type { Source } from "./source.ts";
 
 /**
@@ -28,4 +30,10 @@ export function isEndUnconfirmed({ download, integrity, capacity }: Source): boo
 /** The time spent waiting for the source. @param streamMs the wait for its stream, if it is read as one */
 export function waitedMsOf(source: Source, streamMs: number | undefined): number {
   return source.transferred?.().waitedMs ?? streamMs ?? source.download?.waitedMs ?? 0;
+}
+
+/** The source's size without the holes of a local file. Devices and some filesystems state no allocation. */
+export function allocatedSize({ size, path, file }: Source): number | undefined {
+  if (path === undefined || file?.spec.fd === undefined) return size;
+  return Math.min(file.size, fs.fstatSync(file.spec.fd).blocks * SECTOR || Infinity);
 }

@@ -42,7 +42,7 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
    */
   confirm?(): Promise<readonly Warning[] | undefined>;
   /** For a stream that skips holes: its progress in the bytes that have to be fetched. */
-  dataProgress?(): { readonly done: number; readonly total: number };
+  dataProgress?(): { readonly done: number; readonly total: number } | undefined;
   /** How often the stream has been resumed so far. */
   resumes?(): number;
   /** Reopens the source after it was closed; undefined if it can be read only once. @throws the errors of opening */

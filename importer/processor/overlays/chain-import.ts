@@ -22,6 +22,7 @@ import { checkCovers, checkOrder } from "./order.ts";
 import { inOverlay, isRereadable } from "./overlay.ts";
 import type { Overlay } from "./overlay.ts";
 import type { AnyTarget } from "../../extract/directory-target.ts";
+import { allocatedSize } from "../../sources/source-facts.ts";
 
 /** Restarts of the chain are limited, because each restart downloads the base image again. */
 const MAX_CHAIN_RESTARTS = 4;
@@ -77,7 +78,7 @@ class ChainImport implements Import {
     this.#options = options;
     this.#signal = signal;
     this.#target = asDisk(endpoints.target);
-    this.#weights = [endpoints.source.size, ...chain.overlays.map(({ size }) => size)];
+    this.#weights = [allocatedSize(endpoints.source), ...chain.overlays.map(({ size }) => size)];
   }
 
   get progress(): Progress {

@@ -24,6 +24,8 @@ export interface ServedDisk {
   readonly stream: ByteStream;
   /** The number of bytes received so far. The method exists only if the stream skips zeros. */
   fetched?(): number;
+  /** What `fetched` will reach. */
+  readonly dataLength?: number;
   /** Makes a small read that keeps the transfer alive. */
   touch?(): Promise<void>;
   resumes(): number;
@@ -57,6 +59,7 @@ export async function openServedDisk(client: HttpClient, location: SourceLocatio
     size: clipped.size,
     stream,
     fetched: () => stream.fetched,
+    dataLength: stream.dataLength,
     touch: async () => {
       await new ResumingReader(file, 0, Math.min(size, TOUCH_LENGTH)).readAll();
     },

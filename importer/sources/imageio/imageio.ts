@@ -105,6 +105,11 @@ class ImageioSource implements Source {
     void this.#keepAlive();
   }
 
+  dataProgress(): { done: number; total: number } | undefined {
+    const { disk } = this.#parts;
+    return disk.dataLength === undefined ? undefined : { done: disk.fetched?.() ?? 0, total: disk.dataLength };
+  }
+
   stream(): ByteStream {
     const { stream } = this.#parts.disk;
     return { read: async (into) => await this.#read(into), close: () => stream.close() };
