@@ -34,7 +34,14 @@ describe("the progress at the middle of the work", { skip: requireTools("qemu-im
   it("leaves out the holes behind several batches of extents", (context) =>
     withTemporaryFolder(async (cwd) => {
       execSync("qemu-img create -f qcow2 -o cluster_size=512 image 4G", { cwd });
-      execSync("qemu-img bench -w -d 1 -t unsafe -c 150000 -s 512 -S 1024 --pattern 1 image", { cwd });
+      // Appends L2 tables of 64 clusters each, in reverse order so that each cluster is an extent. QEMU would take a minute.
+      const image = Buffer.concat([fs.readFileSync(`${cwd}/image`), Buffer.alloc(80 * MIB, 1)]);
+      for (let table = 0, at = 2 * MIB; table < 2400; table++, at += 65 * 512) {
+        image.writeBigUInt64BE(BigInt(at), Number(image.readBigUInt64BE(40)) + 8 * table);
+        for (let entry = 0; entry < 64; entry++)
+          image.writeBigUInt64BE(BigInt(at + (64 - entry) * 512), at + 8 * entry);
+      }
+      fs.writeFileSync(`${cwd}/image`, image);
       await assertHalfway(context, `${cwd}/image`);
     }));
 
