@@ -7,6 +7,7 @@ import { withoutSecrets } from "../importer/contract/without-secrets.ts";
 import { UsageError } from "../importer/errors.ts";
 import { onTrace } from "../importer/system/trace.ts";
 import type { Worker } from "../importer/worker/worker.ts";
+import { ATTRIBUTES_HELP, creationOptions } from "./options/attribute-options.ts";
 import { newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions } from "./options/connection-options.ts";
 import type { WorkerFlags } from "./options/go-flags.ts";
@@ -67,6 +68,7 @@ export function define(io: CommandIo): Command {
       ),
     )
     .option("--size <size>", "grow the disk on a filesystem volume to this size, in whole MiB, as far as there is room")
+    .option("-o <options>", `attributes of disk.img: ${ATTRIBUTES_HELP}`, creationOptions)
     .option("--resume", "also continue downloads that no checkpoint covers, by keeping a copy until the end")
     .option("--explain", "print the phases, and after a run the path that it took");
   return addConnectionOptions(addVerificationOptions(addSourceOptions(command)));

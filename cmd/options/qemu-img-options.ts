@@ -10,6 +10,7 @@ import { storageRemedy } from "../../importer/api/storage-names.ts";
 import { UsageError } from "../../importer/errors.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
 import { osPath } from "../../importer/system/os-path.ts";
+import { ATTRIBUTES_HELP, creationOptions, takeAttributes } from "./attribute-options.ts";
 import { CommonOption } from "./short-help.ts";
 
 const OUTPUT_FORMATS = ["raw", "qcow2", "host_device"] as const;
@@ -79,8 +80,8 @@ export function addQemuImgOptions(command: Command): Command {
     .optionsGroup("Options of qemu-img convert:")
     .option(
       "-o <options>",
-      "preallocation=MODE, compression_type=zlib or zstd, or the default of a qcow2 option, such as compat=1.1",
-      (list: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), ...list.split(",")],
+      `preallocation=MODE, ${ATTRIBUTES_HELP}, compression_type=zlib or zstd, or the default of a qcow2 option, such as compat=1.1`,
+      creationOptions,
     )
     .option("-S <size>", "0 means --preallocate full; any other size leaves the disk sparse", (size: string) =>
       parseQuantity(size),
@@ -93,7 +94,7 @@ export function addQemuImgOptions(command: Command): Command {
         .argParser((rate) => parseQuantity(rate.replace(/[kmgtpe]$/i, "$&i")))
         .conflicts("limitRate"),
     )
-    .option("-W", "no effect: writes are always out of order")
+    .option("-W", "no effect: decant chooses the order of writes")
     .option("-m <count>", "no effect: see --threads", (count: string) => {
       if (/^[1-9]\d*$/.test(count)) return count;
       throw new InvalidArgumentError("It must be a positive number.");
@@ -126,7 +127,8 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   }
   let { preallocate } = flags;
   let compression: ConvertOptions["compression"] = "zlib";
-  for (const option of creation.filter((one) => format !== "qcow2" || !QCOW2_DEFAULTS.test(one))) {
+  const { attributes, others } = takeAttributes(creation);
+  for (const option of others.filter((one) => format !== "qcow2" || !QCOW2_DEFAULTS.test(one))) {
     const type = COMPRESSIONS.find((name) => format === "qcow2" && option === `compression_type=${name}`);
     if (type === "zstd" && compresses !== true) throw new UsageError("-o compression_type=zstd needs -c");
     compression = type ?? compression;
@@ -142,6 +144,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   }
   return {
     ...flags,
+    ...attributes,
     outputFormat: format === "qcow2" ? "qcow2" : "raw",
     compression: compresses === true ? compression : undefined,
     preallocate: sparse === 0 ? "full" : preallocate,

@@ -19,12 +19,14 @@ import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
 import { workerPaths } from "../../importer/worker/paths.ts";
 import type { WorkerArguments } from "../../importer/worker/worker.ts";
 import type { CommandIo } from "../output/command-io.ts";
+import { ATTRIBUTES_HELP, takeAttributes } from "./attribute-options.ts";
 import { checksumOptions } from "./checksum-option.ts";
 import { libraryOptions } from "./connection-options.ts";
 import type { ConnectionFlags } from "./connection-options.ts";
 import { parseFormat } from "./image-options.ts";
 
 interface StandaloneFlags extends ConvertOptions, ConnectionFlags {
+  readonly o?: readonly string[];
   readonly overlay?: readonly string[];
 }
 
@@ -34,7 +36,9 @@ export function standaloneOptions(
   io: CommandIo,
 ): Omit<WorkerArguments, "secrets"> & { env: Environment; warnings: string[] } {
   // The worker sends the lines of --verbose to its log.
-  const { overlay, size, verbose: _, ...flags } = command.opts<StandaloneFlags>();
+  const { overlay, o: creation = [], size, verbose: _, ...flags } = command.opts<StandaloneFlags>();
+  const { attributes, others } = takeAttributes(creation);
+  if (others.length > 0) throw new UsageError(`-o takes only these options: ${ATTRIBUTES_HELP}`);
   const env = standaloneEnvironment(io.env);
   const givenAs = new Map<string, string>();
   const either = <T>(
@@ -87,7 +91,7 @@ export function standaloneOptions(
     env,
     givenAs,
     settings: checksumFile === undefined ? parsed : { ...parsed, checksum: undefined },
-    options: { ...libraryOptions(flags, { ...io, env }), checksumFile, overlays: overlay },
+    options: { ...libraryOptions(flags, { ...io, env }), ...attributes, checksumFile, overlays: overlay },
     warnings: ofSize.map(({ message }) => message),
   };
 }

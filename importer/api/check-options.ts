@@ -5,6 +5,7 @@
 import { diskFormats } from "../../formats/registry.ts";
 import { UsageError } from "../errors.ts";
 import { URL_KINDS } from "../sources/registry.ts";
+import { MAX_EXTENT_SIZE_HINT } from "../system/inode-attributes.ts";
 import { MAX_THREADS_ASKED } from "./defaults.ts";
 import type { CommonOptions, CompareOptions, ConvertOptions, ImageOptions } from "./types.ts";
 
@@ -80,6 +81,11 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   compression: oneOf(["zlib", "zstd"]),
   compressionLevel: ["an integer", Number.isInteger],
   preallocate: oneOf(["off", "falloc", "full"]),
+  extentSizeHint: [
+    "a number of bytes below 4 GiB",
+    (value) => Number.isInteger(value) && isBetween(value, 0, MAX_EXTENT_SIZE_HINT),
+  ],
+  nocow: FLAG,
   checksum: TEXT,
   checksumFile: TEXT,
   unwrap: FLAG,

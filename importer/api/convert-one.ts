@@ -130,6 +130,8 @@ function targetOpener(
     force,
     preallocate,
     direct,
+    extentSizeHint: options.extentSizeHint,
+    nocow: options.nocow,
     // A qcow2 has no checkpoints, because its tables are in memory until the end.
     resume: resume && format !== "qcow2",
     stateFolder: stateFolderOf(env),

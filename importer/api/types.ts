@@ -105,6 +105,10 @@ export type ConvertOptions = ImageOptions &
     unwrap: boolean;
     /** Default: `off`. */
     preallocate: "off" | "falloc" | "full";
+    /** On XFS, the file is allocated in units of this many bytes; 0 sets no hint. Default: 1 MiB, if room is certain. */
+    extentSizeHint: number;
+    /** On Btrfs, turns off copy-on-write for the file, and with it checksums and compression. */
+    nocow: boolean;
     /** Default: raw, whatever the target's name. A qcow2 must be a file. */
     outputFormat: "raw" | "qcow2";
     /** Compresses the clusters of a qcow2. Reading zstd needs QEMU 5.1. */

@@ -12,6 +12,7 @@ import { SourceError } from "../errors.ts";
 import { isSeenChange, restartCauses } from "../sources/restart-causes.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
+import { isFull } from "./resume.ts";
 import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Usage } from "./usage.ts";
@@ -97,6 +98,7 @@ export class ImportAttempts {
     if (restart === undefined || reopen === undefined || this.#signal.aborted) throw error;
     this.#history.push(restart);
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
+    if (restart.cause === "no-room-for-hint") this.#role = { ...this.#role, reservedSpace: Infinity };
     const wasComplete =
       restart.cause === "mixed-versions" && this.progress.phase === "Complete" && error instanceof SourceError;
     if (this.#options.strict && wasComplete) {
@@ -121,9 +123,16 @@ export class ImportAttempts {
   }
 }
 
-function failureOf(error: unknown, { source, phases }: DataProcessor, { keepsTar, saved }: RunOptions): AttemptFailure {
+function failureOf(
+  error: unknown,
+  { source, target, phases }: DataProcessor,
+  { keepsTar, saved }: RunOptions,
+): AttemptFailure {
   const causes: Cause[] = restartCauses(source, error);
   if (saved?.restartCause !== undefined) causes.unshift(saved.restartCause);
+  // A disk that is kept for resuming cannot lose its hint.
+  if (isFull(error) && target.spendsSpace === true && target.checkpoints?.exists !== true)
+    causes.push("no-room-for-hint");
   if (error instanceof FormatError && error.context["holdsDisk"] === false && keepsTar === true)
     causes.push("tar-without-disk");
   return { causes, isEarlyChange: isSeenChange(source, error) && phases.length === 0 };

@@ -6,10 +6,13 @@ import type { SourceCause } from "../sources/restart-causes.ts";
 /** The copy of a download gave damaged data, or took space that the import needs. A note has told the user. */
 export type CopyCause = "bad-copy" | "no-room-for-copy";
 
-/** Why an import starts again. `tar-without-disk`: the tar itself is then imported as a raw disk. */
-export type Cause = SourceCause | CopyCause | "tar-without-disk";
+/**
+ * Why an import starts again. `tar-without-disk`: the tar itself is then imported as a raw disk. `no-room-for-hint`: the
+ * space that an extent size hint relied on was taken after all, as by another import.
+ */
+export type Cause = SourceCause | CopyCause | "tar-without-disk" | "no-room-for-hint";
 
-const HARMLESS: readonly Cause[] = ["needs-ranges", "bad-copy", "no-room-for-copy"];
+const HARMLESS: readonly Cause[] = ["needs-ranges", "bad-copy", "no-room-for-copy", "no-room-for-hint"];
 
 export interface Restart {
   readonly cause: Cause;

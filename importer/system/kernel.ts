@@ -39,6 +39,8 @@ export interface Kernel {
   /** Zeroes a device's range without unmapping it. The kernel writes zeros if the device has no command for that. */
   blockZeroOut(fd: number, offset: number, length: number): Errno | undefined;
   deviceGeometry(fd: number): DeviceGeometry | Errno;
+  /** An ioctl whose argument is a structure, which the kernel may fill. */
+  control(fd: number, request: number, argument: Uint8Array): Errno | undefined;
   /** Has the kernel read a device's partition table again. */
   rereadPartitions(fd: number): Errno | undefined;
   /** Reflinks a range of whole blocks from another file. A length of 0 extends to the end of `fromFd`. */
@@ -248,6 +250,7 @@ function bindCalls(koffi: Koffi): Kernel {
   return {
     fallocate: (fd, mode, offset, length) => failure(() => fallocate(fd, FALLOCATE_MODES[mode], offset, length)),
     blockZeroOut: (fd, offset, length) => rangeIoctl(fd, BLKZEROOUT, offset, length),
+    control: (fd, request, argument) => failure(() => ioctl(fd, request, argument)),
     rereadPartitions: (fd) => rangeIoctl(fd, BLKRRPART, 0),
     cloneRange: (fromFd, fromOffset, fd, offset, length) =>
       rangeIoctl(fd, FICLONERANGE, fromFd, fromOffset, length, offset),

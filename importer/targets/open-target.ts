@@ -8,6 +8,8 @@ import path from "node:path";
 import { errnoName, toTargetError, UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { absolutePath, osPath, realPath } from "../system/os-path.ts";
+import { reportUnmet } from "./file/attributes.ts";
+import type { FileAttributes } from "./file/attributes.ts";
 import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file/file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
@@ -18,7 +20,7 @@ import type { CompressionOptions } from "./qcow2/compressed.ts";
 import { Qcow2Target } from "./qcow2/qcow2.ts";
 import type { BaseTarget, Preallocation, Target } from "./target.ts";
 
-export interface TargetOptions {
+export interface TargetOptions extends FileAttributes {
   /** Default: raw. qcow2 cannot be combined with `preallocate` or `resume`. */
   readonly format?: "raw" | "qcow2" | undefined;
   /**
@@ -56,7 +58,11 @@ const PERMISSION_BITS = 0o777;
  *   TargetError TARGET_DENIED, TARGET_BUSY, TARGET_IO
  */
 export function openTarget(name: string, options: TargetOptions = {}): Target {
-  if (name === NULL_TARGET) return openNullTarget();
+  if (name === NULL_TARGET) {
+    const target = openNullTarget();
+    reportUnmet(target, options);
+    return target;
+  }
   if (options.format !== "qcow2") return openRaw(name, options);
   if (statTarget(name)?.isBlockDevice() === true) {
     throw new UsageError(`qcow2 can only be written to a file, and ${name} is a block device`, {
@@ -87,8 +93,19 @@ function openRaw(name: string, options: TargetOptions): Target {
   const stat = statTarget(name);
   if (stat?.isBlockDevice() === true) {
     const zeros = { assumeZero, unwrittenIsZero: options.unwrittenIsZero ?? false, aborted: options.aborted };
-    return openBlockDevice(name, { ...zeros, preallocate, direct, stateFolder, kernel, rereadsPartitions: true });
+    const device = openBlockDevice(name, {
+      ...zeros,
+      preallocate,
+      direct,
+      stateFolder,
+      kernel,
+      rereadsPartitions: true,
+    });
+    reportUnmet(device, options);
+    return device;
   }
+  const { extentSizeHint, nocow } = options;
+  const file = { preallocate, force, direct, resume, kernel, extentSizeHint, nocow };
   if (stat === undefined) {
     checkFolder(name);
     // `missing/../disk` fails to stat but resolves to `disk`, which may exist, so check the resolved path too.
@@ -98,15 +115,7 @@ function openRaw(name: string, options: TargetOptions): Target {
     if (existing !== undefined) throw noFolder(name, undefined);
     refuseMissingDevice(name);
     const mode = modeOfNewFiles(path.dirname(resolved));
-    return openFileTarget(name, resolved, {
-      preallocate,
-      force,
-      direct,
-      resume,
-      mode,
-      owner: undefined,
-      kernel,
-    });
+    return openFileTarget(name, resolved, { ...file, mode, owner: undefined });
   }
   if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Specify a file in it." });
   if (!stat.isFile()) {
@@ -116,13 +125,9 @@ function openRaw(name: string, options: TargetOptions): Target {
   }
   if (!force) throw targetExists(name);
   return openFileTarget(name, realPath(name), {
-    preallocate,
-    force,
-    direct,
-    resume,
+    ...file,
     mode: stat.mode & PERMISSION_BITS,
     owner: { uid: stat.uid, gid: stat.gid },
-    kernel,
   });
 }
 

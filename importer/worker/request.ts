@@ -37,6 +37,8 @@ export function sourceOf(request: WorkerRequest, { trustsInput }: Mode): SourceT
     throw new UsageError(
       advise`${OPTION.verify}, ${OPTION.digest} and ${OPTION.overlay} need a disk image as the source`,
     );
+  if (unpacksArchive(request) && (request.options.extentSizeHint ?? request.options.nocow) !== undefined)
+    throw new UsageError("-o applies to a disk, not to the files of an archive");
   const type = SOURCE_KINDS.some((kind) => kind === request.source) ? undefined : sourceTypeOf(request.endpoint);
   return type === request.source ? type : requireSource(request);
 }

@@ -35,6 +35,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   lzop: "lzop",
   iptables: "iptables",
   mke2fs: "e2fsprogs",
+  "mkfs.btrfs": "btrfs-progs",
   "mkfs.xfs": "xfsprogs",
   mount: "mount",
   nbdcopy: "libnbd-bin",

@@ -24,7 +24,9 @@ export async function convertMachine(
     revisions.add(revision).size > 1 ? [{ code: "SOURCE_IN_USE", message }] : [];
   const disks: ConvertedDisk[] = [];
   for (const [index, { label, file }] of machine.disks.entries()) {
-    const result = await output.convert(index, "disk", source, { member: file || label }, { warningsOf });
+    const reservedSpace = machine.disks.slice(index + 1).reduce((sum, disk) => sum + (disk.virtualSize ?? Infinity), 0);
+    const hooks = { warningsOf, role: { reservedSpace } };
+    const result = await output.convert(index, "disk", source, { member: file || label }, hooks);
     output.complete.push(result.target);
     disks.push({ label, file, ...result });
   }

@@ -76,11 +76,10 @@ export async function convertOva(
       opened.unshift(target);
     };
     const [index, settings] = [(isCd ? cdroms : disks).indexOf(drive), { ...OF_ARCHIVE, ...own, ...(isCd && AS_ISO) }];
-    const converted = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, {
-      role,
-      onTarget,
-      rateLimit: call.rateLimit,
-    });
+    const later = [...disks, ...cdroms].filter((other) => other !== drive && !written.has(other));
+    const reservedSpace = later.reduce((sum, { capacity }) => sum + (capacity ?? Infinity), 0);
+    const hooks = { role: { ...role, reservedSpace }, onTarget, rateLimit: call.rateLimit };
+    const converted = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, hooks);
     const { virtualSize: _, ...names } = listEntryOf(drive);
     const { virtualSize } = converted;
     const wrappers = names.file === "" ? [] : [...reader.wrappers, ...converted.wrappers];

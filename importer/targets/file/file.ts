@@ -16,6 +16,8 @@ import { isUnsupported, kernelError } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
 import { CheckpointStore, removeCheckpoint } from "../checkpoint-store.ts";
+import { chooseAttributes, reportUnmet } from "./attributes.ts";
+import type { FileAttributes } from "./attributes.ts";
 import { keepAccess, setMode } from "./file-access.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
 import { dropCache } from "../page-cache.ts";
@@ -35,7 +37,7 @@ import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import { Findings } from "../findings.ts";
 
-export interface FileOptions {
+export interface FileOptions extends FileAttributes {
   readonly preallocate: Preallocation;
   /** Replace an existing file at commit. */
   readonly force: boolean;
@@ -121,6 +123,7 @@ class FileTarget implements Target {
     isSlow: () => !this.#startsZeroed,
     drain: () => this.#writer.drain(),
   });
+  spendsSpace = false;
   readonly #finalPath: string;
   readonly #partial: string;
   readonly #options: FileOptions;
@@ -170,15 +173,21 @@ class FileTarget implements Target {
     if (!targetCall("stat", this.#partial, () => leadsTo(this.#partial, this.#fd))) throw takenOver(this.name);
   }
 
-  begin(virtualSize: number | undefined): void {
+  begin(virtualSize: number | undefined, mostSpace = Infinity): void {
     this.requireOwn();
+    const { kernel, preallocate } = this.#options;
+    const file = { name: this.name, findings: this.findings, fd: this.#fd, finalPath: this.#finalPath, kernel };
     if (this.checkpoints?.isRestored !== true) {
       targetCall("empty", this.name, () => {
         this.checkpoints?.discard();
         removeCheckpoint(checkpointPath(this.#finalPath));
         if (fs.fstatSync(this.#fd).size > 0) fs.ftruncateSync(this.#fd, 0);
       });
+      // Preallocation also fills the part by which the disk grows.
+      const space = Math.max(mostSpace, preallocate === "off" ? 0 : (virtualSize ?? Infinity));
+      this.spendsSpace = targetCall("create", this.name, () => chooseAttributes(file, this.#options, space));
     }
+    reportUnmet(file, this.#options);
     if (virtualSize !== undefined) this.#setLength(virtualSize);
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
     // whether the file has to be preallocated by writing zeros.

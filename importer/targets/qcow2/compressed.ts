@@ -79,9 +79,14 @@ export class CompressedQcow2Target implements Target {
       : { ...file.writer, clusters: this.#clusters, compression: { type, level, staging } };
   }
 
-  begin(virtualSize: number | undefined): void {
+  get spendsSpace(): boolean | undefined {
+    return this.#file.spendsSpace;
+  }
+
+  begin(virtualSize: number | undefined, mostSpace = Infinity): void {
     this.#staging.begin(virtualSize);
-    this.#file.begin(undefined);
+    // The temporary file may hold the whole disk once more.
+    this.#file.begin(undefined, 2 * mostSpace);
     this.#map.end = this.#dataStart = dataStart(virtualSize ?? 0);
   }
 

@@ -53,9 +53,13 @@ export class Qcow2Target implements Target {
     });
   }
 
-  begin(virtualSize: number | undefined): void {
+  get spendsSpace(): boolean | undefined {
+    return this.#file.spendsSpace;
+  }
+
+  begin(virtualSize: number | undefined, mostSpace = Infinity): void {
     this.#setSize(virtualSize ?? 0);
-    this.#file.begin(undefined);
+    this.#file.begin(undefined, mostSpace);
     this.#map.end = dataStart(this.#size);
   }
 

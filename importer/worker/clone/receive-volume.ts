@@ -60,6 +60,7 @@ export class VolumeReceiver {
         const data = directory === undefined || filesSize === undefined ? paths.data : directory.staging;
         target = openWorkerDisk(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
         this.#target = target;
+        target.begin(diskSize, this.#total);
         await writeDisk(this.#decode(wire), target, diskSize, signal);
       }
       if (filesSize !== undefined) await directory?.unpack(this.#decode(wire), signal);
@@ -91,7 +92,6 @@ async function readManifest(wire: ByteStream): Promise<CloneManifest> {
 }
 
 async function writeDisk(stream: SparseDecoder, target: Target, size: number, signal: AbortSignal): Promise<void> {
-  target.begin(size);
   const { zeros } = target;
   await zeros.expect(size, signal);
   const buffer = new Uint8Array(MIB);

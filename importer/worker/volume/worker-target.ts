@@ -8,6 +8,7 @@ import { UsageError } from "../../errors.ts";
 import { openDirectoryTarget } from "../../extract/directory-target.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import type { Volume } from "../../contract/target-size.ts";
+import { reportUnmet } from "../../targets/file/attributes.ts";
 import { openFileTarget } from "../../targets/file/file.ts";
 import { openBlockDevice } from "../../targets/device/open-device.ts";
 import { pathsBeside } from "../../targets/progress-paths.ts";
@@ -60,19 +61,23 @@ export function openWorkerDisk(
   const target = diskPath(kind, paths, config);
   const kernel = loadKernel();
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
+  const attributes = { extentSizeHint: args?.options.extentSizeHint, nocow: args?.options.nocow };
   if (kind === "block") {
     const zeros = { assumeZero: false, unwrittenIsZero: config.unwrittenIsZero, aborted };
     // A controller's state directory ends with its pod, so the default name suffices there.
     const checkpointFile = args?.options.resume ? workerProgressPaths(kind, paths)?.checkpoint : undefined;
-    return openBlockDevice(target, {
+    const device = openBlockDevice(target, {
       ...common,
       ...zeros,
       checkpointFile,
       stateFolder: resume ? paths.state : undefined,
     });
+    reportUnmet(device, attributes);
+    return device;
   }
   return openFileTarget(target, target, {
     ...common,
+    ...attributes,
     force: mode.volumePolicy.overwrites,
     resume,
     mode: DISK_MODE,

@@ -1,0 +1,28 @@
+/**
+ * The most space that an import may take on its target's filesystem, if the disk had no holes. A file target spends
+ * space on a better layout only if that much is free.
+ */
+import type { Context, StateOf } from "./state.ts";
+
+/**
+ * The length of a compressed stream is unknown, and all of it may be spilled. Few images are longer than this many
+ * disks, unless they have snapshots.
+ */
+const SPILLED_DISKS = 2;
+
+/** Infinity if there is no bound, or if the user wants to save space. */
+export function mostSpace(
+  { source, options, role }: Context,
+  { outcome, input: { image, unwrapped } }: StateOf<"stream" | "random-access">,
+  finalSize = Infinity,
+): number {
+  if (options.reflink === true) return Infinity;
+  const imageSize = unwrapped.wrappers.length === 0 ? source.size : undefined;
+  const disk = image.virtualSize ?? imageSize ?? source.capacity ?? Infinity;
+  const hasSnapshots = image.notes?.some(({ code }) => code === "QCOW2_SNAPSHOTS_DROPPED") === true;
+  const maySpill = outcome === "stream" && image.virtualSize !== undefined;
+  const spill = maySpill ? (imageSize ?? (hasSnapshots ? Infinity : SPILLED_DISKS * disk)) : 0;
+  const copy = options.saved?.copy?.hasDownload === true ? (source.size ?? Infinity) : 0;
+  const withOverlays = role.followedBy === "overlay" ? (1 + SPILLED_DISKS) * finalSize : 0;
+  return Math.max(disk + spill, withOverlays) + copy + (role.reservedSpace ?? 0);
+}

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { mostSpace } from "../../../importer/processor/most-space.ts";
+
+/** For a source of 7 bytes. */
+function spaceOf(outcome, virtualSize, { wrappers = [], notes = [], options = {} } = {}) {
+  const input = { image: { virtualSize, notes }, unwrapped: { wrappers } };
+  return mostSpace({ source: { size: 7 }, options, role: {} }, { outcome, input }, virtualSize);
+}
+
+it("an import's most space counts the disk, a stream's spill file and a download's copy", () => {
+  assert.equal(spaceOf("random-access", 100), 100);
+  assert.equal(spaceOf("stream", undefined), 7);
+  assert.equal(spaceOf("stream", 100), 107);
+  assert.equal(spaceOf("stream", 100, { wrappers: ["xz"] }), 300);
+  assert.equal(spaceOf("stream", 100, { options: { saved: { copy: { hasDownload: true } } } }), 114);
+});
+
+it("an import's space has no bound if a compressed stream is raw or has snapshots", () => {
+  assert.equal(spaceOf("stream", undefined, { wrappers: ["xz"] }), Infinity);
+  assert.equal(spaceOf("stream", 100, { wrappers: ["xz"], notes: [{ code: "QCOW2_SNAPSHOTS_DROPPED" }] }), Infinity);
+});
