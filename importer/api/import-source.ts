@@ -26,6 +26,7 @@ import { probeOverlays } from "./overlays.ts";
 import { SavedProgress } from "./saved-progress.ts";
 import type { SaveOptions } from "./saved-progress.ts";
 import type { ConvertOptions } from "./types.ts";
+import { unusedOptionNotes } from "./unused-options.ts";
 
 const JOIN_PIECES = advise`If the numbered files beside it are its other pieces, use ${OPTION.join}, else ${OPTION.noJoin}.`;
 
@@ -88,11 +89,14 @@ export async function importSource(call: Call, plan: ImportPlan): Promise<Import
       cause: error.cause,
     });
   });
+  const conversion = { source: pending, wrappers: report.wrappers, target: target.kind };
+  // The disks of an archive share its options, which are judged once.
+  const unused = role?.followedBy === "other disks" ? [] : unusedOptionNotes(options, conversion, call.access);
   return {
     source,
     target,
     checksum,
-    report: { ...report, notes: [...(listed?.notes ?? []), ...call.notes, ...saved.notes, ...report.notes] },
+    report: { ...report, notes: [...(listed?.notes ?? []), ...call.notes, ...saved.notes, ...report.notes, ...unused] },
   };
 }
 

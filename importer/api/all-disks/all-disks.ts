@@ -5,11 +5,13 @@ import { advise, OPTION } from "../../../formats/remedy.ts";
 import { isDescriptor } from "../../../formats/archives/member-names.ts";
 import { asError, UsageError } from "../../errors.ts";
 import { Resources } from "../../system/resources.ts";
+import { NULL_TARGET } from "../../targets/null.ts";
 import { adoptSource, Call, nameOf } from "../call.ts";
 import { CONVERT_RULES } from "../check-options.ts";
 import { isRemote } from "../convert-one.ts";
 import { checkExclusive } from "../exclusive-options.ts";
 import type { AllDisksOptions, AllDisksResult, ConvertOptions, ImageSource } from "../types.ts";
+import { unusedOptionNotes } from "../unused-options.ts";
 import { DiskDirectory } from "./disk-directory.ts";
 import { convertMachine } from "./machine.ts";
 
@@ -43,7 +45,10 @@ export async function convertAllDisks(
     if (isRemote(pending)) output.check();
     const machine = await call.listDisks(pending);
     if (machine !== undefined) return await convertMachine(pending, machine, output, options);
-    return await (await import("./ova.ts")).convertOva(pending, call, output, options);
+    const result = await (await import("./ova.ts")).convertOva(pending, call, output, options);
+    const target = nameOf(directory) === NULL_TARGET ? "null" : "file";
+    const unused = unusedOptionNotes(options, { source: pending, wrappers: ["tar"], target });
+    return { ...result, notes: [...result.notes, ...unused] };
   } catch (caught) {
     const error = asError(caught);
     throw Object.assign(error, { context: { ...(error as { context?: object }).context, complete: output.complete } });
