@@ -3,6 +3,8 @@
  * here always applies, or is refused or reported where it is used.
  */
 import type { Warning } from "../../formats/disk-format.ts";
+import { advise, OPTION, wordRemedy } from "../../formats/remedy.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import { sourceTypeOf } from "../sources/registry.ts";
 import type { SourceTypeName } from "../sources/registry.ts";
 import type { BaseTarget } from "../targets/target.ts";
@@ -12,42 +14,31 @@ import type { ConvertOptions } from "./types.ts";
 
 /** What a conversion has used. A `layout` is a container image in local files, and a `url` starts with http. */
 type Trait = SourceTypeName | "layout" | "stream" | "url" | "archive" | `to ${BaseTarget["kind"]}`;
-type Rule = readonly [
-  flags: { readonly [Key in keyof ConvertOptions]: string },
-  needs: string,
-  anyOf: readonly Trait[],
-];
+type Key = keyof ConvertOptions & keyof typeof OPTION;
+type Rule = readonly [keys: readonly Key[], needs: string, anyOf: readonly Trait[]];
 
 const WEB = ["http", "s3", "gcs", "registry"] as const;
 const SERVERS = [...WEB, "imageio", "vddk"] as const;
 const LOCAL = ["file", "stdin", "layout"] as const;
 
 const RULES: readonly Rule[] = [
-  [{ service: "--source" }, "an http(s) URL", ["url"]],
-  [{ region: "--region" }, "an S3 source", ["s3"]],
-  [{ architecture: "--architecture" }, "a container image", ["registry", "layout"]],
-  [{ thumbprint: "--thumbprint" }, "a vi:// source", ["vddk"]],
-  [{ cacert: "--cacert", cert: "--cert", key: "--key", insecure: "--insecure" }, "an HTTPS server", SERVERS],
-  [{ headers: "--header-file" }, "a web server, an object store or a registry", WEB],
-  [{ netrcFile: "--netrc-file" }, "a plain http(s) or vi:// source", ["http", "vddk"]],
-  [{ outageTimeout: "--outage-timeout" }, "an HTTP server", SERVERS],
-  [{ stallTimeout: "--stall-timeout" }, "a server", [...SERVERS, "nbd"]],
-  [{ limitRate: "--limit-rate" }, "a source with data", [...SERVERS, "nbd", ...LOCAL, "stream"]],
-  [{ follow: "--follow", followDir: "--follow-dir" }, "the path of a local image", ["file"]],
-  [{ forceShare: "--force-share" }, "a local disk image", ["file", "stdin"]],
-  [{ directSource: "-T" }, "a local source", LOCAL],
-  [{ member: "--member" }, "an archive, a container image or a VM", ["archive", "registry", "layout", "vddk"]],
-  [{ configuration: "--configuration" }, "an OVA or OVF", ["archive"]],
-  [
-    { assumeZero: "--assume-zero", unwrittenIsZero: "--unwritten-is-zero" },
-    "a device as the target",
-    ["to block-device"],
-  ],
-  [
-    { direct: "--direct", preallocate: "--preallocate", compression: "-c" },
-    "a target other than null:",
-    ["to file", "to block-device"],
-  ],
+  [["service"], "an http(s) URL", ["url"]],
+  [["region"], "an S3 source", ["s3"]],
+  [["architecture"], "a container image", ["registry", "layout"]],
+  [["thumbprint"], "a vi:// source", ["vddk"]],
+  [["cacert", "cert", "key", "insecure"], "an HTTPS server", SERVERS],
+  [["headers"], "a web server, an object store or a registry", WEB],
+  [["netrcFile"], "a plain http(s) or vi:// source", ["http", "vddk"]],
+  [["outageTimeout"], "an HTTP server", SERVERS],
+  [["stallTimeout"], "a server", [...SERVERS, "nbd"]],
+  [["limitRate"], "a source with data", [...SERVERS, "nbd", ...LOCAL, "stream"]],
+  [["follow", "followDir"], "the path of a local image", ["file"]],
+  [["forceShare"], "a local disk image", ["file", "stdin"]],
+  [["directSource"], "a local source", LOCAL],
+  [["member"], "an archive, a container image or a VM", ["archive", "registry", "layout", "vddk"]],
+  [["configuration"], "an OVA or OVF", ["archive"]],
+  [["assumeZero", "unwrittenIsZero"], "a device as the target", ["to block-device"]],
+  [["direct", "preallocate"], "a target other than null:", ["to file", "to block-device"]],
 ];
 
 /** A worker has variables for these, and reports them with its other settings. */
@@ -80,14 +71,18 @@ export function unusedOptionNotes(
     `to ${target}`,
   ]);
   if (wrappers.some((name) => ARCHIVES.includes(name))) traits.add("archive");
-  const isGiven = (key: string): boolean => {
+  const isGiven = (key: Key): boolean => {
     if (access !== undefined && WORKER_SETTINGS.includes(key)) return false;
-    const value = options[key as keyof ConvertOptions] ?? false;
+    const value = options[key] ?? false;
     return typeof value === "object" ? Object.keys(value).length > 0 : value !== false && value !== "off";
   };
-  return RULES.filter(([, , anyOf]) => !anyOf.some((trait) => traits.has(trait))).flatMap(([flags, needs]) =>
-    Object.entries(flags)
-      .filter(([key]) => isGiven(key))
-      .map(([, flag]) => ({ code: "OPTION_UNUSED", message: `${flag} has no effect: it needs ${needs}` })),
+  return RULES.filter(([, , anyOf]) => !anyOf.some((trait) => traits.has(trait))).flatMap(([keys, needs]) =>
+    keys.filter(isGiven).map((key) => noteOn(OPTION[key], needs)),
   );
+}
+
+function noteOn(option: Remedy, needs: string): Warning {
+  // A Job was given the flag, although advice names its variable.
+  const given = { local: option, pod: option, job: wordRemedy(option, "command") ?? option };
+  return { code: "OPTION_UNUSED", message: "", advice: advise`${given} has no effect: it needs ${needs}` };
 }

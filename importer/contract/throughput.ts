@@ -1,7 +1,7 @@
 /**
  * How fast an import ran and what limited it, as the command, the worker's log and the controller's event word it.
  */
-import { wordRemedy } from "../../formats/remedy.ts";
+import { OPTION, wordRemedy } from "../../formats/remedy.ts";
 import type { Audience, Remedy } from "../../formats/remedy.ts";
 import { cpuRemedy, knownCpuUse, stageText } from "./cpu-use.ts";
 import type { CpuUse } from "./cpu-use.ts";
@@ -54,7 +54,8 @@ export function throughputText(
   to: Audience,
 ): string {
   const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate((bytesWritten + bytesFilled) / seconds)}`;
-  if (limitRate !== undefined) return `${rates}; limited by --limit-rate to ${showRate(limitRate)}`;
+  if (limitRate !== undefined)
+    return `${rates}; limited by ${wordRemedy(OPTION.limitRate, to) ?? "a rate limit"} to ${showRate(limitRate)}`;
   return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to, cpuUse)}`;
 }
 

@@ -38,7 +38,7 @@ describe("forceShare", { skip: requireTools("qemu-img", "qemu-io") }, () => {
     ]),
     ["overlay", `${base}; ${image("qcow2 -b base -F raw")}`, { follow: true, directSource: true }],
     ["qcow2 that ends inside a sector", image("qcow2"), {}, "qemu-io -c 'write -c 40M 64k' image"],
-  ]) {
+  ] as [string, string, object?, string?][]) {
     it(`reads a growing ${name}, with a warning`, async (context) => {
       assert.equal(await convertWhile(context, create, grow, options), "SOURCE_IN_USE");
     });
