@@ -121,7 +121,6 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
   for (const [name, bytes, flags, size] of [
     ["no scratch space for a raw disk", zlib.gzipSync(patterned), [], "0"],
     ["the default scratch space for a compressed image", zlib.gzipSync(image), [], undefined],
-    ["the default scratch space for a 7z archive", sampleBytes("7z/patterned.7z"), [], undefined],
     ["the given scratch space", patterned, ["--scratch-size", "1Mi"], String(MIB)],
     ["no scratch space with --scratch-size 0", image, ["--scratch-size", "0"], "0"],
   ] as const) {
@@ -132,6 +131,15 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       });
     });
   }
+
+  it("asks for the default scratch space for a raw disk in a 7z archive", { skip: requireTools("7zz") }, async () => {
+    await withUploadCluster(async (cluster) => {
+      const file = fileOf(cluster, patterned);
+      execFileSync("7zz", ["a", "-mx1", `${file}.7z`, file]);
+      await uploaded(cluster, `${file}.7z`, "--no-force-bind");
+      assert.deepEqual(cluster.dataVolume?.["metadata"].annotations, {});
+    });
+  });
 
   it("does not send holes", async () => {
     await withUploadCluster(async (cluster) => {
