@@ -9,8 +9,8 @@ import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { runEngine } from "../support/drivers/run-engine.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
-/** The number of leading bytes that arrive singly; the rest come in odd-sized chunks. FULL=1 sends all singly. */
-const SINGLE_BYTES = process.env["FULL"] === "1" ? Infinity : 48 * KIB;
+/** The number of leading bytes that arrive singly; the rest come in odd-sized chunks. */
+const SINGLE_BYTES = 48 * KIB;
 const ODD_LENGTH = 8_191;
 
 const pieces = (piece: number): number => (piece < SINGLE_BYTES ? 1 : ODD_LENGTH);

@@ -13,12 +13,12 @@ import type { EngineOptions, AccessKind } from "../support/drivers/run-engine.ts
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { watchdog } from "../support/system/watchdog.ts";
 
-/** A small sample is cut at every STRIDEth byte and at its first and last DENSE bytes; with FULL=1 at every byte. */
+/** A small sample is cut at every STRIDEth byte and at its first and last DENSE bytes. */
 const SMALL = 20 * KIB;
 const STRIDE = 307;
 const DENSE = 24;
 /** A large sample is cut at about this many of its structures' boundaries. */
-const MAX_BOUNDARIES = process.env["FULL"] === "1" ? 2000 : 24;
+const MAX_BOUNDARIES = 24;
 
 /** Samples made of complete members, where a cut between two members cannot be detected. */
 const CONCATENATED: readonly string[] = [
@@ -74,7 +74,6 @@ async function tryPrefix(
 function lengthsOf(name: string, bytes: Uint8Array): number[] {
   const all = (step: number): number[] => Array.from({ length: Math.ceil(bytes.length / step) }, (_, i) => i * step);
   if (bytes.length < SMALL) {
-    if (process.env["FULL"] === "1") return all(1);
     return all(1).filter((length) => length % STRIDE === 0 || length < DENSE || length >= bytes.length - DENSE);
   }
   const edges = boundaries(name, bytes);

@@ -1,6 +1,5 @@
 /**
- * `decant convert` against `qemu-img convert`: the same disk, byte for byte, for the combinations of pairs.json; with
- * FULL=1 for every possible one (hours).
+ * `decant convert` against `qemu-img convert`: the same disk, byte for byte, for the combinations of pairs.json.
  *
  * Most rows run in this process; every tenth runs as a process of its own, with standard input through a pipe.
  */
@@ -16,10 +15,9 @@ import { requireTools } from "../support/tools.ts";
 import { describeChoice, FORMATS, imageChoice } from "./dimensions.ts";
 import type { Choice } from "./dimensions.ts";
 import { ImageFolder } from "./make-image.ts";
-import { possibleChoices, readPairs } from "./make-pairs.ts";
+import { readPairs } from "./make-pairs.ts";
 
 const skip = requireTools("qemu-img", "qemu-io", "gzip", "zstd", "xz");
-const full = process.env["FULL"] === "1";
 
 /** Every nth row runs in a child process. */
 const PROCESS_EVERY = 10;
@@ -58,7 +56,7 @@ describe("decant convert writes the same disk as qemu-img convert", { skip }, ()
 
   for (const format of Object.keys(FORMATS)) {
     describe(format, () => {
-      for (const choice of full ? possibleChoices(format) : (readPairs()[format] ?? [])) {
+      for (const choice of readPairs()[format] ?? []) {
         const asProcess = rows++ % PROCESS_EVERY === 0;
         it(`${describeChoice(choice)}${asProcess ? " (process)" : ""}`, async () => {
           const { image, content } = imageFor(format, choice);
@@ -77,7 +75,7 @@ describe("decant convert writes the same disk as qemu-img convert", { skip }, ()
   }
 
   it("covers more than 90 combinations", (t) => {
-    t.diagnostic(`${rows} combinations compared with qemu-img${full ? " (all)" : " (pairwise; FULL=1 for all)"}`);
+    t.diagnostic(`${rows} combinations compared with qemu-img (pairwise)`);
     assert.ok(rows > 90);
   });
 });

@@ -23,7 +23,7 @@ export function makePairs(): Pairs {
 }
 
 /** Every combination that no rule forbids; those of one image follow each other. */
-export function* possibleChoices(format: string): Generator<Choice> {
+function* possibleChoices(format: string): Generator<Choice> {
   const { rules } = dimensionsOf(format);
   for (const choice of allChoices(parametersOf(format))) {
     if (!rules.some((rule) => rule.forbids(choice))) yield choice;
