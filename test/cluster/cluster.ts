@@ -36,9 +36,12 @@ export interface Cluster {
   expose<T>(port: number, use: (origin: string) => Promise<T>): Promise<T>;
   /** A kubeconfig file with a one-hour token of the service account. */
   kubeconfigFor(namespace: string, serviceAccount: string): Promise<string>;
-  /** Runs `use` in a new namespace, and deletes that afterwards. */
+  /** Runs `use` in a new namespace, and then starts to delete it. */
   withNamespace<T>(use: (namespace: string) => Promise<T>): Promise<T>;
-  close(): void;
+  /** Waits until the namespaces that tests are done with have vanished, which takes at least five seconds. */
+  untilNamespacesGone(): Promise<void>;
+  /** Fails if one of those namespaces does not vanish. */
+  close(): Promise<void>;
 }
 
 export interface KubectlOptions {
@@ -68,6 +71,10 @@ export function openCluster(): Cluster {
     const who = ["--kubeconfig", options.kubeconfig ?? kubeconfig];
     return await run(running.kubectl, [...who, ...cache, ...args]);
   };
+  const deleted: string[] = [];
+  const untilNamespacesGone = async (): Promise<void> => {
+    for (const name of deleted) await api.untilGone(`/api/v1/namespaces/${name}`, GONE_MS);
+  };
   return {
     api,
     kubeconfig,
@@ -94,12 +101,13 @@ export function openCluster(): Cluster {
       fs.writeFileSync(file, JSON.stringify(own), { mode: 0o600 });
       return file;
     },
-    withNamespace: async (use) => await withNamespace(api, use),
-    close: () => api.close(),
+    withNamespace: async (use) => await withNamespace(api, use, deleted),
+    untilNamespacesGone,
+    close: async () => await untilNamespacesGone().finally(() => api.close()),
   };
 }
 
-async function withNamespace<T>(api: Api, use: (namespace: string) => Promise<T>): Promise<T> {
+async function withNamespace<T>(api: Api, use: (namespace: string) => Promise<T>, deleted: string[]): Promise<T> {
   const name = `test-${randomUUID().slice(0, 8)}`;
   await api.request("POST", "/api/v1/namespaces", { apiVersion: "v1", kind: "Namespace", metadata: { name } });
   try {
@@ -108,9 +116,10 @@ async function withNamespace<T>(api: Api, use: (namespace: string) => Promise<T>
     return await use(name);
   } finally {
     await api.request("DELETE", `/api/v1/namespaces/${name}`);
-    // The namespace controller starts after five seconds, and pauses again if it then finds pods.
-    await api.request("DELETE", `/api/v1/namespaces/${name}/pods`);
-    await api.untilGone(`/api/v1/namespaces/${name}`, GONE_MS);
+    // The namespace controller starts after five seconds, and pauses again if it then finds pods or PVCs.
+    for (const plural of ["pods", "persistentvolumeclaims"])
+      await api.request("DELETE", `/api/v1/namespaces/${name}/${plural}`);
+    deleted.push(name);
   }
 }
 

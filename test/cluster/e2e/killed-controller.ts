@@ -2,7 +2,7 @@
  * Runs the controller in this process with its service account, so that it can be killed between two API calls. The
  * deployed one is scaled to zero. All runs share one identity, so each takes over the Lease at once.
  */
-import { after, before } from "node:test";
+import { after, afterEach, before } from "node:test";
 import { isMap } from "../../../controller/api/merge-patch.ts";
 import type { CallSubject } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
@@ -30,6 +30,8 @@ const SHOWN_LINES = 20;
 export function clusterWithoutController(): Cluster {
   const cluster = openCluster();
   after(() => cluster.close());
+  // The next test counts the calls of its controller, in whichever namespace.
+  afterEach(() => cluster.untilNamespacesGone());
   before(async () => {
     if (!(await isScaledDown(cluster))) await deployController(cluster);
     // An APIService without a backend keeps namespaces from being deleted.

@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, afterEach, before, describe, it } from "node:test";
 import * as doctor from "../../../cmd/doctor.ts";
 import type { Cdi } from "../../../controller/api/cdi.ts";
 import type { Pod } from "../../../controller/api/kube.ts";
@@ -52,6 +52,8 @@ describe("releases", { skip }, () => {
     await makeRelease();
     await cluster.kubectl(["delete", "--ignore-not-found", "-k", path.join(ROOT, "deploy")]);
   });
+  // A namespace must also vanish while nothing is installed.
+  afterEach(() => cluster.untilNamespacesGone());
   after(() => cluster.close());
   after(() => fs.rmSync(folder, { recursive: true, force: true }));
 

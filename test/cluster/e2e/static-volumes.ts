@@ -61,6 +61,7 @@ export async function withStaticVolumes(cluster: Cluster, use: (volumes: StaticV
         },
       });
     } finally {
+      await cluster.untilNamespacesGone();
       for (const name of names) await cluster.api.request("DELETE", `${VOLUMES}/${name}`);
       await cluster.api.request("DELETE", `${CLASSES}/${storageClass}`);
     }

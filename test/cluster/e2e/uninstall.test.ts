@@ -40,7 +40,7 @@ describe("kubectl delete -k deploy/", { skip }, () => {
       assert.match(await report(), /^! upload token API +not installed$/m);
       await cluster.kubectl(["delete", "dv", "--all", "-n", imports.namespace, "--cascade=orphan"]);
       await assertHoldsGuestDisk(cluster, imports, "source");
-      // Leaving this block deletes the namespace and waits for it, with no controller running.
+      // The namespace must then vanish with no controller running, or closing the cluster fails.
     });
   });
 });

@@ -34,6 +34,10 @@ import { startProvisioners, storageObjects } from "./storage.ts";
 const CONTROLLER_MANAGER = "system:kube-controller-manager";
 const SCHEDULER = "system:kube-scheduler";
 const READY_MS = 120_000;
+/** They shorten waits, but can hide a race, so a release is tested without them. */
+const FASTER_CONTROLLERS = process.env["DECANT_TEST_STOCK_TIMERS"]
+  ? []
+  : ["--pvclaimbinder-sync-period=2s", "--kube-api-qps=200", "--kube-api-burst=300"];
 /** It answers for one name, and that there are no others; without it, names would be looked up for many seconds. */
 const DNS_ARGS = [
   "--keep-in-foreground",
@@ -190,6 +194,7 @@ async function startControllers(folder: string, controlPlane: ControlPlane, onSt
     "--use-service-account-credentials",
     `--service-cluster-ip-range=${SERVICE_RANGE}`,
     "--allocate-node-cidrs=false",
+    ...FASTER_CONTROLLERS,
     `--flex-volume-plugin-dir=${path.join(folder, "volume-plugins")}`,
   ]);
   await start("kube-scheduler", [`--kubeconfig=${controlPlane.writeKubeconfig(SCHEDULER)}`]);
