@@ -7,7 +7,7 @@ on:
   workflow_call:
     inputs:
       require-nodes:
-        description: Fail if the runner cannot run Kubernetes nodes
+        description: Keep Kubernetes' stock timers, and fail if the runner cannot run nodes
         type: boolean
 
 permissions:
@@ -34,7 +34,11 @@ jobs:
       - run: npm ci
       - run: npm run test:unit
 
-  all:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [static, data, cluster, package]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # The tests need root on Debian, loop devices and cgroups, and a /tmp that is not on overlayfs.
@@ -51,6 +55,6 @@ jobs:
           init-shell: none
       # The checkout belongs to the runner's user, and git refuses to read another user's repository.
       - run: chown -R 0:0 . "$HOME"
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}
         env:
           REQUIRE_NODES: ${{ inputs.require-nodes }}

@@ -8,6 +8,9 @@ import { inspect } from "node:util";
 /** summary-reporter.ts prints the totals. */
 const TOTAL = /^\w+ [\d.]+$/;
 
+/** A file of a batch gets its own line if it takes this long. */
+const SLOW_MS = 10_000;
+
 // oxlint-disable-next-line import/no-default-export -- how node:test loads a reporter
 export default async function* progressReporter(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   let failures = "";
@@ -18,6 +21,8 @@ export default async function* progressReporter(events: AsyncIterable<TestEvent>
       const { passed, duration_ms: ms } = data.details;
       const name = path.isAbsolute(data.name) ? decodeURIComponent(path.basename(data.name, ".mjs")) : data.name;
       yield `${passed ? "✔" : "✖"} ${++done}/${files} ${name} (${(ms / 1000).toFixed(1)} s)\n`;
+    } else if (type === "test:complete" && data.name.endsWith(".test.ts") && data.details.duration_ms >= SLOW_MS) {
+      yield `ℹ slow: ${data.name} (${(data.details.duration_ms / 1000).toFixed(1)} s)\n`;
     }
     // "test:fail" waits for all earlier files, so an interrupted run would not show the cause.
     if (type === "test:complete") yield failureOf(data);

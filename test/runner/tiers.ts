@@ -3,7 +3,7 @@
  */
 import path from "node:path";
 
-export const TIERS = ["fast", "integration", "exhaustive", "cluster", "slow", "virtctl"] as const;
+export const TIERS = ["fast", "integration", "exhaustive", "package", "cluster", "slow", "virtctl"] as const;
 
 export type Tier = (typeof TIERS)[number];
 
@@ -17,7 +17,8 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // A sample of whole processes, so that the fast tier covers the command line and the worker.
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
   ["test/worker/{formats,archive,progress,signals,transfer-sample}.test.ts", "fast"],
-  ["test/{e2e,image,companions}/**", "integration"],
+  ["test/{package,image,companions}/**", "package"],
+  ["test/e2e/**", "integration"],
   // They need a Go program, a registry or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
   // Slow whole processes.
@@ -25,11 +26,11 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // A sample of the collections of cases.
   ["test/{inputs/user-input,regressions/vmdk-cases,oracle/tar-stream,hostile/aliasing}.test.ts", "fast"],
   // Slow, but indifferent to other load, so CI runs them while the cluster tests wait.
-  ["test/{package,worker}/**", "exhaustive"],
+  ["test/worker/**", "exhaustive"],
   ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "exhaustive"],
   ["test/{inputs,regressions,oracle,hostile}/**", "exhaustive"],
   ["test/importer/download/random-server.test.ts", "exhaustive"],
-  ["test/controller/{isolation,simulation,crashes}.test.ts", "exhaustive"],
+  ["test/controller/{isolation,simulation,crashes,reconcile/storage-classes}.test.ts", "exhaustive"],
   ["test/controller/plan/data-volume/{crash,clone/crash,hostile-annotations}.test.ts", "exhaustive"],
   ["test/{bench/corpus,cmd/bench/peers}.test.ts", "exhaustive"],
 ];
