@@ -8,6 +8,9 @@ import { partAt, partsOf } from "./joined-files.ts";
 import type { Span } from "./pieces.ts";
 import type { ReadSpec } from "./random-access.ts";
 
+/** The kernel cuts advice to the device's readahead, which is 128 KiB by default. It skips pages that are already cached. */
+const STEP = 128 * 1024;
+
 /** Undefined without native calls, or if the image is read past the page cache. */
 export function openCacheAdvice(
   spec: ReadSpec,
@@ -18,8 +21,10 @@ export function openCacheAdvice(
   const segments = spec.segments && new PackedExtents(spec.segments);
   return ({ offset, length }) => {
     for (const stored of segments?.within(offset, offset + length) ?? [{ hostOffset: offset, length }]) {
-      const part = partAt(parts, stored.hostOffset);
-      if (part !== undefined) kernel.willNeed(part.fd, stored.hostOffset - part.start, stored.length);
+      for (let done = 0; done < stored.length; done += STEP) {
+        const part = partAt(parts, stored.hostOffset + done);
+        if (part !== undefined) kernel.willNeed(part.fd, stored.hostOffset + done - part.start, stored.length - done);
+      }
     }
   };
 }

@@ -25,10 +25,12 @@ export function* prefetching(
   freeMemory = readMachine().freeMemory,
 ): Generator<LocalJob> {
   const longest = Math.max(FIRST_WINDOW, Math.min(MAX_WINDOW, freeMemory * MEMORY_SHARE));
-  for (let length = FIRST_WINDOW, window = takeWindow(jobs, length); window.length > 0;) {
+  let window = takeWindow(jobs, FIRST_WINDOW);
+  for (const range of scatteredRanges(window, longest)) advise(range);
+  for (let length = FIRST_WINDOW; window.length > 0;) {
     length = Math.min(longest, 2 * length);
     const next = takeWindow(jobs, length);
-    const ranges = scatteredRanges(next);
+    const ranges = scatteredRanges(next, longest);
     const share = Math.ceil(ranges.length / window.length);
     for (const [index, job] of window.entries()) {
       for (const range of ranges.slice(index * share, (index + 1) * share)) advise(range);
@@ -49,15 +51,18 @@ function takeWindow(jobs: Iterator<LocalJob>, length: number): LocalJob[] {
   return window;
 }
 
-/** The short reads in file order, joined if they are close. */
-function scatteredRanges(window: readonly LocalJob[]): Span[] {
+/** The short reads in file order, joined if they are close. @param mostGaps limits the bytes between joined reads */
+function scatteredRanges(window: readonly LocalJob[], mostGaps: number): Span[] {
   const short = window.flatMap(({ reads }) => reads.filter(({ length }) => length < LONG_READ));
   const ranges: { offset: number; length: number }[] = [];
+  let gaps = 0;
   for (const { offset, length } of short.sort((a, b) => a.offset - b.offset)) {
     const last = ranges.at(-1);
-    const isClose = last !== undefined && offset - last.offset - last.length <= Math.min(MAX_GAP, 2 * length);
-    if (isClose && last.length < LONG_READ) last.length = Math.max(last.length, offset + length - last.offset);
-    else ranges.push({ offset, length });
+    const gap = last === undefined ? Infinity : Math.max(0, offset - last.offset - last.length);
+    if (last !== undefined && last.length < LONG_READ && gap <= Math.min(MAX_GAP, mostGaps - gaps)) {
+      gaps += gap;
+      last.length = Math.max(last.length, offset + length - last.offset);
+    } else ranges.push({ offset, length });
   }
   return ranges;
 }

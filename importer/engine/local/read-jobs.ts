@@ -14,9 +14,6 @@ import { RUN_LENGTH } from "../jobs/planner.ts";
 import type { LocalJob, PlacedRead } from "./disk-order.ts";
 import { prefetching } from "./prefetch.ts";
 
-/** Worker threads have jobs queued as well, each of which holds a buffer. */
-const AHEAD_OF_WORKERS = 3;
-
 export class JobReader {
   readonly #file: RandomAccess;
   readonly #outlet: CopyOutlet;
@@ -33,7 +30,9 @@ export class JobReader {
     // The kernel's reads would escape a rate limit.
     const advise = this.#file.pace ? undefined : openCacheAdvice(this.#file.spec);
     const jobs = advise === undefined ? planned : prefetching(planned, advise);
-    const loaded = runAhead(jobs, (job) => this.#load(job), pool.isInline ? READS_AHEAD : AHEAD_OF_WORKERS);
+    // Worker threads have jobs queued as well, each of which holds a buffer.
+    const depth = pool.isInline ? READS_AHEAD : Math.min(READS_AHEAD, pool.threads);
+    const loaded = runAhead(jobs, (job) => this.#load(job), depth);
     for await (const { request, result: buffer, waitedMs } of loaded) {
       const { items, positions, reads, length } = request;
       // A stage's time is summed over the threads, and all of them wait for a late read.
