@@ -63,12 +63,11 @@ async function copyInBatches(
   for await (const extents of extentsAhead(image, file)) {
     for (const extent of extents) {
       for (const part of holes.split(extent)) {
-        if (planner.isFull) {
-          if (needsTotal)
-            outlet.expect?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, pause)));
+        if (planner.isFull && needsTotal) {
+          outlet.expect?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, pause)));
           needsTotal = false;
-          await runBatch();
         }
+        if (planner.isFull) await runBatch();
         const data = routeExtent(part, outlet);
         if (data !== undefined) planner.add(data);
         listedBytes += data?.length ?? 0;

@@ -248,7 +248,7 @@ describe("decant convert as an unprivileged user", { skip: requireMounts() || re
       "a read-only target directory",
       ["image", "theirs/disk.raw"],
       1,
-      /cannot create .*theirs\/disk\.raw: permission denied\. Run as/,
+      /cannot create .*theirs\/disk\.raw: permission denied: the directory .*theirs is not writable/,
     ],
     [
       "a target directory without search permission",

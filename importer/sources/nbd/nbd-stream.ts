@@ -43,7 +43,7 @@ export class NbdStream implements ByteStream {
   #askedRun = 0;
   /** The zeros that were delivered, and those that `#survey` has found. */
   readonly #zeros = { passed: 0, found: 0 };
-  #surveying: Promise<void> | undefined;
+  #isSurveyed = false;
 
   /** @param readLength the longest read, unless the server's limit is lower */
   constructor(client: NbdClient, readLength: number, range: PieceRange = { start: 0, end: client.size }) {
@@ -87,13 +87,14 @@ export class NbdStream implements ByteStream {
   /** Leaves out the zeros that are known. @param surveys looks for those ahead too, in the background */
   progress(surveys: boolean): { done: number; total: number } {
     // If the connection fails, the reads report that.
-    if (surveys) this.#surveying ??= this.#survey().catch(() => undefined);
+    if (surveys && !this.#isSurveyed) this.#survey().catch(() => undefined);
     const { passed, found } = this.#zeros;
     const done = this.#at - passed;
     return { done, total: Math.max(done, this.#end - Math.max(passed, found)) };
   }
 
   async #survey(): Promise<void> {
+    this.#isSurveyed = true;
     const deadline = performance.now() + MAX_SURVEY_MS;
     for (let at = 0; at < this.#end && !this.#pieces.isClosed && performance.now() < deadline;) {
       const status = await this.#client.blockStatus(at, Math.min(STATUS_LENGTH, this.#end - at));
