@@ -48,10 +48,12 @@ export interface Run {
   readonly seconds: number;
   readonly cpuSeconds?: number;
   readonly peakRssBytes?: number;
+  /** Of the file that was written, as `filefrag` counts them. */
+  readonly extents?: number;
 }
 
 /** Drops the other fields of a measurement, which would bloat the result file. */
-export function runOf({ seconds, cpuSeconds, peakRssBytes }: Required<Run>): Run {
+export function runOf({ seconds, cpuSeconds, peakRssBytes }: Required<Omit<Run, "extents">>): Run {
   return { seconds, cpuSeconds, peakRssBytes };
 }
 

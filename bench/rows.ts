@@ -5,9 +5,9 @@ import { conversion, EXPORT, NBDCOPY } from "./conversion.ts";
 import type { Row, Workload } from "./row.ts";
 import { clone } from "./transfer/clone.ts";
 import { cloneBlock } from "./transfer/clone-block.ts";
-import { compareUrl } from "./transfer/compare.ts";
 import { compressQcow2, ovaToQcow2 } from "./transfer/qcow2-output.ts";
 import { upload } from "./transfer/upload.ts";
+import { toFilesystem } from "./volume/to-filesystem.ts";
 import { toVolume } from "./volume/to-volume.ts";
 
 const QEMU = "qemu-img -W -m 16";
@@ -59,6 +59,8 @@ export const ROWS: readonly Row[] = [
 
   row("used-file", "Used qcow2 file", 1,
     conversion("used.qcow2", "local", [QEMU])),
+  row("used-xfs", "Used qcow2 file to XFS on a volume", 1.2, toFilesystem("xfs")),
+  row("used-direct", "Used qcow2 file to ext4 on a volume, direct I/O", 1, toFilesystem("ext4", "-t none -T none")),
   row("used-zstd", "Used qcow2 in zstd over HTTPS", 1,
     conversion("used.qcow2.zst", "https", [`curl | zstd; ${QEMU}`])),
 
@@ -69,7 +71,6 @@ export const ROWS: readonly Row[] = [
 
   row("ova", "OVA file to qcow2", 1, ovaToQcow2),
   row("compress", "qcow2 file to compressed qcow2", 1, compressQcow2),
-  row("compare", "Comparing a compressed qcow2 over HTTPS with its disk", 1, compareUrl),
   row("clone", "Clone between two workers", 1, clone),
   row("clone-block", "Clone of a mostly empty 16 GiB block volume", 1, cloneBlock),
   row("upload", "Upload through the proxy", 0.85, upload),

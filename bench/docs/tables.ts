@@ -24,10 +24,7 @@ export const CHART_ROWS = chooseRows([
 ]);
 
 /** The rows of the performance page, which include every lead that the README claims. */
-export const COMMON_ROWS = [
-  ...CHART_ROWS,
-  ...chooseRows(["used", "volume-fragmented", "ova", "compare", "clone", "clone-block"]),
-];
+export const COMMON_ROWS = [...CHART_ROWS, ...chooseRows(["used", "volume-fragmented", "ova", "clone", "clone-block"])];
 
 /** The rows by which a worker is sized. All ran under its default CPU limit. */
 const SIZING = {
@@ -43,6 +40,11 @@ const START_UP = "pod-empty";
 
 const megabytes = (contender: Timings): string => String(peakMegabytes(contender) ?? "-");
 
+function extents({ runs }: Timings): number[] {
+  const counts = runs.flatMap((run) => run.extents ?? []);
+  return counts.length === 0 ? [] : [Math.round(median(counts))];
+}
+
 const COLUMNS = {
   "Fastest peer": (result) => `\`${fastestPeer(result).name.replaceAll("|", String.raw`\|`)}\``,
   Seconds: ({ decant }) => medianSeconds(decant).toFixed(1),
@@ -50,6 +52,7 @@ const COLUMNS = {
   Goal: (_, { goal }) => goal.toFixed(2),
   "decant, MB": ({ decant }) => megabytes(decant),
   "Peer, MB": (result) => megabytes(fastestPeer(result)),
+  "Extents: decant, peer": (result) => [result.decant, fastestPeer(result)].flatMap(extents).join(", ") || "-",
 } satisfies Record<string, (result: RowResult, row: Row) => string>;
 type Column = keyof typeof COLUMNS;
 

@@ -8,11 +8,13 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { MIB } from "../../formats/helpers/bytes.ts";
 
-export interface VolumeModel {
+interface VolumeModel {
   readonly latencyMs: number;
   readonly megabytesPerSecond: number;
   readonly iops: number;
 }
+
+export const MODEL: VolumeModel = { latencyMs: 5, megabytesPerSecond: 400, iops: 10_000 };
 
 export function buildModel(folder: string): void {
   const command = 'cc -O2 "$0" $(pkg-config --cflags --libs fuse3) -o volume-model && mkdir mount';

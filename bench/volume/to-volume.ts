@@ -14,10 +14,7 @@ import { openCpuQuota } from "../cpu-quota.ts";
 import { DECANT, race } from "../race.ts";
 import { runOf } from "../row.ts";
 import type { RowResult, Run, RunContext, Workload } from "../row.ts";
-import { buildModel, withModelledDevice } from "./modelled-device.ts";
-import type { VolumeModel } from "./modelled-device.ts";
-
-const MODEL: VolumeModel = { latencyMs: 5, megabytesPerSecond: 400, iops: 10_000 };
+import { buildModel, MODEL, withModelledDevice } from "./modelled-device.ts";
 
 const QEMU = "qemu-img convert -n -W -m 16 -t none -O raw";
 

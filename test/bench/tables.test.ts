@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { sizingTable, slowerRows, speedTable } from "../../bench/docs/tables.ts";
+import { fullTable, sizingTable, slowerRows, speedTable } from "../../bench/docs/tables.ts";
 import { chooseRows } from "../../bench/rows.ts";
 import { results, rowResult } from "../support/builders/bench-results.ts";
 
@@ -16,6 +16,12 @@ describe("the manual's tables", () => {
   it("show the range of a scattered row", () => {
     const run = results({ nbd: rowResult([1, 1, 1], [2.15, 1.54, 1.2]), ova: rowResult([1, 1, 1], [1.4, 1.2, 1.3]) });
     assert.match(speedTable(run, chooseRows(["nbd", "ova"])), / 1\.20–2\.15 \|\n.* 1\.30 \|$/);
+  });
+
+  it("show the extents of both files", () => {
+    const timings = (extents) => ({ name: "tool", runs: [{ seconds: 1, extents }] });
+    const run = results({ "used-xfs": { decant: timings(3), peers: [timings(40)] } });
+    assert.match(fullTable(run), /`used-xfs`.* 3, 40 \|\n/);
   });
 
   it("list every loss, the largest first", () => {
