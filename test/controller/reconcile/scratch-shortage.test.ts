@@ -20,7 +20,7 @@ const scratchClaims = (cluster) =>
 async function withUploads(sizes, className = LOCAL_CLASS, namespace = TEAM) {
   const cluster = new SimulatedCluster();
   cluster.model.imageFor = () => undefined;
-  for (const [name, size] of Object.entries(sizes)) {
+  for (const [name, size] of Object.entries<number>(sizes)) {
     const annotations = { ...IMMEDIATE, [ANNOTATIONS.scratchSize]: `${size}Gi` };
     await cluster.api.create(ADMIN, dataVolumeIn(namespace, name, UPLOAD, className, annotations));
   }
@@ -113,7 +113,7 @@ describe("a disk that lacks quota", () => {
     ["persistentvolumeclaims", ["ImportInProgress"]],
     [`${LOCAL_CLASS}.storageclass.storage.k8s.io/requests.storage`, ["ImportInProgress"]],
     ["other.storageclass.storage.k8s.io/requests.storage", ["ErrExceededQuota", "a-scratch"]],
-  ]) {
+  ] as const) {
     it(`takes a scratch volume only if that counts against ${resource}`, async () => {
       const cluster = await withUploads({ a: 1 });
       rejectDisk(cluster, () => scratchClaims(cluster).length > 0, resource, 2);

@@ -36,7 +36,7 @@ describe("the reclaim policy of a scratch volume", () => {
     [csi({ subdir: "pv-1234" }), "Delete"],
     [csi({ subDir: "team", "csi.storage.k8s.io/pv/name": "pv-1234" }), "Retain"],
     [csi({ subPath: "" }), "Retain"],
-  ]) {
+  ] as const) {
     it(`is ${policy} for ${JSON.stringify(source)}`, () => assert.deepEqual(policiesFor(source), [policy]));
   }
 
