@@ -49,7 +49,7 @@ describe("a disk's file on XFS", { skip: noXfs }, () => {
         [image, { outputFormat: "qcow2" }],
       ]) {
         await convert(source, disk, { force: true, direct: true, extentSizeHint: 0, ...options });
-        sh(folder, `qemu-img compare ${source} ${disk}`);
+        sh(folder, `qemu-img compare ${source as string} ${disk}`);
         assert.ok(extentsOf(disk) <= 8, `${extentsOf(disk)} extents`);
       }
       assert.match(sh(folder, `qemu-img check ${disk}`), / 0\.00% fragmented/);

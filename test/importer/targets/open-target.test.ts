@@ -82,7 +82,10 @@ describe("openTarget", () => {
         try { openTarget(${JSON.stringify(name)}); } catch (error) { console.log(error.code, error.message); }`;
       const args = ["--no-warnings", "--input-type=module", "-e", script];
       const text = execFileSync(process.execPath, args, { encoding: "utf8" });
-      assert.match(text, /^TARGET_DENIED cannot create .*disk\.raw: permission denied$/m);
+      assert.match(
+        text,
+        /^TARGET_DENIED cannot create .*disk\.raw: permission denied: the directory .* is not writable$/m,
+      );
     });
   });
 
