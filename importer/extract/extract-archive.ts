@@ -30,7 +30,7 @@ import type { FilesystemSync } from "./filesystem-sync.ts";
 import { FolderWalk, visitFolder } from "./folder-walk.ts";
 import type { HeldFolder } from "./held-folder.ts";
 import { isOwnName } from "./own-names.ts";
-import { ReadAhead } from "./read-ahead.ts";
+import { BufferedStream } from "./buffered-stream.ts";
 
 export interface UnpackOptions {
   /** Path of the target directory, which must exist. */
@@ -64,7 +64,7 @@ const HEAD_LENGTH = 512;
  */
 export async function unpackArchive(stream: ByteStream, options: UnpackOptions): Promise<Unpacked> {
   using filesystem = openFilesystemSync(options.folder, options.kernel);
-  const unpacker = new Unpacker(new StreamWindow(new ReadAhead(stream)), options, filesystem);
+  const unpacker = new Unpacker(new StreamWindow(new BufferedStream(stream)), options, filesystem);
   try {
     return await unpacker.run();
   } finally {

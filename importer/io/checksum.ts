@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { SourceError, UsageError } from "../errors.ts";
+import { WatchedStream } from "./watched-stream.ts";
 
 export const HEX_LENGTHS = { md5: 32, sha1: 40, sha256: 64, sha512: 128 } as const;
 
@@ -47,25 +48,18 @@ function isAlgorithm(name: string): name is Checksum["algorithm"] {
 }
 
 /** Hashes a stream as it passes; the comparison comes after its end. */
-export class ChecksummedStream implements ByteStream {
-  readonly #stream: ByteStream;
+export class ChecksummedStream extends WatchedStream {
   readonly #expected: Checksum;
   readonly #hash: Hash;
   #ended = false;
 
   constructor(stream: ByteStream, expected: Checksum) {
-    this.#stream = stream;
+    super(stream, (bytes) => {
+      this.#ended = bytes.length === 0;
+      if (!this.#ended) this.#hash.update(bytes);
+    });
     this.#expected = expected;
     this.#hash = createHash(expected.algorithm);
-  }
-
-  read(into: Uint8Array): number | Promise<number> {
-    const result = this.#stream.read(into);
-    return typeof result === "number" ? this.#hashed(into, result) : result.then((count) => this.#hashed(into, count));
-  }
-
-  close(): void | Promise<void> {
-    return this.#stream.close();
   }
 
   /**
@@ -85,11 +79,5 @@ export class ChecksummedStream implements ByteStream {
       remedy: `${hashed ?? "The whole source was hashed as it is stored. "}Check the source and the checksum; if both are right, the file is corrupt. No disk was kept.`,
       context: { algorithm, expected: hex, actual },
     });
-  }
-
-  #hashed(into: Uint8Array, count: number): number {
-    if (count === 0) this.#ended = true;
-    else this.#hash.update(into.subarray(0, count));
-    return count;
   }
 }

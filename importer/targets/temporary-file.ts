@@ -26,6 +26,7 @@ import type { WriterSpec } from "./positioned-writer.ts";
 const CHECK_SCRATCH = "Check that this scratch space is writable, and that its filesystem and pool have room";
 
 const BLOCK = 1024 * 1024;
+const ZERO_BLOCK = 64 * 1024;
 
 /** Matches a file that `openUnnamed` left behind, because its process was killed between creating and unlinking it. */
 export const TEMPORARY_NAME = /^\.decant-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
@@ -35,6 +36,9 @@ export class TemporaryFile implements Spill {
   /** For other threads. The file does not see their writes, so call `sync` once they have finished. */
   readonly writer: WriterSpec;
   readonly #writer: PositionedWriter;
+  /** The end of all that `write` was given, and of the part that it stored. */
+  #size = 0;
+  #storedSize = 0;
   #isDirty = false;
   #isOpen = true;
   /** The kernel reports a lost write only once, so the first failure is repeated for every later call. */
@@ -55,9 +59,18 @@ export class TemporaryFile implements Spill {
     this.#writer = new PositionedWriter(this.writer);
   }
 
+  /** Leaves holes for zeros, with which a preallocated or trimmed image would fill the volume. */
   write(bytes: Uint8Array, offset: number): void {
     this.#isDirty = true;
-    this.#call("write", () => this.#writer.write(bytes, offset));
+    this.#size = Math.max(this.#size, offset + bytes.length);
+    for (let at = 0; at < bytes.length; at += ZERO_BLOCK) {
+      const start = at;
+      while (at < bytes.length && !isZero(bytes.subarray(at, at + ZERO_BLOCK))) at += ZERO_BLOCK;
+      const data = bytes.subarray(start, at);
+      if (data.length === 0) continue;
+      this.#call("write", () => this.#writer.write(data, offset + start));
+      this.#storedSize = Math.max(this.#storedSize, offset + start + data.length);
+    }
   }
 
   /** @returns the number of bytes, which is short only at the file's end */
@@ -67,7 +80,10 @@ export class TemporaryFile implements Spill {
   }
 
   read(into: Uint8Array, offset: number): void {
-    if (this.readAt(into, offset) < into.length) throw new Error(`${this.writer.name} is too short`);
+    const stored = into.subarray(0, Math.max(0, this.#storedSize - offset));
+    if (this.readAt(stored, offset) < stored.length || into.length > Math.max(0, this.#size - offset))
+      throw new Error(`${this.writer.name} is too short`);
+    into.fill(0, stored.length);
   }
 
   sync(): void {
@@ -116,7 +132,7 @@ export async function copyToTemporary(stream: ByteStream, file: TemporaryFile): 
       continue;
     }
     const count = (await asRead(first, block)) + (await readFully(stream, block.subarray(Math.abs(first))));
-    if (!isZero(block, 0, count)) file.write(block.subarray(0, count), size);
+    file.write(block.subarray(0, count), size);
     size += count;
   }
   return file.finish(size, "the unwrapped image");

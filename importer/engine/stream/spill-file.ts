@@ -4,12 +4,10 @@
  */
 import type { Spill } from "../../io/spill.ts";
 import { FormatError } from "../../../formats/errors.ts";
-import { isZero, MIB } from "../../../formats/helpers/bytes.ts";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { TargetError } from "../../errors.ts";
 import { TemporaryFile } from "../../targets/temporary-file.ts";
-
-const ZERO_BLOCK = 64 * 1024;
 
 /** The spill file's directory, or a function that opens the file on demand. Undefined forbids spilling. */
 export type SpillLocation = string | (() => Spill) | undefined;
@@ -34,7 +32,7 @@ export function spillInto(folder: SpillLocation): Spill {
       },
     );
   }
-  return sparse(new TemporaryFile(folder));
+  return new TemporaryFile(folder);
 }
 
 /** Throws a stream's error. If the target is full, the advice names the spill file, which is gone before the user looks. */
@@ -45,29 +43,4 @@ export function explainSpill(error: unknown, spilledBytes: number): never {
   const size = String(Math.ceil(spilledBytes / MIB));
   const local = advise`${advice} Besides the disk, ${size} MiB had gone to a temporary file, which ${OPTION.scratch} can move.`;
   throw new TargetError(code, message, { remedy: { local, pod: advice }, context, cause });
-}
-
-/** Leaves holes for zeros. A preallocated or trimmed image is mostly zeros, which would fill the volume. */
-function sparse(file: Spill): Spill {
-  let [size, storedSize] = [0, 0];
-  return {
-    write(bytes, offset) {
-      for (let at = 0; at < bytes.length; at += ZERO_BLOCK) {
-        const start = at;
-        while (at < bytes.length && !isZero(bytes.subarray(at, at + ZERO_BLOCK))) at += ZERO_BLOCK;
-        const data = bytes.subarray(start, at);
-        if (data.length === 0) continue;
-        file.write(data, offset + start);
-        storedSize = Math.max(storedSize, offset + start + data.length);
-      }
-      size = Math.max(size, offset + bytes.length);
-    },
-    read(into, offset) {
-      if (into.length > Math.max(0, size - offset)) throw new Error("the spill file is too short");
-      const stored = into.subarray(0, Math.max(0, storedSize - offset));
-      file.read(stored, offset);
-      into.fill(0, stored.length);
-    },
-    close: () => file.close(),
-  };
 }

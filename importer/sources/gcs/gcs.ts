@@ -11,7 +11,7 @@ import { parseGcsObject } from "./gcs-object.ts";
 import type { GcsObject } from "./gcs-object.ts";
 import { findGoogleToken } from "./google-token.ts";
 import type { GoogleToken } from "./google-token.ts";
-import { Crc32cStream } from "../../io/crc32c-stream.ts";
+import { crc32cChecked } from "../../io/crc32c-stream.ts";
 import { SourceError } from "../../errors.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import type { ResponseHeaders } from "../../http/response/representation.ts";
@@ -85,7 +85,7 @@ async function openAs(token: GoogleToken | undefined, object: GcsObject, options
   const named = { ...source, name: object.name, reopen: () => openAs(token, object, options) };
   const expected = storedCrc32c(source.headers);
   if (expected === undefined) return named;
-  const checked = (bytes: ByteStream): ByteStream => new Crc32cStream(bytes, expected, object.name);
+  const checked = (bytes: ByteStream): ByteStream => crc32cChecked(bytes, expected, object.name);
   const stream = checked(source.stream());
   return { ...named, integrity: { unchecked: source.stream(), check: checked }, stream: () => stream };
 }

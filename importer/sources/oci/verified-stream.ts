@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { SourceError } from "../../errors.ts";
+import { WatchedStream } from "../../io/watched-stream.ts";
 import { checkHash } from "./content-digest.ts";
 import type { ContentDigest } from "./content-digest.ts";
 
@@ -17,35 +18,24 @@ export interface ExpectedContent {
   readonly what: string;
 }
 
-export class VerifiedStream implements ByteStream {
+export class VerifiedStream extends WatchedStream {
   /** Bytes read so far. */
   position = 0;
-  readonly #stream: ByteStream;
   readonly #expected: ExpectedContent;
   readonly #hash: Hash;
   #isChecked = false;
 
   constructor(stream: ByteStream, expected: ExpectedContent) {
-    this.#stream = stream;
+    super(stream, (bytes) => this.#check(bytes));
     this.#expected = expected;
     this.#hash = createHash(expected.digest.algorithm);
   }
 
-  read(into: Uint8Array): number | Promise<number> {
-    if (into.length === 0) return 0;
-    const result = this.#stream.read(into);
-    return typeof result === "number" ? this.#passed(into, result) : result.then((count) => this.#passed(into, count));
-  }
-
-  close(): void | Promise<void> {
-    return this.#stream.close();
-  }
-
   /** @throws SourceError SOURCE_CHECKSUM, SOURCE_TRUNCATED */
-  #passed(into: Uint8Array, count: number): number {
+  #check(bytes: Uint8Array): void {
     const { digest, size, what } = this.#expected;
-    if (count > 0) {
-      this.position += count;
+    if (bytes.length > 0) {
+      this.position += bytes.length;
       if (this.position > size) {
         throw new SourceError(
           "SOURCE_CHECKSUM",
@@ -55,7 +45,7 @@ export class VerifiedStream implements ByteStream {
           },
         );
       }
-      this.#hash.update(into.subarray(0, count));
+      this.#hash.update(bytes);
     } else if (!this.#isChecked) {
       this.#isChecked = true;
       if (this.position < size) {
@@ -65,6 +55,5 @@ export class VerifiedStream implements ByteStream {
       }
       checkHash(this.#hash, digest, what);
     }
-    return count;
   }
 }

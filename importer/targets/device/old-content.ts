@@ -4,6 +4,7 @@
  */
 import fs from "node:fs";
 import { alignDown, alignUp, isZero, MIB } from "../../../formats/helpers/bytes.ts";
+import { runAhead } from "../../io/read-ahead.ts";
 import { alignedBuffer } from "../../system/direct-io.ts";
 import { PAGE } from "../../system/page-aligned.ts";
 import { piecesOf } from "../range-set.ts";
@@ -40,11 +41,6 @@ export function dataFinder(fd: number, sectorSize: number): (ranges: readonly Ra
       const hasData = result?.bytesRead !== length || !isZero(buffer, start - from, end - from);
       return { length: end - start, hasData };
     };
-    const reads: Promise<CheckedPiece>[] = [];
-    for (const piece of piecesOf(ranges, READ_LENGTH)) {
-      if (reads.length === READS_IN_FLIGHT) yield await (reads.shift() as Promise<CheckedPiece>);
-      reads.push(check(piece));
-    }
-    for (const read of reads) yield await read;
+    for await (const { result } of runAhead(piecesOf(ranges, READ_LENGTH), check, READS_IN_FLIGHT)) yield result;
   };
 }

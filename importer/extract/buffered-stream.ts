@@ -5,7 +5,7 @@ import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 
 const BUFFER_LENGTH = 256 * 1024;
 
-export class ReadAhead implements ByteStream {
+export class BufferedStream implements ByteStream {
   readonly #stream: ByteStream;
   readonly #buffer = new Uint8Array(BUFFER_LENGTH);
   #start = 0;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
-import { ReadAhead } from "../../../importer/extract/read-ahead.ts";
+import { BufferedStream } from "../../../importer/extract/buffered-stream.ts";
 import { streamOf } from "../../support/fakes/streams.ts";
 
 const KIB = 1024;
@@ -22,12 +22,12 @@ function counted(bytes: Uint8Array, later: boolean): { readonly stream: ByteStre
   return counter;
 }
 
-describe("ReadAhead", () => {
+describe("BufferedStream", () => {
   const bytes = Uint8Array.from({ length: 1000 * KIB }, (_, at) => (at * 7) % 251);
   for (const later of [false, true]) {
     it(`returns every byte in order with few reads of ${later ? "an asynchronous" : "a synchronous"} source`, async () => {
       const source = counted(bytes, later);
-      const stream = new ReadAhead(source.stream);
+      const stream = new BufferedStream(source.stream);
       const seen: Buffer[] = [];
       for (let length = 1; ; length = (length * 5) % 600_011) {
         const into = Buffer.alloc(length);
