@@ -13,7 +13,7 @@
  */
 import fs from "node:fs";
 import { isZero } from "../../../formats/helpers/bytes.ts";
-import { targetCall } from "../../errors.ts";
+import { TargetError, targetCall } from "../../errors.ts";
 import type { PositionedWriter } from "../positioned-writer.ts";
 import { takenOver } from "../taken-over.ts";
 import { readStored, requireMark, waitForEarlierRun } from "./ownership.ts";
@@ -117,7 +117,20 @@ export class FirstMib {
   /** A flush can stall, so the mark is checked again after it. @param sector what the first sector should hold */
   #flush(sector: Uint8Array): void {
     targetCall("flush", this.#ownership.name, () => fs.fsyncSync(this.#fd));
-    if (isMarkedBy(sector, this.#ownership.run)) requireMark(this.#ownership);
+    const { name, run, seenAt, sectorSize } = this.#ownership;
+    if (!isMarkedBy(sector, run)) return;
+    // Another run would have left something other than the old sector.
+    if (seenAt[0] === 0 && readStored(this.#ownership, sectorSize).equals(this.#atOpen.subarray(0, sectorSize))) {
+      throw new TargetError(
+        "TARGET_IO",
+        `${name} drops writes: its first sector is unchanged after a write and a flush`,
+        {
+          remedy: "Check or replace the storage. To measure without storing a disk, use the target null:.",
+          context: { path: name },
+        },
+      );
+    }
+    requireMark(this.#ownership);
   }
 
   #mark(isChanging: boolean): Buffer {

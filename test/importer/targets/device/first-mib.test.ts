@@ -4,6 +4,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { BlockDeviceTarget } from "../../../../importer/targets/device/block-device.ts";
 import { Findings } from "../../../../importer/targets/findings.ts";
+import { PositionedWriter } from "../../../../importer/targets/positioned-writer.ts";
 import { checkVolume, VolumeKept } from "../../../../importer/worker/volume/used-volume.ts";
 import { VolatileDevice } from "../../../support/fakes/volatile-device.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
@@ -216,3 +217,16 @@ for (const sectorSize of [512, 4096]) {
     });
   });
 }
+
+describe("a device that drops its writes", () => {
+  for (const [name, content] of Object.entries({ empty: EMPTY, used: OLD })) {
+    it(`is an error of the storage if it is ${name}`, (t) =>
+      withVolume(512, ({ device, open }) => {
+        device.content = content;
+        const target = open();
+        t.mock.method(PositionedWriter.prototype, "write", () => undefined);
+        assert.throws(() => target.begin(SIZE), { code: "TARGET_IO", message: /drops writes/ });
+        target.abort();
+      }));
+  }
+});
