@@ -14,6 +14,7 @@ import { readHeaders, readTruth, urlSecrets } from "../../importer/contract/conf
 import type { Environment, ParsedSettings } from "../../importer/contract/config.ts";
 import { settings } from "../../importer/contract/settings.ts";
 import type { SettingName } from "../../importer/contract/settings.ts";
+import { IMAGE_FILE_NAME } from "../../importer/contract/without-secrets.ts";
 import { UsageError } from "../../importer/errors.ts";
 import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
 import { workerPaths } from "../../importer/worker/paths.ts";
@@ -116,6 +117,7 @@ function conflict(option: string, variable: SettingName): UsageError {
 export function secretsIn(texts: readonly string[]): string[] {
   return texts
     .map((text) => text.replace(/^-[\w-]+=/, ""))
+    .filter((text) => !IMAGE_FILE_NAME.test(text))
     .flatMap((text) => [text, `http://${text}`].flatMap(urlSecrets));
 }
 

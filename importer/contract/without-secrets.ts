@@ -37,12 +37,16 @@ const GIVEN = [
 /** An unescaped password such as `P@ss/word` makes a valid URL, with its parts as the host and the start of the path. */
 const SPLIT_PASSWORD = /:\/\/[^/?#:]*:[^/?#]*@([^/?#@]+)([/?#][^@]*@)[\w.-]+(?::\d+)?\//;
 
+/** A name such as `vm-10:30@host.raw` holds no login, since no host name has such an ending. */
+export const IMAGE_FILE_NAME = /^[^/?#]*@[\w.+-]*\.(?:raw|img|iso|qcow2|vmdk|vhdx?|vdi|ov[af]|tar|gz|xz|zst|bz2|7z)$/i;
+
 /** Each is kept with its delimiters, as in `:password@`, so that a password such as `disk` hides nothing else. */
 let remembered: readonly string[] = [];
 
 /** @param inputs the process's arguments and the values of its variables */
 export function rememberUrlSecrets(inputs: readonly string[]): void {
   const found = inputs
+    .filter((input) => !IMAGE_FILE_NAME.test(input))
     .map((input) => (SELECTOR.test(input) ? input.slice(0, input.indexOf("?")) : input))
     .flatMap((input) => [...GIVEN.flatMap((pattern) => pattern.exec(input)?.[1] ?? []), ...passwordParts(input)]);
   remembered = [...new Set(found.flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1)]))];

@@ -29,6 +29,8 @@ describe("withoutSecrets", () => {
     "docker://alpine@sha256:00",
     "http://host:8080/a@b",
     "file:///a@b",
+    "vm-10:30@host.raw",
+    "vm-10:30:00@host.qcow2.xz",
     "rbd:pool/disk@snapshot",
     "vi://HOST/?uuid=UUID",
     "nbd+unix:///EXPORT?socket=PATH",
@@ -44,6 +46,9 @@ describe("withoutSecrets", () => {
   for (const [input, text, shown] of [
     ["me:disk@host/a?sig=x", "no disk at me:disk@host/a?sig=x", "no disk at me:***@host/a?***"],
     ['http://me:a long pass "x"@host', String.raw`"http://me:a long pass \"x\"@host"`, '"http://***@host"'],
+    ["me:pass@host/a.raw", "me:pass@host/a.raw", "me:***@host/a.raw"],
+    ["me:pass@host:a.raw", "me:pass@host:a.raw", "me:***@host:a.raw"],
+    ["me:pass@host.zip", "me:pass@host.zip", "me:***@host.zip"],
     ["me:a/b@host:80/a", "cannot open me:a/b@host:80/a", "cannot open me:***@host:80/a"],
     ["http://me:0123456789abcdef@host", "http://me:0123456789abc…", "http://me:***…"],
     ["http://0123456789abcdef@host", "http://0123456789abc…", "http://***…"],
