@@ -264,7 +264,7 @@ export class StreamCopier {
       await this.#stage(extent, held);
     } else {
       const bytes = this.#buffer.gather(stored.offset, end - stored.offset);
-      if (bytes.length === 0) throw alreadyPassed(stored.offset);
+      if (bytes.length === 0) throw this.#hold.failure ?? alreadyPassed(stored.offset);
       if (slot === undefined && bytes.length <= SLOT_LENGTH) await this.#stage(extent, bytes);
       else await this.#sendBytes(extent, bytes);
     }

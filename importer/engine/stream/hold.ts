@@ -6,6 +6,7 @@ import { isZero, SECTOR } from "../../../formats/helpers/bytes.ts";
 import { partitionPoint } from "../../../formats/helpers/partition-point.ts";
 import { SourceError } from "../../errors.ts";
 import type { Spill } from "../../io/spill.ts";
+import { KeptTails } from "./kept-tails.ts";
 
 /** The most bytes held in memory. An image straight from `qemu-img convert` needs well under a tenth of this. */
 export const MAX_HELD_BYTES = 24 * 1024 * 1024;
@@ -24,9 +25,6 @@ const RANGE_OVERHEAD = 128;
  */
 const TAIL_WINDOW = 16 * 1024 * 1024;
 
-/** The most tails that are kept until the stream ends. They take about 4 MB. */
-const MAX_KEPT_TAILS = 8192;
-
 /** An object, so that tests can reach these limits with small images. */
 export const HOLD_LIMITS = { bytes: MAX_HELD_BYTES, tailWindow: TAIL_WINDOW };
 
@@ -40,7 +38,7 @@ interface Held {
 export class Hold {
   #held: Held[] = [];
   #tails: Held[] = [];
-  readonly #keptTails: Held[] = [];
+  readonly #keptTails: KeptTails;
   /**
    * Start and end of each range in the spill file. `forget` does not remove used bytes from these ranges, because that
    * would split them at every cluster.
@@ -52,9 +50,10 @@ export class Hold {
   #spill: Spill | undefined;
   #readBuffer: Uint8Array | undefined;
 
-  /** @param openSpill called once, when the memory limit is reached; rejects if there is no space for a spill file */
+  /** @param openSpill called when a memory limit is reached; rejects if there is no space for a spill file */
   constructor(openSpill: () => Spill | Promise<Spill>) {
     this.#openSpill = openSpill;
+    this.#keptTails = new KeptTails(openSpill);
   }
 
   get spilledBytes(): number {
@@ -89,9 +88,13 @@ export class Hold {
   }
 
   /** Keeps a tail for a table that may arrive much later, as after a snapshot. */
-  keepTail(start: number, bytes: Uint8Array): void {
-    const list = this.#keptTails.length < MAX_KEPT_TAILS ? this.#keptTails : this.#tails;
-    insert(list, { start, end: start + bytes.length, bytes: Uint8Array.from(bytes) });
+  async keepTail(start: number, bytes: Uint8Array): Promise<void> {
+    if (!(await this.#keptTails.add(start, bytes))) await this.put(start, bytes, true);
+  }
+
+  /** Why bytes may be missing although the image is valid. */
+  get failure(): Error | undefined {
+    return this.#keptTails.failure;
   }
 
   #writeTo(spill: Spill, start: number, bytes: Uint8Array): void {
@@ -107,7 +110,7 @@ export class Hold {
    * is not held.
    */
   read(offset: number, length: number): Uint8Array | undefined {
-    for (const list of [this.#held, this.#tails, this.#keptTails]) {
+    for (const list of [this.#held, this.#tails]) {
       const range = list[firstEndingAfter(list, offset)];
       if (range === undefined || range.start > offset) continue;
       const end = Math.min(offset + length, range.end);
@@ -115,7 +118,7 @@ export class Hold {
     }
     const at = this.#spilledAfter(offset);
     const end = this.#spilled[at + 1] ?? 0;
-    if ((this.#spilled[at] ?? Infinity) > offset) return undefined;
+    if ((this.#spilled[at] ?? Infinity) > offset) return this.#keptTails.read(offset, length);
     if (this.#spill === undefined) throw new SourceError("SOURCE_UNAVAILABLE", "the spill file is gone");
     this.#readBuffer ??= new Uint8Array(MAX_SPILL_READ);
     const bytes = this.#readBuffer.subarray(0, Math.min(length, end - offset));
@@ -135,6 +138,7 @@ export class Hold {
   }
 
   close(): void {
+    this.#keptTails.close();
     this.#spill?.close();
     this.#spill = undefined;
   }

@@ -222,7 +222,7 @@ export class StreamBuffer {
         if (before === undefined || bytes.length > MAX_SHARED_TAIL) await this.#hold.put(at, bytes, false);
         // Neighbours on the disk were written one after the other. Any other gap may hold a cluster of another table.
         else if (cluster?.offset === before.offset + before.length) await this.#hold.put(at, bytes, true);
-        else this.#hold.keepTail(at, bytes);
+        else await this.#hold.keepTail(at, bytes);
       }
       if (end > at) {
         at = end;
