@@ -122,7 +122,7 @@ export async function deployController(cluster: Cluster): Promise<void> {
   const annotations = { [SOURCES_ANNOTATION]: sources };
   await cluster.api.request("PATCH", DEPLOYMENT, { spec: { template: { metadata: { annotations } } } });
   await untilRolledOut(cluster);
-  // Ready is also who waits for its turn.
+  // A replica that is not the leader is Ready too.
   const isThere = (profile: object | undefined): boolean => profile !== undefined;
   await cluster.api.until("/apis/cdi.kubevirt.io/v1beta1/storageprofiles/csi-immediate", isThere);
   // Until then no namespace can be deleted.
