@@ -80,6 +80,26 @@ export class CodedError<Code extends string, Context extends ErrorContext = Erro
   }
 }
 
-export class FormatError extends CodedError<FormatErrorCode> {
+/** Details of a format error that decide what happens next. */
+export type FormatErrorContext = ErrorContext & {
+  /** The codes of the warnings that strict mode refused. */
+  readonly warnings?: readonly string[];
+  /** The members of an archive in which no single disk was found. */
+  readonly members?: readonly string[];
+  /** The directory that the user would have to allow. */
+  readonly followDir?: string | undefined;
+  readonly holdsDisk?: boolean;
+  readonly isTar?: boolean;
+  readonly isWebPage?: boolean;
+  readonly encrypted?: boolean;
+  readonly layer?: string;
+};
+
+export class FormatError extends CodedError<FormatErrorCode, FormatErrorContext> {
   override name = "FormatError";
+}
+
+/** Whether the image has only warnings, which strict mode refused. */
+export function isStrictRefusal(error: FormatError): boolean {
+  return error.context.warnings !== undefined;
 }

@@ -7,7 +7,7 @@
  */
 import os from "node:os";
 import { CodedError } from "../formats/errors.ts";
-import type { ErrorDetails, ErrorContext } from "../formats/errors.ts";
+import type { ErrorDetails, ErrorContext, FormatErrorContext } from "../formats/errors.ts";
 import { wordRemedy } from "../formats/remedy.ts";
 import type { Remedy } from "../formats/remedy.ts";
 
@@ -43,28 +43,39 @@ export type SourceErrorCode =
 export type TargetErrorCode = "TARGET_TOO_SMALL" | "TARGET_NO_SPACE" | "TARGET_DENIED" | "TARGET_BUSY" | "TARGET_IO";
 
 /** Details of a source error that decide how it is retried. */
-export type SourceErrorContext = ErrorContext & {
-  /** The status code of the HTTP response. */
-  readonly status?: number | undefined;
-  /** The same request may succeed later. */
-  readonly transient?: true;
-  /** No data came for too long. */
-  readonly stalled?: true;
-  /** The download cannot be resumed, but reading everything again may help. */
-  readonly restart?: "from-zero";
-  /** Range requests failed, but a single GET may work. */
-  readonly ranges?: "unusable";
-  /** The server answered a range request with the whole file. */
-  readonly rangeIgnored?: true;
-  /** The origin of the server that failed, if the request was redirected to that server. */
-  readonly mirror?: string;
-  /** The server's Retry-After. */
-  readonly retryAfterMs?: number;
-  /** The URL now redirects to a different path than it did earlier in the import. */
-  readonly moved?: true;
-  /** The server sent a file of another size, which may be a network's sign-in page. */
-  readonly otherSize?: true;
-};
+export type SourceErrorContext = ErrorContext &
+  Pick<FormatErrorContext, "followDir" | "layer"> & {
+    /** The status code of the HTTP response. */
+    readonly status?: number | undefined;
+    /** The same request may succeed later. */
+    readonly transient?: true;
+    /** No data came for too long. */
+    readonly stalled?: true;
+    /** The download cannot be resumed, but reading everything again may help. */
+    readonly restart?: "from-zero";
+    /** Range requests failed, but a single GET may work. */
+    readonly ranges?: "unusable";
+    /** The server answered a range request with the whole file. */
+    readonly rangeIgnored?: true;
+    /** The origin of the server that failed, if the request was redirected to that server. */
+    readonly mirror?: string;
+    /** The server's Retry-After. */
+    readonly retryAfterMs?: number;
+    /** The URL now redirects to a different path than it did earlier in the import. */
+    readonly moved?: true;
+    /** The server sent a file of another size, which may be a network's sign-in page. */
+    readonly otherSize?: true;
+    /** The proxy failed, not the server. */
+    readonly proxy?: boolean;
+    readonly hostUnreachable?: boolean;
+    readonly errno?: string | undefined;
+    /** The error codes of TLS, vSphere and NBD. */
+    readonly reason?: string | undefined;
+    readonly fault?: string | undefined;
+    readonly reply?: number;
+    /** The limit that a document exceeded. */
+    readonly maxLength?: number;
+  };
 
 export interface SourceErrorDetails extends ErrorDetails {
   readonly context?: SourceErrorContext;
@@ -74,7 +85,7 @@ export class SourceError extends CodedError<SourceErrorCode, SourceErrorContext>
   override name = "SourceError";
 }
 
-export class TargetError extends CodedError<TargetErrorCode> {
+export class TargetError extends CodedError<TargetErrorCode, ErrorContext & { readonly path?: string | undefined }> {
   override name = "TargetError";
 }
 

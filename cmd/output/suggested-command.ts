@@ -7,7 +7,7 @@ import { redactUrl } from "../../importer/http/redact.ts";
 
 /** @returns an indented line, or nothing */
 export function suggestedCommand(error: unknown, [subcommand = "", ...rest]: readonly string[]): string {
-  const folder = error instanceof FormatError || error instanceof SourceError ? error.context["followDir"] : undefined;
+  const folder = error instanceof FormatError || error instanceof SourceError ? error.context.followDir : undefined;
   if (typeof folder !== "string") return "";
   const shown = rest.map((word) => word.replace(/[a-z][a-z\d+.-]*:\/\/.*/is, (url) => redactUrl(url)));
   return `  ${["decant", subcommand, "--follow-dir", folder, ...shown].map(shellWord).join(" ")}\n`;

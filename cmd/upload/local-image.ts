@@ -70,7 +70,7 @@ export class LocalImage implements Disposable {
     const { format, member, archive } = this.#flags;
     if (archive) return;
     const found = await inspectOr(this.#path, { format, member, signal }, (error) => {
-      const hasMembers = error.code === "FORMAT_UNSUPPORTED" && "members" in error.context;
+      const hasMembers = error.code === "FORMAT_UNSUPPORTED" && error.context.members !== undefined;
       const advice = hasMembers ? " To unpack a tar of files instead, pass --archive." : "";
       throw new FormatError(error.code, errorText(error) + advice);
     });

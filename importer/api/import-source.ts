@@ -3,7 +3,7 @@
  * added here protects each of them.
  */
 import path from "node:path";
-import { FormatError } from "../../formats/errors.ts";
+import { FormatError, isStrictRefusal } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
@@ -82,7 +82,7 @@ export async function importSource(call: Call, plan: ImportPlan): Promise<Import
   const endpoints = { source, target, reopenTarget: openTarget };
   const running = importOf(endpoints, runOptions, call.signal, { overlays, reopenBase: open }, role);
   const report = await plan.run(running).catch((error: unknown) => {
-    if (!isPiece || !(error instanceof FormatError) || "warnings" in error.context) throw error;
+    if (!isPiece || !(error instanceof FormatError) || isStrictRefusal(error)) throw error;
     throw new FormatError(error.code, error.message, {
       remedy: JOIN_PIECES,
       context: error.context,

@@ -6,7 +6,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
-import { FormatError } from "../../formats/errors.ts";
+import { FormatError, isStrictRefusal } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { SYNC_INTERVAL } from "../download/copy/copy-file.ts";
@@ -133,7 +133,7 @@ export class SavedProgress implements ProgressKeeper {
     if (!(error instanceof FormatError)) return error instanceof SourceError && error.code === "SOURCE_CHECKSUM";
     return (
       error.code === "FORMAT_CORRUPT" ||
-      (this.#hasBegun && error.code !== "FORMAT_UNSUPPORTED" && !("warnings" in error.context))
+      (this.#hasBegun && error.code !== "FORMAT_UNSUPPORTED" && !isStrictRefusal(error))
     );
   }
 
@@ -179,5 +179,5 @@ function noPlaceOn({ kind, name }: BaseTarget): string {
 /** A device's own pool gains nothing from the copy's space. */
 function lacksSpaceBesideCopy(error: unknown, { kind, name }: BaseTarget): boolean {
   if (error instanceof ScratchNeeded) return kind !== "block-device";
-  return error instanceof TargetError && isFull(error) && (kind !== "block-device" || error.context["path"] !== name);
+  return error instanceof TargetError && isFull(error) && (kind !== "block-device" || error.context.path !== name);
 }

@@ -225,7 +225,7 @@ export function isOutage(error: unknown, status: unknown): boolean {
  * a machine that is offline finds no name and has no address, and a restarting server may answer 404.
  */
 export function mayPass({ context }: SourceError): boolean {
-  const isOffline = ["ENOTFOUND", "EAI_FAIL", "EADDRNOTAVAIL"].includes(String(context["errno"]));
+  const isOffline = ["ENOTFOUND", "EAI_FAIL", "EADDRNOTAVAIL"].includes(String(context.errno));
   return context.transient === true || context.status === 404 || isOffline;
 }
 

@@ -133,7 +133,7 @@ function failureOf(
   // A disk that is kept for resuming cannot lose its hint.
   if (isFull(error) && target.spendsSpace === true && target.checkpoints?.exists !== true)
     causes.push("no-room-for-hint");
-  if (error instanceof FormatError && error.context["holdsDisk"] === false && keepsTar === true)
+  if (error instanceof FormatError && error.context.holdsDisk === false && keepsTar === true)
     causes.push("tar-without-disk");
   return { causes, isEarlyChange: isSeenChange(source, error) && phases.length === 0 };
 }

@@ -2,7 +2,7 @@
  * Decides whether an import can be resumed, and computes the key that ties a checkpoint to its source.
  */
 import { createHash } from "node:crypto";
-import { FormatError } from "../../formats/errors.ts";
+import { FormatError, isStrictRefusal } from "../../formats/errors.ts";
 import { Interrupted, SourceError, TargetError, UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
@@ -77,7 +77,7 @@ export function showsOtherContent(error: unknown): boolean {
 }
 
 function spoilsDisk(error: unknown): boolean {
-  if (error instanceof FormatError) return !("warnings" in error.context);
+  if (error instanceof FormatError) return !isStrictRefusal(error);
   // Storage may have lost a write with any error.
   if (error instanceof TargetError) return error.code !== "TARGET_TOO_SMALL" && error.code !== "TARGET_BUSY";
   if (error instanceof SourceError) return showsOtherContent(error);

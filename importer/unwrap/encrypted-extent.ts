@@ -24,7 +24,6 @@ export async function refuseEncryptedExtent(image: string): Promise<void> {
   } catch (error) {
     // Rethrow the refusal of an encrypted disk, and unexpected errors. A descriptor that is damaged or unreadable is
     // ignored, since that does not affect the extent.
-    if (error instanceof FormatError ? error.context["encrypted"] === true : !(error instanceof SourceError))
-      throw error;
+    if (error instanceof FormatError ? error.context.encrypted === true : !(error instanceof SourceError)) throw error;
   }
 }

@@ -151,7 +151,7 @@ class WorkerRun {
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
     // A web page may be a network's sign-in page, which a later run gets past.
-    const isWebPage = error instanceof FormatError && error.context["isWebPage"] === true;
+    const isWebPage = error instanceof FormatError && error.context.isWebPage === true;
     const isFinal = consequences[errorCode(error)].retry === "terminal" && !isWebPage;
     const cleansUp = mode.cleansUp && this.#request?.options.resume !== true;
     if (cleansUp && this.#stage !== "start-up" && isFinal) this.#removePartialDisk();

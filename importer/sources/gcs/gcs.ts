@@ -102,7 +102,7 @@ function storedCrc32c(headers: ResponseHeaders): number | undefined {
 }
 
 function isDenied(error: unknown): boolean {
-  return error instanceof SourceError && error.code === "SOURCE_DENIED" && error.context["proxy"] !== true;
+  return error instanceof SourceError && error.code === "SOURCE_DENIED" && error.context.proxy !== true;
 }
 
 const ANONYMOUS =

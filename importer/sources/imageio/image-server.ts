@@ -97,7 +97,7 @@ async function fetchExtents(client: HttpClient, location: SourceLocation): Promi
     const list = await readDocument(client, location.below("extents"), { statuses: [200, 404] }, MAX_LIST_LENGTH);
     return list.status === 404 ? undefined : parseExtents(list.bytes, location.name);
   } catch (error) {
-    if (error instanceof SourceError && error.context["maxLength"] === MAX_LIST_LENGTH) return undefined;
+    if (error instanceof SourceError && error.context.maxLength === MAX_LIST_LENGTH) return undefined;
     throw error;
   }
 }

@@ -198,9 +198,9 @@ function locationOf(text: string, engine: OvirtEngine, { http }: ImageioOptions,
 
 /** Rewords an HTTP error whose status means that the transfer no longer exists. Other errors are returned unchanged. */
 function orEnded(error: unknown, name: string): unknown {
-  if (!(error instanceof SourceError) || !ENDED_STATUSES.includes(error.context["status"])) return error;
+  if (!(error instanceof SourceError) || !ENDED_STATUSES.includes(error.context.status)) return error;
   return new SourceError("SOURCE_UNAVAILABLE", `the image transfer of ${name} ended before the download was complete`, {
     remedy: "Check the engine's event log for the cause.",
-    context: { status: error.context["status"] },
+    context: { status: error.context.status },
   });
 }

@@ -67,7 +67,8 @@ export async function handshake(wire: Wire, name: string): Promise<Export> {
     return { ...DEFAULTS, ...found, isStructured, allocation };
   } catch (error) {
     // Send OPT_ABORT, because a server logs an error if the connection just ends.
-    if (error instanceof SourceError && "reply" in error.context) wire.close(nbd.optionRequest(nbd.OPT_ABORT, NO_DATA));
+    if (error instanceof SourceError && error.context.reply !== undefined)
+      wire.close(nbd.optionRequest(nbd.OPT_ABORT, NO_DATA));
     throw error;
   }
 }

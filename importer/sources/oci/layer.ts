@@ -33,7 +33,7 @@ export interface LayerOptions {
 
 /** Whether `error` is the one that `Layer.open` throws for a blob that is not a tar. */
 export function isNotALayer(error: unknown): boolean {
-  return error instanceof FormatError && error.context["isTar"] === false;
+  return error instanceof FormatError && error.context.isTar === false;
 }
 
 export class Layer {
@@ -135,7 +135,7 @@ function startsAsLayer(head: Uint8Array): boolean {
 /** @param offset the number of blob bytes read so far */
 function ofLayer(error: unknown, { digest }: Descriptor, offset: number): unknown {
   const isKnown = error instanceof FormatError || error instanceof SourceError;
-  if (!isKnown || error.context["layer"] !== undefined) return error;
+  if (!isKnown || error.context.layer !== undefined) return error;
   const message = error.message.includes(digest.text)
     ? error.message
     : `layer ${digest.text}, at byte ${offset}: ${error.message}`;

@@ -197,10 +197,10 @@ async function detectScheme(client: HttpClient, host: string): Promise<"https" |
   const probeBoth = (repeats: boolean): Promise<"https" | "http"> =>
     probe("https", repeats).catch(async (error: unknown) => {
       if (!(error instanceof SourceError)) throw error;
-      if (NO_TLS.includes(String(error.context["reason"]))) return "http" as const;
+      if (NO_TLS.includes(String(error.context.reason))) return "http" as const;
       // Do not fall back to http if `host` names a port, because http would connect to the port that has just failed.
       // The exception is a proxy's failure, which says nothing about that port.
-      if ((/:\d+$/.test(host) && error.context["proxy"] !== true) || error.code === "SOURCE_TLS") throw error;
+      if ((/:\d+$/.test(host) && error.context.proxy !== true) || error.code === "SOURCE_TLS") throw error;
       return await probe("http", false).catch(() => Promise.reject(error));
     });
   // Try both schemes without retries first, so that a closed port 443 does not delay the fallback to http.

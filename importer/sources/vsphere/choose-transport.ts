@@ -61,7 +61,7 @@ export async function chooseTransport(chosen: ChosenDisk): Promise<OpenTransport
  */
 function obstacleOf(error: SourceError, { scope, state }: ChosenDisk): Obstacle | undefined {
   const denied = (remedy: string | undefined): Obstacle => ({ code: "SOURCE_DENIED", remedy });
-  if (error.context["hostUnreachable"] === true) return { code: error.code, remedy: error.advice };
+  if (error.context.hostUnreachable === true) return { code: error.code, remedy: error.advice };
   switch (faultType(error) ?? "") {
     case "NoPermission":
       return denied("Allow the export, which needs the privilege VApp.Export on the VM.");

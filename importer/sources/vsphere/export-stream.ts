@@ -4,7 +4,7 @@
  * A host sends nothing while it reads zeros, so silence is not an error while the lease is held. The end of the
  * response does not prove success, because a host that gives up may end the response as if it were complete.
  */
-import { FormatError } from "../../../formats/errors.ts";
+import { FormatError, isStrictRefusal } from "../../../formats/errors.ts";
 import { asError, SourceError } from "../../errors.ts";
 import { causeOf } from "../../http/failure.ts";
 import { HttpClient } from "../../http/http-client.ts";
@@ -171,7 +171,7 @@ export class ExportStream {
    * concerns a complete image.
    */
   #explain(error: unknown): SourceError | undefined {
-    if (!this.#hasEnded || !(error instanceof FormatError) || "warnings" in error.context) return undefined;
+    if (!this.#hasEnded || !(error instanceof FormatError) || isStrictRefusal(error)) return undefined;
     const message = `${this.#export.name} ended after ${this.received} bytes without a complete disk`;
     return new SourceError("SOURCE_TRUNCATED", message, {
       remedy: "Check the VM's tasks in vSphere.",

@@ -66,7 +66,7 @@ export async function openFlatFile(
     ];
     const [preferred, other] = queriesOf(dcPath, dsName);
     const [descriptor, query] = await read(preferred).catch((error: unknown) => {
-      if (other === preferred || !(error instanceof SourceError) || error.context["status"] !== 404) throw error;
+      if (other === preferred || !(error instanceof SourceError) || error.context.status !== 404) throw error;
       return read(other);
     });
     const reader = await ResumingReader.open(
@@ -77,7 +77,7 @@ export async function openFlatFile(
     if (size === disk.capacity) return reader;
     throw unusable(disk, `has a capacity of ${disk.capacity} bytes, but a flat file of ${size ?? "unknown length"}`);
   }).catch((error: unknown) => {
-    if (!(error instanceof SourceError) || ![401, 403].includes(Number(error.context["status"]))) throw error;
+    if (!(error instanceof SourceError) || ![401, 403].includes(Number(error.context.status))) throw error;
     throw new SourceError(error.code, error.message, { remedy: PRIVILEGES, context: error.context });
   });
   const download = new Download(first);

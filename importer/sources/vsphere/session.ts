@@ -131,7 +131,7 @@ export class Session {
   async logOut(): Promise<void> {
     const isRejected = await this.#loggingIn?.then(
       () => false,
-      (error: unknown) => error instanceof SourceError && error.context["fault"] !== undefined,
+      (error: unknown) => error instanceof SourceError && error.context.fault !== undefined,
     );
     if (isRejected !== false) return;
     await this.#send("Logout", this.service.sessionManager, {}, {}).catch((error: unknown) => {
@@ -235,6 +235,6 @@ export class Session {
 
 /** The type of the SOAP fault behind an error, if there is one. */
 export function faultType(error: unknown): string | undefined {
-  const fault = error instanceof SourceError ? error.context["fault"] : undefined;
+  const fault = error instanceof SourceError ? error.context.fault : undefined;
   return typeof fault === "string" ? fault : undefined;
 }

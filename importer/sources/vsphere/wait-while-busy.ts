@@ -32,5 +32,5 @@ export async function waitWhileBusy<T>({ session, signal }: SessionScope, work: 
 
 function awaitedAfter(error: unknown): string | undefined {
   if (faultType(error) === "TaskInProgress") return "another task of the VM";
-  return error instanceof SourceError && error.context["status"] === 503 ? "a busy server" : undefined;
+  return error instanceof SourceError && error.context.status === 503 ? "a busy server" : undefined;
 }
