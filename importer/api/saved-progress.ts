@@ -1,24 +1,24 @@
 /**
  * What an import saves for a later process, over all of its attempts: the target's checkpoint if the image is read by
- * random access, or else a copy of the download. This module tells the user whether that works, and decides what a
- * failure does to the copy.
+ * random access, or else a copy of the download. This module tells the user whether that works, and carries out
+ * what `afterFailure` decides.
  */
 import fs from "node:fs";
 import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
-import { FormatError, isStrictRefusal } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { SYNC_INTERVAL } from "../download/copy/copy-file.ts";
 import { DownloadCopy, OTHER_SOURCE } from "../download/copy/download-copy.ts";
-import { ScratchNeeded } from "../engine/stream/spill-file.ts";
-import { errnoName, Interrupted, SourceError, TargetError } from "../errors.ts";
+import { errnoName } from "../errors.ts";
 import type { Source } from "../sources/source.ts";
+import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import type { ProgressPaths } from "../targets/progress-paths.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
+import { afterFailure } from "../processor/after-failure.ts";
 import type { CopyCause } from "../processor/next-attempt.ts";
-import { isFull, showsOtherContent } from "../processor/resume.ts";
+import { isFull } from "../processor/resume.ts";
 import type { ProgressKeeper } from "../processor/resume.ts";
 
 export interface SaveOptions {
@@ -37,8 +37,7 @@ export class SavedProgress implements ProgressKeeper {
   readonly #options: SaveOptions;
   readonly #copy: DownloadCopy | undefined;
   #hadCheckpoint: boolean;
-  #hasBegun = false;
-  #isRestored = false;
+  #stage: "opening" | "writing" | "continuing" = "opening";
 
   /** Must be created before the target is opened, which removes a checkpoint that has lost its partial file. */
   constructor(options: SaveOptions) {
@@ -54,26 +53,22 @@ export class SavedProgress implements ProgressKeeper {
       });
   }
 
-  get isExplicit(): boolean {
-    return this.#options.isExplicit;
-  }
-
   get copy(): DownloadCopy | undefined {
-    return this.isExplicit ? this.#copy : undefined;
+    return this.#options.isExplicit ? this.#copy : undefined;
   }
 
   begin(source: Source, target: BaseTarget): void {
     const { checkpoints } = target;
     const notAsked = "resuming was not requested";
-    this.#hasBegun = true;
-    this.#isRestored = checkpoints?.isRestored === true;
-    if ((this.#hadCheckpoint || checkpoints?.exists === true) && !this.#isRestored)
-      this.#notUsed(this.isExplicit || checkpoints ? whyNotRestored(target) : notAsked);
+    this.#stage = checkpoints?.isRestored === true ? "continuing" : "writing";
+    if ((this.#hadCheckpoint || checkpoints?.exists === true) && this.#stage === "writing")
+      this.#notUsed(this.#options.isExplicit || checkpoints ? whyNotRestored(target) : notAsked);
     this.#hadCheckpoint = false;
-    this.#copy?.begin(this.isExplicit ? OTHER_SOURCE : notAsked);
-    if (this.isExplicit && checkpoints?.isInUse === true) this.#checkFolder();
-    if (checkpoints?.isInUse === true || this.#copy?.hasDownload === true || this.#copy?.isGivenUp === true) return;
-    if (this.isExplicit)
+    this.#copy?.begin(this.#options.isExplicit ? OTHER_SOURCE : notAsked);
+    if (this.#options.isExplicit && checkpoints?.isInUse === true) this.#checkFolder();
+    const hasExplained = this.notes.some(({ code }) => code === "NOT_RESUMABLE");
+    if (checkpoints?.isInUse === true || this.copy?.use !== undefined || hasExplained) return;
+    if (this.#options.isExplicit)
       this.#notResumable(this.#copy ? "the source is not a file on an HTTP server" : noPlaceOn(target));
     // A shorter import would not get to its first checkpoint anyway.
     else if (checkpoints !== undefined && source.path === undefined && (source.size ?? 0) > SYNC_INTERVAL)
@@ -87,29 +82,30 @@ export class SavedProgress implements ProgressKeeper {
     this.copy?.makeRoom(Math.max(0, size - fs.fstatSync(writer.fd).blocks * 512));
   }
 
-  /** Keeps the copy unless it is known to be bad, or has taken the import's space. */
-  settle(error: unknown, target: BaseTarget): void {
-    const { copy } = this;
-    this.restartCause = undefined;
-    if (copy !== undefined && this.#isDamage(error) && (copy.isInUse || copy.keptBytes > 0)) {
-      if (copy.keptBytes > 0) {
-        this.restartCause = "bad-copy";
-        this.#notUsed("the continued download failed its checks, so it starts again from zero");
-      }
-      copy.discard();
-    } else if ((copy?.isInUse === true || copy?.replacesRanges === true) && lacksSpaceBesideCopy(error, target)) {
-      this.restartCause = "no-room-for-copy";
-      copy.giveUp("the import ran out of space; it starts again from zero");
-    } else if (copy?.isInUse === true && copy.keptBytes === 0 && !this.#hasBegun && isRefusal(error)) copy.discard();
-    else if (copy?.isVerified === false && showsOtherContent(error)) copy.discard();
-    if (isFull(error) && target.checkpoints?.exists === true)
+  settle(error: unknown, { kind, name, checkpoints }: BaseTarget): void {
+    const { failure, checkpoint, copy } = afterFailure(error, {
+      hasBegun: this.#stage !== "opening",
+      device: kind === "block-device" ? name : undefined,
+      usesCheckpoint: checkpoints?.isInUse === true,
+      // After a failed writeback the page cache has data that the storage lacks, and only a native call can drop that.
+      mayStayIfFull: this.#options.isExplicit && loadKernel() !== undefined,
+      copy: this.copy?.use,
+    });
+    checkpoints?.close(checkpoint);
+    if (copy !== "keep") this.copy?.discard();
+    const cause = failure === "damaged" ? "bad-copy" : "no-room-for-copy";
+    this.restartCause = copy === "restart" ? cause : undefined;
+    if (this.restartCause === "bad-copy")
+      this.#notUsed("the continued download failed its checks, so it starts again from zero");
+    else if (copy === "restart") this.copy?.giveUp("the import ran out of space; it starts again from zero");
+    if (isFull(error) && checkpoints?.exists === true)
       this.#note({
         code: "TARGET_NOTE",
         message: "the unfinished disk keeps its space, so that the next run can continue it",
       });
-    if (this.#isRestored && showsOtherContent(error))
+    if (this.#stage === "continuing" && failure === "changed")
       this.#notUsed("it does not match the source or the unfinished disk");
-    this.#hasBegun = this.#isRestored = false;
+    this.#stage = "opening";
     this.close();
   }
 
@@ -126,15 +122,6 @@ export class SavedProgress implements ProgressKeeper {
     } catch (error) {
       this.#notResumable(`cannot write to ${folder} (${errnoName(error)})`);
     }
-  }
-
-  /** An image that is refused by strict mode, or before its first write, may only need other options. */
-  #isDamage(error: unknown): boolean {
-    if (!(error instanceof FormatError)) return error instanceof SourceError && error.code === "SOURCE_CHECKSUM";
-    return (
-      error.code === "FORMAT_CORRUPT" ||
-      (this.#hasBegun && error.code !== "FORMAT_UNSUPPORTED" && !isStrictRefusal(error))
-    );
   }
 
   #notResumable(reason: string, advice?: Remedy): void {
@@ -161,11 +148,6 @@ export class SavedProgress implements ProgressKeeper {
   }
 }
 
-/** An import that is refused at its start leaves nothing new behind. */
-function isRefusal(error: unknown): boolean {
-  return !(error instanceof SourceError || error instanceof Interrupted);
-}
-
 function whyNotRestored({ checkpoints }: BaseTarget): string {
   if (checkpoints?.exists !== true)
     return "its checkpoint is damaged, or does not match the unfinished disk or its options";
@@ -174,10 +156,4 @@ function whyNotRestored({ checkpoints }: BaseTarget): string {
 
 function noPlaceOn({ kind, name }: BaseTarget): string {
   return kind === "block-device" ? "a device needs DECANT_STATE_DIR" : `${name} keeps nothing`;
-}
-
-/** A device's own pool gains nothing from the copy's space. */
-function lacksSpaceBesideCopy(error: unknown, { kind, name }: BaseTarget): boolean {
-  if (error instanceof ScratchNeeded) return kind !== "block-device";
-  return error instanceof TargetError && isFull(error) && (kind !== "block-device" || error.context.path !== name);
 }

@@ -1,6 +1,6 @@
 /**
- * Runs an import, and restarts it as `nextAttempt` decides. Each attempt gets a new source and target, so nothing
- * carries over from a failed attempt.
+ * Runs an import, and restarts it as `nextAttempt` decides. Each attempt gets a new source and target. Of a failed
+ * attempt's data, only the saved progress that `afterFailure` keeps carries over.
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { DataProcessor } from "./data-processor.ts";

@@ -12,7 +12,6 @@ import { Resources } from "../system/resources.ts";
 import { Meter } from "./meter.ts";
 import type { Completion, Report } from "./report.ts";
 import { reportOf } from "./report.ts";
-import { settleCheckpoint } from "./resume.ts";
 import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Source } from "../sources/source.ts";
@@ -111,7 +110,6 @@ export class DataProcessor {
       // Close a stream now, since a read from it may never return. A file stays open while a step may still read it.
       if (source.file === undefined) source.close();
       await settled(work, STOP_GRACE_MS);
-      settleCheckpoint(target, error, options.saved?.isExplicit);
       options.saved?.settle(error, target);
       if (role.overlay === undefined) target.abort();
       await source.finish?.(false);

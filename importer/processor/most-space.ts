@@ -22,7 +22,7 @@ export function mostSpace(
   const hasSnapshots = image.notes?.some(({ code }) => code === "QCOW2_SNAPSHOTS_DROPPED") === true;
   const maySpill = outcome === "stream" && image.virtualSize !== undefined;
   const spill = maySpill ? (imageSize ?? (hasSnapshots ? Infinity : SPILLED_DISKS * disk)) : 0;
-  const copy = options.saved?.copy?.hasDownload === true ? (source.size ?? Infinity) : 0;
+  const copy = options.saved?.copy?.use === undefined ? 0 : (source.size ?? Infinity);
   const withOverlays = role.followedBy === "overlay" ? (1 + SPILLED_DISKS) * finalSize : 0;
   return Math.max(disk + spill, withOverlays) + copy + (role.reservedSpace ?? 0);
 }

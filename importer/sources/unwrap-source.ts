@@ -12,6 +12,7 @@ import { FormatError } from "../../formats/errors.ts";
 import { isShortHtmlPage } from "../../formats/identify/html-page.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Wrapper } from "../../formats/wrappers.ts";
+import { chooseReading } from "../download/choose-reading.ts";
 import type { DownloadCopy } from "../download/copy/download-copy.ts";
 import type { Download } from "../download/download.ts";
 import { UsageError } from "../errors.ts";
@@ -110,28 +111,28 @@ async function unwrapDownload(
   streamed: (stream: ByteStream) => Promise<Unwrapped>,
 ): Promise<Unwrapped> {
   const { resuming, hasProgress = false, waitsForRanges = false } = options;
-  // A link that is now about to expire must not cost the checkpoint that an earlier run has saved.
-  const continues = resuming !== undefined && waitsForRanges && download.hasRanges;
-  const mayUseRanges = !options.asOneStream && (download.prefersRanges || continues);
+  const { copy, checksum, hasCheckpoints = false } = resuming ?? {};
+  const offered = download.prefersRanges ? "preferred" : "possible";
+  const ranges = options.asOneStream || !download.hasRanges ? "unusable" : offered;
+  const facts = { ranges, reliesOnRanges: copy !== undefined && waitsForRanges } as const;
+  const mayUseRanges = chooseReading({ ...facts, needsOrder: false, copy: "none" }) === "ranges";
   if (!mayUseRanges && resuming === undefined && !hasProgress) return await streamed(source.stream());
   const { unchecked = source.stream(), check = (bytes: ByteStream) => bytes } = source.integrity ?? {};
   const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
   if (hasProgress) refuseSignInPage(source, head);
-  const { copy, checksum, hasCheckpoints } = resuming ?? {};
-  const identity = checksum ? [`${checksum.algorithm}:${checksum.hex}`] : [identityOf(source), source.revision];
-  const inOrder = async (body: ByteStream, asOneStream: boolean): Promise<Unwrapped> => {
-    const copied = await copy?.read(download, { body, identity, asOneStream, isVerified: checksum !== undefined });
-    return await streamed(check(copied ?? (asOneStream ? body : download.inOrder(body))));
-  };
-  if (!mayUseRanges || options.inOrder) return await inOrder(stream, options.asOneStream);
-  const wrapper = wrapperOf(head, options);
+  const wrapper = mayUseRanges && !options.inOrder ? wrapperOf(head, options) : undefined;
   if (wrapper !== undefined && CHECKSUMMED.includes(wrapper.name)) download.file.trustContentChecksums();
-  const needsCopy = hasCheckpoints === false || (!waitsForRanges && copy?.holds(identity) === true);
-  if (wrapper !== undefined) return await inOrder(stream, false);
-  if (needsCopy && copy?.isGivenUp === false) {
-    copy.replacesRanges = true;
-    return await inOrder(stream, false);
-  }
+  const needsOrder = options.inOrder || wrapper !== undefined;
+  const identity = checksum ? [`${checksum.algorithm}:${checksum.hex}`] : [identityOf(source), source.revision];
+  const way = chooseReading({ ...facts, needsOrder, copy: copy?.offer(identity, hasCheckpoints) ?? "none" });
+  const replacesRanges = way === "copy" && mayUseRanges && !needsOrder;
+  const inOrder = async (body: ByteStream, asOneStream: boolean): Promise<Unwrapped> => {
+    const reading = { body, identity, asOneStream, replacesRanges, isVerified: checksum !== undefined };
+    return await streamed(
+      check((await copy?.read(download, reading)) ?? (asOneStream ? body : download.inOrder(body))),
+    );
+  };
+  if (way !== "ranges") return await inOrder(stream, options.asOneStream);
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
   const unwrapped = await download.tryRanges(
     first,

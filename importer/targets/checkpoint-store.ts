@@ -121,8 +121,13 @@ export class CheckpointStore {
   }
 
   /** Stops saving checkpoints. A save that is in progress records nothing. */
-  close(): void {
+  close(checkpoint: "keep" | "discard" = "keep"): void {
     this.#isClosed = true;
+    try {
+      if (checkpoint === "discard") this.discard();
+    } catch {
+      // A leftover checkpoint is harmless, since the next run checks it against the disk.
+    }
   }
 
   get #isOwn(): boolean {

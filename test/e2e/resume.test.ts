@@ -11,7 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
-import { settleCheckpoint } from "../../importer/processor/resume.ts";
+import { SavedProgress } from "../../importer/api/saved-progress.ts";
 import { agedQcow2 } from "../support/builders/aged-qcow2.ts";
 import { dice } from "../support/builders/mutated-images.ts";
 import { isolatedEnv } from "../support/isolation.ts";
@@ -234,9 +234,9 @@ describe("--resume", () => {
           fs.rmSync(filler);
           assert.deepEqual(codesOf(await run(fixture, target)), ["RESUMED"]);
           assert.ok(fs.readFileSync(target).equals(DISK));
-          const checkpoints = { close: mock.fn(), discard: mock.fn() };
-          settleCheckpoint({ checkpoints }, error);
-          assert.equal(checkpoints.discard.mock.callCount(), 1);
+          const checkpoints = { close: mock.fn() };
+          new SavedProgress({ isExplicit: false }).settle(error, { checkpoints });
+          assert.deepEqual(checkpoints.close.mock.calls[0].arguments, ["discard"]);
         }),
       ),
   );

@@ -2,8 +2,8 @@
  * Makes a download that is read in order resumable, by keeping a copy of its bytes. A later process replays the copy
  * through the same decoders, and downloads the rest.
  *
- * The import never depends on the copy: whatever goes wrong with the file, it is dropped with a note. The target's lock
- * keeps other imports away from it.
+ * A copy that cannot be written is dropped with a note. A copy that gave damaged data, or took the import's space,
+ * makes the import start again. The target's lock keeps other imports away from the file.
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
@@ -11,6 +11,7 @@ import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { errnoName, Interrupted } from "../../errors.ts";
 import { osPath } from "../../system/os-path.ts";
+import type { ReadingFacts } from "../choose-reading.ts";
 import type { Download, Reading } from "../download.ts";
 import { BLOCK, CopyFile, SYNC_INTERVAL } from "./copy-file.ts";
 import { ReplayStream } from "./replay-stream.ts";
@@ -31,20 +32,24 @@ export interface CopyEvents {
 export interface CopiedReading extends Reading {
   /** What identifies the file's content in a later process. It may hold a secret, so only its hash is stored. */
   readonly identity: readonly unknown[];
+  /** Whether the import reads in order only to keep a copy. Range requests would need no spill file. */
+  readonly replacesRanges?: boolean;
+}
+
+export interface CopyUse extends Pick<Reading, "isVerified"> {
+  /** Whether the attempt has continued an earlier copy, or writes a new copy. */
+  readonly origin: "continued" | "new" | undefined;
+  /** Whether an attempt without a copy would need less space. */
+  readonly costsSpace: boolean;
 }
 
 export class DownloadCopy {
   /** The bytes that this attempt found in the copy, and need not download. */
-  keptBytes = 0;
-  /** Whether a checksum or digest will show if the copy is bad. */
-  isVerified = false;
-  /** Whether the import has read in order only to keep a copy. Range requests would need no spill file. */
-  replacesRanges = false;
+  #keptBytes = 0;
   readonly #path: string;
   readonly #events: CopyEvents;
   #file: CopyFile | undefined;
-  /** The key of this attempt's download. */
-  #key: string | undefined;
+  #reading: (CopiedReading & { readonly key: string }) | undefined;
   #watch: NodeJS.Timeout | undefined;
   #isGivenUp = false;
 
@@ -53,22 +58,18 @@ export class DownloadCopy {
     this.#events = events;
   }
 
-  /** Whether this attempt's download went through `read`, which reports it if the download cannot be resumed. */
-  get hasDownload(): boolean {
-    return this.#key !== undefined;
+  /** Undefined unless this attempt's download went through `read`, which reports it if it cannot be resumed. */
+  get use(): CopyUse | undefined {
+    if (this.#reading === undefined) return undefined;
+    const { isVerified, replacesRanges = false } = this.#reading;
+    const origin = this.#keptBytes > 0 ? "continued" : this.#file && "new";
+    return { origin, isVerified, costsSpace: this.#file !== undefined || replacesRanges };
   }
 
-  get isInUse(): boolean {
-    return this.#file !== undefined;
-  }
-
-  get isGivenUp(): boolean {
-    return this.#isGivenUp;
-  }
-
-  /** Whether an earlier run has left a copy of this download. */
-  holds(identity: readonly unknown[]): boolean {
-    return this.#storedKey() === keyOf(identity);
+  offer(identity: readonly unknown[], hasCheckpoints: boolean): ReadingFacts["copy"] {
+    if (this.#isGivenUp) return "none";
+    if (!hasCheckpoints) return "needed";
+    return this.#storedKey() === keyOf(identity) ? "saved" : "allowed";
   }
 
   /**
@@ -78,13 +79,12 @@ export class DownloadCopy {
    */
   async read(download: Download, reading: CopiedReading): Promise<ByteStream | undefined> {
     this.close();
-    const key = (this.#key = keyOf(reading.identity));
-    this.isVerified = reading.isVerified;
+    const { key } = (this.#reading = { ...reading, key: keyOf(reading.identity) });
     // A sign-in page is this short, and must not touch the copy.
     if (this.#isGivenUp || (download.size ?? Infinity) < BLOCK) return undefined;
     const obstacle = await download.obstacleToResuming(reading);
     const kept = obstacle === undefined ? await this.#usableLength(key, download, reading) : undefined;
-    if (this.#key !== key) throw new Interrupted();
+    if (this.use === undefined || this.#reading.key !== key) throw new Interrupted();
     if (kept === undefined) {
       this.#events.notResumable(obstacle ?? "the server refuses range requests");
       return undefined;
@@ -96,8 +96,8 @@ export class DownloadCopy {
     });
     this.makeRoom();
     const file = this.#file;
-    this.keptBytes = file?.length ?? 0;
-    if (this.keptBytes > 0) this.#events.resumed(this.keptBytes);
+    this.#keptBytes = file?.length ?? 0;
+    if (this.#keptBytes > 0) this.#events.resumed(this.#keptBytes);
     this.#watch = file && setInterval(() => this.makeRoom(), ROOM_CHECK.ms).unref();
     return new ReplayStream(
       {
@@ -106,16 +106,16 @@ export class DownloadCopy {
           if (file === this.#file && offset === file?.length) await this.#append(file, block);
         },
       },
-      await download.from(this.keptBytes, reading),
+      await download.from(this.#keptBytes, reading),
     );
   }
 
-  /** Called when the image is about to be written. Only now does a copy of another download go. */
+  /** An older download's copy is removed only here, when the new import starts to write. */
   begin(reason = OTHER_SOURCE): void {
     this.#guarded(() => {
       if (this.#file?.isDraft === false) return;
       const stored = this.#storedKey();
-      if (this.exists && (stored === undefined || stored !== this.#key)) {
+      if (this.exists && (stored === undefined || stored !== this.#reading?.key)) {
         this.#events.notUsed(stored === undefined ? "its file is damaged or belongs to another user" : reason);
         fs.rmSync(osPath(this.#path));
       }
@@ -143,11 +143,11 @@ export class DownloadCopy {
 
   /** Removes the copy of this attempt's download. */
   discard(): void {
-    const file = this.#file ?? (this.hasDownload ? CopyFile.open(this.#path) : undefined);
+    const file = this.#file ?? (this.#reading && CopyFile.open(this.#path));
     this.#file = undefined;
     clearInterval(this.#watch);
     try {
-      if (file?.key === this.#key) file?.remove();
+      if (file?.key === this.#reading?.key) file?.remove();
     } catch {
       // The next import to this target checks the leftover, or removes it.
     }
@@ -159,8 +159,8 @@ export class DownloadCopy {
     if (this.#file?.isDraft === true || this.#file?.length === 0) this.discard();
     clearInterval(this.#watch);
     this.#file?.close();
-    this.#file = this.#key = undefined;
-    this.keptBytes = 0;
+    this.#file = this.#reading = undefined;
+    this.#keptBytes = 0;
   }
 
   get exists(): boolean {
@@ -200,7 +200,7 @@ export class DownloadCopy {
 
   #replay(block: Uint8Array, offset: number): boolean {
     if (this.#file?.read(block, offset) === true) return true;
-    this.keptBytes = Math.min(this.keptBytes, offset);
+    this.#keptBytes = Math.min(this.#keptBytes, offset);
     this.#events.notUsed(damagedFrom(offset));
     this.#guarded(() => this.#file?.truncate(offset));
     return false;
@@ -223,7 +223,7 @@ export class DownloadCopy {
   }
 
   #fail(error: unknown): void {
-    if (this.hasDownload && !this.#isGivenUp)
+    if (this.#reading !== undefined && !this.#isGivenUp)
       this.giveUp(`${this.#path} cannot be written (${errnoName(error) ?? "not a file"})`);
   }
 }

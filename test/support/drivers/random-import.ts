@@ -38,6 +38,7 @@ export function drawCase(seed: number): Case {
 
 async function importOnce(root: string, url: string, target: string, stallMs: number, stopsAtCheckpoint: boolean) {
   const { ImportAttempts } = await import(`${root}/importer/processor/attempts.ts`);
+  const { SavedProgress } = await import(`${root}/importer/api/saved-progress.ts`);
   const { openHttp } = await import(`${root}/importer/sources/http.ts`);
   const { openTarget } = await import(`${root}/importer/targets/open-target.ts`);
   const { plainRun } = await import(`${root}/test/support/drivers/run-options.ts`);
@@ -46,7 +47,8 @@ async function importOnce(root: string, url: string, target: string, stallMs: nu
   const checkpoint = path.join(path.dirname(target), ".disk.raw.decant-resume");
   using _ = setInterval(() => stopsAtCheckpoint && fs.existsSync(checkpoint) && stop.abort(), 1);
   const open = () => openTarget(target, { resume: true });
-  const options = { ...plainRun, threads: 1, spillFolder: path.dirname(target) };
+  const saved = new SavedProgress({ isExplicit: false });
+  const options = { ...plainRun, threads: 1, spillFolder: path.dirname(target), saved };
   return await withClient({ stallMs }, async (client) => {
     const source = await openHttp(url, client);
     return {
