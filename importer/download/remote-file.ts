@@ -49,6 +49,8 @@ export interface Safeguards {
   readonly hasDigest: boolean;
   readonly canRestart: boolean;
   readonly isRetry?: boolean;
+  /** An earlier attempt saw a change too, so the servers may just disagree on the date. */
+  readonly sawChange?: boolean;
 }
 
 export class RemoteFile {
@@ -103,7 +105,7 @@ export class RemoteFile {
   }
 
   /** Sets how the download reacts to signs that the file has changed on the server. */
-  expectChanges({ hasChecksum, hasDigest, canRestart, isRetry = false }: Safeguards): void {
+  expectChanges({ hasChecksum, hasDigest, canRestart, isRetry = false, sawChange = isRetry }: Safeguards): void {
     this.#policy = {
       // A redirect to a new path may lead to another version of the file, so a first attempt without a checksum refuses
       // it. A retry compares a sample of bytes instead, so that a server whose paths keep changing can still be read.
@@ -111,7 +113,7 @@ export class RemoteFile {
       // Fail at the first sign of a change only if there is no checksum or digest. Either would later detect a mix of
       // bytes from two versions of the file.
       refusesChanges: !hasChecksum && !hasDigest && canRestart,
-      allowsOtherDates: isRetry,
+      allowsOtherDates: isRetry && sawChange,
     };
   }
 

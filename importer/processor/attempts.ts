@@ -37,6 +37,7 @@ export class ImportAttempts {
   #role: Role;
   #options: RunOptions;
   readonly #history: Restart[];
+  #sawChange = false;
 
   constructor(endpoints: ImportEndpoints, options: RunOptions, signal: AbortSignal, role: Role = {}) {
     this.#endpoints = endpoints;
@@ -84,7 +85,12 @@ export class ImportAttempts {
   #processorOf(source: Source, target: AnyTarget): DataProcessor {
     const [history, { checksum, archives }] = [this.#history, this.#options];
     const isRetry = history.some(({ isHarmless }) => !isHarmless);
-    expectChanges(source, { hasChecksum: checksum !== undefined, isRetry, canRestart: source.reopen !== undefined });
+    expectChanges(source, {
+      hasChecksum: checksum !== undefined,
+      isRetry,
+      sawChange: this.#sawChange,
+      canRestart: source.reopen !== undefined,
+    });
     const needed = hasCause(history, "needs-ranges") ? "needed" : undefined;
     const ranges = hasCause(history, "ranges-unusable") ? "unusable" : needed;
     const options = { ...this.#options, archives: archives && !hasCause(history, "tar-without-disk") };
@@ -97,6 +103,7 @@ export class ImportAttempts {
     const restart = nextAttempt(this.#history, failureOf(error, this.#processor, this.#options));
     if (restart === undefined || reopen === undefined || this.#signal.aborted) throw error;
     this.#history.push(restart);
+    this.#sawChange ||= error instanceof SourceError && error.code === "SOURCE_CHANGED";
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
     if (restart.cause === "no-room-for-hint") this.#role = { ...this.#role, reservedSpace: Infinity };
     const wasComplete =

@@ -1,9 +1,10 @@
 /**
  * The checkpoint of an unfinished disk: a small JSON file that records which jobs are on stable storage.
  *
- * A checkpoint that fails any check is ignored. Besides the fields of `Checkpoint`, the file has two that tie it to one
+ * A checkpoint that fails any check is ignored. Besides the fields of `Checkpoint`, the file has three that tie it to one
  * import, without storing a URL or credentials:
  * - `source`: a SHA-256 of the URL, its redirect target, the ETag or date, the size, the format and the first bytes
+ * - `stamp`: hashes of both the ETag and the date; missing up to decant 0.9.0
  * - `target`: the preallocation mode, and the partial file's inode and birth time or a random ID written on the device
  */
 import fs from "node:fs";
@@ -41,6 +42,20 @@ export interface Checkpoint {
   readonly data: string;
 }
 
+/** The version of a remote file, as saved progress records it. */
+export interface SourceVersion {
+  readonly stamp: string;
+  /** Whether progress that was saved with this stamp, at this time, belongs to this version. */
+  matches(stamp: string | undefined, savedMs: number): boolean;
+}
+
+interface Stored extends Checkpoint {
+  /** Undefined once the source is known to have changed. */
+  source: string | undefined;
+  readonly stamp: string | undefined;
+  readonly savedMs: number;
+}
+
 export interface CheckpointedTarget {
   readonly name: string;
   readonly fd: number;
@@ -56,8 +71,9 @@ export interface CheckpointedTarget {
 export class CheckpointStore {
   readonly #file: string;
   readonly #target: CheckpointedTarget;
-  #stored: (Checkpoint & { readonly source: string }) | undefined;
+  #stored: Stored | undefined;
   #source: string | undefined;
+  #stamp: string | undefined;
   #isClosed = false;
 
   constructor(file: string, target: CheckpointedTarget) {
@@ -85,9 +101,12 @@ export class CheckpointStore {
    * Returns the stored checkpoint if it matches `source`. Call it before the target's `begin`.
    * @param source a hash of everything that decides the disk's content
    */
-  restore(source: string, virtualSize: number): Checkpoint | undefined {
+  restore(source: string, virtualSize: number, version?: SourceVersion): Checkpoint | undefined {
     this.#source = source;
     if (this.#target.length < virtualSize) this.#stored = undefined;
+    const stored = this.#stored;
+    if (stored && version?.matches(stored.stamp, stored.savedMs) === false) stored.source = undefined;
+    this.#stamp = (this.isRestored ? stored?.stamp : undefined) ?? version?.stamp;
     if (!this.isRestored) return undefined;
     // The data is read back and checked. After a failed writeback, cached pages hold what the storage never got.
     loadKernel()?.dropCleanPages(this.#target.fd);
@@ -105,8 +124,8 @@ export class CheckpointStore {
     });
     try {
       const version = (this.isRestored ? this.#stored?.version : undefined) ?? VERSION;
-      if (await this.#replace({ version, target: id(), source, jobs, plan, data }))
-        this.#stored = { version, source, jobs, plan, data };
+      const saved = { version, source, stamp: this.#stamp, jobs, plan, data };
+      if (await this.#replace({ ...saved, target: id() })) this.#stored = { ...saved, savedMs: Date.now() };
     } catch (error) {
       // Only report the failure: the import works without checkpoints, and an older checkpoint stays valid.
       this.close();
@@ -164,18 +183,18 @@ function nextPath(file: string): string {
   return `${file}~`;
 }
 
-function readCheckpoint(file: string, id: string): (Checkpoint & { readonly source: string }) | undefined {
+function readCheckpoint(file: string, id: string): Stored | undefined {
   try {
     const stat = fs.lstatSync(osPath(file));
     if (!stat.isFile() || stat.size > MAX_LENGTH || !isOwnFile(file, stat)) return undefined;
-    const { version, target, source, jobs, plan, data } = JSON.parse(fs.readFileSync(osPath(file), "utf8")) as Record<
-      string,
-      unknown
-    >;
+    const { version, target, source, stamp, jobs, plan, data } = JSON.parse(
+      fs.readFileSync(osPath(file), "utf8"),
+    ) as Record<string, unknown>;
     if ((version !== VERSION && version !== BATCHED_VERSION) || target !== id) return undefined;
     if (typeof source !== "string" || typeof plan !== "string" || typeof data !== "string") return undefined;
+    if (stamp !== undefined && typeof stamp !== "string") return undefined;
     return typeof jobs === "number" && Number.isSafeInteger(jobs) && jobs > 0
-      ? { version, source, jobs, plan, data }
+      ? { version, source, stamp, savedMs: stat.mtimeMs, jobs, plan, data }
       : undefined;
   } catch {
     return undefined;

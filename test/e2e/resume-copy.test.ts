@@ -39,6 +39,7 @@ const PAGE = {
   headers: { "content-type": "text/html" },
 };
 
+const dated = (year) => ({ "last-modified": new Date(year, 0).toUTCString() });
 const codesOf = ({ notes }) => notes.map(({ code }) => code);
 
 function withDownload(bytes: Buffer, use, place = memoryFolder()) {
@@ -177,13 +178,14 @@ describe("a copy is not used", () => {
   const sampled = Buffer.from(DISK).fill(7, KEPT - 1, KEPT);
   for (const [what, fault, options, reason] of [
     ["a new ETag", { bytes: OTHER, headers: { etag: '"2"' } }, {}, /version of the file/],
-    ["another URL", { bytes: OTHER }, { url: `${url}0` }, /another URL.*checksum from the first run on/],
+    ["a new date and the old ETag", { bytes: OTHER, headers: dated(2021) }, {}, /version of the file/],
+    ["another URL", { bytes: OTHER }, { url: `${url}0` }, /different URL.*checksum from the first run on/],
     ["other content under the same ETag", { bytes: sampled }, {}, /other content/],
     ["no --resume", { bytes: OTHER }, { resume: false }, /not requested/],
   ] as const) {
     it(`with ${what}`, () =>
       withDownload(DISK, async ({ serve, interrupt, finish }) => {
-        await interrupt({ url });
+        await interrupt({ url }, { headers: dated(2020) });
         serve(fault);
         assert.match(await finish({ url, ...options }, ["NOT_RESUMED"], fault.bytes), reason);
       }));
@@ -191,12 +193,24 @@ describe("a copy is not used", () => {
 
   it("after the same ETag came with another date", () =>
     withDownload(DISK, async ({ serve, finish }) => {
-      const dated = (year) => ({ "last-modified": new Date(year, 0).toUTCString() });
       let requests = 0;
       serve(() =>
         ++requests <= 2 ? { cutAfter: KEPT, headers: dated(2020) } : { bytes: OTHER, headers: dated(2021) },
       );
       await finish({ url, strict: false }, [], OTHER);
+    }));
+
+  it("after another date, although the import has restarted once for a different reason", () =>
+    withDownload(DISK, async ({ disk, serve, run }) => {
+      const old = { headers: dated(2020) };
+      const answers = [
+        { ...old, cutAfter: MIB },
+        { ...old, status: 206 },
+        { ...old, cutAfter: KEPT },
+      ];
+      serve(() => answers.shift() ?? { bytes: OTHER, headers: dated(2021) });
+      await assert.rejects(run({ url, strict: false, resume: false }), { code: "SOURCE_CHANGED" });
+      assert.ok(!fs.existsSync(disk));
     }));
 
   it("beyond a page that was lost", () =>

@@ -316,6 +316,17 @@ describe("--resume", () => {
       }));
   }
 
+  it("starts from zero with a new date and the old ETag, although every sample matches", () =>
+    withFixture(async (fixture) => {
+      const target = path.join(fixture.folder, "disk.raw");
+      const bytes = Buffer.from(DISK).fill(7, 10 * MIB, 10 * MIB + 99);
+      fixture.serve({ stallAfter: 40 * MIB, headers: { "last-modified": new Date(2020, 0).toUTCString() } });
+      await interrupt(fixture, target);
+      fixture.serve({ bytes, headers: { "last-modified": new Date(2021, 0).toUTCString() } });
+      assert.deepEqual(codesOf(await run(fixture, target)), ["NOT_RESUMED"]);
+      assert.ok(fs.readFileSync(target).equals(bytes));
+    }));
+
   it("continues from a checkpoint of version 2", () =>
     withFixture(async (fixture) => {
       const disk = Buffer.alloc(48 * MIB, "decant");

@@ -12,6 +12,7 @@ import { crc32 } from "node:zlib";
 import { isZero, MIB } from "../../../formats/helpers/bytes.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
+import type { SourceVersion } from "../../targets/checkpoint-store.ts";
 import { leadsTo } from "../../targets/file/partial-file.ts";
 import { isOwnFile } from "../../targets/own-file.ts";
 
@@ -21,11 +22,11 @@ export const SYNC_INTERVAL = 24 * MIB;
 
 const CRC_LENGTH = 4;
 const RECORD = BLOCK + CRC_LENGTH;
-const MAGIC = "decant copy 1";
-/** The magic, the download's key and the file's ID. */
-const HEADER = new RegExp(`^${MAGIC} ([0-9a-f]{64}) [0-9a-f]{32}\\n$`);
+const MAGIC = "decant copy 2";
+/** The magic, the download's key, the file's ID and, since version 2, the stamp of the remote file's version. */
+const HEADER = /^decant copy [12] ([0-9a-f]{64}) [0-9a-f]{32}(?: (\S+))?\n/;
 const ID_OFFSET = MAGIC.length + 1 + 64 + 1;
-const HEADER_LENGTH = ID_OFFSET + 32 + 1;
+const MAX_HEADER_LENGTH = 256;
 
 const { O_NOFOLLOW, O_NONBLOCK, O_RDWR } = fs.constants;
 const fdatasync = promisify(fs.fdatasync);
@@ -46,7 +47,7 @@ export class CopyFile {
     this.#fd = fd;
     this.#header = header;
     this.#isDraft = isDraft;
-    this.length = Math.max(0, Math.floor((fs.fstatSync(fd).size - HEADER_LENGTH) / RECORD)) * BLOCK;
+    this.length = Math.max(0, Math.floor((fs.fstatSync(fd).size - header.length) / RECORD)) * BLOCK;
   }
 
   /** @returns undefined unless the path holds a copy that this user made */
@@ -56,9 +57,9 @@ export class CopyFile {
       const fd = opening.adopt(fs.openSync(osPath(path), O_RDWR | O_NOFOLLOW | O_NONBLOCK), fs.closeSync);
       const stat = fs.fstatSync(fd);
       if (!stat.isFile() || stat.nlink !== 1 || !isOwnFile(path, stat)) return undefined;
-      const bytes = Buffer.alloc(HEADER_LENGTH);
-      fs.readSync(fd, bytes, 0, HEADER_LENGTH, 0);
-      const file = new CopyFile(path, fd, bytes.toString("latin1"), false);
+      const bytes = Buffer.alloc(MAX_HEADER_LENGTH);
+      fs.readSync(fd, bytes, 0, bytes.length, 0);
+      const file = new CopyFile(path, fd, HEADER.exec(bytes.toString("latin1"))?.[0] ?? "", false);
       if (file.key === undefined) return undefined;
       opening.move();
       return file;
@@ -68,14 +69,18 @@ export class CopyFile {
   }
 
   /** @param key a SHA-256 that identifies the download */
-  static draft(path: string, key: string): CopyFile {
+  static draft(path: string, key: string, stamp: string): CopyFile {
     fs.rmSync(osPath(`${path}~`), { force: true });
-    const header = `${MAGIC} ${key} ${randomBytes(16).toString("hex")}\n`;
+    const header = `${MAGIC} ${key} ${randomBytes(16).toString("hex")} ${stamp}\n`;
     return new CopyFile(path, fs.openSync(osPath(`${path}~`), "wx+", 0o600), header, true);
   }
 
   get key(): string | undefined {
     return HEADER.exec(this.#header)?.[1];
+  }
+
+  isOf(version: SourceVersion): boolean {
+    return version.matches(HEADER.exec(this.#header)?.[2], fs.fstatSync(this.#fd).mtimeMs);
   }
 
   get isDraft(): boolean {
@@ -86,7 +91,9 @@ export class CopyFile {
   read(block: Uint8Array, offset: number): boolean {
     const crc = Buffer.alloc(CRC_LENGTH);
     try {
-      return fs.readvSync(this.#fd, [block, crc], placeOf(offset)) === RECORD && crc.equals(this.#crcOf(block, offset));
+      return (
+        fs.readvSync(this.#fd, [block, crc], this.#placeOf(offset)) === RECORD && crc.equals(this.#crcOf(block, offset))
+      );
     } catch {
       return false;
     }
@@ -103,8 +110,8 @@ export class CopyFile {
   /** Calls must not overlap. */
   async append(block: Uint8Array): Promise<void> {
     if (this.length === 0) this.#write(Buffer.from(this.#header), 0);
-    if (!isZero(block)) this.#write(block, placeOf(this.length));
-    this.#write(this.#crcOf(block, this.length), placeOf(this.length) + BLOCK);
+    if (!isZero(block)) this.#write(block, this.#placeOf(this.length));
+    this.#write(this.#crcOf(block, this.length), this.#placeOf(this.length) + BLOCK);
     this.length += BLOCK;
     this.#unsynced += BLOCK;
     if (this.#unsynced < SYNC_INTERVAL) return;
@@ -116,14 +123,14 @@ export class CopyFile {
   }
 
   truncate(length: number): void {
-    fs.ftruncateSync(this.#fd, placeOf(length));
+    fs.ftruncateSync(this.#fd, this.#placeOf(length));
     this.length = length;
   }
 
   /** Hands the file to another download. It syncs, so that no later block can survive under the old key. */
   setKey(key: string): void {
     if (key === this.key) return;
-    this.#header = `${MAGIC} ${key} ${this.#header.slice(ID_OFFSET)}`;
+    this.#header = `${this.#header.slice(0, MAGIC.length)} ${key} ${this.#header.slice(ID_OFFSET)}`;
     this.#write(Buffer.from(this.#header), 0);
     fs.fdatasyncSync(this.#fd);
   }
@@ -161,13 +168,13 @@ export class CopyFile {
       done += fs.writeSync(this.#fd, bytes, done, bytes.length - done, place + done);
   }
 
+  #placeOf(offset: number): number {
+    return this.#header.length + (offset / BLOCK) * RECORD;
+  }
+
   #crcOf(block: Uint8Array, offset: number): Buffer {
     const crc = Buffer.alloc(CRC_LENGTH);
     crc.writeUInt32BE(crc32(block, crc32(`${this.#header.slice(ID_OFFSET)}${offset}`)));
     return crc;
   }
-}
-
-function placeOf(offset: number): number {
-  return HEADER_LENGTH + (offset / BLOCK) * RECORD;
 }

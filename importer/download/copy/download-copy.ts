@@ -13,6 +13,7 @@ import { errnoName, Interrupted } from "../../errors.ts";
 import { osPath } from "../../system/os-path.ts";
 import type { ReadingFacts } from "../choose-reading.ts";
 import type { Download, Reading } from "../download.ts";
+import { versionStamp } from "../version-stamp.ts";
 import { BLOCK, CopyFile, SYNC_INTERVAL } from "./copy-file.ts";
 import { ReplayStream } from "./replay-stream.ts";
 import { shortageAt } from "./room.ts";
@@ -20,7 +21,7 @@ import { shortageAt } from "./room.ts";
 /** Free space is checked by time too, because a few downloaded bytes can expand to many on the disk. */
 const ROOM_CHECK = { bytes: 4 * MIB, ms: 50 };
 
-export const OTHER_SOURCE = "it is of another URL, checksum or version of the file";
+export const OTHER_SOURCE = "it was saved for a different URL, checksum or version of the file";
 
 /** What the user should be told. */
 export interface CopyEvents {
@@ -90,7 +91,8 @@ export class DownloadCopy {
       return undefined;
     }
     this.#guarded(() => {
-      this.#file = kept > 0 ? CopyFile.open(this.#path) : CopyFile.draft(this.#path, key);
+      const { stamp } = versionStamp(download.file.representation);
+      this.#file = kept > 0 ? CopyFile.open(this.#path) : CopyFile.draft(this.#path, key, stamp);
       this.#file?.setKey(key);
       if (kept > 0) this.#file?.truncate(kept);
     });
@@ -183,6 +185,10 @@ export class DownloadCopy {
     const file = opened.adopt(CopyFile.open(this.#path), (one) => one?.close());
     // A checksum will judge any bytes, so it can also take over a copy that was made without it.
     if (file === undefined || (file.key !== key && !reading.isVerified)) return 0;
+    if (!reading.isVerified && !file.isOf(versionStamp(download.file.representation))) {
+      this.#events.notUsed(OTHER_SOURCE);
+      return 0;
+    }
     const [ours, theirs] = [Buffer.allocUnsafe(BLOCK), Buffer.allocUnsafe(BLOCK)];
     const length = file.syncedLength();
     for (const offset of sampleOffsets(length)) {

@@ -24,6 +24,8 @@ export interface Representation {
   readonly contentType: string | undefined;
 }
 
+export type Validators = Pick<Representation, "etag" | "lastModified" | "isDatedNow">;
+
 /** The subset of the Fetch API's Headers that is used. */
 export interface ResponseHeaders {
   get(name: string): string | null;
@@ -70,7 +72,7 @@ export function isChunked(headers: ResponseHeaders): boolean {
 }
 
 /** Whether `later` may be the same version as `first`. A header is compared only if both responses have it. */
-export function isSame(first: Representation, later: Representation): boolean {
+export function isSame(first: Validators, later: Validators): boolean {
   if (first.isDatedNow === true && first.etag === later.etag) return true;
   const differ = (a: string | undefined, b: string | undefined) => a !== undefined && b !== undefined && a !== b;
   return !differ(first.etag, later.etag) && !differ(first.lastModified, later.lastModified);

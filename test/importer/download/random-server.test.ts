@@ -13,7 +13,7 @@ import { DOWNLOAD_TOOLS, DOWNLOADS } from "../../support/builders/downloads.ts";
 import { drawCase, runCase } from "../../support/drivers/random-import.ts";
 import { runStoppedCase } from "../../support/drivers/stopped-imports.ts";
 import { ROOT } from "../../support/process/run-decant.ts";
-import { isSound, LIMITED, SOUND } from "../../support/servers/random-server.ts";
+import { isSound, LIMITED, ONE_VALIDATOR_CHANGES, SOUND } from "../../support/servers/random-server.ts";
 import { memoryFolder, withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 import { seeds } from "../../support/seeds.ts";
@@ -67,7 +67,7 @@ describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
       const release = process.env["FUZZ_RELEASE"];
       const losses = [];
       let [runs, successes] = [0, 0];
-      for (const seed of seeds(SEEDS, { tests: 2 })) {
+      for (const seed of seeds(SEEDS, { tests: 3 })) {
         runs++;
         const drawn = drawCase(seed);
         const outcome = await runCase(drawn, ROOT, folder);
@@ -85,7 +85,7 @@ describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
   it("that is stopped and resumed while its file is replaced never gives a mixed disk", (context) =>
     inFolder(async (folder) => {
       let [cases, disks, resumed] = [0, 0, 0];
-      for (const seed of seeds(24, { tests: 2 })) {
+      for (const seed of seeds(24, { tests: 3 })) {
         const { what, runs, names, isRight, mustSucceed } = await runStoppedCase(seed, folder);
         for (const { error } of runs.filter((run) => run.error !== undefined))
           assert.match(String(error.code), /^(?:SOURCE_|INTERRUPTED)/, `${error.stack}: ${what}`);
@@ -98,6 +98,16 @@ describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
       }
       context.diagnostic(`${cases} cases gave ${disks} disks, and ${resumed} runs continued a copy`);
       assert.ok(resumed >= Math.floor(cases / 20));
+    }));
+
+  it("that is stopped and resumed notices a change of each validator on its own", () =>
+    inFolder(async (folder) => {
+      for (const seed of seeds(8, { tests: 3 })) {
+        for (const validator of ONE_VALIDATOR_CHANGES) {
+          const { what, isRight } = await runStoppedCase(seed, folder, validator);
+          assert.ok(isRight, what);
+        }
+      }
     }));
 
   const oneRefusal = { refuses: "one range", refusal: { status: 503 } };

@@ -53,14 +53,29 @@ function crash(copy: string, roll): void {
   fs.writeFileSync(copy, roll(2) === 0 ? bytes.subarray(0, at) : bytes.fill(0, at, Math.min(bytes.length, at + 4096)));
 }
 
-export async function runStoppedCase(seed: number, folder: string) {
+/** Versions that differ in two bytes, which a sample rarely finds. */
+function patched({ files: [file], disks: [disk] }) {
+  const [newFile, newDisk] = [Buffer.from(file), Buffer.from(disk)];
+  for (const at of [1_300_000, disk.length - 1000])
+    newFile[file.indexOf(disk.subarray(at, at + 32))] = newDisk[at] ^= 1;
+  return { files: [file, newFile], disks: [disk, newDisk] };
+}
+
+/** @param validator if set, a healthy server patches its file, and only this validator shows it */
+export async function runStoppedCase(seed: number, folder: string, validator?: string) {
   const roll = dice(seed);
-  const kind = pick(roll, KINDS);
-  const { files, disks } = versionsOf(kind);
-  const isHealthy = roll(2) === 0;
-  const changesAfter = pick(roll, [Infinity, 2, 1 + roll(16)]);
-  const behaviour = { ...drawBehaviour(roll), ...(isHealthy && SOUND), changesAfter, isInPlace: false };
-  const wanted = pick(roll, [undefined, undefined, 0, changesAfter === Infinity ? 0 : 1]);
+  const kind = pick(roll, validator ? ["raw", "tar"] : KINDS);
+  const { files, disks } = validator ? patched(versionsOf(kind)) : versionsOf(kind);
+  const isHealthy = roll(2) === 0 || validator !== undefined;
+  const changesAfter = pick(roll, [validator ? 2 : Infinity, 2, 1 + roll(16)]);
+  const behaviour = {
+    ...drawBehaviour(roll),
+    ...(isHealthy && SOUND),
+    ...(validator && { validator }),
+    changesAfter,
+    isInPlace: false,
+  };
+  const wanted = validator ? undefined : pick(roll, [undefined, undefined, 0, changesAfter === Infinity ? 0 : 1]);
   const checksum = files[wanted] && { algorithm: "md5", hex: createHash("md5").update(files[wanted]).digest("hex") };
   const stallMs = behaviour.refuses !== "nothing" && behaviour.refusal.stallAfter !== undefined ? 250 : 60_000;
   using own = fs.mkdtempDisposableSync(path.join(folder, "run-"));

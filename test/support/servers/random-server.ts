@@ -31,9 +31,12 @@ export const LIMITED = {
   refusesAfter: 6,
 } as const;
 
+/** Servers that send both an ETag and a date. */
+export const ONE_VALIDATOR_CHANGES = ["only the ETag changes", "only the weak ETag changes", "only the date changes"];
+
 export function drawBehaviour(roll: Dice) {
   const drawn = {
-    validator: pick(roll, ["strong", "strong", "strong", "date", "weak", "none"] as const),
+    validator: pick(roll, ["strong", "strong", "strong", "date", "weak", "none", ...ONE_VALIDATOR_CHANGES]),
     framing: pick(roll, [undefined, undefined, undefined, "chunked", "until-closed"] as const),
     ranges: pick(roll, ["whole", "whole", "capped", "capped without a total", "closed only", "ignored"] as const),
     cap: pick(roll, [50_000, 300_000, 2_000_000]),
@@ -164,9 +167,17 @@ export function faultsOf(behaviour: Behaviour, versions: readonly [Buffer, Buffe
 
 function respond(behaviour: Behaviour, file: Buffer, version: number, asked: IncomingMessage["headers"]): Fault {
   const { validator, ranges, framing, cap } = behaviour;
-  const date = `Wed, 0${1 + version} Jan 2020 00:00:00 GMT`;
-  const etag = { strong: `"${version}"`, weak: `W/"${version}"`, date: undefined, none: undefined }[validator];
-  const headers = { etag, "last-modified": validator === "date" ? date : undefined };
+  const [etag, day] = {
+    strong: [`"${version}"`],
+    weak: [`W/"${version}"`],
+    date: [undefined, 1 + version],
+    none: [],
+    "only the ETag changes": [`"${version}"`, 1],
+    "only the weak ETag changes": [`W/"${version}"`, 1],
+    "only the date changes": ['"0"', 1 + version],
+  }[validator];
+  const date = day && `Wed, 0${day} Jan 2020 00:00:00 GMT`;
+  const headers = { etag, "last-modified": date };
   const [, from, last] = /^bytes=(\d+)-(\d*)$/.exec(asked.range ?? "") ?? [];
   const isIgnored = ranges === "ignored" || (ranges === "closed only" && last === "");
   const isCurrent = [undefined, etag, date].includes(asked["if-range"] as string | undefined);
