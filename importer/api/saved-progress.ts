@@ -67,7 +67,8 @@ export class SavedProgress implements ProgressKeeper {
     this.#copy?.begin(this.#options.isExplicit ? OTHER_SOURCE : notAsked);
     if (this.#options.isExplicit && checkpoints?.isInUse === true) this.#checkFolder();
     const hasExplained = this.notes.some(({ code }) => code === "NOT_RESUMABLE");
-    if (checkpoints?.isInUse === true || this.copy?.use !== undefined || hasExplained) return;
+    if (hasExplained) return;
+    if (checkpoints?.isInUse === true || this.copy?.use !== undefined) return this.#noteMirror(source);
     if (this.#options.isExplicit)
       this.#notResumable(this.#copy ? "the source is not a file on an HTTP server" : noPlaceOn(target));
     // A shorter import would not get to its first checkpoint anyway.
@@ -122,6 +123,17 @@ export class SavedProgress implements ProgressKeeper {
     } catch (error) {
       this.#notResumable(`cannot write to ${folder} (${errnoName(error)})`);
     }
+  }
+
+  #noteMirror({ download }: Source): void {
+    const [mirror, use] = [download?.file.location.mirror, this.copy?.use];
+    const startsSaving = use === undefined ? this.#stage === "writing" : use.origin === "new" && !use.isVerified;
+    if (mirror === undefined || !startsSaving || !this.#options.isExplicit) return;
+    this.#note({
+      code: "MIRROR_MAY_CHANGE",
+      message: `the URL redirects to ${mirror}`,
+      advice: advise`; to continue from a different mirror, the import needs ${OPTION.checksum} from the first run on`,
+    });
   }
 
   #notResumable(reason: string, advice?: Remedy): void {

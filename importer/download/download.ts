@@ -21,7 +21,7 @@ import { Connections } from "./connections.ts";
 import { DownloadStream } from "./download-stream.ts";
 import { Downloader } from "./downloader.ts";
 import type { RemoteFile } from "./remote-file.ts";
-import { ResumingReader } from "./resuming-reader.ts";
+import { ATTEMPTS_IF_FORBIDDEN, ResumingReader } from "./resuming-reader.ts";
 import { mayExpire } from "./signed-url.ts";
 
 /** A smaller file is read with a single GET, because range requests would not pay off. */
@@ -115,7 +115,8 @@ export class Download {
    * Why a later process could not continue this download, if anything prevents it. One byte is requested to find out,
    * because Accept-Ranges is optional and may be wrong. The response also tells a size that the first GET left open.
    */
-  async obstacleToResuming({ isVerified }: Reading): Promise<string | undefined> {
+  async obstacleToResuming(reading: Reading, attempt = 1): Promise<string | undefined> {
+    const { isVerified } = reading;
     const { file } = this;
     const noRanges = "the server does not support range requests";
     if (file.representation.ranges === "none") return noRanges;
@@ -130,6 +131,10 @@ export class Download {
     } catch (error) {
       if (!(error instanceof SourceError)) throw error;
       if (error.context.rangeIgnored === true) return noRanges;
+      if (mayBeAllowedSoon(error, attempt)) {
+        await file.client.wait(attempt);
+        return await this.obstacleToResuming(reading, attempt + 1);
+      }
       if (!mayPass(error)) return `a range request failed: ${error.message}`;
     }
     if (!isVerified && file.representation.validator === undefined)
@@ -197,10 +202,11 @@ export class Download {
       } catch (error) {
         if (!(error instanceof SourceError) || !connections.keepsFirstGet) throw error;
         if (this.file.change !== undefined) throw this.file.change;
-        if (waitsForRanges ? !mayPass(error) : error.context.transient !== true) return undefined;
+        const asksAgain = mayBeAllowedSoon(error, attempt);
+        if (waitsForRanges ? !mayPass(error) && !asksAgain : error.context.transient !== true) return undefined;
         // The range request may have failed because the first GET is still open: a server that allows only one
         // connection answers other requests with 503, or not at all.
-        if (attempt > 1 || error.context.stalled === true) {
+        if ((attempt > 1 && !asksAgain) || error.context.stalled === true) {
           // A 500 does not suggest range support: servers without it often answer every range request with 500.
           this.mayHaveRanges = !waitsForRanges && error.context.status !== 500;
           if (!waitsForRanges) return undefined;
@@ -306,4 +312,9 @@ export class Download {
       close: () => this.close(),
     };
   }
+}
+
+/** A mirror that limits connections may answer 403. So does a used one-time link, whose first GET must stay open. */
+function mayBeAllowedSoon({ context }: SourceError, attempt: number): boolean {
+  return context.status === 403 && attempt < ATTEMPTS_IF_FORBIDDEN;
 }

@@ -24,7 +24,7 @@ import { trace } from "../system/trace.ts";
  * A 403 gets several attempts, because a server that limits connections answers 403 until it notices that an earlier
  * connection is closed.
  */
-const ATTEMPTS_IF_FORBIDDEN = 3;
+export const ATTEMPTS_IF_FORBIDDEN = 3;
 
 interface OpenBody {
   readonly body: BodyReader;

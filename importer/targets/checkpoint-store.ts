@@ -5,7 +5,7 @@
  * import, without storing a URL or credentials:
  * - `source`: a SHA-256 of the URL, its redirect target, the ETag or date, the size, the format and the first bytes
  * - `stamp`: hashes of both the ETag and the date; missing up to decant 0.9.0
- * - `target`: the preallocation mode, and the partial file's inode and birth time or a random ID written on the device
+ * - `target`: the preallocation mode, and for a device the random ID that is written on it
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -61,7 +61,7 @@ export interface CheckpointedTarget {
   readonly fd: number;
   /** The target's length when it was opened. */
   readonly length: number;
-  /** Distinguishes this unfinished disk from any other at the same path. */
+  /** The checkpoint's field `target`. */
   readonly id: () => string;
   /** False once another run has taken over the target's path, and with it the checkpoint's. */
   readonly isOwn?: () => boolean;
@@ -190,7 +190,9 @@ function readCheckpoint(file: string, id: string): Stored | undefined {
     const { version, target, source, stamp, jobs, plan, data } = JSON.parse(
       fs.readFileSync(osPath(file), "utf8"),
     ) as Record<string, unknown>;
-    if ((version !== VERSION && version !== BATCHED_VERSION) || target !== id) return undefined;
+    if ((version !== VERSION && version !== BATCHED_VERSION) || typeof target !== "string") return undefined;
+    // Up to decant 0.9.0, a file's inode number and birth time came first.
+    if (target.replace(/^-?\d+ -?\d+ /, "") !== id) return undefined;
     if (typeof source !== "string" || typeof plan !== "string" || typeof data !== "string") return undefined;
     if (stamp !== undefined && typeof stamp !== "string") return undefined;
     return typeof jobs === "number" && Number.isSafeInteger(jobs) && jobs > 0

@@ -111,6 +111,17 @@ describe("--resume continues from a private copy", () => {
       await finish({ ...CHECKSUM, url: "/disk?Expires=2" }, ["RESUMED"]);
     }));
 
+  for (const refused of [1, 2, 7]) {
+    it(`after a 403 to range request ${refused}`, () =>
+      withDownload(GZIP, async ({ serve, interrupt, finish }) => {
+        await interrupt();
+        let ranges = 0;
+        serve(({ headers }) => (headers.range && ++ranges === refused ? { status: 403 } : {}));
+        await finish({}, ["RESUMED"]);
+        assert.ok(ranges > refused);
+      }));
+  }
+
   it("to a qcow2", () =>
     withDownload(DISK, async ({ disk, run, interrupt }) => {
       await interrupt({ outputFormat: "qcow2" });
@@ -349,3 +360,15 @@ it("has caches revalidate a checksum list and its image, and nothing else", () =
     const seen = new Set(server.requests.map((request) => `${request.path} ${request.headers["cache-control"]}`));
     assert.deepEqual([...seen], ["/SUMS max-age=0", "/disk max-age=0", "/plain undefined"]);
   }));
+
+it("says that a change of mirror needs a checksum", () =>
+  withDownload(DISK, ({ server, finish }) =>
+    withServer(
+      { bytes: DISK, fault: () => ({ status: 302, headers: { location: server.origin } }) },
+      async ({ origin }) => {
+        for (const url of [origin, `${origin}?Expires=1`])
+          assert.match(await finish({ url, force: true }, ["MIRROR_MAY_CHANGE"]), /different mirror.*checksum/);
+        for (const options of [CHECKSUM, { resume: false }]) await finish({ url: origin, force: true, ...options }, []);
+      },
+    ),
+  ));

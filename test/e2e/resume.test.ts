@@ -260,6 +260,7 @@ describe("--resume", () => {
   );
 
   for (const [failures, status] of [
+    [1, 403],
     [1, 404],
     [3, 503],
   ]) {
@@ -326,6 +327,22 @@ describe("--resume", () => {
       assert.deepEqual(codesOf(await run(fixture, target)), ["NOT_RESUMED"]);
       assert.ok(fs.readFileSync(target).equals(bytes));
     }));
+
+  for (const [what, foreignFrom, note] of [
+    ["continues a partial file with a new inode number", 44 * MIB, "RESUMED"],
+    ["starts from zero with a foreign partial file", 0, "NOT_RESUMED"],
+  ]) {
+    it(what, () =>
+      withFixture(async (fixture) => {
+        const [target, partial] = ["disk.raw", PARTIAL].map((name) => path.join(fixture.folder, name));
+        await interrupt(fixture, target);
+        fs.writeFileSync(target, fs.readFileSync(partial).fill(9, 0, 512).fill(9, foreignFrom));
+        fs.renameSync(target, partial);
+        assert.deepEqual(codesOf(await run(fixture, target)), [note]);
+        assert.ok(fs.readFileSync(target).equals(DISK));
+      }),
+    );
+  }
 
   it("continues from a checkpoint of version 2", () =>
     withFixture(async (fixture) => {
