@@ -8,7 +8,6 @@
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
-import { MIB } from "../../../formats/helpers/bytes.ts";
 import { errnoName, Interrupted } from "../../errors.ts";
 import { osPath } from "../../system/os-path.ts";
 import type { ReadingFacts } from "../choose-reading.ts";
@@ -16,10 +15,7 @@ import type { Download, Reading } from "../download.ts";
 import { versionStamp } from "../version-stamp.ts";
 import { BLOCK, CopyFile, SYNC_INTERVAL } from "./copy-file.ts";
 import { ReplayStream } from "./replay-stream.ts";
-import { shortageAt } from "./room.ts";
-
-/** Free space is checked by time too, because a few downloaded bytes can expand to many on the disk. */
-const ROOM_CHECK = { bytes: 4 * MIB, ms: 50 };
+import { MIN_PAUSE, Room } from "./room.ts";
 
 export const OTHER_SOURCE = "it was saved for a different URL, checksum or version of the file";
 
@@ -49,6 +45,7 @@ export class DownloadCopy {
   #keptBytes = 0;
   readonly #path: string;
   readonly #events: CopyEvents;
+  readonly #room: Room;
   #file: CopyFile | undefined;
   #reading: (CopiedReading & { readonly key: string }) | undefined;
   #watch: NodeJS.Timeout | undefined;
@@ -57,6 +54,7 @@ export class DownloadCopy {
   constructor(path: string, events: CopyEvents) {
     this.#path = path;
     this.#events = events;
+    this.#room = new Room(path);
   }
 
   /** Undefined unless this attempt's download went through `read`, which reports it if it cannot be resumed. */
@@ -100,7 +98,7 @@ export class DownloadCopy {
     const file = this.#file;
     this.#keptBytes = file?.length ?? 0;
     if (this.#keptBytes > 0) this.#events.resumed(this.#keptBytes);
-    this.#watch = file && setInterval(() => this.makeRoom(), ROOM_CHECK.ms).unref();
+    this.#watch = file && setInterval(() => this.makeRoom(), MIN_PAUSE.ms).unref();
     return new ReplayStream(
       {
         read: (block, offset) => file === this.#file && this.#replay(block, offset),
@@ -131,7 +129,7 @@ export class DownloadCopy {
     // The copy that a draft replaces is about to free its space.
     if (this.#file?.isDraft === true && this.exists) return;
     this.#guarded(() => {
-      const shortage = this.#file && shortageAt(this.#path, needed);
+      const shortage = this.#file && this.#room.shortage(this.#file.length, needed);
       if (shortage !== undefined) this.giveUp(`the import needs its ${shortage}`);
     });
   }
@@ -217,7 +215,7 @@ export class DownloadCopy {
     if (file !== this.#file) return;
     // The disk may lie gigabytes into an archive. That progress is worth keeping too, though nothing was written yet.
     if (file.isDraft && (file.length === SYNC_INTERVAL || !this.exists)) this.begin();
-    if (file.length % ROOM_CHECK.bytes === 0) this.makeRoom();
+    if (file.length % MIN_PAUSE.bytes === 0) this.makeRoom();
   }
 
   #guarded(action: () => void): void {

@@ -1,5 +1,6 @@
 /**
- * Says whether a download's copy leaves the import enough space and memory.
+ * Watches whether a download's copy leaves the import enough space and memory. On a network share each check blocks for
+ * a round trip, so checks are frequent only when room is short.
  */
 import path from "node:path";
 import { MIB } from "../../../formats/helpers/bytes.ts";
@@ -11,14 +12,44 @@ const SPARE_SPACE = 64 * MIB;
 /** Larger, because a process that runs out of memory is killed. */
 const SPARE_MEMORY = 256 * MIB;
 
-/**
- * @param needed bytes that the import is about to allocate at once
- * @returns what is running short, if anything
- * @throws errors of node:fs
- */
-export function shortageAt(file: string, needed: number): "space" | "memory" | undefined {
-  const folder = path.dirname(file);
-  const { free, total } = filesystemAt(folder);
-  if (total > 0 && free < needed + SPARE_SPACE) return "space";
-  return memoryForFiles(folder) < needed + SPARE_MEMORY ? "memory" : undefined;
+/** Room is checked by time too, because a few downloaded bytes can expand to many on the disk. */
+export const MIN_PAUSE = { bytes: 4 * MIB, ms: 50 };
+/** The pause grows by MIN_PAUSE for each such amount of room, up to MAX_PAUSES times. */
+const ROOM_PER_PAUSE = 128 * MIB;
+const MAX_PAUSES = 40;
+/** On slow storage, timed checks take at most this share of the time. */
+const MAX_SHARE = 0.05;
+
+export class Room {
+  readonly #folder: string;
+  #memory = 0;
+  #due = { length: 0, ms: 0 };
+
+  constructor(file: string) {
+    this.#folder = path.dirname(file);
+  }
+
+  /**
+   * @param length the bytes in the copy
+   * @param needed bytes that the import is about to allocate at once, which are always checked
+   * @returns what is running short, if a check is due and finds anything
+   * @throws errors of node:fs
+   */
+  shortage(length: number, needed: number): "space" | "memory" | undefined {
+    const started = performance.now();
+    if (needed === 0 && length < this.#due.length && started < this.#due.ms) return undefined;
+    const { free, total } = filesystemAt(this.#folder);
+    // Infinity means that the files are not in memory, which cannot change.
+    if (this.#memory !== Infinity) this.#memory = memoryForFiles(this.#folder);
+    const space = total > 0 ? free - needed - SPARE_SPACE : Infinity;
+    const room = Math.min(space, this.#memory - needed - SPARE_MEMORY);
+    if (room < 0) return space < 0 ? "space" : "memory";
+    const pauses = Math.min(MAX_PAUSES, room / ROOM_PER_PAUSE);
+    const leastMs = this.#memory === Infinity ? (performance.now() - started) / MAX_SHARE : 0;
+    this.#due = {
+      length: length + Math.max(1, pauses) * MIN_PAUSE.bytes,
+      ms: started + Math.max(leastMs, pauses * MIN_PAUSE.ms),
+    };
+    return undefined;
+  }
 }
