@@ -156,13 +156,15 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     ...flags
   } = fromQemuImg(command.opts<ConvertFlags>(), target);
   const checksums = checksumOptions(checksum);
-  // A bar would be drawn over the lines of --verbose.
+  // A bar would flicker between the lines of --verbose.
   const automatic = quiet || (json && !p) ? "none" : flags.verbose === true ? "plain" : "auto";
   const display = progressDisplay(progress === "auto" ? automatic : progress, io);
   const shown = new Set<string>();
   const onNote: ConvertOptions["onNote"] = ({ code, message }) => {
+    // The other notes are in the result, but this note names the files that a failure leaves.
+    if ((quiet || json || progress === "json") && code !== "TARGET_NOTE") return;
     shown.add(message);
-    io.stderr.write(`${io.stderr.isTTY ? "\r\u001B[K" : ""}note: ${message} [${code}]\n`);
+    io.stderr.write(`note: ${message} [${code}]\n`);
   };
   const options = {
     ...libraryOptions(flags, io),
@@ -170,8 +172,8 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     overlays: overlay,
     signal: io.signal,
     onProgress: display?.update,
-    // Programs that read JSON find the notes in the result.
-    onNote: quiet || json || progress === "json" ? undefined : onNote,
+    // With both, programs expect nothing but JSON on standard error.
+    onNote: json && progress === "json" ? undefined : onNote,
   };
   const result = await (allDisks ? convertAllDisks : convert)(source, target, options).finally(display?.stop);
   if (json) {

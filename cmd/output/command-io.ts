@@ -12,6 +12,8 @@ import { progressRequests } from "./progress-signal.ts";
 
 export interface TextOutput {
   write(text: string): void;
+  /** Set while a progress bar is shown. `write` calls it first, so that the bar and the text never mix. */
+  clearBar?: (() => void) | undefined;
   readonly isTTY: boolean;
   readonly columns: number;
 }
@@ -103,10 +105,11 @@ function stopOnSignals(names: readonly NodeJS.Signals[]): AbortController {
 function output(fd: number, stream: NodeJS.WriteStream): TextOutput {
   // The progress bar writes to the stream itself, whose unhandled error would end the process.
   stream.on("error", () => undefined);
-  return {
+  const out: TextOutput = {
     isTTY: stream.isTTY,
     columns: stream.columns || Number.parseInt(process.env["COLUMNS"] ?? "") || 80,
     write(text) {
+      out.clearBar?.();
       const bytes = Buffer.from(stream === process.stderr ? lineWithoutSecrets(text) : text);
       let done = 0;
       while (done < bytes.length) {
@@ -122,4 +125,5 @@ function output(fd: number, stream: NodeJS.WriteStream): TextOutput {
       }
     },
   };
+  return out;
 }

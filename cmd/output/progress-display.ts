@@ -24,16 +24,14 @@ export interface ProgressDisplay {
 export function progressDisplay(style: ProgressStyle, io: CommandIo): ProgressDisplay | undefined {
   if (style === "json") return { update: (progress) => io.stderr.write(`${JSON.stringify(progress)}\n`) };
   if (style === "none") return io.onProgressRequest && onRequest(io);
-  return onRequest(io, style === "bar" || (style === "auto" && io.stderr.isTTY) ? barDisplay() : lineDisplay(io));
+  return onRequest(io, style === "bar" || (style === "auto" && io.stderr.isTTY) ? barDisplay(io) : lineDisplay(io));
 }
 
 /** Adds the lines that SIGUSR1 asks for. */
 function onRequest({ onProgressRequest, stderr }: CommandIo, display?: ProgressDisplay): ProgressDisplay {
   const rate = new Rate();
   let latest: Progress = { phase: "Info", done: 0, total: undefined };
-  const requests = onProgressRequest?.(() =>
-    stderr.write(`${stderr.isTTY ? "\r\u001B[K" : ""}${lineOf(latest, rate)}`),
-  );
+  const requests = onProgressRequest?.(() => stderr.write(lineOf(latest, rate)));
   return {
     update(progress) {
       rate.sample((latest = progress));
@@ -46,7 +44,7 @@ function onRequest({ onProgressRequest, stderr }: CommandIo, display?: ProgressD
   };
 }
 
-function barDisplay(): ProgressDisplay {
+function barDisplay({ stderr }: CommandIo): ProgressDisplay {
   const rate = new Rate();
   // Loaded only for a terminal, because it costs 2 MB and 13 ms.
   const { SingleBar } = createRequire(import.meta.url)("cli-progress") as typeof import("cli-progress");
@@ -57,15 +55,19 @@ function barDisplay(): ProgressDisplay {
     linewrap: false,
     stream: process.stderr,
   });
-  let isStarted = false;
+  const stop = (): void => {
+    stderr.clearBar = undefined;
+    bar.stop();
+  };
   return {
     update(progress) {
       const { done, total = 0 } = progress.checking ?? progress;
-      if (isStarted) bar.update(total === 0 ? 0 : Math.floor((1000 * done) / total), describe(progress, rate));
-      else bar.start(1000, 0, describe(progress, rate));
-      isStarted = true;
+      const value = total === 0 ? 0 : Math.floor((1000 * done) / total);
+      if (stderr.clearBar === stop) bar.update(value, describe(progress, rate));
+      else bar.start(1000, value, describe(progress, rate));
+      stderr.clearBar = stop;
     },
-    stop: () => bar.stop(),
+    stop,
   };
 }
 

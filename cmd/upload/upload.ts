@@ -156,7 +156,7 @@ async function upload(
   const namespace = flags.namespace ?? connection.namespace ?? "default";
   const notify = (text: string): void => {
     if (flags.progress === "json") io.stderr.write(`${JSON.stringify({ message: text })}\n`);
-    else if (flags.progress !== "none") io.stderr.write(`${io.stderr.isTTY ? "\r\u001B[K" : ""}${text}\n`);
+    else if (flags.progress !== "none") io.stderr.write(`${text}\n`);
   };
   const waiting = { waitMs: flags.wait * 1000, notify, signal };
   const target = new UploadTarget(connection, namespace, name, waiting);

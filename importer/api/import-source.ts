@@ -60,10 +60,17 @@ export interface Imported {
 
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
 export async function importSource(call: Call, plan: ImportPlan): Promise<Imported> {
+  const saved = call.resources.use(new SavedProgress({ ...plan.saving, isExplicit: plan.options.resume === true }));
+  return await importSaving(call, plan, saved).catch((error: unknown) => {
+    saved.noteKeptFiles(error);
+    throw error;
+  });
+}
+
+async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress): Promise<Imported> {
   const { source: pending, options, targetName, openTarget, role } = plan;
   checkExclusive(options, call.follows);
   const given = options.checksum === undefined ? undefined : parseChecksum(withAlgorithm(options.checksum));
-  const saved = call.resources.use(new SavedProgress({ ...plan.saving, isExplicit: options.resume === true }));
   const early = plan.opensTargetFirst === true ? openTarget() : undefined;
   if (early !== undefined && role?.followedBy === undefined) call.resources.use({ close: () => early.abort() });
   const { checksumFile, overlays: names = [] } = options;

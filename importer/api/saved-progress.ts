@@ -6,11 +6,12 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
+import { MIB, SECTOR } from "../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { SYNC_INTERVAL } from "../download/copy/copy-file.ts";
 import { DownloadCopy, OTHER_SOURCE } from "../download/copy/download-copy.ts";
-import { errnoName } from "../errors.ts";
+import { errnoName, TargetError } from "../errors.ts";
 import type { Source } from "../sources/source.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
@@ -18,7 +19,6 @@ import type { ProgressPaths } from "../targets/progress-paths.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
 import { afterFailure } from "../processor/after-failure.ts";
 import type { CopyCause } from "../processor/next-attempt.ts";
-import { isFull } from "../processor/resume.ts";
 import type { ProgressKeeper } from "../processor/resume.ts";
 
 export interface SaveOptions {
@@ -27,6 +27,8 @@ export interface SaveOptions {
   /** Undefined if the target has no place for these files. */
   readonly paths?: ProgressPaths | undefined;
   readonly preallocates?: boolean;
+  /** Whether the caller removes the saved files after this error. */
+  readonly cleansUpAfter?: (error: unknown) => boolean;
   /** Gets each note at once, since the import may never get to its report. */
   readonly onNote?: ((note: Warning) => void) | undefined;
 }
@@ -99,15 +101,29 @@ export class SavedProgress implements ProgressKeeper {
     if (this.restartCause === "bad-copy")
       this.#notUsed("the continued download failed its checks, so it starts again from zero");
     else if (copy === "restart") this.copy?.giveUp("the import ran out of space; it starts again from zero");
-    if (isFull(error) && checkpoints?.exists === true)
-      this.#note({
-        code: "TARGET_NOTE",
-        message: "the unfinished disk keeps its space, so that the next run can continue it",
-      });
     if (this.#stage === "continuing" && failure === "changed")
       this.#notUsed("it does not match the source or the unfinished disk");
     this.#stage = "opening";
     this.close();
+  }
+
+  /** Names the hidden files that a failed import leaves. Those of a busy target belong to another import. */
+  noteKeptFiles(error: unknown): void {
+    const { paths, isExplicit, cleansUpAfter } = this.#options;
+    const isBusy = error instanceof TargetError && error.code === "TARGET_BUSY";
+    if (paths === undefined || isBusy || cleansUpAfter?.(error) === true) return;
+    this.close();
+    const checkpoint = withSize(paths.checkpoint);
+    const files = [checkpoint && paths.partial && withSize(paths.partial), checkpoint, withSize(paths.copy)].filter(
+      Boolean,
+    );
+    if (files.length === 0) return;
+    const option = isExplicit ? "" : { local: advise` with ${OPTION.resume}`, job: "", pod: "" };
+    this.#note({
+      code: "TARGET_NOTE",
+      message: `progress is kept in ${files.join(" and ")}`,
+      advice: advise`; repeat the import${option} to continue, or delete ${files.length > 1 ? "these files" : "this file"} to discard it`,
+    });
   }
 
   close(): void {
@@ -157,6 +173,17 @@ export class SavedProgress implements ProgressKeeper {
     if (this.notes.some(({ message }) => message === note.message)) return;
     this.notes.push(note);
     this.#options.onNote?.(note);
+  }
+}
+
+/** @returns the file's name and the space that it takes, or undefined if it cannot be found */
+function withSize(file: string): string | undefined {
+  try {
+    const { blocks, size } = fs.lstatSync(osPath(file));
+    const bytes = blocks * SECTOR || size;
+    return `${file} (${bytes < MIB ? `${Math.ceil(bytes / 1024)} KiB` : `${Math.round(bytes / MIB)} MiB`})`;
+  } catch {
+    return undefined;
   }
 }
 

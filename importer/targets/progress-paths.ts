@@ -4,10 +4,12 @@
 import fs from "node:fs";
 import path from "node:path";
 import { absolutePath, osPath, realPath } from "../system/os-path.ts";
-import { checkpointPath, copyPath } from "./file/partial-file.ts";
+import { checkpointPath, copyPath, partialPath } from "./file/partial-file.ts";
 import { NULL_TARGET } from "./null.ts";
 
 export interface ProgressPaths {
+  /** The unfinished disk, unless it is a device. */
+  readonly partial?: string;
   readonly checkpoint: string;
   /** The copy of the download. */
   readonly copy: string;
@@ -26,7 +28,7 @@ export function progressPaths(target: string, stateFolder: string | undefined): 
 }
 
 export function pathsBeside(disk: string): ProgressPaths {
-  return { checkpoint: checkpointPath(disk), copy: copyPath(disk) };
+  return { partial: partialPath(disk), checkpoint: checkpointPath(disk), copy: copyPath(disk) };
 }
 
 export function pathsOfDevice(stateFolder: string, rdev: number): ProgressPaths {

@@ -2,8 +2,10 @@
  * Runs an import with the worker's policy for disk size, spill location and logging.
  */
 import type { Warning } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
 import { wordWarnings } from "../../formats/remedy.ts";
 import { unpacksArchive } from "../contract/config.ts";
+import { consequences, errorCode } from "../contract/outcome.ts";
 import type { PendingSource } from "../api/call.ts";
 import { importSource } from "../api/import-source.ts";
 import type { Imported, Policy } from "../api/import-source.ts";
@@ -57,6 +59,7 @@ export async function importInto(
     saving: {
       paths: workerProgressPaths(volume.kind, paths),
       preallocates: config.preallocation,
+      cleansUpAfter: (error) => cleansUpAfter(error, settings.mode, config),
       onNote(note) {
         logged.add(note);
         logFindings({ warnings: [], notes: [note] }, settings);
@@ -78,6 +81,14 @@ export async function importInto(
   logFindings({ warnings, notes: notes.filter((note) => !logged.has(note)) }, settings);
   logReport(imported, settings);
   return { ...imported, throughput };
+}
+
+/** Whether the worker removes its unfinished disk, because no retry can succeed. */
+export function cleansUpAfter(error: unknown, mode: Worker["mode"], request: WorkerRequest | undefined): boolean {
+  // A web page may be a network's sign-in page, which a later run gets past.
+  const isWebPage = error instanceof FormatError && error.context.isWebPage === true;
+  const isFinal = consequences[errorCode(error)].retry === "terminal" && !isWebPage;
+  return isFinal && mode.cleansUp === true && request?.options.resume !== true;
 }
 
 export function blankInto(
@@ -124,7 +135,7 @@ function policyOf(
       // that can restart assumes the worst: a full disk, and the whole image spilled.
       const canGetScratch = mode.refuseScratch === undefined && config.source !== "upload";
       const canRestart = canGetScratch || source.download?.mayHaveRanges === true;
-      return spill.open(canRestart ? diskSize + (source.size ?? diskSize) : 0);
+      return spill.open(diskSize + (source.size ?? diskSize), canRestart);
     },
   };
 }

@@ -6,10 +6,9 @@
  */
 import { secretsOf, tlsProfileOf, unpacksArchive } from "../contract/config.ts";
 import { refuseContentType, refuseUnknownSelectors } from "../contract/validate-config.ts";
-import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { FailureSite, WorkerStep } from "../contract/failure-text.ts";
-import { consequences, errorCode, EXIT_OK } from "../contract/outcome.ts";
+import { errorCode, EXIT_OK } from "../contract/outcome.ts";
 import { blankDiskSize, requireRoom, sizeWarning } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
 import { blankEnding, keptEnding, scratchEnding, successEnding } from "../contract/termination.ts";
@@ -28,7 +27,7 @@ import type { AnyTarget } from "../extract/directory-target.ts";
 import { diskFirmware } from "./volume/disk-firmware.ts";
 import { diskFit } from "./volume/disk-fit.ts";
 import { fetchLabels, labelReader } from "./source/image-labels.ts";
-import { blankInto, importInto } from "./import-image.ts";
+import { blankInto, cleansUpAfter, importInto } from "./import-image.ts";
 import { logProgress } from "./progress-log.ts";
 import { startMetricsServer } from "./metrics-server.ts";
 import type { MetricsServer } from "./metrics-server.ts";
@@ -150,11 +149,7 @@ class WorkerRun {
     const secrets = [...(this.#worker.args?.secrets ?? []), ...(this.#request ? secretsOf(this.#request) : [])];
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
-    // A web page may be a network's sign-in page, which a later run gets past.
-    const isWebPage = error instanceof FormatError && error.context.isWebPage === true;
-    const isFinal = consequences[errorCode(error)].retry === "terminal" && !isWebPage;
-    const cleansUp = mode.cleansUp && this.#request?.options.resume !== true;
-    if (cleansUp && this.#stage !== "start-up" && isFinal) this.#removePartialDisk();
+    if (this.#stage !== "start-up" && cleansUpAfter(error, mode, this.#request)) this.#removePartialDisk();
     return mode.failure(error, this.#site(), secrets);
   }
 

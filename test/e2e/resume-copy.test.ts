@@ -372,3 +372,18 @@ it("says that a change of mirror needs a checksum", () =>
       },
     ),
   ));
+
+it("names the copy that an interrupt or a failure leaves, unless another import is writing it", () =>
+  withDownload(GZIP, async ({ disk, server, serve, copy, untilKept, run }) => {
+    const notes = [];
+    const onNote = ({ message }) => notes.push(message);
+    serve(STALL);
+    const { child, ended } = startDecant(["convert", "--resume", "--quiet", server.origin, disk]);
+    await untilKept();
+    await assert.rejects(run({ onNote }), { code: "TARGET_BUSY" }).finally(() => child.kill("SIGINT"));
+    const note = `progress is kept in ${copy()} (6 MiB); repeat the import to continue, or delete this file to discard it`;
+    assert.equal((await ended).stderr.split("\n")[0], `note: ${note} [TARGET_NOTE]`);
+    serve({ status: 404 });
+    await assert.rejects(run({ onNote }), { code: "SOURCE_NOT_FOUND" });
+    assert.deepEqual(notes, [note]);
+  }));

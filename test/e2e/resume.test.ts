@@ -190,6 +190,12 @@ describe("--resume", () => {
       );
       assert.doesNotMatch(fs.readFileSync(checkpoint, "utf8"), /hunter2|127\.0/);
       fixture.serve({ status: 404 });
+      const onNote = mock.fn();
+      await assert.rejects(run(fixture, target, { onNote, resume: false }), { code: "SOURCE_NOT_FOUND" });
+      assert.match(
+        onNote.mock.calls[0].arguments[0].message,
+        /partial \(\d+ MiB\) and .*resume \(\d+ KiB\); repeat the import with/,
+      );
       await assert.rejects(run(fixture, target), { code: "SOURCE_NOT_FOUND" });
       fixture.serve({});
       const result = await run(fixture, target, { size: 64 * MIB, verify: true });

@@ -128,7 +128,8 @@ describe("a standalone worker", () => {
           // First the disk fills the volume, and then already the spill file.
           for (const taken of [0, 25 * MIB]) {
             fs.writeFileSync(filler, Buffer.alloc(taken));
-            const { message } = await run(3, "late.gz", { DECANT_DATA_DIR }, "--force");
+            const { message, log } = await run(3, "late.gz", { DECANT_DATA_DIR }, "--force");
+            assert.match(log, /may be too small for both[^]*spilling to the target volume/);
             assert.match(message, /ran out of space for both.*DECANT_SCRATCH_DIR/);
             assert.deepEqual(fs.readdirSync(DECANT_DATA_DIR).sort(), ["disk.img", "filler"]);
             assert.ok(fs.readFileSync(disk).equals(DISK));

@@ -23,18 +23,23 @@ export class WorkerSpill {
   }
 
   /**
-   * @param minFreeSpace the target volume is tried only if it has this many bytes free
+   * @param mostSpace what the disk and the spill file may need together; Infinity if that is not known yet
+   * @param canRestart if true, the target volume is tried only if it has that much space
    * @throws ScratchNeeded; TargetError for a volume that cannot be used
    */
-  open(minFreeSpace: number): Spill {
+  open(mostSpace: number, canRestart: boolean): Spill {
     const { paths, log } = this.#worker;
     if (isScratch(paths.scratch)) {
       log.info("the image needs a temporary file; spilling to the scratch volume");
       return spillInto(paths.scratch);
     }
     if (this.#kind === "block") throw new ScratchNeeded(`${NEEDS_FILE}, and a block volume cannot hold one`);
-    if (freeSpace(paths.data) < minFreeSpace)
-      throw new ScratchNeeded(`${NEEDS_FILE}, and the volume may be too small for both that file and the disk`);
+    const free = freeSpace(paths.data);
+    if (free < mostSpace) {
+      const message = `${NEEDS_FILE}, and the volume may be too small for both that file and the disk`;
+      if (canRestart) throw new ScratchNeeded(message);
+      log.warn(`${message}; scratch space at ${paths.scratch} avoids that`, { free });
+    }
     log.info("the image needs a temporary file; spilling to the target volume");
     this.#isBesideDisk = true;
     return spillInto(paths.data);

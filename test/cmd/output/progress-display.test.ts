@@ -99,6 +99,13 @@ describe("progressDisplay", () => {
     assert.ok(end.includes("\u001b[?25h"), "the cursor is back");
   });
 
+  it("removes the bar before a note, and lets the note wrap", { skip: requireTools("script") }, () => {
+    const command = `'${process.execPath}' ${DECANT_ENTRY} convert --resume blank:1Mi null:`;
+    const shown = execFileSync("script", ["-qec", command, "/dev/null"], { cwd: ROOT, encoding: "latin1" });
+    const [, between] = /Info \[([^]*)note: .*NOT_RESUMABLE/.exec(shown);
+    for (const code of ["[2K", "[?7h"]) assert.ok(between.includes(code), JSON.stringify(between));
+  });
+
   it("lets a conversion finish after its terminal was closed", { skip: requireTools("python3") }, () => {
     const program = `
 import os, subprocess, sys
