@@ -154,7 +154,7 @@ export type ConvertOptions = ImageOptions &
     scratch: string;
     /** Called at the start, every 100 ms, and after success. An exception from it rejects the call. */
     onProgress: (progress: Progress) => void;
-    /** Gets notes about resuming as they arise. The result has them too. An exception from it rejects the call. */
+    /** Gets notes about resuming as they arise, and about the files that a failure keeps. An exception rejects the call. */
     onNote: (note: Warning) => void;
   }>;
 
