@@ -117,20 +117,16 @@ export class FirstMib {
   /** A flush can stall, so the mark is checked again after it. @param sector what the first sector should hold */
   #flush(sector: Uint8Array): void {
     targetCall("flush", this.#ownership.name, () => fs.fsyncSync(this.#fd));
-    const { name, run, seenAt, sectorSize } = this.#ownership;
-    if (!isMarkedBy(sector, run)) return;
-    // Another run would have left something other than the old sector.
-    if (seenAt[0] === 0 && readStored(this.#ownership, sectorSize).equals(this.#atOpen.subarray(0, sectorSize))) {
-      throw new TargetError(
-        "TARGET_IO",
-        `${name} drops writes: its first sector is unchanged after a write and a flush`,
-        {
-          remedy: "Check or replace the storage. To measure without storing a disk, use the target null:.",
-          context: { path: name },
-        },
-      );
+    const { name, run, seenAt } = this.#ownership;
+    try {
+      if (isMarkedBy(sector, run)) requireMark(this.#ownership);
+    } catch (error) {
+      // If not even the first mark has arrived and nothing else has changed, no other run was here.
+      if (seenAt[0] !== 0 || !readStored(this.#ownership, this.#length).equals(this.#atOpen)) throw error;
+      const remedy = "Check or replace the storage.";
+      const message = `${name} drops writes: it is unchanged after a write and a flush`;
+      throw new TargetError("TARGET_IO", message, { remedy, context: { path: name } });
     }
-    requireMark(this.#ownership);
   }
 
   #mark(isChanging: boolean): Buffer {
