@@ -33,12 +33,12 @@ const fault = () => ({ headers: { "last-modified": "Wed, 01 Jan 2020 00:00:00 GM
 for (const [what, query, files] of [
   ["checkpoint", "", { resume: CHECKPOINT, partial: Buffer.from(DISK).fill(0, 32 * MIB) }],
   ["copy", "?Expires=1", { copy: COPY }],
-]) {
+] as const) {
   describe(`a ${what} of decant 0.9.0`, () => {
     for (const [outcome, year, note] of [
       ["is continued", 2021, "RESUMED"],
       ["is not used if the server's file is newer", 2019, "NOT_RESUMED"],
-    ]) {
+    ] as const) {
       it(outcome, () =>
         withServer({ bytes: DISK, etag: '"1"', fault }, ({ origin }) =>
           withTemporaryFolder(

@@ -11,7 +11,7 @@ describe("chooseReading", () => {
     [{ ranges: "possible" }, "stream copy copy copy"],
     [{ ranges: "possible", reliesOnRanges: true }, "ranges ranges ranges copy"],
     [{ ranges: "unusable", reliesOnRanges: true }, "stream copy copy copy"],
-  ]) {
+  ] as const) {
     it(JSON.stringify(facts), () => {
       assert.equal(copies.map((copy) => chooseReading({ ...facts, copy })).join(" "), expected);
     });

@@ -16,7 +16,7 @@ describe("a version stamp", () => {
     ["a file that was just replaced", file("a", 2020), file("a", 2022, true), false],
     ["a file that is older than unstamped progress", undefined, file("a", 2020), true],
     ["a file that is newer than unstamped progress", undefined, file("a", 2022), false],
-  ]) {
+  ] as const) {
     it(`${isSame ? "accepts" : "refuses"} ${what}`, () => {
       assert.equal(versionStamp(now).matches(saved && versionStamp(saved).stamp, Date.UTC(2021, 0)), isSame);
     });

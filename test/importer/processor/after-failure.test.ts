@@ -35,7 +35,7 @@ describe("afterFailure", () => {
     ["no scratch space", new ScratchNeeded(""), {}, "discard restart restart"],
     ["no scratch space for a device", new ScratchNeeded(""), { device: "sdb" }, "discard keep keep"],
     ["a bug", new Error("bug"), {}, "discard keep keep"],
-  ]) {
+  ] as const) {
     it(what, () => {
       const attempt = { hasBegun: true, usesCheckpoint: true, mayStayIfFull: true, ...facts };
       const fate = (origin) => afterFailure(error, { ...attempt, copy: { origin, costsSpace: true, ...facts } });

@@ -9,7 +9,7 @@ describe("Room", () => {
     ["roomy storage", 100 * GIB, 0, 6],
     ["tight storage", 100 * MIB, 0, 201],
     ["a tight network share", 100 * MIB, 50, 10],
-  ]) {
+  ] as const) {
     it(`asks ${what} ${calls} times in ten seconds, and before an allocation`, (context) => {
       let now = 0;
       context.mock.method(performance, "now", () => now);
