@@ -17,9 +17,9 @@ import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import type { ProgressPaths } from "../targets/progress-paths.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
-import { afterFailure } from "../processor/after-failure.ts";
 import type { CopyCause } from "../processor/next-attempt.ts";
 import type { ProgressKeeper } from "../processor/resume.ts";
+import { afterFailure } from "./after-failure.ts";
 
 export interface SaveOptions {
   /** Whether the user asked for resuming. A worker's default keeps only checkpoints, which take no space. */

@@ -3,6 +3,8 @@
  */
 import fs from "node:fs";
 import { SECTOR } from "../../formats/helpers/bytes.ts";
+import { versionStamp } from "../download/version-stamp.ts";
+import type { SourceVersion } from "../targets/checkpoint-store.ts";
 import type { Source } from "./source.ts";
 
 /**
@@ -15,6 +17,11 @@ export function identityOf({ download }: Source): readonly unknown[] | undefined
   const { location, representation } = download.file;
   // Include the URL, because a validator (ETag or date) is meaningful only for one resource (RFC 9110, 8.8.1).
   return [location.first.href, location.resource, representation.validator, representation.size];
+}
+
+/** Complements `identityOf`, which has only one of the ETag and the date. */
+export function stampOf({ download }: Source): SourceVersion | undefined {
+  return download && versionStamp(download.file.representation);
 }
 
 /** Whether the source could end early without an error, as a download of unknown length can. */

@@ -180,7 +180,7 @@ function respond(behaviour: Behaviour, file: Buffer, version: number, asked: Inc
   const headers = { etag, "last-modified": date };
   const [, from, last] = /^bytes=(\d+)-(\d*)$/.exec(asked.range ?? "") ?? [];
   const isIgnored = ranges === "ignored" || (ranges === "closed only" && last === "");
-  const isCurrent = [undefined, etag, date].includes(asked["if-range"] as string | undefined);
+  const isCurrent = [undefined, etag, date].includes(asked["if-range"]);
   if (from === undefined || isIgnored || !isCurrent)
     return { bytes: file, headers, ignoresRange: true, ...(framing && { framing }) };
   const start = Number(from);

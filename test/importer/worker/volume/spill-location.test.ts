@@ -42,7 +42,10 @@ describe("WorkerSpill", { skip: requireMounts() }, () => {
       const { location, lines } = locationIn(data, "/nowhere");
       location.open(7 * MIB).close();
       assert.match(lines.join(""), /spilling to the target volume/);
-      assert.throws(() => location.open(7 * MIB + 1), ScratchNeeded);
+      assert.throws(() => location.open(7 * MIB + 1, true), ScratchNeeded);
+assert.doesNotMatch(lines.join(""), /may be too small/);
+location.open(7 * MIB + 1, false).close();
+assert.match(lines.join(""), /may be too small/);
       assert.throws(() => locationIn(data, "/nowhere", "block").location.open(0), ScratchNeeded);
     });
   });
