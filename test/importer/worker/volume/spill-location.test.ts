@@ -43,9 +43,9 @@ describe("WorkerSpill", { skip: requireMounts() }, () => {
       location.open(7 * MIB).close();
       assert.match(lines.join(""), /spilling to the target volume/);
       assert.throws(() => location.open(7 * MIB + 1, true), ScratchNeeded);
-assert.doesNotMatch(lines.join(""), /may be too small/);
-location.open(7 * MIB + 1, false).close();
-assert.match(lines.join(""), /may be too small/);
+      assert.doesNotMatch(lines.join(""), /may be too small/);
+      location.open(7 * MIB + 1, false).close();
+      assert.match(lines.join(""), /may be too small/);
       assert.throws(() => locationIn(data, "/nowhere", "block").location.open(0), ScratchNeeded);
     });
   });
