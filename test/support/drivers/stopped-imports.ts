@@ -83,7 +83,9 @@ export async function runStoppedCase(seed: number, folder: string, validator?: s
   return await withServer({ bytes: files[0], fault: faultsOf(behaviour, files, roll).fault }, async ({ origin }) => {
     const url = `${origin}/disk${pick(roll, ["", "?Expires=1"])}`;
     const runs = [];
-    for (const limit of [roll(files[0].length), roll(files[0].length), Infinity]) {
+    // Only a stop between the two patched bytes can mix them.
+    const first = validator ? 2_200_000 + roll(900_000) : roll(files[0].length);
+    for (const limit of [first, roll(files[0].length), Infinity]) {
       if (roll(3) === 0) crash(pathsBeside(target).copy, roll);
       if (!fs.existsSync(target)) runs.push(await importUntil(limit, url, target, checksum, stallMs));
     }
