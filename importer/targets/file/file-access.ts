@@ -27,7 +27,7 @@ interface NewFile {
  * find out. With this mode, a file that was created as private gets the ACL that it would have inherited.
  */
 export function modeOfNewFiles(folder: string): number {
-  const probe = osPath(temporaryPath(folder));
+  const probe = osPath(`${temporaryPath(folder)}.mode`);
   try {
     fs.closeSync(fs.openSync(probe, "wx", NEW_FILE_MODE));
     const { mode } = fs.lstatSync(probe);

@@ -30,7 +30,9 @@ export async function convertWithoutScratch(
       assert.equal(status, 0, stderr + stdout);
       assert.ok(fs.readFileSync(target).equals(expected), "the disk");
       await until(() => seen.has("disk.raw"));
-      assert.deepEqual([...seen].sort(), [".disk.raw.decant-partial", "disk.raw"], "files seen during the conversion");
+      // An empty file finds out the mode of new files.
+      const names = [...seen].filter((name) => !name.endsWith(".mode"));
+      assert.deepEqual(names.sort(), [".disk.raw.decant-partial", "disk.raw"], "files seen during the conversion");
       const result = JSON.parse(stdout) as ConvertJson;
       assert.equal(result.spilled, false);
       return result;
