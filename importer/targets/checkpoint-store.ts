@@ -5,7 +5,7 @@
  * import, without storing a URL or credentials:
  * - `source`: a SHA-256 of the URL, its redirect target, the ETag or date, the size, the format and the first bytes
  * - `stamp`: hashes of both the ETag and the date; missing up to decant 0.9.0
- * - `target`: the preallocation mode, and for a device the random ID that is written on it
+ * - `target`: the preallocation mode, and the partial file's inode and birth time or a random ID written on the device
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -61,7 +61,7 @@ export interface CheckpointedTarget {
   readonly fd: number;
   /** The target's length when it was opened. */
   readonly length: number;
-  /** The checkpoint's field `target`. */
+  /** Distinguishes this unfinished disk from any other at the same path. */
   readonly id: () => string;
   /** False once another run has taken over the target's path, and with it the checkpoint's. */
   readonly isOwn?: () => boolean;
@@ -191,8 +191,7 @@ function readCheckpoint(file: string, id: string): Stored | undefined {
       fs.readFileSync(osPath(file), "utf8"),
     ) as Record<string, unknown>;
     if ((version !== VERSION && version !== BATCHED_VERSION) || typeof target !== "string") return undefined;
-    // Up to decant 0.9.0, a file's inode number and birth time came first.
-    if (target.replace(/^-?\d+ -?\d+ /, "") !== id) return undefined;
+    if (stablePart(target) !== stablePart(id)) return undefined;
     if (typeof source !== "string" || typeof plan !== "string" || typeof data !== "string") return undefined;
     if (stamp !== undefined && typeof stamp !== "string") return undefined;
     return typeof jobs === "number" && Number.isSafeInteger(jobs) && jobs > 0
@@ -201,4 +200,9 @@ function readCheckpoint(file: string, id: string): Stored | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** A remount can change a file's inode number, and FAT stores its birth time in units of 10 ms. */
+function stablePart(id: string): string {
+  return id.replace(/^-?\d+ (-?\d*?)\d{1,7} /, "$1 ");
 }

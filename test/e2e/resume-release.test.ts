@@ -11,14 +11,15 @@ import { withServer } from "../support/servers/misbehaving-server.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const DISK = Buffer.alloc(48 * MIB, "decant\n");
-const CHECKPOINT = JSON.stringify({
-  version: 3,
-  target: "10152264 1798873156324957431 off",
-  source: "be97b37cca2ce7bc2a436c7f4cef28ece5da0ef78b02670e38b1cfee54526c2f",
-  jobs: 31,
-  plan: "01ea961ebef7cfe721572e4fce0452cbf623a9d25509ce5bfa7effd2bf5fb2c4",
-  data: "04692a5cf74b76bd430bfd6ed6c54a38b3354e4102b51b00c73ce0157c3f277d",
-});
+const checkpointFor = ({ ino, birthtimeNs }) =>
+  JSON.stringify({
+    version: 3,
+    target: `${ino} ${birthtimeNs} off`,
+    source: "be97b37cca2ce7bc2a436c7f4cef28ece5da0ef78b02670e38b1cfee54526c2f",
+    jobs: 31,
+    plan: "01ea961ebef7cfe721572e4fce0452cbf623a9d25509ce5bfa7effd2bf5fb2c4",
+    data: "04692a5cf74b76bd430bfd6ed6c54a38b3354e4102b51b00c73ce0157c3f277d",
+  });
 const COPY = Buffer.concat([
   Buffer.from(
     "decant copy 1 f81fa655549e371517cee9241c49c279d6754c39a56459b3adb752dc93a6ec1d 0c33bd0444acdc5d54e75de4157045e1\n",
@@ -31,8 +32,8 @@ const COPY = Buffer.concat([
 const fault = () => ({ headers: { "last-modified": "Wed, 01 Jan 2020 00:00:00 GMT" } });
 
 for (const [what, query, files] of [
-  ["checkpoint", "", { resume: CHECKPOINT, partial: Buffer.from(DISK).fill(0, 32 * MIB) }],
-  ["copy", "?Expires=1", { copy: COPY }],
+  ["checkpoint", "", { partial: () => Buffer.from(DISK).fill(0, 32 * MIB), resume: checkpointFor }],
+  ["copy", "?Expires=1", { copy: () => COPY }],
 ] as const) {
   describe(`a ${what} of decant 0.9.0`, () => {
     for (const [outcome, year, note] of [
@@ -44,7 +45,8 @@ for (const [what, query, files] of [
           withTemporaryFolder(
             async (folder) => {
               for (const [suffix, content] of Object.entries(files)) {
-                fs.writeFileSync(`${folder}/.disk.decant-${suffix}`, content);
+                const partial = fs.statSync(`${folder}/.disk.decant-partial`, { bigint: true, throwIfNoEntry: false });
+                fs.writeFileSync(`${folder}/.disk.decant-${suffix}`, content(partial));
                 fs.utimesSync(`${folder}/.disk.decant-${suffix}`, 0, new Date(year, 0));
               }
               const options = { resume: true, threads: 1, env: { ...isolatedEnv(), http_proxy: origin } };

@@ -334,21 +334,28 @@ describe("--resume", () => {
       assert.ok(fs.readFileSync(target).equals(bytes));
     }));
 
-  for (const [what, foreignFrom, note] of [
-    ["continues a partial file with a new inode number", 44 * MIB, "RESUMED"],
-    ["starts from zero with a foreign partial file", 0, "NOT_RESUMED"],
-  ]) {
-    it(what, () =>
-      withFixture(async (fixture) => {
-        const [target, partial] = ["disk.raw", PARTIAL].map((name) => path.join(fixture.folder, name));
-        await interrupt(fixture, target);
-        fs.writeFileSync(target, fs.readFileSync(partial).fill(9, 0, 512).fill(9, foreignFrom));
-        fs.renameSync(target, partial);
-        assert.deepEqual(codesOf(await run(fixture, target)), [note]);
-        assert.ok(fs.readFileSync(target).equals(DISK));
-      }),
-    );
-  }
+  it("continues a partial file whose inode number a remount has changed", () =>
+    withFixture(async (fixture) => {
+      const [target, checkpoint] = ["disk.raw", ".disk.raw.decant-resume"].map((name) =>
+        path.join(fixture.folder, name),
+      );
+      await interrupt(fixture, target);
+      const saved = JSON.parse(fs.readFileSync(checkpoint, "utf8"));
+      fs.writeFileSync(checkpoint, JSON.stringify({ ...saved, target: `1${saved.target}` }));
+      assert.deepEqual(codesOf(await run(fixture, target)), ["RESUMED"]);
+      assert.ok(fs.readFileSync(target).equals(DISK));
+    }));
+
+  it("starts from zero with a foreign partial file, although that has the checkpoint's data", (t) =>
+    withFixture(async (fixture) => {
+      const [target, partial] = ["disk.raw", PARTIAL].map((name) => path.join(fixture.folder, name));
+      await interrupt(fixture, target);
+      fs.writeFileSync(target, fs.readFileSync(partial).fill(9, 44 * MIB));
+      fs.renameSync(target, partial);
+      if (fs.statSync(partial).birthtimeMs === 0) return t.skip("needs a filesystem with birth times");
+      assert.deepEqual(codesOf(await run(fixture, target)), ["NOT_RESUMED"]);
+      assert.ok(fs.readFileSync(target).equals(DISK));
+    }));
 
   it("continues from a checkpoint of version 2", () =>
     withFixture(async (fixture) => {

@@ -156,9 +156,9 @@ class FileTarget implements Target {
       this.#zeroing = new ZeroCommands({ fd, sectorSize, capacity: Infinity, preallocate: false, kernel, writeZeros });
     }
     if (options.resume !== true) return;
-    // A remount can change the inode number, so the file is recognised by its owner and by reading its data back.
-    const id = (): string => options.preallocate;
-    const target = { name, fd, id, length: fs.fstatSync(fd).size, findings, isOwn: () => leadsTo(partial, fd) };
+    const { ino, birthtimeNs, size } = fs.fstatSync(fd, { bigint: true });
+    const id = (): string => `${ino} ${birthtimeNs} ${options.preallocate}`;
+    const target = { name, fd, id, length: Number(size), findings, isOwn: () => leadsTo(partial, fd) };
     this.checkpoints = new CheckpointStore(checkpointPath(finalPath), target);
   }
 
