@@ -13,7 +13,6 @@ import { readAttributes, setExtentSizeHint, setNocow } from "../../system/inode-
 import type { InodeAttributes } from "../../system/inode-attributes.ts";
 import { deviceNumber } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
-import { readOrEmpty } from "../../system/machine/cgroup.ts";
 import { osPath } from "../../system/os-path.ts";
 import { trace } from "../../system/trace.ts";
 import type { Findings } from "../findings.ts";
@@ -98,9 +97,8 @@ export function reportUnmet(
 function hasQuota(fd: number, kernel: Kernel): boolean {
   if (readAttributes(fd, kernel).project !== 0) return true;
   const device = deviceNumber(fs.fstatSync(fd).dev);
-  return readOrEmpty("/", "proc/self/mountinfo")
-    .split("\n")
-    .some((line) => line.split(" ")[2] === device && /,(?:usr|grp)quota\b/.test(line));
+  const mounts = orUndefined(() => fs.readFileSync("/proc/self/mountinfo", "latin1")) ?? "";
+  return mounts.split("\n").some((line) => line.split(" ")[2] === device && /,(?:usr|grp)quota\b/.test(line));
 }
 
 function attributesAt(name: string, kernel: Kernel): InodeAttributes | undefined {
