@@ -160,7 +160,7 @@ export const ANNOTATIONS = {
   scratchSize: "decant.dev/scratch-size",
   /** `decant upload` sets this to the most scratch space that its file can need. It only lowers the default size. */
   scratchLimit: "decant.dev/scratch-limit",
-  /** On an upload's scratch PVC: the name of a disk that lacks quota or space. */
+  /** On an upload's scratch PVC: the name of a disk that lacks quota or space. It passes to the next worker, like `noScratch`. */
   scratchWantedBy: "decant.dev/scratch-wanted-by",
   /** On an upload's scratch PVC: its worker has refused to be replaced. */
   scratchInUse: "decant.dev/scratch-in-use",

@@ -7,7 +7,7 @@ import type { Claim } from "../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { isUploadScratch } from "../../api/ownership.ts";
-import { operationOf } from "../common/claim-state.ts";
+import { diskState, operationOf } from "../common/claim-state.ts";
 import { claimBlocker } from "../common/helper-objects.ts";
 import { schedulerMessage } from "../common/pod/running-state.ts";
 import { claimToFill, primeRef } from "./claim-to-fill.ts";
@@ -68,7 +68,9 @@ function mayBeIdle(claim: Claim): boolean {
 }
 
 function shortageOf(observed: ObservedDataVolume): Shortage | undefined {
-  const { namespace, scratch, lookup } = observed;
+  const { namespace, target, scratch, lookup } = observed;
+  // Uploads take their scratch space back from a finished disk, so its expansion cannot ask for that space.
+  if (target !== undefined && diskState(target, lookup) === "finished") return undefined;
   // An upload gives up its own scratch volume first.
   if (scratch !== undefined && isUploadScratch(scratch)) return undefined;
   const claims = lookup.uploadScratchIn(namespace);

@@ -52,6 +52,20 @@ describe("a disk that lacks quota", () => {
     assert.match(cluster.events.join(), /NoScratchSpace DataVolume: .*the disk vm needed its quota/);
   });
 
+  for (const ending of ["finished", "deleted"]) {
+    it(`gives the scratch volume back once it is ${ending}`, async () => {
+      const cluster = await withUploads({ a: 1 });
+      cluster.api.claimQuotas.set(TEAM, 3 * GIB);
+      await start(cluster, fromUrl("os"));
+      await cluster.settle(10);
+      assert.deepEqual([stateOf(vm(cluster)), ...scratchClaims(cluster)], ["ImportInProgress"]);
+      if (ending === "deleted") cluster.model.remove(vm(cluster));
+      else cluster.model.imageFor = ({ metadata }) => (metadata.name.startsWith("importer") ? "image" : undefined);
+      await cluster.settle();
+      assert.deepEqual([stateOf(vm(cluster, "a")), ...scratchClaims(cluster)], ["UploadReady", "a-scratch"]);
+    });
+  }
+
   it("takes none if it would still not fit, and names them", async () => {
     const cluster = await withUploads({ a: 1, b: 3 });
     assert.deepEqual(await addDisk(cluster, 2), ["ErrExceededQuota", "a-scratch", "b-scratch"]);
@@ -87,6 +101,8 @@ describe("a disk that lacks quota", () => {
   it("gives a waiting client time to start", async () => {
     const cluster = await withUploads({ a: 1 });
     const [{ status }] = cluster.all("Pod");
+    await start(cluster, fromUrl("os"), WAITING_CSI_CLASS);
+    await cluster.settle();
     cluster.model.now = new Date(status.containerStatuses[0].state.running.startedAt);
     await cluster.annotate(cluster.find(PVC, TEAM, "a-scratch"), { [ANNOTATIONS.scratchWantedBy]: "vm" });
     await cluster.settle(1);

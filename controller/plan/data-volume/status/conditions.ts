@@ -18,7 +18,7 @@ import type { StatusView } from "./status-view.ts";
 export function conditionsOf(view: StatusView, phase: DataVolumePhase): readonly Condition[] {
   let bound = boundCondition(view, phase);
   let running = runningCondition(view, phase);
-  const holders = phase === "Succeeded" ? undefined : scratchHoldersText(view.observed);
+  const holders = scratchHoldersText(view.observed);
   if (holders !== undefined) {
     if (bound.status === "True") running = withSentence(running, holders);
     else bound = withSentence(bound, holders);

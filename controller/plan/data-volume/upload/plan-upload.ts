@@ -56,9 +56,12 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   if (noScratch === undefined && scratch !== undefined) return waitForScratchName(draft, claim, scratch);
   const request = currentRequest(draft.observed, claim);
   const metadata = workerMetadata(claim, target);
-  const size = defined({ [ANNOTATIONS.scratchSize]: requestedScratchSize(draft.observed)?.toString() });
+  const recorded = defined({
+    [ANNOTATIONS.scratchWantedBy]: noScratch && annotationsOf(claim)[ANNOTATIONS.scratchWantedBy],
+    [ANNOTATIONS.scratchSize]: requestedScratchSize(draft.observed)?.toString(),
+  });
   startReceiver(draft, claim, {
-    metadata: { ...metadata, annotations: { ...metadata.annotations, ...OPEN_PORT_ANNOTATION, ...size } },
+    metadata: { ...metadata, annotations: { ...metadata.annotations, ...OPEN_PORT_ANNOTATION, ...recorded } },
     args: taskArgs("upload", draft.observed, `--uid=${target.metadata.uid}`),
     placement,
     attachments: [targetAttachment(claim)],

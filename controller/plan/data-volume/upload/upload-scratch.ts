@@ -44,7 +44,7 @@ export function noScratchReason(observed: ObservedDataVolume, claim: Claim): str
   if (recorded) return truncate(recorded, MAX_REASON_BYTES);
   if (contentType === "archive") return "an archive gets none";
   if (scratchSize(observed, claim) <= 0)
-    return `the annotation ${ANNOTATIONS.scratchSize} is not set to a size above 0`;
+    return `the annotation ${ANNOTATIONS.scratchSize} is not set to a size such as 10Gi (decant upload sets 0 for a raw disk)`;
   if (scratch !== undefined) {
     const { name, deletionTimestamp } = scratch.metadata;
     const isStuck = deletionTimestamp !== undefined && sinceMs(deletionTimestamp, now) >= MAX_WAIT_MS;
@@ -63,7 +63,7 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
   const { observed } = draft;
   if (!hasScratch(worker)) {
     // The reason has reached this worker, and the next worker tries again.
-    draft.annotate(claim, { [ANNOTATIONS.noScratch]: undefined });
+    draft.annotate(claim, { [ANNOTATIONS.noScratch]: undefined, [ANNOTATIONS.scratchWantedBy]: undefined });
     return true;
   }
   // The disk's volume comes first where it can, since the scratch volume has to go to the same node.
@@ -87,9 +87,10 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
 
 /** Replaces the worker with a worker that has no scratch volume. */
 export function giveUpScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod, reason: string): void {
-  const { dataVolume, target } = draft.observed;
+  const { dataVolume, target, scratch } = draft.observed;
+  const { noScratch, scratchWantedBy } = ANNOTATIONS;
   const text = truncate(reason, MAX_REASON_BYTES);
-  draft.annotate(claim, { [ANNOTATIONS.noScratch]: text });
+  draft.annotate(claim, { [noScratch]: text, [scratchWantedBy]: annotationsOf(scratch)[scratchWantedBy] });
   removeWorker(draft, worker);
   const message = `The upload goes on without a scratch volume, which some images need: ${text}`;
   draft.event(dataVolume ?? target ?? claim, "Warning", "NoScratchSpace", message);
