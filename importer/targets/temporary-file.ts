@@ -60,12 +60,12 @@ export class TemporaryFile implements Spill {
   }
 
   /** Leaves holes for zeros, with which a preallocated or trimmed image would fill the volume. */
-  write(bytes: Uint8Array, offset: number): void {
+  write(bytes: Uint8Array, offset: number, block = ZERO_BLOCK): void {
     this.#isDirty = true;
     this.#size = Math.max(this.#size, offset + bytes.length);
-    for (let at = 0; at < bytes.length; at += ZERO_BLOCK) {
+    for (let at = 0; at < bytes.length; at += block) {
       const start = at;
-      while (at < bytes.length && !isZero(bytes.subarray(at, at + ZERO_BLOCK))) at += ZERO_BLOCK;
+      while (at < bytes.length && !isZero(bytes.subarray(at, at + block))) at += block;
       const data = bytes.subarray(start, at);
       if (data.length === 0) continue;
       this.#call("write", () => this.#writer.write(data, offset + start));
@@ -132,7 +132,7 @@ export async function copyToTemporary(stream: ByteStream, file: TemporaryFile): 
       continue;
     }
     const count = (await asRead(first, block)) + (await readFully(stream, block.subarray(Math.abs(first))));
-    file.write(block.subarray(0, count), size);
+    file.write(block.subarray(0, count), size, BLOCK);
     size += count;
   }
   return file.finish(size, "the unwrapped image");

@@ -13,7 +13,7 @@ it("an import's most space counts the disk, a stream's spill file and a download
   assert.equal(spaceOf("stream", undefined), 7);
   assert.equal(spaceOf("stream", 100), 107);
   assert.equal(spaceOf("stream", 100, { wrappers: ["xz"] }), 300);
-  assert.equal(spaceOf("stream", 100, { options: { saved: { copy: { hasDownload: true } } } }), 114);
+  assert.equal(spaceOf("stream", 100, { options: { saved: { copy: { use: { origin: "new" } } } } }), 114);
 });
 
 it("an import's space has no bound if a compressed stream is raw or has snapshots", () => {
