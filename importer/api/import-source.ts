@@ -86,7 +86,8 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   const isPiece = await checkNeighbours(source, options, call);
   refuseOwnInput(source, targetName, options);
   const target = early ?? openTarget();
-  const endpoints = { source, target, reopenTarget: openTarget };
+  const reopenFile = typeof pending === "string" && source.path !== undefined ? open : undefined;
+  const endpoints = { source, target, reopenFile, reopenTarget: openTarget };
   const running = importOf(endpoints, runOptions, call.signal, { overlays, reopenBase: open }, role);
   const report = await plan.run(running).catch((error: unknown) => {
     if (!isPiece || !(error instanceof FormatError) || isStrictRefusal(error)) throw error;

@@ -26,6 +26,8 @@ import { trace } from "../system/trace.ts";
 export interface ImportEndpoints {
   readonly source: Source;
   readonly target: AnyTarget;
+  /** Reopens a local file, which only a lack of room for the extent size hint calls for. */
+  readonly reopenFile?: (() => Promise<Source>) | undefined;
   /** Reopens the target after it was aborted. */
   readonly reopenTarget: (aborted: AnyTarget) => AnyTarget;
 }
@@ -99,8 +101,9 @@ export class ImportAttempts {
 
   /** Prepares the next attempt. @throws `error` if another attempt cannot help */
   async #startAgain(error: unknown): Promise<void> {
-    const reopen = this.#endpoints.source.reopen?.bind(this.#endpoints.source);
+    const { source: first, reopenFile } = this.#endpoints;
     const restart = nextAttempt(this.#history, failureOf(error, this.#processor, this.#options));
+    const reopen = first.reopen?.bind(first) ?? (restart?.cause === "no-room-for-hint" ? reopenFile : undefined);
     if (restart === undefined || reopen === undefined || this.#signal.aborted) throw error;
     this.#history.push(restart);
     this.#sawChange ||= error instanceof SourceError && error.code === "SOURCE_CHANGED";

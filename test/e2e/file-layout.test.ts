@@ -151,18 +151,22 @@ describe("a disk's file on XFS", { skip: noXfs }, () => {
       assert.deepEqual([`${volume}/project/disk`, disk].map(hintOf), [0, 0]);
     }));
 
-  it("is downloaded again without the hint if a neighbour takes the room", (context) =>
-    onXfs(async ({ volume, folder, disk }) => {
-      using server = await startHaltingServer(fs.readFileSync(scattered(folder, 100, MIB, 4 * KIB)));
-      context.mock.method(PositionedWriter.prototype, "write").mock.mockImplementationOnce(function (...args) {
-        assert.equal(hintOf(`${volume}/.disk.img.decant-partial`), MIB);
-        sh(volume, "fallocate -l 170M neighbour");
-        this.write(...args);
-      });
-      await convert(`http://127.0.0.1:${server.port}/image`, disk, { threads: 1, strict: true });
-      sh(folder, `qemu-img compare image ${disk}`);
-      assert.equal(hintOf(disk), 0);
-    }));
+  for (const kind of ["download", "local file"])
+    it(`is written again from a ${kind} without the hint if a neighbour takes the room`, (context) =>
+      onXfs(async ({ volume, folder, disk }) => {
+        using server = await startHaltingServer(fs.readFileSync(scattered(folder, 100, MIB, 4 * KIB)));
+        context.mock.method(PositionedWriter.prototype, "write").mock.mockImplementationOnce(function (...args) {
+          assert.equal(hintOf(`${volume}/.disk.img.decant-partial`), MIB);
+          sh(volume, "fallocate -l 170M neighbour");
+          this.write(...args);
+        });
+        await convert(`${kind === "download" ? `http://127.0.0.1:${server.port}` : folder}/image`, disk, {
+          threads: 1,
+          strict: true,
+        });
+        sh(folder, `qemu-img compare image ${disk}`);
+        assert.equal(hintOf(disk), 0);
+      }));
 
   it("warns of attributes that it cannot have, as a device does", () =>
     onXfs(async ({ disk }) => {
