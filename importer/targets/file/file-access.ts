@@ -32,7 +32,8 @@ export function modeOfNewFiles(folder: string): number {
     fs.closeSync(fs.openSync(probe, "wx", NEW_FILE_MODE));
     const { mode } = fs.lstatSync(probe);
     fs.unlinkSync(probe);
-    return mode & NEW_FILE_MODE;
+    // setfacl -d copies the directory's entry for others, which is rarely meant for disks, so the umask still limits them.
+    return mode & NEW_FILE_MODE & ~(process.umask() & fs.constants.S_IRWXO);
   } catch {
     return PRIVATE_MODE; // creating the disk reports what is wrong
   }

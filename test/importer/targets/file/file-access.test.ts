@@ -64,6 +64,16 @@ describe("a replaced file", { skip: requireRoot() || requireTools("setfacl") }, 
 });
 
 describe("a new file", { skip: requireTools("setfacl") }, () => {
+  it("gives others nothing that the umask denies", (t) =>
+    withTemporaryFolder((cwd) => {
+      t.mock.method(process, "umask", () => 0o077);
+      execSync("setfacl -dm u:107:rw,o::rwx .", { cwd });
+      const target = openTarget(`${cwd}/disk`, { kernelCalls: false });
+      target.begin(512);
+      target.commit();
+      assert.equal(execSync("stat -c %a disk", { cwd, encoding: "utf8" }), "660\n");
+    }));
+
   for (const acl of ["u:107:rw,g::-,o::-", "g::rwx,o::rx", "g:107:rw,m::r,o::-"]) {
     it(`follows the default ACL ${acl}, as a file of the shell does`, () =>
       withTemporaryFolder((cwd) => {
