@@ -48,5 +48,7 @@ async function compareWithImage(context: Context, { image, file }: ImageFile, si
   const offset = await firstDifference(expected, stored);
   if (offset === undefined) return;
   const message = `verification failed: ${context.target.name} differs from the source at offset ${hex(offset)}`;
-  throw new TargetError("TARGET_IO", message, { context: { offset } });
+  const isLive = context.source.locks?.hasWriter === true;
+  const remedy = isLive ? "Another process is writing to the source, so stop it or convert a snapshot." : undefined;
+  throw new TargetError("TARGET_IO", message, { remedy, context: { offset } });
 }

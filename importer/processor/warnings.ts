@@ -56,7 +56,7 @@ export function imageWarnings({ unwrapped, image }: ImageInput): Warning[] {
 
 export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): Finding[] {
   if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
-  const advice = advise`: ${OPTION.reflink} needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target`;
+  const advice = advise`: ${OPTION.reflink} needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target, and nocow on both files or neither`;
   return [{ code: "TARGET_NOTE", severity: "unmet-option", message: "no blocks were shared", advice }];
 }
 

@@ -86,7 +86,7 @@ function unconvertedNotes(head: Uint8Array, tail: Uint8Array, { isCalledRaw }: D
   if (name === "raw") return [];
   const omit = advise`; omit ${OPTION.format} to convert it`;
   const advice = {
-    command: "; --format names the source's format, so -O raw was probably meant",
+    command: "; --format names the source's format, so -O raw was probably meant, unless a VM uses it as a raw disk",
     local: omit,
     pod: omit,
   };
