@@ -32,6 +32,7 @@ export function afterFailure(error: unknown, attempt: Attempt): Fate & { readonl
   const discardIfNew = origin === "new" ? "discard" : "keep";
   const keepOnceBegun = attempt.hasBegun ? "keep" : discardIfNew;
   const table: Record<Failure, Fate> = {
+    // An interrupt, or any error of the source that casts no doubt on its bytes.
     stopped: { checkpoint: "keep", copy: "keep" },
     refused: { checkpoint: "keep", copy: keepOnceBegun },
     changed: { checkpoint: discardIfUsed, copy: isVerified ? "keep" : "discard" },
