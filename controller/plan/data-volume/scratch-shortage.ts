@@ -3,27 +3,33 @@
  * PVCs. Each upload's own plan answers, since only an idle worker may be replaced (upload/idle-worker.ts).
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
+import { filesystemFor } from "../../../importer/contract/target-size.ts";
 import type { Claim } from "../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { isUploadScratch } from "../../api/ownership.ts";
+import { controllerOf, isUploadScratch } from "../../api/ownership.ts";
+import { mountedClaims } from "../../api/pods.ts";
 import { diskState, operationOf } from "../common/claim-state.ts";
 import { claimBlocker } from "../common/helper-objects.ts";
 import { schedulerMessage } from "../common/pod/running-state.ts";
-import { claimToFill, primeRef } from "./claim-to-fill.ts";
+import { claimToFill, primeRef, requestedOperation } from "./claim-to-fill.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { requestedBytes } from "./target/claim-size.ts";
+import { requestedScratchSize } from "./upload/upload-scratch.ts";
 
 interface Shortage {
   /** The scratch PVCs that take what the disk lacks. */
   readonly holders: readonly Claim[];
+  /** The holders that the disk may ask for. */
+  readonly available: readonly Claim[];
   /** Whether the disk fits once these are gone. */
   readonly isEndedBy: (claims: readonly Claim[]) => boolean;
 }
 
 /** The API server lists the exceeded resources three times, as `name=quantity,…`. */
 const EXCEEDED_QUOTA = /exceeded quota: \S+, requested: (\S+), used: (\S+), limited: (\S+)/;
+const STORAGE = "requests.storage";
 const CLASS_RESOURCE = /^(.+)\.storageclass\.storage\.k8s\.io\//;
 
 /** CSI's status code for a full pool, and the words of the scheduler and of drivers that use another code. */
@@ -38,10 +44,12 @@ export function requestScratchVolumes(draft: DataVolumeDraft): void {
   if (isTerminating(dataVolume ?? target) || rejected?.isFirst === true) return;
   const shortage = shortageOf(draft.observed);
   if (shortage === undefined) return;
-  const unused = shortage.holders.filter(mayBeIdle);
-  const chosen = unused.filter((claim) => isTerminating(claim) || ANNOTATIONS.scratchWantedBy in annotationsOf(claim));
-  const others = unused.filter((claim) => !chosen.includes(claim)).sort((a, b) => bytesOf([b]) - bytesOf([a]));
-  if (!shortage.isEndedBy(unused)) return;
+  const { available } = shortage;
+  const chosen = available.filter(
+    (claim) => isTerminating(claim) || ANNOTATIONS.scratchWantedBy in annotationsOf(claim),
+  );
+  const others = available.filter((claim) => !chosen.includes(claim)).sort((a, b) => bytesOf([b]) - bytesOf([a]));
+  if (!shortage.isEndedBy(available)) return;
   for (const claim of others) {
     if (shortage.isEndedBy(chosen)) return;
     chosen.push(claim);
@@ -54,13 +62,13 @@ export function scratchHoldersText(observed: ObservedDataVolume): string | undef
   const names = (shortageOf(observed)?.holders ?? []).map(({ metadata }) => metadata.name).sort();
   if (names.length === 0) return undefined;
   const list = names.slice(0, MAX_NAMED_CLAIMS).join(", ") + (names.length > MAX_NAMED_CLAIMS ? " and more" : "");
-  return `Uploads hold scratch space in PVC ${list}. An upload that has received no data gives it up if that makes enough room`;
+  return `Uploads hold scratch space in PVC ${list}. If that lasts, finish them. Or annotate one with ${ANNOTATIONS.scratchSize}=0 and delete its pod, which discards what it has received`;
 }
 
 /** Whether a provisioner's lack of space may end, because another upload's scratch volume may go. */
 export function mayGainSpace(observed: ObservedDataVolume): boolean {
   const others = observed.lookup.uploadScratchIn(observed.namespace).filter((claim) => claim !== observed.scratch);
-  return spaceShortage(observed, others)?.holders.some(mayBeIdle) === true;
+  return Boolean(spaceShortage(observed, others)?.available.length);
 }
 
 function mayBeIdle(claim: Claim): boolean {
@@ -88,14 +96,38 @@ function quotaShortage(observed: ObservedDataVolume, claims: readonly Claim[]): 
   }
   const [requested, used, limited] = (EXCEEDED_QUOTA.exec(rejected.message) ?? []).slice(1).map(parseResources);
   if (requested === undefined) return undefined;
+  const fits = (freed: readonly Claim[], needed = (amount: number, _resource: string) => amount): boolean =>
+    [...requested].every(
+      ([resource, amount]) =>
+        needed(amount, resource) + (used?.get(resource) ?? 0) - usage(freed, resource) <= (limited?.get(resource) ?? 0),
+    );
+  const holders = claims.filter((claim) => [...requested.keys()].some((resource) => usage([claim], resource) > 0));
+  const idle = holders.filter(mayBeIdle);
+  // A block volume cannot take a used image without scratch space. If the disk then lacked its own, neither could finish.
+  const canFinish = fits(idle, (amount, resource) => neededToFinish(observed, amount, resource));
   return {
-    holders: claims.filter((claim) => [...requested.keys()].some((resource) => usage([claim], resource) > 0)),
-    isEndedBy: (freed) =>
-      [...requested].every(
-        ([resource, amount]) =>
-          amount + (used?.get(resource) ?? 0) - usage(freed, resource) <= (limited?.get(resource) ?? 0),
-      ),
+    holders,
+    available: idle.filter((claim) => canFinish || !servesBlockVolume(claim, observed)),
+    isEndedBy: fits,
   };
+}
+
+/** How much of a resource the disk may still need, given the amount for its rejected PVC. */
+function neededToFinish(observed: ObservedDataVolume, amount: number, resource: string): number {
+  const { dataVolume, target, worker } = observed;
+  // The scratch PVC comes last, after its worker.
+  if (worker !== undefined) return amount;
+  const withPrime = target === undefined ? 2 * amount : amount;
+  const operation = dataVolume === undefined ? operationOf(target) : requestedOperation(dataVolume);
+  const size = operation === "upload" ? requestedScratchSize(observed) : undefined;
+  if (size === 0 || operation === "clone" || dataVolume?.spec.source?.blank !== undefined) return withPrime;
+  return withPrime + (resource.endsWith(STORAGE) ? (size ?? filesystemFor(amount)) : 1);
+}
+
+function servesBlockVolume(scratch: Claim, { namespace, lookup }: ObservedDataVolume): boolean {
+  const pod = lookup.get("Pod", namespace, controllerOf(scratch)?.name ?? "");
+  const [name = ""] = pod === undefined ? [] : mountedClaims(pod);
+  return lookup.get(scratch.kind, namespace, name)?.spec.volumeMode === "Block";
 }
 
 function parseResources(text: string): ReadonlyMap<string, number> {
@@ -107,7 +139,7 @@ function parseResources(text: string): ReadonlyMap<string, number> {
 function usage(claims: readonly Claim[], resource: string): number {
   const className = CLASS_RESOURCE.exec(resource)?.[1];
   const counted = claims.filter(({ spec }) => className === undefined || spec.storageClassName === className);
-  return resource.endsWith("requests.storage") ? bytesOf(counted) : counted.length;
+  return resource.endsWith(STORAGE) ? bytesOf(counted) : counted.length;
 }
 
 /** Nothing tells how much space is missing, so the scratch volumes of the class go one after another. */
@@ -123,10 +155,10 @@ function spaceShortage(observed: ObservedDataVolume, claims: readonly Claim[]): 
     required && claimBlocker(required, cluster)?.message,
   ];
   if (!NO_SPACE.test(causes.join())) return undefined;
-  return {
-    holders: claims.filter(({ spec }) => spec.volumeName && spec.storageClassName === waiting.spec.storageClassName),
-    isEndedBy: (freed) => freed.length > 0,
-  };
+  const holders = claims.filter(
+    ({ spec }) => spec.volumeName && spec.storageClassName === waiting.spec.storageClassName,
+  );
+  return { holders, available: holders.filter(mayBeIdle), isEndedBy: (freed) => freed.length > 0 };
 }
 
 function bytesOf(claims: readonly Claim[]): number {

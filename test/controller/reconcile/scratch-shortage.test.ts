@@ -17,12 +17,14 @@ const scratchClaims = (cluster) =>
     .filter((name) => name.endsWith("-scratch"));
 
 /** Idle uploads of 1Gi, with scratch volumes of so many GiB. */
-async function withUploads(sizes, className = LOCAL_CLASS, namespace = TEAM) {
+async function withUploads(sizes, className = LOCAL_CLASS, namespace = TEAM, volumeMode = "Filesystem") {
   const cluster = new SimulatedCluster();
   cluster.model.imageFor = () => undefined;
   for (const [name, size] of Object.entries<number>(sizes)) {
     const annotations = { ...IMMEDIATE, [ANNOTATIONS.scratchSize]: `${size}Gi` };
-    await cluster.api.create(ADMIN, dataVolumeIn(namespace, name, UPLOAD, className, annotations));
+    const upload = dataVolumeIn(namespace, name, UPLOAD, className, annotations);
+    upload.spec.pvc.volumeMode = volumeMode;
+    await cluster.api.create(ADMIN, upload);
   }
   await cluster.settle(1);
   return cluster;
@@ -63,6 +65,26 @@ describe("a disk that lacks quota", () => {
       else cluster.model.imageFor = ({ metadata }) => (metadata.name.startsWith("importer") ? "image" : undefined);
       await cluster.settle();
       assert.deepEqual([stateOf(vm(cluster, "a")), ...scratchClaims(cluster)], ["UploadReady", "a-scratch"]);
+    });
+  }
+
+  for (const [name, from, scratchGib, quotaGib, state] of [
+    ["an import without room for its own", fromUrl("resized"), 1.25, 5, "ErrExceededQuota"],
+    ["an upload without room for its own", UPLOAD, 1.25, 5, "ErrExceededQuota"],
+    ["a disk without room for its prime", { source: { blank: {} } }, 1.25, 3.5, "ErrExceededQuota"],
+    ["a disk that needs none", { source: { blank: {} } }, 1.25, 5, "Succeeded"],
+    ["an upload with room for its own", UPLOAD, 3, 5.5, "UploadReady"],
+  ] as const) {
+    it(`takes the scratch volume of a block upload only if it is then sure to finish: ${name}`, async () => {
+      const cluster = await withUploads({ a: scratchGib }, CSI_CLASS, TEAM, "Block");
+      cluster.api.claimQuotas.set(TEAM, quotaGib * GIB);
+      await start(cluster, from);
+      await cluster.settle(10);
+      assert.equal(stateOf(vm(cluster)), state);
+      assert.equal(/NoScratchSpace/.test(cluster.events.join()), state !== "ErrExceededQuota");
+      cluster.model.imageFor = () => "resized";
+      await cluster.settle(20);
+      assert.deepEqual(cluster.all("DataVolume").map(stateOf), ["Succeeded", "Succeeded"]);
     });
   }
 

@@ -42,6 +42,8 @@ const JOBS = {
 
 async function add(cluster, name, from, annotations = {}) {
   const dataVolume = dataVolumeIn(TEAM, name, from, CLASS, { ...IMMEDIATE, directory: name, ...annotations });
+  // A block upload keeps its scratch volume under so tight a quota; see scratch-shortage.test.ts.
+  if (name === "idle") dataVolume.spec.pvc.volumeMode = "Filesystem";
   // The class cannot expand a volume, so a larger clone is copied from a restored PVC.
   if (from.source.snapshot) dataVolume.spec.pvc.resources.requests.storage = "1025Mi";
   await cluster.api.create(ADMIN, dataVolume);
