@@ -16,7 +16,7 @@ describe("docs/reference/data-volume-status.md", () => {
     const [, running = "", bound = ""] = page.split(/^## /m).slice(1);
     const rows = [...`${running}${bound}`.matchAll(/^\| (`[^|]+)\|[^|]+\|([^|]+)/gm)];
     const reasonsOf = ([, first]) => [...first.matchAll(/`([^`]+)`/g)].map(([, reason]) => reason);
-    const ofKubelet = ["ContainerCreating", "OOMKilled"];
+    const ofKubelet = ["ContainerCreating", "OOMKilled", "Evicted"];
     assert.deepEqual(new Set(rows.flatMap(reasonsOf)), new Set([...REASONS, ...ofKubelet]));
     const withoutNext = rows.filter(([, , next]) => next.trim() === "").flatMap(reasonsOf);
     assert.deepEqual(withoutNext, ["Pod is running", "Completed", "Bound"]);
