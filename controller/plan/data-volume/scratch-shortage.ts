@@ -62,7 +62,7 @@ export function scratchHoldersText(observed: ObservedDataVolume): string | undef
   const names = (shortageOf(observed)?.holders ?? []).map(({ metadata }) => metadata.name).sort();
   if (names.length === 0) return undefined;
   const list = names.slice(0, MAX_NAMED_CLAIMS).join(", ") + (names.length > MAX_NAMED_CLAIMS ? " and more" : "");
-  return `Uploads hold scratch space in PVC ${list}. If that lasts, finish them. Or annotate one with ${ANNOTATIONS.scratchSize}=0 and delete its pod, which discards what it has received`;
+  return `Uploads hold scratch space in PVC ${list}. If the wait lasts, finish those uploads. Or annotate an upload's DataVolume with ${ANNOTATIONS.scratchSize}=0 and delete its pod, which discards what it has received`;
 }
 
 /** Whether a provisioner's lack of space may end, because another upload's scratch volume may go. */
