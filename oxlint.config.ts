@@ -20,6 +20,7 @@ const IMPORTER_LAYERS = [
   ["download"],
   ["sources", "extract"],
   ["engine"],
+  ["resume"],
   ["processor"],
   ["api"],
   ["worker"],

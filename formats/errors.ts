@@ -26,9 +26,9 @@ export type FormatErrorCode =
 /** Structured details such as format, offsets and limits. Never image content or a URL. */
 export type ErrorContext = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
-export interface ErrorDetails {
+export interface ErrorDetails<Context = ErrorContext> {
   readonly remedy?: Remedy | undefined;
-  readonly context?: ErrorContext;
+  readonly context?: Context;
   readonly cause?: unknown;
 }
 
@@ -69,7 +69,7 @@ export class CodedError<Code extends string, Context extends ErrorContext = Erro
   readonly advice: Remedy | undefined;
   readonly context: Context;
 
-  constructor(code: Code, message: string, details: ErrorDetails & { readonly context?: Context } = {}) {
+  constructor(code: Code, message: string, details: ErrorDetails<Context> = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.code = code;
     this.remedy = wordRemedy(details.remedy, "library");
@@ -78,6 +78,16 @@ export class CodedError<Code extends string, Context extends ErrorContext = Erro
     // It would clutter the logs of the library's users.
     Object.defineProperty(this, "advice", { enumerable: false });
   }
+}
+
+/** A copy of the error with another message or remedy, or with further facts in its context. */
+export function amended<Known extends CodedError<string>>(
+  error: Known,
+  { message = error.message, remedy = error.advice, context }: ErrorDetails<Known["context"]> & { message?: string },
+): Known {
+  const details = { remedy, context: { ...error.context, ...context }, cause: error.cause };
+  const copy = Reflect.construct(CodedError, [error.code, message, details], error.constructor) as Known;
+  return Object.assign(copy, { name: error.name });
 }
 
 /** Details of a format error that decide what happens next. */
@@ -93,6 +103,8 @@ export type FormatErrorContext = ErrorContext & {
   readonly isWebPage?: boolean;
   readonly encrypted?: boolean;
   readonly layer?: string;
+  readonly field?: string;
+  readonly platforms?: readonly string[];
 };
 
 export class FormatError extends CodedError<FormatErrorCode, FormatErrorContext> {

@@ -67,6 +67,8 @@ export type SourceErrorContext = ErrorContext &
     readonly otherSize?: true;
     /** The proxy failed, not the server. */
     readonly proxy?: boolean;
+    readonly via?: string;
+    readonly tokenService?: true;
     readonly hostUnreachable?: boolean;
     readonly errno?: string | undefined;
     /** The error codes of TLS, vSphere and NBD. */
@@ -77,16 +79,19 @@ export type SourceErrorContext = ErrorContext &
     readonly maxLength?: number;
   };
 
-export interface SourceErrorDetails extends ErrorDetails {
-  readonly context?: SourceErrorContext;
-}
-
 export class SourceError extends CodedError<SourceErrorCode, SourceErrorContext> {
   override name = "SourceError";
 }
 
-export class TargetError extends CodedError<TargetErrorCode, ErrorContext & { readonly path?: string | undefined }> {
+/** `claim` is the PVC size that would be enough. */
+export type TargetErrorContext = ErrorContext & { readonly [Fact in "path" | "errno" | "claim"]?: string | undefined };
+
+export class TargetError extends CodedError<TargetErrorCode, TargetErrorContext> {
   override name = "TargetError";
+}
+
+export function isFull(error: unknown): error is TargetError & { code: "TARGET_NO_SPACE" } {
+  return error instanceof TargetError && error.code === "TARGET_NO_SPACE";
 }
 
 /**

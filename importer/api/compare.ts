@@ -1,7 +1,7 @@
 /**
  * compare(): whether two images of any format hold the same disk.
  */
-import { FormatError } from "../../formats/errors.ts";
+import { amended, FormatError } from "../../formats/errors.ts";
 import { advise, OPTION, replaceOption, wordWarnings } from "../../formats/remedy.ts";
 import { DiskReader, readPieces } from "../engine/disk-reader.ts";
 import type { DiskPiece } from "../engine/disk-reader.ts";
@@ -95,7 +95,6 @@ async function* ofSecondImage(pieces: AsyncIterable<DiskPiece>): AsyncGenerator<
 /** Says which image is at fault, and makes advice to set the format name that image's option. */
 function inSecondImage(error: unknown): never {
   if (!(error instanceof FormatError)) throw error;
-  const { code, message, advice, context, cause } = error;
-  const remedy = advice && replaceOption(advice, OPTION.format, OPTION.secondFormat);
-  throw new FormatError(code, `second image: ${message}`, { remedy, context, cause });
+  const remedy = error.advice && replaceOption(error.advice, OPTION.format, OPTION.secondFormat);
+  throw amended(error, { message: `second image: ${error.message}`, remedy });
 }

@@ -3,7 +3,7 @@
  * added here protects each of them.
  */
 import path from "node:path";
-import { FormatError, isStrictRefusal } from "../../formats/errors.ts";
+import { amended, FormatError, isStrictRefusal } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
@@ -23,8 +23,8 @@ import type { Call, PendingSource } from "./call.ts";
 import { readChecksumFile } from "./checksum-file.ts";
 import { checkExclusive } from "./exclusive-options.ts";
 import { probeOverlays } from "./overlays.ts";
-import { SavedProgress } from "./saved-progress.ts";
-import type { SaveOptions } from "./saved-progress.ts";
+import { SavedProgress } from "../resume/saved-progress.ts";
+import type { SaveOptions } from "../resume/saved-progress.ts";
 import type { ConvertOptions } from "./types.ts";
 import { unusedOptionNotes } from "./unused-options.ts";
 
@@ -91,11 +91,7 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   const running = importOf(endpoints, runOptions, call.signal, { overlays, reopenBase: open }, role);
   const report = await plan.run(running).catch((error: unknown) => {
     if (!isPiece || !(error instanceof FormatError) || isStrictRefusal(error)) throw error;
-    throw new FormatError(error.code, error.message, {
-      remedy: JOIN_PIECES,
-      context: error.context,
-      cause: error.cause,
-    });
+    throw amended(error, { remedy: JOIN_PIECES });
   });
   const conversion = { source: pending, wrappers: report.wrappers, target: target.kind };
   // The disks of an archive share its options, which are judged once.

@@ -7,10 +7,11 @@
  */
 import { STATUS_CODES } from "node:http";
 import { parseUrl } from "../../formats/helpers/url.ts";
-import type { ErrorContext } from "../../formats/errors.ts";
+import type { FormatErrorContext } from "../../formats/errors.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { KEEP_THIN, wordRemedy } from "../../formats/remedy.ts";
 import { SourceError, TargetError } from "../errors.ts";
+import type { SourceErrorContext, TargetErrorContext } from "../errors.ts";
 import { errorCode, errorText } from "./outcome.ts";
 import type { ErrorCode } from "./outcome.ts";
 import type { Phase } from "../phases.ts";
@@ -44,11 +45,13 @@ export interface FailureSite {
  */
 export const NO_SITE: FailureSite = { stage: "choice", source: "", contentType: "", endpoint: "" };
 
+type Facts = FormatErrorContext & SourceErrorContext & TargetErrorContext;
+
 interface MessageRule {
   readonly codes: readonly ErrorCode[];
-  readonly when?: (site: FailureSite, context: ErrorContext) => boolean;
+  readonly when?: (site: FailureSite, context: Facts) => boolean;
   /** @param own decant's message, with its causes and remedy */
-  readonly text: (own: string, context: ErrorContext, site: FailureSite) => string;
+  readonly text: (own: string, context: Facts, site: FailureSite) => string;
 }
 
 const PROCESS = "Unable to process data: ";
@@ -192,7 +195,7 @@ export function sizeToRequest(error: unknown): string | undefined {
  * other error.
  */
 export function archiveAdvice(error: unknown, source: string, setting = "contentType: archive"): string {
-  const hasNoSingleDisk = errorCode(error) === "FORMAT_UNSUPPORTED" && contextOf(error)["members"] !== undefined;
+  const hasNoSingleDisk = errorCode(error) === "FORMAT_UNSUPPORTED" && contextOf(error).members !== undefined;
   return hasNoSingleDisk && source !== "registry" ? ` To unpack a tar of files instead, set ${setting}.` : "";
 }
 
@@ -248,11 +251,11 @@ function lookupFailed(endpoint: string): string {
   return `Get "${origin}${pathname}": dial tcp: lookup ${hostname}: no such host`;
 }
 
-function contextOf(error: unknown): ErrorContext {
+function contextOf(error: unknown): Facts {
   const known = error instanceof FormatError || error instanceof SourceError || error instanceof TargetError;
   return known ? error.context : {};
 }
 
-function text(value: ErrorContext[string]): string {
+function text(value: Facts[string]): string {
   return value === undefined ? "unknown" : String(value);
 }

@@ -6,6 +6,7 @@
  * a while. If no extra connection is allowed, the main connection skips forward to the wanted bytes. It is closed only
  * to read bytes that it has already passed.
  */
+import { amended } from "../../formats/errors.ts";
 import { readFully } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
@@ -232,12 +233,7 @@ export class Connections {
       this.#mainUsedMs = this.#nowMs;
     } catch (error) {
       if (!this.#hasClosedFirstGet || !(error instanceof SourceError)) throw error;
-      const { code, message, advice, context, cause } = error;
-      throw new SourceError(code, message, {
-        remedy: advice,
-        cause,
-        context: { ...context, ranges: "unusable" },
-      });
+      throw amended(error, { context: { ranges: "unusable" } });
     }
   }
 

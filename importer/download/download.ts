@@ -101,12 +101,9 @@ export class Download {
     return this.#connections?.meter.readingMs ?? 0;
   }
 
-  /**
-   * Reads the file in order, over several connections once they prove faster.
-   * @param body the body of the initial request for the whole file, from its first byte
-   */
-  inOrder(body: ByteStream): ByteStream {
-    if (this.#isSingle) return body;
+  /** Reads the file in order, over several connections once they prove faster. */
+  inOrder({ body, asOneStream }: Reading): ByteStream {
+    if (asOneStream || this.#isSingle) return body;
     this.usesRanges = true;
     return new DownloadStream((this.#downloader = new Downloader(this.#connect(body), this.#size)));
   }

@@ -1,11 +1,12 @@
 /**
  * Maps request failures to error codes, and decides whether to retry.
  */
+import type { ErrorDetails } from "../../formats/errors.ts";
 import { STATUS_CODES } from "node:http";
 import { advise, JOB_CREDENTIALS, OPTION } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { SourceError } from "../errors.ts";
-import type { SourceErrorCode, SourceErrorDetails } from "../errors.ts";
+import type { SourceErrorCode, SourceErrorContext } from "../errors.ts";
 import type { SourceLocation } from "./request/source-location.ts";
 import { codeOf, reasonOf } from "./redact.ts";
 import { parseRetryAfter } from "./timing/retry-delay.ts";
@@ -209,7 +210,7 @@ function failureOf(
   isTransient: boolean,
   code: SourceErrorCode,
   message: string,
-  details: SourceErrorDetails,
+  details: ErrorDetails<SourceErrorContext>,
 ): Failure {
   const context = { ...details.context, ...(isTransient && { transient: true as const }), ...(mirror && { mirror }) };
   return { error: new SourceError(code, message, { ...details, context }) };

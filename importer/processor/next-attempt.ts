@@ -1,10 +1,8 @@
 /**
  * The restart policy: an import starts again at most once for each cause.
  */
+import type { CopyCause } from "../resume/saved-progress.ts";
 import type { SourceCause } from "../sources/restart-causes.ts";
-
-/** The copy of a download gave damaged data, or took space that the import needs. A note has told the user. */
-export type CopyCause = "bad-copy" | "no-room-for-copy";
 
 /**
  * Why an import starts again. `tar-without-disk`: the tar itself is then imported as a raw disk. `no-room-for-hint`: the

@@ -4,7 +4,7 @@ import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
-import type { ProgressKeeper } from "./resume.ts";
+import type { SavedProgress } from "../resume/saved-progress.ts";
 import type { SpillLocation } from "../engine/stream/spill-file.ts";
 
 export interface RunOptions extends Budget {
@@ -34,7 +34,7 @@ export interface RunOptions extends Budget {
   /** Open the files that a local image refers to, such as backing files and VMDK extents. Never set in a worker pod. */
   readonly follow?: boolean;
   readonly followDirs?: readonly string[];
-  readonly saved?: ProgressKeeper | undefined;
+  readonly saved?: SavedProgress | undefined;
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;
   readonly decoders: DecoderChoice;

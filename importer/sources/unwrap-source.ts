@@ -36,13 +36,6 @@ const REMOTE_HEAD_LENGTH = MIB / 2;
  */
 const CHECKSUMMED: readonly Wrapper["name"][] = ["gzip", "xz", "bzip2", "zip", "7z"];
 
-export interface Resuming {
-  readonly copy: DownloadCopy;
-  readonly checksum: Checksum | undefined;
-  /** If the target keeps no checkpoints, every download is read in order, so that its copy can resume it. */
-  readonly hasCheckpoints: boolean;
-}
-
 export interface UnwrapSourceOptions extends UnwrapOptions {
   /** Whether every byte must be read in order, as a checksum requires. */
   readonly inOrder: boolean;
@@ -52,15 +45,13 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
   readonly follow?: FollowOptions | undefined;
   /** Read the image with one GET, because range requests have failed. */
   readonly asOneStream: boolean;
-  /**
-   * Retry a range request that fails temporarily, instead of falling back to a stream. Set if streaming would lose a
-   * checkpoint or need a spill file.
-   */
-  readonly waitsForRanges?: boolean | undefined;
-  /** Whether an earlier run has saved progress for this target. */
-  readonly hasProgress?: boolean;
+  /** An earlier attempt needed a spill file as a stream. */
+  readonly needsRanges?: boolean;
+  /** The target's. Without them, every download is read in order, so that its copy can resume it. */
+  readonly checkpoints?: { readonly exists: boolean } | undefined;
   /** Set if a download that is read in order is to be resumable. */
-  readonly resuming?: Resuming | undefined;
+  readonly copy?: DownloadCopy | undefined;
+  readonly checksum?: Checksum | undefined;
   /** Lets the caller count or hash the source's bytes, before any decompression, if they are read as a stream. */
   readonly wrapStream: (stream: ByteStream, length?: number) => ByteStream;
 }
@@ -110,13 +101,14 @@ async function unwrapDownload(
   options: UnwrapSourceOptions,
   streamed: (stream: ByteStream) => Promise<Unwrapped>,
 ): Promise<Unwrapped> {
-  const { resuming, hasProgress = false, waitsForRanges = false } = options;
-  const { copy, checksum, hasCheckpoints = false } = resuming ?? {};
+  const { copy, checksum, checkpoints } = options;
+  const waitsForRanges = options.needsRanges === true || checkpoints?.exists === true;
+  const hasProgress = checkpoints?.exists === true || copy?.exists === true;
   const offered = download.prefersRanges ? "preferred" : "possible";
   const ranges = options.asOneStream || !download.hasRanges ? "unusable" : offered;
   const facts = { ranges, reliesOnRanges: copy !== undefined && waitsForRanges } as const;
   const mayUseRanges = chooseReading({ ...facts, needsOrder: false, copy: "none" }) === "ranges";
-  if (!mayUseRanges && resuming === undefined && !hasProgress) return await streamed(source.stream());
+  if (!mayUseRanges && copy === undefined && !hasProgress) return await streamed(source.stream());
   const { unchecked = source.stream(), check = (bytes: ByteStream) => bytes } = source.integrity ?? {};
   const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
   if (hasProgress) refuseSignInPage(source, head);
@@ -124,13 +116,11 @@ async function unwrapDownload(
   if (wrapper !== undefined && CHECKSUMMED.includes(wrapper.name)) download.file.trustContentChecksums();
   const needsOrder = options.inOrder || wrapper !== undefined;
   const identity = checksum ? [`${checksum.algorithm}:${checksum.hex}`] : [identityOf(source), source.revision];
-  const way = chooseReading({ ...facts, needsOrder, copy: copy?.offer(identity, hasCheckpoints) ?? "none" });
+  const way = chooseReading({ ...facts, needsOrder, copy: copy?.offer(identity, checkpoints !== undefined) ?? "none" });
   const replacesRanges = way === "copy" && mayUseRanges && !needsOrder;
   const inOrder = async (body: ByteStream, asOneStream: boolean): Promise<Unwrapped> => {
     const reading = { body, identity, asOneStream, replacesRanges, isVerified: checksum !== undefined };
-    return await streamed(
-      check((await copy?.read(download, reading)) ?? (asOneStream ? body : download.inOrder(body))),
-    );
+    return await streamed(check((await copy?.read(download, reading)) ?? download.inOrder(reading)));
   };
   if (way !== "ranges") return await inOrder(stream, options.asOneStream);
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
-import { SavedProgress } from "../../importer/api/saved-progress.ts";
+import { SavedProgress } from "../../importer/resume/saved-progress.ts";
 import { agedQcow2 } from "../support/builders/aged-qcow2.ts";
 import { dice } from "../support/builders/mutated-images.ts";
 import { isolatedEnv } from "../support/isolation.ts";

@@ -3,10 +3,10 @@
  * never outlives the process.
  */
 import type { Spill } from "../../io/spill.ts";
-import { FormatError } from "../../../formats/errors.ts";
+import { amended, FormatError } from "../../../formats/errors.ts";
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
-import { TargetError } from "../../errors.ts";
+import { isFull } from "../../errors.ts";
 import { TemporaryFile } from "../../targets/temporary-file.ts";
 
 /** The spill file's directory, or a function that opens the file on demand. Undefined forbids spilling. */
@@ -37,10 +37,9 @@ export function spillInto(folder: SpillLocation): Spill {
 
 /** Throws a stream's error. If the target is full, the advice names the spill file, which is gone before the user looks. */
 export function explainSpill(error: unknown, spilledBytes: number): never {
-  const isFull = error instanceof TargetError && error.code === "TARGET_NO_SPACE";
-  if (!isFull || spilledBytes === 0) throw error;
-  const { code, message, advice = "", context, cause } = error;
+  if (!isFull(error) || spilledBytes === 0) throw error;
+  const { advice = "" } = error;
   const size = String(Math.ceil(spilledBytes / MIB));
   const local = advise`${advice} Besides the disk, ${size} MiB had gone to a temporary file, which ${OPTION.scratch} can move.`;
-  throw new TargetError(code, message, { remedy: { local, pod: advice }, context, cause });
+  throw amended(error, { remedy: { local, pod: advice } });
 }

@@ -93,16 +93,16 @@ export async function openInput(context: Context<BaseTarget>, unwrapping = unwra
   const { options, role, source, target, meter, activities, inputs } = context;
   let descriptor: Uint8Array | undefined;
   let checksummed: ChecksummedStream | undefined;
-  const copy = options.saved?.copy;
   const unwrapped = await unwrapSource(source, {
     ...unwrapping,
     // A checksum covers the stored bytes, so they must be read in order.
     inOrder: options.checksum !== undefined || unwrapping.isTree === true,
     readsData: true,
     asOneStream: role.ranges === "unusable",
-    waitsForRanges: role.ranges === "needed" || target.checkpoints?.exists === true,
-    hasProgress: target.checkpoints?.exists === true || copy?.exists === true,
-    resuming: copy && { copy, checksum: options.checksum, hasCheckpoints: target.checkpoints !== undefined },
+    needsRanges: role.ranges === "needed",
+    checkpoints: target.checkpoints,
+    copy: options.saved?.copy,
+    checksum: options.checksum,
     openSpill: options.spillFolder === undefined ? undefined : () => spillInto(options.spillFolder),
     follow:
       options.follow === true ? { resources: inputs, target: target.name, folders: options.followDirs } : undefined,

@@ -17,7 +17,7 @@ import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { detectCodec } from "../../../formats/codecs/registry.ts";
 import { HEAD_LENGTH } from "../../../formats/disk-format.ts";
-import { FormatError } from "../../../formats/errors.ts";
+import { amended, FormatError } from "../../../formats/errors.ts";
 import { checkFulfilled, checkNeed } from "../../io/drive-parser.ts";
 import { SourceError } from "../../errors.ts";
 import { MemberContent } from "../../unwrap/member-content.ts";
@@ -139,12 +139,5 @@ function ofLayer(error: unknown, { digest }: Descriptor, offset: number): unknow
   const message = error.message.includes(digest.text)
     ? error.message
     : `layer ${digest.text}, at byte ${offset}: ${error.message}`;
-  const details = {
-    remedy: error.advice,
-    context: { ...error.context, layer: digest.text, layerOffset: offset },
-    cause: error.cause,
-  };
-  return error instanceof FormatError
-    ? new FormatError(error.code, message, details)
-    : new SourceError(error.code, message, details);
+  return amended(error, { message, context: { layer: digest.text, layerOffset: offset } });
 }

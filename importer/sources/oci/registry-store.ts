@@ -100,15 +100,10 @@ export class RegistryStore implements ImageStore {
     const location = this.#blobLocation(digest);
     try {
       const first = await ResumingReader.open(this.#blobClient, location);
-      const [download, asOneStream] = [new Download(first), this.#asOneStream];
-      const copied = await copy?.read(download, {
-        body: first,
-        identity: [digest.text],
-        isVerified: true,
-        asOneStream,
-      });
+      const download = new Download(first);
+      const reading = { body: first, identity: [digest.text], isVerified: true, asOneStream: this.#asOneStream };
       // `inOrder` may fetch several ranges at once, but delivers the bytes in order, as the digest requires.
-      const stream = copied ?? (asOneStream ? first : download.inOrder(first));
+      const stream = (await copy?.read(download, reading)) ?? download.inOrder(reading);
       return { stream, resumes: () => first.file.resumes };
     } catch (error) {
       throw this.#blobFailure(error, digest);

@@ -18,7 +18,7 @@ import { SourceLocation } from "../../http/request/source-location.ts";
 import { redactUrl } from "../../http/redact.ts";
 import { parseChallenges } from "./challenge.ts";
 import { parseObject, textAt } from "./json-object.ts";
-import { FormatError } from "../../../formats/errors.ts";
+import { amended, FormatError } from "../../../formats/errors.ts";
 import { trace } from "../../system/trace.ts";
 
 /** Credentials for a registry. They are secrets. */
@@ -171,12 +171,7 @@ function ofTokenService(error: unknown): unknown {
   const message = `the registry's token service failed: ${error.message}`;
   if (error instanceof FormatError)
     return new SourceError("SOURCE_UNAVAILABLE", message, { context: { transient: true } });
-  const { code, advice, cause, context } = error;
-  return new SourceError(code, message, {
-    remedy: advice,
-    cause,
-    context: { ...context, tokenService: true },
-  });
+  return amended(error, { message, context: { tokenService: true } });
 }
 
 function tokenIn(bytes: Uint8Array, location: SourceLocation): string {

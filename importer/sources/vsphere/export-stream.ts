@@ -183,7 +183,7 @@ export class ExportStream {
 
 /** Whether a request got no response from its server. */
 function isUnreachable({ context }: SourceError): boolean {
-  return ["errno", "stalled", "proxy"].some((key) => key in context);
+  return (context.errno ?? context.stalled ?? context.proxy) !== undefined;
 }
 
 /**

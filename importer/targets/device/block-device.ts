@@ -7,6 +7,7 @@
  * whole logical sectors.
  */
 import fs from "node:fs";
+import { amended } from "../../../formats/errors.ts";
 import { alignUp, hex, MIB } from "../../../formats/helpers/bytes.ts";
 import { KEEP_THIN } from "../../../formats/remedy.ts";
 import type { Remedy } from "../../../formats/remedy.ts";
@@ -289,8 +290,7 @@ export class BlockDeviceTarget implements Target {
       yield* this.#zeroing.clear(ranges);
     } catch (error) {
       if (!(error instanceof TargetError) || error.advice === undefined) throw error;
-      const { code, message, advice, context, cause } = error;
-      throw new TargetError(code, message, { remedy: [advice, this.#thinAdvice()], context, cause });
+      throw amended(error, { remedy: [error.advice, this.#thinAdvice()] });
     }
   }
 

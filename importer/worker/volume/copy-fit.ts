@@ -3,7 +3,7 @@
  * whether its data fits. If it does not, a retry would transfer everything again and fail at the same place.
  */
 import { isShared, requireCapacity, requireRoom } from "../../contract/target-size.ts";
-import { TargetError } from "../../errors.ts";
+import { isFull } from "../../errors.ts";
 
 /** A file's extent tree also takes space, so a filesystem is full before the file has reached the free size. */
 const WITH_METADATA = 1.01;
@@ -22,9 +22,8 @@ export class CopyFit {
    * lack of space, as in a full pool, may pass.
    */
   readonly explain = (error: unknown): never => {
-    const isFull = error instanceof TargetError && error.code === "TARGET_NO_SPACE";
     const [size = 0, volume, known] = this.#checked ?? [];
-    if (isFull && volume?.kind === "filesystem" && !isShared(volume) && size * WITH_METADATA > volume.free)
+    if (isFull(error) && volume?.kind === "filesystem" && !isShared(volume) && size * WITH_METADATA > volume.free)
       requireRoom(Math.max(size, volume.free + 1), volume, known);
     throw error;
   };

@@ -4,7 +4,7 @@
  */
 import fs from "node:fs";
 import type { Spill } from "../../io/spill.ts";
-import { TargetError } from "../../errors.ts";
+import { isFull } from "../../errors.ts";
 import { ScratchNeeded, spillInto } from "../../engine/stream/spill-file.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import type { Worker } from "../worker.ts";
@@ -47,7 +47,7 @@ export class WorkerSpill {
 
   /** Throws the import's error, or ScratchNeeded if the spill file and the disk have filled one volume. */
   readonly explain = (error: unknown): never => {
-    if (!this.#isBesideDisk || !(error instanceof TargetError) || error.code !== "TARGET_NO_SPACE") throw error;
+    if (!this.#isBesideDisk || !isFull(error)) throw error;
     throw new ScratchNeeded(`${NEEDS_FILE}, and the volume ran out of space for both that file and the disk`, {
       cause: error,
     });

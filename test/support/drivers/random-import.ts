@@ -38,7 +38,7 @@ export function drawCase(seed: number): Case {
 
 async function importOnce(root: string, url: string, target: string, stallMs: number, stopsAtCheckpoint: boolean) {
   const { ImportAttempts } = await import(`${root}/importer/processor/attempts.ts`);
-  const { SavedProgress } = await import(`${root}/importer/api/saved-progress.ts`);
+  const { SavedProgress } = await import(`${root}/importer/resume/saved-progress.ts`);
   const { openHttp } = await import(`${root}/importer/sources/http.ts`);
   const { openTarget } = await import(`${root}/importer/targets/open-target.ts`);
   const { plainRun } = await import(`${root}/test/support/drivers/run-options.ts`);

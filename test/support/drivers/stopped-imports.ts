@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { SavedProgress } from "../../../importer/api/saved-progress.ts";
+import { SavedProgress } from "../../../importer/resume/saved-progress.ts";
 import { Interrupted } from "../../../importer/errors.ts";
 import { ImportAttempts } from "../../../importer/processor/attempts.ts";
 import { openHttp } from "../../../importer/sources/http.ts";

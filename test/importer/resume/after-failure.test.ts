@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { ScratchNeeded } from "../../../importer/engine/stream/spill-file.ts";
 import { Interrupted, SourceError, TargetError, UsageError } from "../../../importer/errors.ts";
-import { afterFailure } from "../../../importer/api/after-failure.ts";
+import { afterFailure } from "../../../importer/resume/after-failure.ts";
 
 const source = (code, context) => new SourceError(`SOURCE_${code}`, "", { context });
 const format = (code, context) => new FormatError(`FORMAT_${code}`, "", { context });

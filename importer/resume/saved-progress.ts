@@ -8,18 +8,20 @@ import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
 import { MIB, SECTOR } from "../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
-import type { Remedy } from "../../formats/remedy.ts";
 import { SYNC_INTERVAL } from "../download/copy/copy-file.ts";
-import { DownloadCopy, OTHER_SOURCE } from "../download/copy/download-copy.ts";
+import { DownloadCopy, notResumable, notUsed, OTHER_SOURCE } from "../download/copy/download-copy.ts";
 import { errnoName, TargetError } from "../errors.ts";
 import type { Source } from "../sources/source.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import type { ProgressPaths } from "../targets/progress-paths.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
-import type { CopyCause } from "../processor/next-attempt.ts";
-import type { ProgressKeeper } from "../processor/resume.ts";
 import { afterFailure } from "./after-failure.ts";
+
+const KEEP_COPY = advise`; ${OPTION.resume} keeps a copy of a download`;
+
+/** The copy of a download gave damaged data, or took space that the import needs. A note has told the user. */
+export type CopyCause = "bad-copy" | "no-room-for-copy";
 
 export interface SaveOptions {
   /** Whether the user asked for resuming. A worker's default keeps only checkpoints, which take no space. */
@@ -33,8 +35,9 @@ export interface SaveOptions {
   readonly onNote?: ((note: Warning) => void) | undefined;
 }
 
-export class SavedProgress implements ProgressKeeper {
+export class SavedProgress {
   readonly notes: Warning[] = [];
+  /** Set if the last attempt failed because of the copy, which is gone now. */
   restartCause: CopyCause | undefined;
   readonly #options: SaveOptions;
   readonly #copy: DownloadCopy | undefined;
@@ -45,46 +48,39 @@ export class SavedProgress implements ProgressKeeper {
   constructor(options: SaveOptions) {
     const { paths } = (this.#options = options);
     this.#hadCheckpoint = paths !== undefined && fs.existsSync(osPath(paths.checkpoint));
-    this.#copy =
-      paths &&
-      new DownloadCopy(paths.copy, {
-        resumed: (bytes) =>
-          this.#note({ code: "RESUMED", message: `kept ${bytes} bytes of the download from an earlier run` }),
-        notResumable: (reason) => this.#notResumable(reason),
-        notUsed: (reason) => this.#notUsed(reason),
-      });
+    this.#copy = paths && new DownloadCopy(paths.copy, (note) => this.#note(note));
   }
 
   get copy(): DownloadCopy | undefined {
     return this.#options.isExplicit ? this.#copy : undefined;
   }
 
+  /** Called just before the target's `begin`, which discards a checkpoint that was not restored. */
   begin(source: Source, target: BaseTarget): void {
     const { checkpoints } = target;
     const notAsked = "resuming was not requested";
     this.#stage = checkpoints?.isRestored === true ? "continuing" : "writing";
     if ((this.#hadCheckpoint || checkpoints?.exists === true) && this.#stage === "writing")
-      this.#notUsed(this.#options.isExplicit || checkpoints ? whyNotRestored(target) : notAsked);
+      this.#note(notUsed(this.#options.isExplicit || checkpoints ? whyNotRestored(target) : notAsked));
     this.#hadCheckpoint = false;
     this.#copy?.begin(this.#options.isExplicit ? OTHER_SOURCE : notAsked);
     if (this.#options.isExplicit && checkpoints?.isInUse === true) this.#checkFolder();
-    const hasExplained = this.notes.some(({ code }) => code === "NOT_RESUMABLE");
-    if (hasExplained) return;
+    if (this.notes.some(({ code }) => code === "NOT_RESUMABLE")) return;
     if (checkpoints?.isInUse === true || this.copy?.use !== undefined) return this.#noteMirror(source);
     if (this.#options.isExplicit)
-      this.#notResumable(this.#copy ? "the source is not a file on an HTTP server" : noPlaceOn(target));
+      this.#note(notResumable(this.#copy ? "the source is not a file on an HTTP server" : noPlaceOn(target)));
     // A shorter import would not get to its first checkpoint anyway.
     else if (checkpoints !== undefined && source.path === undefined && (source.size ?? 0) > SYNC_INTERVAL)
-      this.#notResumable("the image is read as a stream", {
-        job: advise`; ${OPTION.resume} keeps a copy of a download`,
-      });
+      this.#note({ ...notResumable("the image is read as a stream"), advice: { job: KEEP_COPY } });
   }
 
+  /** Called before the disk gets this size. Preallocation then takes the space at once. */
   beforeGrowing({ kind, writer }: Target, size: number): void {
     if (this.#options.preallocates !== true || kind !== "file" || writer === undefined) return;
     this.copy?.makeRoom(Math.max(0, size - fs.fstatSync(writer.fd).blocks * 512));
   }
 
+  /** Called after a failed attempt, before the target is aborted. */
   settle(error: unknown, { kind, name, checkpoints }: BaseTarget): void {
     const { failure, checkpoint, copy } = afterFailure(error, {
       hasBegun: this.#stage !== "opening",
@@ -99,10 +95,10 @@ export class SavedProgress implements ProgressKeeper {
     const cause = failure === "damaged" ? "bad-copy" : "no-room-for-copy";
     this.restartCause = copy === "restart" ? cause : undefined;
     if (this.restartCause === "bad-copy")
-      this.#notUsed("the continued download failed its checks, so it starts again from zero");
+      this.#note(notUsed("the continued download failed its checks, so it starts again from zero"));
     else if (copy === "restart") this.copy?.giveUp("the import ran out of space; it starts again from zero");
     if (this.#stage === "continuing" && failure === "changed")
-      this.#notUsed("it does not match the source or the unfinished disk");
+      this.#note(notUsed("it does not match the source or the unfinished disk"));
     this.#stage = "opening";
     this.close();
   }
@@ -137,7 +133,7 @@ export class SavedProgress implements ProgressKeeper {
     try {
       fs.accessSync(osPath(folder), fs.constants.W_OK);
     } catch (error) {
-      this.#notResumable(`cannot write to ${folder} (${errnoName(error)})`);
+      this.#note(notResumable(`cannot write to ${folder} (${errnoName(error)})`));
     }
   }
 
@@ -149,23 +145,6 @@ export class SavedProgress implements ProgressKeeper {
       code: "MIRROR_MAY_CHANGE",
       message: `the URL redirects to ${mirror}`,
       advice: advise`; to continue from a different mirror, the import needs ${OPTION.checksum} from the first run on`,
-    });
-  }
-
-  #notResumable(reason: string, advice?: Remedy): void {
-    this.#note({
-      code: "NOT_RESUMABLE",
-      message: `this import cannot be resumed: ${reason}`,
-      ...(advice && { advice }),
-    });
-  }
-
-  #notUsed(reason: string): void {
-    const advice = advise`; with ${OPTION.checksum} from the first run on, a renewed link or another mirror continues`;
-    this.#note({
-      code: "NOT_RESUMED",
-      message: `saved progress was not used: ${reason}`,
-      ...(reason === OTHER_SOURCE && { advice }),
     });
   }
 
