@@ -37,7 +37,8 @@ export function standaloneOptions(
   io: CommandIo,
 ): Omit<WorkerArguments, "secrets"> & { env: Environment; warnings: string[] } {
   // The worker sends the lines of --verbose to its log.
-  const { overlay, o: creation = [], size, verbose: _, ...flags } = command.opts<StandaloneFlags>();
+  const { overlay, o: creation = [], size, verbose: _, ...given } = command.opts<StandaloneFlags>();
+  const { format, checksum, member, architecture, ...flags } = given;
   const { attributes, others } = takeAttributes(creation);
   if (others.length > 0) throw new UsageError(`-o takes only these options: ${ATTRIBUTES_HELP}`);
   const env = standaloneEnvironment(io.env);
@@ -66,11 +67,11 @@ export function standaloneOptions(
     imageSize: either("--size", bytes, "IMPORTER_IMAGE_SIZE", (text) =>
       parseQuantity(text, size === undefined ? ofSize : []),
     ),
-    format: either("--format", flags.format, "DECANT_FORMAT", (text) => parseFormat(text.trim().toLowerCase())),
-    member: either("--member", flags.member, "DECANT_MEMBER", String),
+    format: either("--format", format, "DECANT_FORMAT", (text) => parseFormat(text.trim().toLowerCase())),
+    member: either("--member", member, "DECANT_MEMBER", String),
     snapshot: either("--snapshot", flags.snapshot, "IMPORTER_CURRENT_CHECKPOINT", String),
-    checksum: either("--checksum", flags.checksum && normalSum(flags.checksum), "IMPORTER_CHECKSUM", normalSum),
-    architecture: either("--architecture", flags.architecture, "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", String),
+    checksum: either("--checksum", checksum && normalSum(checksum), "IMPORTER_CHECKSUM", normalSum),
+    architecture: either("--architecture", architecture, "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", String),
     thumbprint: either("--thumbprint", flags.thumbprint, "IMPORTER_THUMBPRINT", String),
     insecureTls: either("--insecure", flags.insecure, "INSECURE_TLS", readTruth),
     stallSeconds: either(

@@ -2,7 +2,6 @@
  * What a worker is asked to do: its variables, its Secret and its arguments, as one typed object.
  */
 import { advise, OPTION } from "../../formats/remedy.ts";
-import type { ConvertOptions } from "../api/types.ts";
 import { unpacksArchive } from "../contract/config.ts";
 import { requireSource, SOURCE_KINDS } from "../contract/validate-config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
@@ -11,12 +10,9 @@ import { sourceTypeOf } from "../sources/registry.ts";
 import type { SourceTypeName } from "../sources/registry.ts";
 import type { Mode } from "./modes/mode.ts";
 import { readSourceConfig } from "./source/source-secret.ts";
-import type { Worker } from "./worker.ts";
+import type { Worker, WorkerArguments } from "./worker.ts";
 
-export interface WorkerRequest extends WorkerConfig {
-  /** The flags, as options of `convert`. For a setting that also has a variable, read the request's own field. */
-  readonly options: ConvertOptions;
-}
+export type WorkerRequest = WorkerConfig & Pick<WorkerArguments, "options">;
 
 /** @throws UsageError, SourceError SOURCE_DENIED */
 export function readRequest(worker: Worker): WorkerRequest {

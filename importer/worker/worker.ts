@@ -14,7 +14,8 @@ export interface WorkerArguments {
   readonly settings: ParsedSettings;
   /** By variable, how the user gave each of `settings`: as a flag, or as that variable. */
   readonly givenAs: ReadonlyMap<string, string>;
-  readonly options: ConvertOptions;
+  /** The other flags, as options of `convert`. */
+  readonly options: Omit<ConvertOptions, "format" | "checksum" | "member" | "architecture">;
   readonly secrets: readonly string[];
 }
 
