@@ -132,6 +132,7 @@ function targetOpener(
     direct,
     extentSizeHint: options.extentSizeHint,
     nocow: options.nocow,
+    reflink: options.reflink,
     // A qcow2 has no checkpoints, because its tables are in memory until the end.
     resume: resume && format !== "qcow2",
     stateFolder: stateFolderOf(env),

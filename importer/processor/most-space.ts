@@ -10,13 +10,12 @@ import type { Context, StateOf } from "./state.ts";
  */
 const SPILLED_DISKS = 2;
 
-/** Infinity if there is no bound, or if the user wants to save space. */
+/** Infinity if there is no bound. */
 export function mostSpace(
   { source, options, role }: Context,
   { outcome, input: { image, unwrapped } }: StateOf<"stream" | "random-access">,
   finalSize = Infinity,
 ): number {
-  if (options.reflink === true) return Infinity;
   const imageSize = unwrapped.wrappers.length === 0 ? source.size : undefined;
   const disk = image.virtualSize ?? imageSize ?? source.capacity ?? Infinity;
   const hasSnapshots = image.notes?.some(({ code }) => code === "QCOW2_SNAPSHOTS_DROPPED") === true;

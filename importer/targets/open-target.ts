@@ -104,8 +104,8 @@ function openRaw(name: string, options: TargetOptions): Target {
     reportUnmet(device, options);
     return device;
   }
-  const { extentSizeHint, nocow } = options;
-  const file = { preallocate, force, direct, resume, kernel, extentSizeHint, nocow };
+  const { extentSizeHint, nocow, reflink } = options;
+  const file = { preallocate, force, direct, resume, kernel, extentSizeHint, nocow, reflink };
   if (stat === undefined) {
     checkFolder(name);
     // `missing/../disk` fails to stat but resolves to `disk`, which may exist, so check the resolved path too.

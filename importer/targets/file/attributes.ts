@@ -21,6 +21,8 @@ import type { Findings } from "../findings.ts";
 export interface FileAttributes {
   readonly extentSizeHint?: number | undefined;
   readonly nocow?: boolean | undefined;
+  /** The file then gets no attribute by default: a hint would waste space, and nocow would prevent the sharing. */
+  readonly reflink?: boolean | undefined;
 }
 
 interface NewFile {
@@ -61,16 +63,21 @@ export function chooseAttributes(file: NewFile, asked: FileAttributes, mostSpace
   const wanted = asked.extentSizeHint ?? (old?.extentSizeHint || inherited || DEFAULT_HINT);
   const isOptional = asked.extentSizeHint === undefined && wanted !== inherited;
   const needed = mostSpace * (1 + MARGIN.share) + MARGIN.bytes + wanted;
-  const isLeftOut = isOptional && (type !== XFS || needed > free || hasQuota(fd, kernel));
+  const shares = asked.reflink === true;
+  const isLeftOut = isOptional && (shares || type !== XFS || needed > free || hasQuota(fd, kernel));
   const hint = (isLeftOut ? 0 : wanted) || inherited;
+  const nocow = (asked.nocow ?? (old?.nocow === true && !shares)) || folder.nocow;
   // Both are set in any case, since an emptied partial file still has an earlier run's attributes.
   setExtentSizeHint(fd, hint, kernel);
-  setNocow(fd, (asked.nocow ?? old?.nocow) === true || folder.nocow, kernel);
-  if (type === XFS) trace(`extent size hint: ${hint}${isLeftOut ? ", since room for another is not certain" : ""}`);
-  if (isLeftOut && wanted === old?.extentSizeHint) {
-    const message = `${name} does not keep its extent size hint of ${wanted} bytes, with which the disk may not fit`;
-    findings.add("note", { code: "TARGET_NOTE", message });
-  }
+  setNocow(fd, nocow, kernel);
+  if (type === XFS)
+    trace(`extent size hint: ${hint}${isLeftOut && !shares ? ", since room for another is not certain" : ""}`);
+  const noteLost = (what: string): void => {
+    const why = shares ? "since it is to share blocks with the image" : "with which the disk may not fit";
+    findings.add("note", { code: "TARGET_NOTE", message: `${name} does not keep its ${what}, ${why}` });
+  };
+  if (isLeftOut && wanted === old?.extentSizeHint) noteLost(`extent size hint of ${wanted} bytes`);
+  if (!nocow && asked.nocow === undefined && old?.nocow === true) noteLost("nocow attribute");
   return isOptional && !isLeftOut;
 }
 
