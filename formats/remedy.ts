@@ -72,6 +72,7 @@ export const OPTION = {
   service: shared("--source", "service"),
   threads: option("--threads", "threads"),
   memoryLimit: option("--memory-limit", "memoryLimit"),
+  noHint: shared("-o extent_size_hint=0", "extentSizeHint: 0"),
   noJoin: shared("--no-join", "join: false"),
   noUnwrap: shared("--no-unwrap", "unwrap: false"),
   overlay: shared("--overlay", "overlays"),

@@ -7,7 +7,8 @@ import { DataProcessor } from "./data-processor.ts";
 import { expectChanges } from "../sources/changes/changes.ts";
 import { reopenWhenStable } from "../sources/changes/reopen-when-stable.ts";
 import type { Report } from "./report.ts";
-import { FormatError } from "../../formats/errors.ts";
+import { amended, FormatError } from "../../formats/errors.ts";
+import { advise, OPTION } from "../../formats/remedy.ts";
 import { isFull, SourceError } from "../errors.ts";
 import { isSeenChange, restartCauses } from "../sources/restart-causes.ts";
 import { errorText } from "../contract/outcome.ts";
@@ -103,7 +104,8 @@ export class ImportAttempts {
     const { source: first, reopenFile } = this.#endpoints;
     const restart = nextAttempt(this.#history, failureOf(error, this.#processor, this.#options));
     const reopen = first.reopen?.bind(first) ?? (restart?.cause === "no-room-for-hint" ? reopenFile : undefined);
-    if (restart === undefined || reopen === undefined || this.#signal.aborted) throw error;
+    if (restart === undefined || reopen === undefined || this.#signal.aborted)
+      throw explainHint(error, this.#processor.target);
     this.#history.push(restart);
     this.#sawChange ||= error instanceof SourceError && error.code === "SOURCE_CHANGED";
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
@@ -145,4 +147,13 @@ function failureOf(
   if (error instanceof FormatError && error.context.holdsDisk === false && keepsTar === true)
     causes.push("tar-without-disk");
   return { causes, isEarlyChange: isSeenChange(source, error) && phases.length === 0 };
+}
+
+/** For an import that cannot restart. A disk with a checkpoint keeps its hint, so it has to be deleted first. */
+function explainHint(error: unknown, { spendsSpace, checkpoints }: AnyTarget): unknown {
+  if (!isFull(error) || spendsSpace !== true) return error;
+  const { advice = "" } = error;
+  const first = checkpoints?.exists === true ? ", once its saved progress is deleted" : "";
+  const local = advise`${advice} A sparse disk takes less space with ${OPTION.noHint}${first}.`;
+  return amended(error, { remedy: { local, job: local, pod: advice } });
 }

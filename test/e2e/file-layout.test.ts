@@ -35,6 +35,14 @@ function scattered(folder, count, stride = 64 * KIB, length = stride) {
 const onXfs = (body) =>
   withXfs((volume) => withFolder((folder) => body({ volume, folder, disk: `${volume}/disk.img` })));
 
+function takeRoomAtFirstWrite(context, volume, size) {
+  context.mock.method(PositionedWriter.prototype, "write").mock.mockImplementationOnce(function (...args) {
+    assert.equal(hintOf(`${volume}/.disk.img.decant-partial`), MIB);
+    sh(volume, `fallocate -l ${size} neighbour`);
+    this.write(...args);
+  });
+}
+
 const noXfs =
   requireLoopDevices() || requireTools("mkfs.xfs", "mke2fs", "qemu-img", "qemu-io") || requireFilesystem("xfs");
 
@@ -155,11 +163,7 @@ describe("a disk's file on XFS", { skip: noXfs }, () => {
     it(`is written again from a ${kind} without the hint if a neighbour takes the room`, (context) =>
       onXfs(async ({ volume, folder, disk }) => {
         using server = await startHaltingServer(fs.readFileSync(scattered(folder, 100, MIB, 4 * KIB)));
-        context.mock.method(PositionedWriter.prototype, "write").mock.mockImplementationOnce(function (...args) {
-          assert.equal(hintOf(`${volume}/.disk.img.decant-partial`), MIB);
-          sh(volume, "fallocate -l 170M neighbour");
-          this.write(...args);
-        });
+        takeRoomAtFirstWrite(context, volume, "170M");
         await convert(`${kind === "download" ? `http://127.0.0.1:${server.port}` : folder}/image`, disk, {
           threads: 1,
           strict: true,
@@ -167,6 +171,16 @@ describe("a disk's file on XFS", { skip: noXfs }, () => {
         sh(folder, `qemu-img compare image ${disk}`);
         assert.equal(hintOf(disk), 0);
       }));
+
+  it("names the hint if a neighbour takes the room from a stream, which then fits without it", (context) =>
+    onXfs(async ({ volume, folder, disk }) => {
+      const image = scattered(folder, 60, MIB, 4 * KIB);
+      const pipe = (options) => convert(fs.createReadStream(image), disk, { threads: 1, ...options });
+      takeRoomAtFirstWrite(context, volume, "190M");
+      await assert.rejects(pipe(), { name: "TargetError", code: "TARGET_NO_SPACE", remedy: /extentSizeHint: 0\.$/ });
+      await pipe({ extentSizeHint: 0 });
+      sh(folder, `qemu-img compare image ${disk}`);
+    }));
 
   it("warns of attributes that it cannot have, as a device does", () =>
     onXfs(async ({ disk }) => {
@@ -188,6 +202,10 @@ it("a disk's file on Btrfs gets nocow on request, and keeps it when it is replac
       assert.equal(messagesOf(await convert("blank:1Mi", `${volume}/disk`, { force: true, nocow })), "");
       found.push(isNocow(`${volume}/disk`));
     }
+    sh(volume, "touch old; chattr +C old; yes | head -c 1M > image");
+    const shared = await convert(`${volume}/image`, `${volume}/old`, { force: true, reflink: true, format: "raw" });
+    assert.equal(shared.bytesShared, MIB);
+    assert.match(messagesOf(shared), /does not keep its nocow attribute, since it is to share blocks/);
     sh(volume, "chattr +C .");
     await convert("blank:1Mi", `${volume}/disk`, { force: true });
     assert.deepEqual([...found, isNocow(`${volume}/disk`)], [false, true, true, false, true]);
