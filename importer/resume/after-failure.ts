@@ -1,69 +1,74 @@
 /**
- * What a failed attempt does to saved progress.
+ * What a failed attempt does to saved progress. Whether that still matches its source is checked when it is opened.
  */
 import { FormatError, isStrictRefusal } from "../../formats/errors.ts";
 import type { CopyUse } from "../download/copy/download-copy.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
-import { Interrupted, SourceError, TargetError, UsageError } from "../errors.ts";
+import { Interrupted, isFull, SourceError, TargetError, UsageError } from "../errors.ts";
 
-type Failure = "stopped" | "refused" | "changed" | "damaged" | "full" | "deviceFull" | "needsScratch" | "other";
+/**
+ * The columns are the checkpoint, and a copy that the attempt has started (`new`), has `continued`, or has left `unused`.
+ * `restart` discards the copy, and starts the import again.
+ */
+const FATES = {
+  /** An interrupt, or an error of the source that casts no doubt on its bytes. */
+  stopped: { checkpoint: "keep", new: "keep", continued: "keep", unused: "keep" },
+  /** The remote file was replaced. */
+  changed: { checkpoint: "discard", new: "discard", continued: "discard", unused: "discard" },
+  /** The same, but a checksum will show whether the copy is good. */
+  changedUnderChecksum: { checkpoint: "discard", new: "keep", continued: "keep", unused: "keep" },
+  /** The image is corrupt, or has failed its checksum. */
+  damaged: { checkpoint: "discard", new: "discard", continued: "restart", unused: "keep" },
+  /** Space for the disk or for a spill file is lacking, and an attempt without the copy needs less. */
+  fullWithCopy: { checkpoint: "keep", new: "restart", continued: "restart", unused: "restart" },
+  /** Any other error before the first write, such as a wrong format or member. */
+  neverBegan: { checkpoint: "keep", new: "discard", continued: "keep", unused: "keep" },
+  /** Strict mode, a wrong option, or a target that is busy, too small or full. */
+  refused: { checkpoint: "keep", new: "keep", continued: "keep", unused: "keep" },
+  /** The storage may have lost a write. Only the copy has a CRC for each block. */
+  other: { checkpoint: "discard", new: "keep", continued: "keep", unused: "keep" },
+} as const;
+
+type Failure = keyof typeof FATES;
+type Fate = { failure: Failure; checkpoint: "keep" | "discard"; copy: "keep" | "discard" | "restart" };
 
 export interface Attempt {
   /** Whether it has begun to write the disk. */
   readonly hasBegun: boolean;
   /** The target's name, if it is a block device. */
   readonly device: string | undefined;
+  /** False for a stream, and until the image is open. An earlier run's checkpoint is then kept. */
   readonly usesCheckpoint: boolean;
-  /** Whether the unfinished disk may stay on full storage. */
+  /** If false, full storage always discards the checkpoint, which frees the unfinished disk. */
   readonly mayStayIfFull: boolean;
   readonly copy: CopyUse | undefined;
 }
 
-interface Fate {
-  readonly checkpoint: "keep" | "discard";
-  /** `restart` discards the copy too, and starts the import again. */
-  readonly copy: "keep" | "discard" | "restart";
-}
-
-export function afterFailure(error: unknown, attempt: Attempt): Fate & { readonly failure: Failure } {
-  const { origin, isVerified = false, costsSpace = false } = attempt.copy ?? {};
-  const discardIfUsed = attempt.usesCheckpoint ? "discard" : "keep";
-  const keepIfAllowed = attempt.mayStayIfFull ? "keep" : "discard";
-  const discardIfNew = origin === "new" ? "discard" : "keep";
-  const keepOnceBegun = attempt.hasBegun ? "keep" : discardIfNew;
-  const table: Record<Failure, Fate> = {
-    // An interrupt, or any error of the source that casts no doubt on its bytes.
-    stopped: { checkpoint: "keep", copy: "keep" },
-    refused: { checkpoint: "keep", copy: keepOnceBegun },
-    changed: { checkpoint: discardIfUsed, copy: isVerified ? "keep" : "discard" },
-    damaged: { checkpoint: discardIfUsed, copy: origin === "continued" ? "restart" : discardIfNew },
-    full: { checkpoint: keepIfAllowed, copy: costsSpace ? "restart" : "keep" },
-    deviceFull: { checkpoint: keepIfAllowed, copy: keepOnceBegun },
-    needsScratch: { checkpoint: discardIfUsed, copy: costsSpace ? "restart" : "keep" },
-    // After any other error, the storage may have lost a write. Only the copy has a CRC for each block.
-    other: { checkpoint: discardIfUsed, copy: keepOnceBegun },
-  };
+export function afterFailure(error: unknown, attempt: Attempt): Fate {
   const failure = classify(error, attempt);
-  return { failure, ...table[failure] };
+  const copy = FATES[failure][attempt.copy?.origin ?? "unused"];
+  if (isFull(error) && !attempt.mayStayIfFull) return { failure, checkpoint: "discard", copy };
+  return { failure, checkpoint: attempt.usesCheckpoint ? FATES[failure].checkpoint : "keep", copy };
 }
 
-function classify(error: unknown, { hasBegun, device }: Attempt): Failure {
+function classify(error: unknown, { hasBegun, device, copy }: Attempt): Failure {
+  if (error instanceof Interrupted) return "stopped";
   if (error instanceof SourceError) {
     if (error.code === "SOURCE_CHECKSUM") return "damaged";
     // A sign-in page has another size too, and a file that really has another size gets another key.
-    const mayBePage = error.context.otherSize === true || error.context.rangeIgnored === true;
-    return error.code === "SOURCE_CHANGED" && !mayBePage ? "changed" : "stopped";
+    if (error.code !== "SOURCE_CHANGED" || error.context.otherSize || error.context.rangeIgnored) return "stopped";
+    return copy?.isVerified === true ? "changedUnderChecksum" : "changed";
   }
-  if (error instanceof FormatError) {
-    if (isStrictRefusal(error)) return "refused";
-    // An image that fails before its first write may only need other options.
-    return error.code === "FORMAT_CORRUPT" || (hasBegun && error.code !== "FORMAT_UNSUPPORTED") ? "damaged" : "other";
-  }
-  if (error instanceof TargetError) {
-    if (error.code === "TARGET_NO_SPACE") return device && error.context.path === device ? "deviceFull" : "full";
-    return error.code === "TARGET_TOO_SMALL" || error.code === "TARGET_BUSY" ? "refused" : "other";
-  }
-  if (error instanceof ScratchNeeded && device === undefined) return "needsScratch";
-  if (error instanceof Interrupted) return "stopped";
-  return error instanceof UsageError ? "refused" : "other";
+  if (error instanceof FormatError && error.code === "FORMAT_CORRUPT") return "damaged";
+  // A device gains nothing from the copy's space.
+  const lacksSpace = isFull(error)
+    ? !device || error.context.path !== device
+    : error instanceof ScratchNeeded && !device;
+  if (lacksSpace && copy?.costsSpace === true) return "fullWithCopy";
+  if (!hasBegun) return "neverBegan";
+  if (error instanceof UsageError || (error instanceof FormatError && isStrictRefusal(error))) return "refused";
+  if (error instanceof FormatError) return error.code === "FORMAT_UNSUPPORTED" ? "other" : "damaged";
+  return error instanceof TargetError && error.code !== "TARGET_IO" && error.code !== "TARGET_DENIED"
+    ? "refused"
+    : "other";
 }

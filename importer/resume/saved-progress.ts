@@ -8,8 +8,9 @@ import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
 import { MIB, SECTOR } from "../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import { SYNC_INTERVAL } from "../download/copy/copy-file.ts";
-import { DownloadCopy, notResumable, notUsed, OTHER_SOURCE } from "../download/copy/download-copy.ts";
+import { DownloadCopy, OTHER_SOURCE } from "../download/copy/download-copy.ts";
 import { errnoName, TargetError } from "../errors.ts";
 import type { Source } from "../sources/source.ts";
 import { loadKernel } from "../system/kernel.ts";
@@ -18,6 +19,11 @@ import type { ProgressPaths } from "../targets/progress-paths.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
 import { afterFailure } from "./after-failure.ts";
 
+const PREFIXES: Partial<Record<Warning["code"], string>> = {
+  NOT_RESUMABLE: "this import cannot be resumed: ",
+  NOT_RESUMED: "saved progress was not used: ",
+};
+const USE_CHECKSUM = advise`; with ${OPTION.checksum} from the first run on, a renewed link or another mirror continues`;
 const KEEP_COPY = advise`; ${OPTION.resume} keeps a copy of a download`;
 
 /** The copy of a download gave damaged data, or took space that the import needs. A note has told the user. */
@@ -48,7 +54,7 @@ export class SavedProgress {
   constructor(options: SaveOptions) {
     const { paths } = (this.#options = options);
     this.#hadCheckpoint = paths !== undefined && fs.existsSync(osPath(paths.checkpoint));
-    this.#copy = paths && new DownloadCopy(paths.copy, (note) => this.#note(note));
+    this.#copy = paths && new DownloadCopy(paths.copy, (code, text) => this.#note(code, text));
   }
 
   get copy(): DownloadCopy | undefined {
@@ -61,17 +67,17 @@ export class SavedProgress {
     const notAsked = "resuming was not requested";
     this.#stage = checkpoints?.isRestored === true ? "continuing" : "writing";
     if ((this.#hadCheckpoint || checkpoints?.exists === true) && this.#stage === "writing")
-      this.#note(notUsed(this.#options.isExplicit || checkpoints ? whyNotRestored(target) : notAsked));
+      this.#note("NOT_RESUMED", this.#options.isExplicit || checkpoints ? whyNotRestored(target) : notAsked);
     this.#hadCheckpoint = false;
     this.#copy?.begin(this.#options.isExplicit ? OTHER_SOURCE : notAsked);
     if (this.#options.isExplicit && checkpoints?.isInUse === true) this.#checkFolder();
     if (this.notes.some(({ code }) => code === "NOT_RESUMABLE")) return;
     if (checkpoints?.isInUse === true || this.copy?.use !== undefined) return this.#noteMirror(source);
     if (this.#options.isExplicit)
-      this.#note(notResumable(this.#copy ? "the source is not a file on an HTTP server" : noPlaceOn(target)));
+      this.#note("NOT_RESUMABLE", this.#copy ? "the source is not a file on an HTTP server" : noPlaceOn(target));
     // A shorter import would not get to its first checkpoint anyway.
     else if (checkpoints !== undefined && source.path === undefined && (source.size ?? 0) > SYNC_INTERVAL)
-      this.#note({ ...notResumable("the image is read as a stream"), advice: { job: KEEP_COPY } });
+      this.#note("NOT_RESUMABLE", "the image is read as a stream", { job: KEEP_COPY });
   }
 
   /** Called before the disk gets this size. Preallocation then takes the space at once. */
@@ -95,10 +101,10 @@ export class SavedProgress {
     const cause = failure === "damaged" ? "bad-copy" : "no-room-for-copy";
     this.restartCause = copy === "restart" ? cause : undefined;
     if (this.restartCause === "bad-copy")
-      this.#note(notUsed("the continued download failed its checks, so it starts again from zero"));
+      this.#note("NOT_RESUMED", "the continued download failed its checks, so it starts again from zero");
     else if (copy === "restart") this.copy?.giveUp("the import ran out of space; it starts again from zero");
     if (this.#stage === "continuing" && failure === "changed")
-      this.#note(notUsed("it does not match the source or the unfinished disk"));
+      this.#note("NOT_RESUMED", "it does not match the source or the unfinished disk");
     this.#stage = "opening";
     this.close();
   }
@@ -115,11 +121,8 @@ export class SavedProgress {
     );
     if (files.length === 0) return;
     const option = isExplicit ? "" : { local: advise` with ${OPTION.resume}`, job: "", pod: "" };
-    this.#note({
-      code: "TARGET_NOTE",
-      message: `progress is kept in ${files.join(" and ")}`,
-      advice: advise`; repeat the import${option} to continue, or delete ${files.length > 1 ? "these files" : "this file"} to discard it`,
-    });
+    const advice = advise`; repeat the import${option} to continue, or delete ${files.length > 1 ? "these files" : "this file"} to discard it`;
+    this.#note("TARGET_NOTE", `progress is kept in ${files.join(" and ")}`, advice);
   }
 
   close(): void {
@@ -133,7 +136,7 @@ export class SavedProgress {
     try {
       fs.accessSync(osPath(folder), fs.constants.W_OK);
     } catch (error) {
-      this.#note(notResumable(`cannot write to ${folder} (${errnoName(error)})`));
+      this.#note("NOT_RESUMABLE", `cannot write to ${folder} (${errnoName(error)})`);
     }
   }
 
@@ -141,14 +144,12 @@ export class SavedProgress {
     const [mirror, use] = [download?.file.location.mirror, this.copy?.use];
     const startsSaving = use === undefined ? this.#stage === "writing" : use.origin === "new" && !use.isVerified;
     if (mirror === undefined || !startsSaving || !this.#options.isExplicit) return;
-    this.#note({
-      code: "MIRROR_MAY_CHANGE",
-      message: `the URL redirects to ${mirror}`,
-      advice: advise`; to continue from a different mirror, the import needs ${OPTION.checksum} from the first run on`,
-    });
+    const advice = advise`; to continue from a different mirror, the import needs ${OPTION.checksum} from the first run on`;
+    this.#note("MIRROR_MAY_CHANGE", `the URL redirects to ${mirror}`, advice);
   }
 
-  #note(note: Warning): void {
+  #note(code: Warning["code"], text: string, advice: Remedy = text === OTHER_SOURCE ? USE_CHECKSUM : ""): void {
+    const note = { code, message: (PREFIXES[code] ?? "") + text, ...(advice !== "" && { advice }) };
     if (this.notes.some(({ message }) => message === note.message)) return;
     this.notes.push(note);
     this.#options.onNote?.(note);

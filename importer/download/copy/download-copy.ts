@@ -7,9 +7,7 @@
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
-import type { Warning } from "../../../formats/disk-format.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
-import { advise, OPTION } from "../../../formats/remedy.ts";
 import { errnoName, Interrupted } from "../../errors.ts";
 import { osPath } from "../../system/os-path.ts";
 import type { ReadingFacts } from "../choose-reading.ts";
@@ -21,6 +19,8 @@ import { MIN_PAUSE, Room } from "./room.ts";
 
 export const OTHER_SOURCE = "it was saved for a different URL, checksum or version of the file";
 
+type Note = (code: "RESUMED" | "NOT_RESUMED" | "NOT_RESUMABLE", text: string) => void;
+
 export interface CopiedReading extends Reading {
   /** What identifies the file's content in a later process. It may hold a secret, so only its hash is stored. */
   readonly identity: readonly unknown[];
@@ -29,8 +29,7 @@ export interface CopiedReading extends Reading {
 }
 
 export interface CopyUse extends Pick<Reading, "isVerified"> {
-  /** Whether the attempt has continued an earlier copy, or writes a new copy. */
-  readonly origin: "continued" | "new" | undefined;
+  readonly origin: "new" | "continued" | "unused";
   /** Whether an attempt without a copy would need less space. */
   readonly costsSpace: boolean;
 }
@@ -39,14 +38,14 @@ export class DownloadCopy {
   /** The bytes that this attempt found in the copy, and need not download. */
   #keptBytes = 0;
   readonly #path: string;
-  readonly #note: (note: Warning) => void;
+  readonly #note: Note;
   readonly #room: Room;
   #file: CopyFile | undefined;
   #reading: (CopiedReading & { readonly key: string }) | undefined;
   #watch: NodeJS.Timeout | undefined;
   #isGivenUp = false;
 
-  constructor(path: string, note: (note: Warning) => void) {
+  constructor(path: string, note: Note) {
     this.#path = path;
     this.#note = note;
     this.#room = new Room(path);
@@ -56,7 +55,7 @@ export class DownloadCopy {
   get use(): CopyUse | undefined {
     if (this.#reading === undefined) return undefined;
     const { isVerified, replacesRanges = false } = this.#reading;
-    const origin = this.#keptBytes > 0 ? "continued" : this.#file && "new";
+    const origin = this.#keptBytes > 0 ? "continued" : this.#file ? "new" : "unused";
     return { origin, isVerified, costsSpace: this.#file !== undefined || replacesRanges };
   }
 
@@ -80,7 +79,7 @@ export class DownloadCopy {
     const kept = obstacle === undefined ? await this.#usableLength(key, download, reading) : undefined;
     if (this.use === undefined || this.#reading.key !== key) throw new Interrupted();
     if (kept === undefined) {
-      this.#note(notResumable(obstacle ?? "the server refuses range requests"));
+      this.#note("NOT_RESUMABLE", obstacle ?? "the server refuses range requests");
       return undefined;
     }
     this.#guarded(() => {
@@ -92,8 +91,7 @@ export class DownloadCopy {
     this.makeRoom();
     const file = this.#file;
     this.#keptBytes = file?.length ?? 0;
-    if (this.#keptBytes > 0)
-      this.#note({ code: "RESUMED", message: `kept ${this.#keptBytes} bytes of the download from an earlier run` });
+    if (this.#keptBytes > 0) this.#note("RESUMED", `kept ${this.#keptBytes} bytes of the download from an earlier run`);
     this.#watch = file && setInterval(() => this.makeRoom(), MIN_PAUSE.ms).unref();
     return new ReplayStream(
       {
@@ -112,7 +110,7 @@ export class DownloadCopy {
       if (this.#file?.isDraft === false) return;
       const stored = this.#storedKey();
       if (this.exists && (stored === undefined || stored !== this.#reading?.key)) {
-        this.#note(notUsed(stored === undefined ? "its file is damaged or belongs to another user" : reason));
+        this.#note("NOT_RESUMED", stored === undefined ? "its file is damaged or belongs to another user" : reason);
         fs.rmSync(osPath(this.#path));
       }
       this.#file?.publish();
@@ -134,7 +132,7 @@ export class DownloadCopy {
   giveUp(reason: string): void {
     this.#isGivenUp = true;
     this.discard();
-    this.#note(notResumable(`the copy of the download was dropped, since ${reason}`));
+    this.#note("NOT_RESUMABLE", `the copy of the download was dropped, since ${reason}`);
   }
 
   /** Removes the copy of this attempt's download. */
@@ -180,7 +178,7 @@ export class DownloadCopy {
     // A checksum will judge any bytes, so it can also take over a copy that was made without it.
     if (file === undefined || (file.key !== key && !reading.isVerified)) return 0;
     if (!reading.isVerified && !file.isOf(versionStamp(download.file.representation))) {
-      this.#note(notUsed(OTHER_SOURCE));
+      this.#note("NOT_RESUMED", OTHER_SOURCE);
       return 0;
     }
     const [ours, theirs] = [Buffer.allocUnsafe(BLOCK), Buffer.allocUnsafe(BLOCK)];
@@ -191,17 +189,17 @@ export class DownloadCopy {
       const count = await download.sample(theirs, offset, reading);
       if (count === undefined) return undefined;
       if (ours.equals(theirs.subarray(0, count))) continue;
-      if (file.key === key) this.#note(notUsed("the file on the server now has other content"));
+      if (file.key === key) this.#note("NOT_RESUMED", "the file on the server now has other content");
       return 0;
     }
-    if (length < file.length) this.#note(notUsed(damagedFrom(length)));
+    if (length < file.length) this.#note("NOT_RESUMED", damagedFrom(length));
     return length;
   }
 
   #replay(block: Uint8Array, offset: number): boolean {
     if (this.#file?.read(block, offset) === true) return true;
     this.#keptBytes = Math.min(this.#keptBytes, offset);
-    this.#note(notUsed(damagedFrom(offset)));
+    this.#note("NOT_RESUMED", damagedFrom(offset));
     this.#guarded(() => this.#file?.truncate(offset));
     return false;
   }
@@ -226,16 +224,6 @@ export class DownloadCopy {
     if (this.#reading !== undefined && !this.#isGivenUp)
       this.giveUp(`${this.#path} cannot be written (${errnoName(error) ?? "not a file"})`);
   }
-}
-
-export function notResumable(reason: string): Warning {
-  return { code: "NOT_RESUMABLE", message: `this import cannot be resumed: ${reason}` };
-}
-
-export function notUsed(reason: string): Warning {
-  const note = { code: "NOT_RESUMED", message: `saved progress was not used: ${reason}` } as const;
-  const advice = advise`; with ${OPTION.checksum} from the first run on, a renewed link or another mirror continues`;
-  return reason === OTHER_SOURCE ? { ...note, advice } : note;
 }
 
 function keyOf(identity: readonly unknown[]): string {

@@ -32,7 +32,7 @@ describe("afterFailure", () => {
     ["a worker's full volume", target("NO_SPACE"), { mayStayIfFull: false, costsSpace: false }, "discard keep keep"],
     ["a full pool", target("NO_SPACE", "sdb"), { device: "sdb" }, "keep keep keep"],
     ["a device's full spill file", target("NO_SPACE", "tmp"), { device: "sdb" }, "keep restart restart"],
-    ["no scratch space", new ScratchNeeded(""), {}, "discard restart restart"],
+    ["no scratch space", new ScratchNeeded(""), { usesCheckpoint: false }, "keep restart restart"],
     ["no scratch space for a device", new ScratchNeeded(""), { device: "sdb" }, "discard keep keep"],
     ["a bug", new Error("bug"), {}, "discard keep keep"],
   ] as const) {
