@@ -168,9 +168,13 @@ function withSize(file: string): string | undefined {
 }
 
 function whyNotRestored({ checkpoints }: BaseTarget): string {
+  if (checkpoints?.isTooCostly === true)
+    return "this filesystem shows no holes, so the whole disk would have to be read";
   if (checkpoints?.exists !== true)
     return "its checkpoint is damaged, or does not match the unfinished disk or its options";
-  return checkpoints.isInUse ? OTHER_SOURCE : "a checkpoint needs random access, and this source is read as a stream";
+  return checkpoints.isInUse
+    ? OTHER_SOURCE
+    : "a checkpoint needs random access, and this source is read as a stream, as any is with a checksum";
 }
 
 function noPlaceOn({ kind, name }: BaseTarget): string {

@@ -10,6 +10,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
+import { GIB, MIB } from "../../formats/helpers/bytes.ts";
 import { errnoName, toTargetError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
@@ -28,6 +29,9 @@ const VERSION = 3;
  */
 export const BATCHED_VERSION = 2;
 const MAX_LENGTH = 4096;
+
+/** How much is worth reading back from a target: this much in any case, or 16 times what the saved jobs may hold. */
+const WORTH_READING = { always: 4 * GIB, perJob: 16 * MIB };
 
 const fdatasync = promisify(fs.fdatasync);
 
@@ -54,6 +58,7 @@ interface Stored extends Checkpoint {
   source: string | undefined;
   readonly stamp: string | undefined;
   readonly savedMs: number;
+  readonly isRemounted?: boolean;
 }
 
 export interface CheckpointedTarget {
@@ -61,6 +66,8 @@ export interface CheckpointedTarget {
   readonly fd: number;
   /** The target's length when it was opened. */
   readonly length: number;
+  /** Whether resuming has to read the whole length, to check that the holes are still zeros. */
+  readonly hidesHoles?: boolean;
   /** Distinguishes this unfinished disk from any other at the same path. */
   readonly id: () => string;
   /** False once another run has taken over the target's path, and with it the checkpoint's. */
@@ -69,6 +76,8 @@ export interface CheckpointedTarget {
 }
 
 export class CheckpointStore {
+  /** Set if the checkpoint is ignored after a remount, because starting again takes less time. */
+  readonly isTooCostly: boolean;
   readonly #file: string;
   readonly #target: CheckpointedTarget;
   #stored: Stored | undefined;
@@ -79,7 +88,10 @@ export class CheckpointStore {
   constructor(file: string, target: CheckpointedTarget) {
     this.#file = file;
     this.#target = target;
-    this.#stored = readCheckpoint(file, target.id());
+    const stored = readCheckpoint(file, target.id());
+    const worth = Math.max(WORTH_READING.always, WORTH_READING.perJob * (stored?.jobs ?? 0));
+    this.isTooCostly = stored?.isRemounted === true && target.hidesHoles === true && target.length > worth;
+    this.#stored = this.isTooCostly ? undefined : stored;
   }
 
   /** Whether this target has a checkpoint. If so, an abort keeps the unfinished disk. */
@@ -195,7 +207,7 @@ function readCheckpoint(file: string, id: string): Stored | undefined {
     if (typeof source !== "string" || typeof plan !== "string" || typeof data !== "string") return undefined;
     if (stamp !== undefined && typeof stamp !== "string") return undefined;
     return typeof jobs === "number" && Number.isSafeInteger(jobs) && jobs > 0
-      ? { version, source, stamp, savedMs: stat.mtimeMs, jobs, plan, data }
+      ? { version, source, stamp, savedMs: stat.mtimeMs, isRemounted: target !== id, jobs, plan, data }
       : undefined;
   } catch {
     return undefined;

@@ -342,6 +342,7 @@ describe("--resume", () => {
       await interrupt(fixture, target);
       const saved = JSON.parse(fs.readFileSync(checkpoint, "utf8"));
       fs.writeFileSync(checkpoint, JSON.stringify({ ...saved, target: `1${saved.target}` }));
+      if (!requireKoffi()) fs.truncateSync(path.join(fixture.folder, PARTIAL), 20_000 * MIB);
       assert.deepEqual(codesOf(await run(fixture, target)), ["RESUMED"]);
       assert.ok(fs.readFileSync(target).equals(DISK));
     }));

@@ -120,7 +120,7 @@ class FileTarget implements Target {
     // A resumed partial file is not assumed to be zeroed, because another program may have written to it.
     startsZeroed: () => this.#startsZeroed && this.checkpoints?.isRestored !== true,
     clear: (ranges) => ranges.values().flatMap((range) => this.#clear(range)),
-    isSlow: () => !this.#startsZeroed,
+    isSlow: () => !this.#startsZeroed || this.#hidesHoles,
     drain: () => this.#writer.drain(),
   });
   spendsSpace = false;
@@ -133,6 +133,8 @@ class FileTarget implements Target {
   readonly #zeroing: ZeroCommands | undefined;
   readonly #pace = new CommandPace();
   #startsZeroed: boolean;
+  /** Whether the partial file of an earlier run shows no holes, as on sshfs or NFS 3. */
+  #hidesHoles = false;
   #reserved = 0;
   #size: number | undefined;
   #open = true;
@@ -158,7 +160,9 @@ class FileTarget implements Target {
     if (options.resume !== true) return;
     const { ino, birthtimeNs, size } = fs.fstatSync(fd, { bigint: true });
     const id = (): string => `${ino} ${birthtimeNs} ${options.preallocate}`;
-    const target = { name, fd, id, length: Number(size), findings, isOwn: () => leadsTo(partial, fd) };
+    const length = Number(size);
+    const hidesHoles = (this.#hidesHoles = length > 0 && !(Number(kernel?.seek(fd, "hole", 0)) < length));
+    const target = { name, fd, id, length, hidesHoles, findings, isOwn: () => leadsTo(partial, fd) };
     this.checkpoints = new CheckpointStore(checkpointPath(finalPath), target);
   }
 

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { GIB } from "../../../formats/helpers/bytes.ts";
+import { openTarget } from "../../../importer/targets/open-target.ts";
 import { CheckpointStore } from "../../../importer/targets/checkpoint-store.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
@@ -27,5 +29,31 @@ describe("CheckpointStore", () => {
         assert.equal(second.isRestored, isRestored);
       });
     });
+  }
+});
+
+describe("a partial file that shows no holes", () => {
+  for (const [size, jobs, isRemounted, resumes] of [
+    [4, 30, true, true],
+    [20, 30, true, false],
+    [20, 2000, true, true],
+    [20, 30, false, true],
+  ]) {
+    const when = `${size} GiB, ${jobs} jobs and ${isRemounted ? "a" : "no"} remount`;
+    it(`${resumes ? "continues, with its holes in the progress" : "starts again"}, given ${when}`, () =>
+      withTemporaryFolder(async (folder) => {
+        const open = () => openTarget(`${folder}/disk`, { resume: true, kernelCalls: false });
+        const [first, file] = [open(), `${folder}/.disk.decant-resume`];
+        first.checkpoints.restore("source", size * GIB);
+        first.begin(size * GIB);
+        await first.checkpoints.save({ ...CHECKPOINT, jobs });
+        first.abort();
+        if (isRemounted) fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace('"target":"', "$&1"));
+        const second = open();
+        assert.equal(second.checkpoints.restore("source", size * GIB) !== undefined, resumes);
+        await second.zeros.expect(size * GIB);
+        assert.equal(second.zeros.addTo({ done: 0, total: 1 }).total, resumes ? size * GIB : 1);
+        second.abort();
+      }));
   }
 });
