@@ -13,7 +13,7 @@ import { RemoteCopier } from "./remote/copy-remote-disk.ts";
 import { routeExtent } from "./disk-outlet.ts";
 import type { CopyOutlet } from "./disk-outlet.ts";
 import { JobDownload } from "./remote/download-jobs.ts";
-import { JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./jobs/planner.ts";
+import { ENCODED_RUN_LENGTH, JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./jobs/planner.ts";
 import { jobsInDiskOrder } from "./local/disk-order.ts";
 import { JobReader } from "./local/read-jobs.ts";
 
@@ -54,8 +54,10 @@ async function copyInBatches(
   const runner = file.downloader ? new JobDownload(file.downloader, outlet) : new JobReader(file, outlet);
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
-    if (runner instanceof JobDownload) await runner.run(planner.jobs(), pause);
-    else await runner.run(jobsInDiskOrder(planner.pieces(), file.size, runLength));
+    if (runner instanceof JobDownload) return await runner.run(planner.jobs(), pause);
+    // Worker threads run only to decode or compress, and each has the buffers of several jobs.
+    const length = outlet.pool.isInline ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
+    await runner.run(jobsInDiskOrder(planner.pieces(length), file.size, length));
   };
   const holes = dataRanges(file, outlet.grain);
   let listedBytes = 0;

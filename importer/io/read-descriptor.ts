@@ -18,9 +18,9 @@ export interface Descriptor {
 
 const read = promisify(fs.read);
 
-/** Holds the input of one job, whatever its alignment. */
-const BUFFER_LENGTH = 2 * MIB + PAGE;
-/** Further direct reads are synchronous, which bounds the buffers. The engine reads no further ahead. */
+/** Even a short read takes a whole buffer, and a used image has many of them pending. */
+const BUFFER_LENGTH = MIB / 2 + PAGE;
+/** Further direct reads are synchronous, which bounds the buffers. */
 const MAX_PENDING = 8;
 
 const spareBuffers: Buffer[] = [];

@@ -8,8 +8,10 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
+import { readSomeInBackground } from "../../importer/io/read-descriptor.ts";
 import { readDevice } from "../../importer/targets/device/read-back.ts";
 import { encodeVolume } from "../../importer/worker/clone/send-volume.ts";
+import { dataOn } from "../../importer/worker/volume/used-volume.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildOvf } from "../support/builders/ova.ts";
 import { startDecant } from "../support/process/start-decant.ts";
@@ -39,6 +41,21 @@ describe("-T none", { skip: requireLoopDevices() || requireTools("qemu-img", "mk
         assert.ok(fs.readFileSync(`${cwd}/out`).equals(DISK));
       }));
   }
+
+  it("is how a worker finds data on its volume, up to the last byte of the first MiB", () =>
+    withLoopDevice({ size: 2 * MIB }, (device, storage) => {
+      fs.writeFileSync(storage, Buffer.alloc(MIB).fill(1, MIB - 1), { flag: "r+" });
+      assert.match(dataOn(device).found, /data of unknown origin/);
+    }));
+
+  it("needs under 5 MiB of buffers for any number of unaligned reads", (test) =>
+    withStaleDevice(async (_, __, fd) => {
+      const copy = test.mock.method(Buffer.prototype, "copy");
+      const read = () => readSomeInBackground({ fd, direct: true }, new Uint8Array(512), 512);
+      await Promise.all(Array.from({ length: 100 }, read));
+      const bytes = [...new Set(copy.mock.calls.map((call) => call.this))].reduce((sum, one) => sum + one.length, 0);
+      assert.ok(bytes > 0 && bytes < 5 * MIB, `${bytes} bytes`);
+    }));
 
   it("is how a clone's sender reads a device, without a copy in memory", (test) =>
     withStaleDevice(async (device, cwd) => {

@@ -60,7 +60,7 @@ export class JobPlanner {
   /** Yields the batch's jobs in host order, and leaves the planner empty. */
   *jobs(): Generator<FileJob> {
     let run = new Run(this.#hostSize, this.#runLength);
-    for (const piece of this.pieces(this.#hostOrder())) {
+    for (const piece of this.pieces(this.#runLength, this.#hostOrder())) {
       if (!run.takes(piece)) {
         yield run.job();
         run = new Run(this.#hostSize, this.#runLength);
@@ -74,12 +74,12 @@ export class JobPlanner {
    * Yields the batch as rows that each fit into a job, and leaves the planner empty. A row is valid until the next one.
    * @param order default: as the extents were added
    */
-  *pieces(order?: Uint32Array): Generator<Float64Array> {
+  *pieces(runLength = this.#runLength, order?: Uint32Array): Generator<Float64Array> {
     // Reuse one array for all extents, since an object for each would grow the heap by megabytes.
     const piece = new Float64Array(ITEM_FIELDS);
     for (let index = 0; index < this.#count; index++) {
-      for (let at = 0, isLast = false; !isLast; at += this.#runLength) {
-        isLast = this.#copyPiece(order?.[index] ?? index, at, piece);
+      for (let at = 0, isLast = false; !isLast; at += runLength) {
+        isLast = this.#copyPiece(order?.[index] ?? index, at, runLength, piece);
         yield piece;
       }
     }
@@ -88,17 +88,17 @@ export class JobPlanner {
 
   /**
    * Fills `piece` with the part of the extent in `row` that starts `at` bytes into it. A plain extent is cut into
-   * pieces of at most `#runLength` bytes; an encoded extent is always one piece.
+   * pieces of at most `runLength` bytes; an encoded extent is always one piece.
    * @returns whether this is the extent's last piece
    */
-  #copyPiece(row: number, at: number, piece: Float64Array): boolean {
+  #copyPiece(row: number, at: number, runLength: number, piece: Float64Array): boolean {
     for (let field = 0; field < ITEM_FIELDS; field++) piece[field] = this.#items[row * ITEM_FIELDS + field] ?? 0;
     const length = piece[ITEM.length] ?? 0;
-    if (piece[ITEM.encoding] !== PLAIN || length <= this.#runLength) return true;
+    if (piece[ITEM.encoding] !== PLAIN || length <= runLength) return true;
     piece[ITEM.offset] = (piece[ITEM.offset] ?? 0) + at;
     piece[ITEM.storedAt] = (piece[ITEM.storedAt] ?? 0) + at;
-    piece[ITEM.length] = piece[ITEM.storedLength] = Math.min(this.#runLength, length - at);
-    return at + this.#runLength >= length;
+    piece[ITEM.length] = piece[ITEM.storedLength] = Math.min(runLength, length - at);
+    return at + runLength >= length;
   }
 
   #hostOrder(): Uint32Array {

@@ -48,7 +48,7 @@ export function* jobsInDiskOrder(
     const gap = start > hostEnd && start - hostEnd < GAP_LIMIT ? start - hostEnd : 0;
     const longest = piece[ITEM.encoding] === PLAIN ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
     if (rows === MAX_ROWS || (rows > 0 && length + gap + stored > longest)) {
-      yield placeReads(items.slice(0, rows * ITEM_FIELDS));
+      yield placeReads(items.slice(0, rows * ITEM_FIELDS), runLength);
       rows = 0;
     }
     length = rows === 0 ? stored : length + gap + stored;
@@ -56,7 +56,7 @@ export function* jobsInDiskOrder(
     items.set(piece, rows * ITEM_FIELDS);
     items[rows++ * ITEM_FIELDS + ITEM.storedLength] = stored;
   }
-  if (rows > 0) yield placeReads(items.slice(0, rows * ITEM_FIELDS));
+  if (rows > 0) yield placeReads(items.slice(0, rows * ITEM_FIELDS), runLength);
 }
 
 const UNPLACED = -1;
@@ -64,14 +64,14 @@ const UNPLACED = -1;
 type Read = { -readonly [Key in keyof PlacedRead]: number };
 
 /** Joins rows that are close in the file into one read, and places the reads in the order of their first rows. */
-function placeReads(items: Float64Array): LocalJob {
+function placeReads(items: Float64Array, runLength: number): LocalJob {
   const startOf = (row: number): number => itemField(items, row, ITEM.storedAt);
   const lengthOf = (row: number): number => itemField(items, row, ITEM.storedLength);
   const positions = new Uint32Array(items.length / ITEM_FIELDS);
   const rows = Array.from(positions.keys()).filter((row) => lengthOf(row) > 0);
   const reads: Read[] = [];
   const readOfRow = new Map<number, Read>();
-  let roomForGaps = rows.reduce((room, row) => room - lengthOf(row), RUN_LENGTH);
+  let roomForGaps = rows.reduce((room, row) => room - lengthOf(row), runLength);
   for (const row of rows.toSorted((a, b) => startOf(a) - startOf(b))) {
     let read = reads.at(-1);
     const gap = read === undefined ? Infinity : Math.max(0, startOf(row) - read.offset - read.length);

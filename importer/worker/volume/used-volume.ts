@@ -103,7 +103,8 @@ function readHead(device: string): Uint8Array {
   const head = new Uint8Array(BOOT_AREA);
   const opened = new DirectReads().open(device, fs.constants.O_RDONLY, device);
   try {
-    readSome(opened, head, 0);
+    for (let done = 0, count = 1; count > 0 && done < head.length; done += count)
+      count = readSome(opened, head.subarray(done), done);
     return head;
   } finally {
     fs.closeSync(opened.fd);

@@ -8,6 +8,7 @@ import { FormatError } from "../../../formats/errors.ts";
 import { copyDisk } from "../../../importer/engine/copy-disk.ts";
 import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { openJobPool } from "../../../importer/engine/threads/open-job-pool.ts";
+import { WorkerPool } from "../../../importer/engine/threads/worker-pool.ts";
 import { MAX_BATCH } from "../../../importer/engine/jobs/planner.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import { PositionedWriter } from "../../../importer/targets/positioned-writer.ts";
@@ -64,6 +65,14 @@ function copy(image: DiskImage, bytes: Uint8Array, threads: number): Promise<Buf
 }
 
 describe("copyDisk", () => {
+  it("gives worker threads jobs of 1 MiB, to bound their buffers", async (context) => {
+    const submit = context.mock.method(WorkerPool.prototype, "submit");
+    const disk = randomBytes(4096 * KIB);
+    const image = fakeImage(disk.length, () => [plainExtent(0, disk.length, 0)]);
+    assert.ok((await copy(image, disk, 2)).equals(disk));
+    assert.equal(submit.mock.callCount(), 4);
+  });
+
   it("copies plain, compressed, inline, zero and hole extents", async () => {
     const disk = Buffer.alloc(512 * KIB);
     baseDisk(64 * KIB).copy(disk, 0);
