@@ -60,6 +60,7 @@ export interface Kernel {
   seek(fd: number, what: "data" | "hole", offset: number): number | Errno;
   /** Takes an exclusive flock without waiting. Returns EAGAIN (EWOULDBLOCK) if it is held elsewhere. */
   lock(fd: number): Errno | undefined;
+  unlock(fd: number): Errno | undefined;
   /** Takes a shared lock on one byte for the open file description, without waiting. */
   shareByte(fd: number, offset: number): Errno | undefined;
   /** A lock that another open file description holds on the byte. Undefined also if locks are unsupported. */
@@ -117,6 +118,7 @@ const SEEK_HOLE = 4;
 const XATTR_SIZE_MAX = 65_536; // linux/limits.h
 
 const LOCK_EX_NB = 2 | 4; // asm-generic/fcntl.h, flock
+const LOCK_UN = 8;
 
 // asm-generic/fcntl.h; struct flock as on 64-bit systems
 const F_OFD_GETLK = 36;
@@ -273,6 +275,7 @@ function bindCalls(koffi: Koffi): Kernel {
     willNeed: (fd, offset, length) => void fadvise(fd, offset, length, POSIX_FADV_WILLNEED),
     seek: (fd, what, offset) => retried(() => lseek(fd, offset, what === "data" ? SEEK_DATA : SEEK_HOLE)),
     lock: (fd) => failure(() => flock(fd, LOCK_EX_NB)),
+    unlock: (fd) => failure(() => flock(fd, LOCK_UN)),
     shareByte: (fd, offset) => failure(() => fcntl(fd, F_OFD_SETLK, byteLock(F_RDLCK, offset))),
     lockOnByte(fd, offset) {
       const lock = byteLock(F_WRLCK, offset);

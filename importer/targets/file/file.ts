@@ -278,6 +278,8 @@ class FileTarget implements Target {
       // Ignored: the next import to this path removes the leftover partial file.
     }
     try {
+      // A flush in the background would hold the lock beyond the close, and an immediate retry would find the file busy.
+      this.#options.kernel?.unlock(this.#fd);
       fs.closeSync(this.#fd);
     } catch {
       // A failed close is ignored, because the file is being discarded anyway.

@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { GIB } from "../../../formats/helpers/bytes.ts";
+import { loadKernel } from "../../../importer/system/kernel.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { CheckpointStore } from "../../../importer/targets/checkpoint-store.ts";
+import { requireKoffi } from "../../support/system/capabilities.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 const VIRTUAL_SIZE = 4096;
@@ -57,3 +60,14 @@ describe("a partial file that shows no holes", () => {
       }));
   }
 });
+
+it("an abort unlocks a partial file that is still held open, as by a flush", { skip: requireKoffi() }, () =>
+  withTemporaryFolder(async (folder) => {
+    const target = openTarget(`${folder}/disk`, { resume: true });
+    await using next = await fs.promises.open(`${folder}/.disk.decant-partial`);
+    using _ = spawn("sleep", ["60"], { stdio: [target.writer.fd, "ignore", "ignore"] });
+    assert.equal(loadKernel().lock(next.fd), "EAGAIN");
+    target.abort();
+    assert.equal(loadKernel().lock(next.fd), undefined);
+  }),
+);
