@@ -182,6 +182,20 @@ describe("a disk's file on XFS", { skip: noXfs }, () => {
       sh(folder, `qemu-img compare image ${disk}`);
     }));
 
+  it("keeps a checkpoint if a neighbour takes the room, and names the hint in every run", (context) =>
+    onXfs(async ({ volume, folder, disk }) => {
+      // Space runs out after more than 96 MiB of data, by when a checkpoint is certain.
+      using server = await startHaltingServer(fs.readFileSync(scattered(folder, 196, MIB, 768 * KIB)));
+      const run = (options) =>
+        convert(`http://127.0.0.1:${server.port}/image`, disk, { threads: 1, resume: true, ...options });
+      takeRoomAtFirstWrite(context, volume, "50M");
+      for (const extentSizeHint of [undefined, 0])
+        await assert.rejects(run({ extentSizeHint }), { remedy: /once its saved progress is deleted/ });
+      sh(volume, "rm .disk.img.*");
+      await run({ extentSizeHint: 0 });
+      sh(folder, `qemu-img compare image ${disk}`);
+    }));
+
   it("warns of attributes that it cannot have, as a device does", () =>
     onXfs(async ({ disk }) => {
       const check = async (target) => {

@@ -81,6 +81,13 @@ export function chooseAttributes(file: NewFile, asked: FileAttributes, mostSpace
   return isOptional && !isLeftOut;
 }
 
+/** What `chooseAttributes` returns, for the partial file of an earlier run. */
+export function hasOptionalHint({ fd, finalPath, kernel }: NewFile, asked: FileAttributes): boolean {
+  if (kernel === undefined) return false;
+  const inherited = attributesAt(path.dirname(finalPath), kernel)?.extentSizeHint;
+  return ![0, inherited, asked.extentSizeHint].includes(readAttributes(fd, kernel).extentSizeHint);
+}
+
 /** Reports what was asked for in vain. A target that is no file has no `fd`. */
 export function reportUnmet(
   { name, findings, fd, kernel }: Pick<NewFile, "name" | "findings"> & Partial<NewFile>,

@@ -16,7 +16,7 @@ import { isUnsupported, kernelError } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
 import { CheckpointStore, removeCheckpoint } from "../checkpoint-store.ts";
-import { chooseAttributes, reportUnmet } from "./attributes.ts";
+import { chooseAttributes, hasOptionalHint, reportUnmet } from "./attributes.ts";
 import type { FileAttributes } from "./attributes.ts";
 import { keepAccess, setMode } from "./file-access.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
@@ -190,7 +190,7 @@ class FileTarget implements Target {
       // Preallocation also fills the part by which the disk grows.
       const space = Math.max(mostSpace, preallocate === "off" ? 0 : (virtualSize ?? Infinity));
       this.spendsSpace = targetCall("create", this.name, () => chooseAttributes(file, this.#options, space));
-    }
+    } else this.spendsSpace = hasOptionalHint(file, this.#options);
     reportUnmet(file, this.#options);
     if (virtualSize !== undefined) this.#setLength(virtualSize);
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
