@@ -54,7 +54,7 @@ describe("-T none", { skip: requireLoopDevices() || requireTools("qemu-img", "mk
       const read = () => readSomeInBackground({ fd, direct: true }, new Uint8Array(512), 512);
       await Promise.all(Array.from({ length: 100 }, read));
       const bytes = [...new Set(copy.mock.calls.map((call) => call.this))].reduce((sum, one) => sum + one.length, 0);
-      assert.ok(bytes > 0 && bytes < 5 * MIB, `${bytes} bytes`);
+      assert.ok(bytes > 0 && bytes < 5 * MIB, String(bytes));
     }));
 
   it("is how a clone's sender reads a device, without a copy in memory", (test) =>
