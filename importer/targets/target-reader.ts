@@ -18,10 +18,10 @@ const PIECE_LENGTH = MIB;
 
 /**
  * Ascending, contiguous pieces of [start, size).
+ * @param buffer for a caller with many ranges, whose buffers would be collected late
  * @throws TargetError TARGET_IO where the target ends before `size`, or cannot be read
  */
-export function* readTarget(target: Target, size: number, start = 0): Generator<TargetPiece> {
-  let buffer: Buffer | undefined;
+export function* readTarget(target: Target, size: number, start = 0, buffer?: Buffer): Generator<TargetPiece> {
   let offset = start;
   while (offset < size) {
     const dataStart = Math.min(size, target.nextData(offset));

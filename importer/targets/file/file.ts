@@ -7,7 +7,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { isZero } from "../../../formats/helpers/bytes.ts";
+import { isZero, MIB } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { canUseDirectIo } from "../../system/direct-io.ts";
 import { errnoName, TargetError, targetCall, toCreationError, toTargetError, UsageError } from "../../errors.ts";
@@ -135,6 +135,7 @@ class FileTarget implements Target {
   #startsZeroed: boolean;
   /** Whether the partial file of an earlier run shows no holes, as on sshfs or NFS 3. */
   #hidesHoles = false;
+  #holeBuffer: Buffer | undefined;
   #reserved = 0;
   #size: number | undefined;
   #open = true;
@@ -298,7 +299,8 @@ class FileTarget implements Target {
     }
     // The range may hold data from an earlier run or from the image below an overlay. Overwrite only its non-zero
     // pieces, so that the file keeps its holes and preallocated space.
-    for (const piece of readTarget(this, range[1], reached)) {
+    this.#holeBuffer ??= Buffer.alloc(MIB);
+    for (const piece of readTarget(this, range[1], reached, this.#holeBuffer)) {
       if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
       yield ["cleared", piece.length];
     }

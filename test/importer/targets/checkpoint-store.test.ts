@@ -43,7 +43,7 @@ describe("a partial file that shows no holes", () => {
     [20, 30, false, true],
   ]) {
     const when = `${size} GiB, ${jobs} jobs and ${isRemounted ? "a" : "no"} remount`;
-    it(`${resumes ? "continues, with its holes in the progress" : "starts again"}, given ${when}`, () =>
+    it(`${resumes ? "continues, with its holes in the progress" : "starts again"}, given ${when}`, (context) =>
       withTemporaryFolder(async (folder) => {
         const open = () => openTarget(`${folder}/disk`, { resume: true, kernelCalls: false });
         const [first, file] = [open(), `${folder}/.disk.decant-resume`];
@@ -56,6 +56,11 @@ describe("a partial file that shows no holes", () => {
         assert.equal(second.checkpoints.restore("source", size * GIB) !== undefined, resumes);
         await second.zeros.expect(size * GIB);
         assert.equal(second.zeros.addTo({ done: 0, total: 1 }).total, resumes ? size * GIB : 1);
+        const read = context.mock.method(second, "readAt");
+        for (const offset of [0, GIB]) second.zeros.add(offset, 65_536);
+        await second.zeros.finish();
+        const buffers = new Set(read.mock.calls.map((call) => call.arguments[0].buffer));
+        assert.equal(buffers.size, resumes ? 1 : 0, "all holes are read into one buffer");
         second.abort();
       }));
   }
