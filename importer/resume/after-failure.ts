@@ -8,7 +8,8 @@ import { Interrupted, isFull, SourceError, TargetError, UsageError } from "../er
 
 /**
  * The columns are the checkpoint, and a copy that the attempt has started (`new`), has `continued`, or has left `unused`.
- * `restart` discards the copy, and starts the import again.
+ * `restart` discards the copy, and starts the import again. There are two exceptions: a checkpoint that the attempt did
+ * not use is kept, and full storage discards any checkpoint unless the user asked for resuming.
  */
 const FATES = {
   /** An interrupt, or an error of the source that casts no doubt on its bytes. */
@@ -25,7 +26,7 @@ const FATES = {
   neverBegan: { checkpoint: "keep", new: "discard", continued: "keep", unused: "keep" },
   /** Strict mode, a wrong option, or a target that is busy, too small or full. */
   refused: { checkpoint: "keep", new: "keep", continued: "keep", unused: "keep" },
-  /** The storage may have lost a write. Only the copy has a CRC for each block. */
+  /** A failed or denied write, an unsupported feature, or a bug. Only the copy has a CRC for each block. */
   other: { checkpoint: "discard", new: "keep", continued: "keep", unused: "keep" },
 } as const;
 
@@ -37,9 +38,9 @@ export interface Attempt {
   readonly hasBegun: boolean;
   /** The target's name, if it is a block device. */
   readonly device: string | undefined;
-  /** False for a stream, and until the image is open. An earlier run's checkpoint is then kept. */
+  /** False for a stream, and until the image is open. */
   readonly usesCheckpoint: boolean;
-  /** If false, full storage always discards the checkpoint, which frees the unfinished disk. */
+  /** Whether the unfinished disk may stay on full storage. */
   readonly mayStayIfFull: boolean;
   readonly copy: CopyUse | undefined;
 }

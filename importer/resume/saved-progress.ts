@@ -174,7 +174,7 @@ function whyNotRestored({ checkpoints }: BaseTarget): string {
     return "its checkpoint is damaged, or does not match the unfinished disk or its options";
   return checkpoints.isInUse
     ? OTHER_SOURCE
-    : "a checkpoint needs random access, and this source is read as a stream, as any is with a checksum";
+    : "a checkpoint needs random access, but a checksum, a wrapper or the server makes this source a stream";
 }
 
 function noPlaceOn({ kind, name }: BaseTarget): string {
