@@ -14,21 +14,16 @@ const MARKED_PART = /<!-- bench:docs (\w+) -->.*?<!-- end -->/gs;
 
 /** The content that each file should have, by its path in the repository. */
 export function generatedFiles(): Record<string, string> {
-  const full = readResults(resultFile("full"));
-  if (full === undefined) throw new Error("there are no results: run npm run bench -- --save");
-  // Rows that were measured after the last whole run are shown instead of that run's, with their own setup.
-  const partial = readResults(resultFile("partial"));
-  const later = partial !== undefined && partial.started > full.started ? partial : undefined;
-  const results = { ...full, rows: { ...full.rows, ...later?.rows } };
+  const results = readResults(resultFile("full"));
+  if (results === undefined) throw new Error("there are no results: run npm run bench -- --save");
   const slower = slowerRows(results);
-  const otherPeer = later !== undefined && later.setup["qemu-img"] !== full.setup["qemu-img"];
-  const machine = machineSentence(full) + (otherPeer ? ` Some rows used ${later.setup["qemu-img"]}.` : "");
+  const machine = machineSentence(results);
   const parts: Record<string, string> = {
     machine,
     sizing: sizingTable(results),
     common: speedTable(results, [...new Set([...COMMON_ROWS, ...slower])]),
     controller: controllerTable({ imports: controllerRun("controller"), clones: controllerRun("clones") }),
-    all: `${runSentences(full)}${later ? laterRows(later) : ""}\n\n${fullTable(results)}`,
+    all: `${machine} The revision was ${results.revision}.\n\n${fullTable(results)}`,
   };
   const filled = (page: string): string =>
     fs.readFileSync(path.join(ROOT, page), "utf8").replaceAll(MARKED_PART, (_, name: string) => {
@@ -40,14 +35,6 @@ export function generatedFiles(): Record<string, string> {
     // The chart includes the largest losses, so that it does not flatter.
     "docs/images/speed.svg": speedChart(results, [...new Set([...CHART_ROWS, ...slower.slice(0, 2)])], machine),
   };
-}
-
-function runSentences(run: Results): string {
-  return `${machineSentence(run)} The revision was ${run.revision}.`;
-}
-
-function laterRows(run: Results): string {
-  return `\n\nThese rows are from a later run: \`${Object.keys(run.rows).join("`, `")}\`. ${runSentences(run)}`;
 }
 
 function machineSentence({ setup }: Results): string {
