@@ -2,9 +2,10 @@
  * Reads an archive forward, with a position and a bounded look-ahead.
  */
 import { copyBytes } from "../helpers/bytes.ts";
+import { readSparse, withRead } from "../helpers/byte-stream.ts";
 import type { ByteStream } from "../helpers/byte-stream.ts";
 import { corruptData, trailingData, truncatedData } from "../codecs/errors.ts";
-import { InputWindow } from "../codecs/input-window.ts";
+import { InputWindow, WINDOW_LENGTH } from "../codecs/input-window.ts";
 import type { ArchiveContext, ArchiveFile, IndexContext } from "./compressed-archive.ts";
 
 export class ArchiveReader {
@@ -12,6 +13,7 @@ export class ArchiveReader {
   /** The error for an input that ends too early. */
   truncated = (): Error => truncatedData(this.#name);
   readonly #name: string;
+  readonly #input: ByteStream;
   readonly #window: InputWindow;
   readonly #pause: ArchiveContext["pause"];
   /** Moves the input forward without reading, if it can. */
@@ -20,6 +22,7 @@ export class ArchiveReader {
   /** @param name of the format, for errors */
   constructor(name: string, input: ByteStream, { pause }: IndexContext) {
     this.#name = name;
+    this.#input = input;
     this.#window = new InputWindow(input);
     this.#pause = pause;
   }
@@ -76,13 +79,13 @@ export class ArchiveReader {
 
   /** The bytes [start, end) as a stream. Nothing is skipped until it is read, and closing it leaves the reader open. */
   slice(start: number, end: number): ByteStream {
-    return {
-      read: async (into) => {
+    return withRead({
+      readSparse: async (into) => {
         if (this.position < start) await this.skipTo(start);
-        return this.position >= end ? 0 : await this.read(into.subarray(0, end - this.position));
+        return this.position >= end ? 0 : await this.#readSparse(into.subarray(0, end - this.position));
       },
       close: () => undefined,
-    };
+    });
   }
 
   /** Reads to the end, so that outer checksums are verified. Only zero padding may remain. */
@@ -90,6 +93,16 @@ export class ArchiveReader {
     while ((await this.peek(1)).length > 0) {
       if ((await this.#next(Infinity)).some((byte) => byte !== 0)) throw trailingData(this.#name);
     }
+  }
+
+  /** A long read bypasses the window, which would turn the input's reported zeros into bytes. */
+  async #readSparse(into: Uint8Array): Promise<number> {
+    if (this.#window.length > 0 || into.length < WINDOW_LENGTH) return await this.read(into);
+    await this.#pause();
+    const count = await readSparse(this.#input, into);
+    if (count === 0) throw this.truncated();
+    this.position += Math.abs(count);
+    return count;
   }
 
   async #next(maxLength: number): Promise<Uint8Array> {

@@ -1,10 +1,12 @@
 /**
  * Verifies the length and CRC-32 of an archive member before reporting its end.
  */
+import { readSparse, withRead } from "../helpers/byte-stream.ts";
 import type { ByteStream } from "../helpers/byte-stream.ts";
 import type { DecodeOptions } from "../codecs/codec.ts";
 import { chooseCrc32 } from "../codecs/crc32.ts";
 import { corruptData } from "../codecs/errors.ts";
+import { crc32OfZeros } from "../codecs/gzip/crc-of-zeros.ts";
 import { quoted } from "./shown-names.ts";
 
 export interface MemberCheck {
@@ -28,13 +30,13 @@ export function crcChecked(
   let size = 0;
   let crc = 0;
   const mismatch = (what: string): Error => corruptData(format, `${quoted(member.name)} has the wrong ${what}`);
-  return {
-    async read(into) {
-      const count = await content.read(into);
-      size += count;
+  return withRead({
+    async readSparse(into) {
+      const count = await readSparse(content, into);
+      size += Math.abs(count);
       if (member.sizeWraps !== true && size > (member.size ?? Infinity)) throw mismatch("length");
-      if (count > 0) {
-        crc = crc32(into.subarray(0, count), crc);
+      if (count !== 0) {
+        crc = count < 0 ? crc32OfZeros(-count, crc) : crc32(into.subarray(0, count), crc);
         return count;
       }
       await atEnd?.();
@@ -43,5 +45,5 @@ export function crcChecked(
       return 0;
     },
     close: () => content.close(),
-  };
+  });
 }

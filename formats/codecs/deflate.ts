@@ -2,7 +2,7 @@
  * One raw deflate stream, as zip and 7z store it.
  */
 import { inflateRawSync } from "node:zlib";
-import { bytesStream, readFully } from "../helpers/byte-stream.ts";
+import { bytesStream, readFully, readSparse, withRead } from "../helpers/byte-stream.ts";
 import type { ByteStream } from "../helpers/byte-stream.ts";
 import type { Inflater } from "./backends.ts";
 import type { DecodeOptions } from "./codec.ts";
@@ -41,14 +41,14 @@ export function decodeDeflate(input: ByteStream, options: DecodeOptions): ByteSt
     const read = async (into: Uint8Array): Promise<number> => (await first.read(into)) || (await input.read(into));
     return inflateStream({ read, close: () => undefined }, options);
   };
-  return {
-    read: (into) => decoded?.read(into) ?? start().then((stream) => (decoded = stream).read(into)),
+  return withRead({
+    readSparse: async (into) => await readSparse((decoded ??= await start()), into),
     async close() {
       isClosed = true;
       await decoded?.close();
       await input.close();
     },
-  };
+  });
 }
 
 /** Undefined if the output is long or the data is invalid; the streaming decoder then deals with it. */

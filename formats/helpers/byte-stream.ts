@@ -57,6 +57,11 @@ export function readSparse(stream: ByteStream, into: Uint8Array, maxZeros?: numb
   return stream.readSparse?.(into, maxZeros) ?? stream.read(into);
 }
 
+/** Completes a stream that has only `readSparse`. */
+export function withRead(stream: Required<Omit<ByteStream, "read">>): ByteStream {
+  return { ...stream, read: (into) => asRead(stream.readSparse(into), into) };
+}
+
 /** How many of the known zeros to report. A long run is cut to a multiple of the buffer, which keeps the reader's blocks aligned. */
 export function zerosAtOnce(known: number, into: Uint8Array, maxZeros = into.length): number {
   const count = Math.min(known, maxZeros);

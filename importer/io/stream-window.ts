@@ -2,6 +2,7 @@
  * A forward-only stream that can skip and peek.
  */
 import { copyBytes } from "../../formats/helpers/bytes.ts";
+import { asRead, readSparse } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 
@@ -31,7 +32,10 @@ export class StreamWindow {
       const wider = new Uint8Array(length);
       wider.set(this.#ahead);
       let filled = this.#ahead.length;
-      while (filled < length && !this.#ended) filled += await this.#pull(wider.subarray(filled));
+      while (filled < length && !this.#ended) {
+        const rest = wider.subarray(filled);
+        filled += await asRead(this.#pull(rest), rest);
+      }
       this.#ahead = wider.subarray(0, filled);
     }
     return this.#ahead.subarray(0, length);
@@ -39,6 +43,11 @@ export class StreamWindow {
 
   /** Reads the next bytes. Returns their number, or 0 at the end of the stream. */
   async read(into: Uint8Array): Promise<number> {
+    return await asRead(this.readSparse(into), into);
+  }
+
+  /** See `ByteStream.readSparse`. */
+  async readSparse(into: Uint8Array): Promise<number> {
     let count = Math.min(into.length, this.#ahead.length);
     if (count > 0) {
       copyBytes(into, this.#ahead.subarray(0, count));
@@ -46,7 +55,7 @@ export class StreamWindow {
     } else if (!this.#ended) {
       count = await this.#pull(into);
     }
-    this.position += count;
+    this.position += Math.abs(count);
     return count;
   }
 
@@ -57,14 +66,14 @@ export class StreamWindow {
     if (this.#skipped.length < length) this.#skipped = new Uint8Array(length);
     const rest = this.#skipped;
     while (this.position < offset) {
-      if ((await this.read(rest.subarray(0, Math.min(rest.length, offset - this.position)))) === 0) return;
+      if ((await this.readSparse(rest.subarray(0, Math.min(rest.length, offset - this.position)))) === 0) return;
     }
   }
 
   /** Reads on to the end of the stream. */
   async drain(): Promise<void> {
     const rest = new Uint8Array(SKIP_LENGTH);
-    while ((await this.read(rest)) > 0);
+    while ((await this.readSparse(rest)) !== 0);
   }
 
   close(): void | Promise<void> {
@@ -73,7 +82,7 @@ export class StreamWindow {
 
   async #pull(into: Uint8Array): Promise<number> {
     await this.#yielder.due();
-    const count = await this.#stream.read(into);
+    const count = await readSparse(this.#stream, into);
     if (count === 0) this.#ended = true;
     return count;
   }

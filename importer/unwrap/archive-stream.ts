@@ -10,7 +10,7 @@ import { checkDigest } from "../../formats/archives/choose-member.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { ArchiveContext, CompressedArchive } from "../../formats/archives/compressed-archive.ts";
 import { MAX_KEPT_MEMBER } from "../../formats/archives/member-rule.ts";
-import { bytesStream } from "../../formats/helpers/byte-stream.ts";
+import { bytesStream, withRead } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
@@ -59,12 +59,11 @@ export async function openMemberStream(
     const hashes = archive.name === "tar" || walker.choice.sawPackageFiles;
     const digests = new MemberDigests(hashes ? walker.choice.digestsWanted : []);
     let isChecked = false;
-    return {
-      async read(into) {
+    return withRead({
+      async readSparse(into) {
         if (isChecked) return 0;
-        const count = await taken.content.read(into);
-        digests.update(into.subarray(0, count));
-        if (count > 0) return count;
+        const count = await digests.readSparse(taken.content, into);
+        if (count !== 0) return count;
         const chosen = await confirm(walker, taken.index);
         if (hashes) checkDigest(chosen, digests.finish());
         options.onChosen?.(
@@ -76,7 +75,7 @@ export async function openMemberStream(
         return 0;
       },
       close,
-    };
+    });
   } catch (error) {
     await close();
     throw error;

@@ -1,8 +1,7 @@
 /**
- * Reads an archive member from a stream, and fills the gaps between its extents with zeros.
+ * Reads an archive member from a stream, and reports the gaps between its extents as zeros.
  */
 import type { Member } from "../../formats/archives/archive.ts";
-import { fillZeros } from "../../formats/helpers/bytes.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { StreamWindow } from "../io/stream-window.ts";
 
@@ -19,12 +18,12 @@ export class MemberContent {
   }
 
   /**
-   * Returns the number of bytes read, or 0 at the member's end.
+   * See `ByteStream.readSparse`.
    * @throws FormatError FORMAT_CORRUPT if the archive is truncated
    */
-  async read(into: Uint8Array): Promise<number> {
+  async readSparse(into: Uint8Array): Promise<number> {
     const count = await this.#read(into);
-    this.#position += count;
+    this.#position += Math.abs(count);
     return count;
   }
 
@@ -38,13 +37,11 @@ export class MemberContent {
       extent = extents.at(this.#extent);
     }
     if (extent === undefined || extent.offset > this.#position) {
-      const zeros = Math.min(into.length, left, (extent?.offset ?? Infinity) - this.#position);
-      fillZeros(into, 0, zeros);
-      return zeros;
+      return -Math.min(into.length, left, (extent?.offset ?? Infinity) - this.#position);
     }
     const within = this.#position - extent.offset;
     await this.#window.skipTo(extent.hostOffset + within);
-    const count = await this.#window.read(into.subarray(0, Math.min(into.length, extent.length - within)));
+    const count = await this.#window.readSparse(into.subarray(0, Math.min(into.length, extent.length - within)));
     if (count === 0) throw truncated(this.#member);
     return count;
   }

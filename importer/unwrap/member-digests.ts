@@ -4,12 +4,22 @@
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
 import type { DigestAlgorithm } from "../../formats/archives/manifest.ts";
+import { readSparse } from "../../formats/helpers/byte-stream.ts";
+import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 
 export class MemberDigests {
   readonly #hashes: ReadonlyMap<DigestAlgorithm, Hash>;
 
   constructor(algorithms: readonly DigestAlgorithm[]) {
     this.#hashes = new Map(algorithms.map((algorithm) => [algorithm, createHash(algorithm)]));
+  }
+
+  /** Reads and hashes the member's next bytes. If no digest is wanted, zeros are reported as by `readSparse`. */
+  async readSparse(content: ByteStream, into: Uint8Array): Promise<number> {
+    if (this.#hashes.size === 0) return await readSparse(content, into);
+    const count = await content.read(into);
+    this.update(into.subarray(0, count));
+    return count;
   }
 
   update(bytes: Uint8Array): void {

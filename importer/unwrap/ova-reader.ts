@@ -10,7 +10,7 @@ import { OvaDisks } from "../../formats/archives/ova-disks.ts";
 import { MAX_OVF_LENGTH } from "../../formats/archives/ova.ts";
 import type { OvfDrive } from "../../formats/archives/ovf-machine.ts";
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
-import { readFully } from "../../formats/helpers/byte-stream.ts";
+import { readFully, withRead } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";
@@ -190,13 +190,12 @@ export class OvaReader {
     const digests = new MemberDigests(this.#ova.digestsWanted(name, !this.#isIndexed));
     let size = 0;
     const read = async (into: Uint8Array): Promise<number> => {
-      const count = await stored.read(into);
-      digests.update(into.subarray(0, count));
-      size += count;
+      const count = await digests.readSparse(stored, into);
+      size += Math.abs(count);
       return count;
     };
-    yield { drives, size: entry.member.size, content: { read, close: () => undefined } };
-    for (const rest = new Uint8Array(HEAD_LENGTH); (await read(rest)) > 0;) await this.#input.pause();
+    yield { drives, size: entry.member.size, content: withRead({ readSparse: read, close: () => undefined }) };
+    for (const rest = new Uint8Array(HEAD_LENGTH); (await read(rest)) !== 0;) await this.#input.pause();
     await stored.close();
     this.#ova.markRead(drives, { name, size, digests: digests.finish() });
   }

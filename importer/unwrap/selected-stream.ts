@@ -2,6 +2,7 @@
  * Reads the members that were chosen from an archive's index, in one pass that also verifies the archive to its end.
  */
 import { checkDigest } from "../../formats/archives/choose-member.ts";
+import { withRead } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { corruptData } from "../../formats/codecs/errors.ts";
 import { MemberDigests } from "./member-digests.ts";
@@ -28,14 +29,13 @@ export function selectedStream(
     return { content: entry.open(), size, length: 0 };
   }
 
-  return {
-    async read(into) {
+  return withRead({
+    async readSparse(into) {
       while (!isChecked && into.length > 0) {
         if (current !== undefined) {
-          const count = await current.content.read(into);
-          current.length += count;
-          digests.update(into.subarray(0, count));
-          if (count > 0) return count;
+          const count = await digests.readSparse(current.content, into);
+          current.length += Math.abs(count);
+          if (count !== 0) return count;
           if (current.length !== (current.size ?? current.length)) throw mismatch();
         }
         const next = waiting.shift();
@@ -51,5 +51,5 @@ export function selectedStream(
       await walker.close();
       await outer.close();
     },
-  };
+  });
 }

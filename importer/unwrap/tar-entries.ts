@@ -4,6 +4,7 @@
 import type { Archive, Member, OnLink } from "../../formats/archives/archive.ts";
 import type { ArchiveEntry } from "../../formats/archives/compressed-archive.ts";
 import { checkMemberEnd } from "../../formats/archives/member-end.ts";
+import { withRead } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { checkFulfilled, checkNeed } from "../io/drive-parser.ts";
 import { StreamWindow } from "../io/stream-window.ts";
@@ -19,7 +20,10 @@ export async function* tarEntries(archive: Archive, input: ByteStream, onLink?: 
       last = value;
       const content = new MemberContent(value, window);
       const member = { name: value.name, size: value.size };
-      yield { member, open: () => ({ read: (into) => content.read(into), close: () => undefined }) };
+      yield {
+        member,
+        open: () => withRead({ readSparse: (into) => content.readSparse(into), close: () => undefined }),
+      };
       step = members.next();
     } else {
       checkNeed(value);

@@ -12,6 +12,7 @@
 import { isBesideDisk } from "../../../formats/archives/classify-member.ts";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import type { TarEntry } from "../../../formats/archives/tar/tar.ts";
+import { readSparse, withRead } from "../../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
@@ -281,8 +282,8 @@ class LayerSearch {
   #found({ path, size, content }: FoundFile): FoundDisk {
     let isChecked = false;
     const read = async (into: Uint8Array): Promise<number> => {
-      const count = await content.read(into);
-      if (count > 0 || into.length === 0 || isChecked) return count;
+      const count = await readSparse(content, into);
+      if (count !== 0 || into.length === 0 || isChecked) return count;
       isChecked = true;
       await this.#checkRest(path);
       return 0;
@@ -291,7 +292,7 @@ class LayerSearch {
       path,
       size,
       rest: this.#layer.rest,
-      stream: { read, close: () => this.#layer.close() },
+      stream: withRead({ readSparse: read, close: () => this.#layer.close() }),
       disksBelow: () => {
         this.#covered.replace(path);
         return disksBelow(this.#search, this.#index);

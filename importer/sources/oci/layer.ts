@@ -13,6 +13,7 @@ import { startsAsTar } from "../../../formats/archives/tar/header.ts";
 import { checkMemberEnd } from "../../../formats/archives/member-end.ts";
 import { tarEntries } from "../../../formats/archives/tar/tar.ts";
 import type { TarEntry } from "../../../formats/archives/tar/tar.ts";
+import { withRead } from "../../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { detectCodec } from "../../../formats/codecs/registry.ts";
@@ -84,7 +85,7 @@ export class Layer {
   /** The content of the current entry. */
   content(entry: TarEntry): ByteStream {
     const content = new MemberContent(entry, this.#window);
-    return { read: (into) => this.#guarded(() => content.read(into)), close: () => this.close() };
+    return withRead({ readSparse: (into) => this.#guarded(() => content.readSparse(into)), close: () => this.close() });
   }
 
   /**
