@@ -137,13 +137,18 @@ export class MemberChoice {
     return this.#sawDescriptor || this.#ova.hasManifest || /\.vmdk$/i.test(this.#taken?.name ?? "");
   }
 
+  /** Whether the manifest has been read, so that `digestsWanted` is no guess. */
+  get knowsDigest(): boolean {
+    return this.#sawDescriptor && this.#ova.hasManifest;
+  }
+
   /**
    * The algorithms with which a streaming driver must hash the member it is taking. If the manifest has been read, that
    * is the algorithm it lists, if any. Otherwise it is SHA-1 and SHA-256, in case a manifest follows. SHA-512 is too
    * rare to compute speculatively; `checkDigest` reports it as unsupported.
    */
   get digestsWanted(): readonly DigestAlgorithm[] {
-    if (!this.#sawDescriptor || !this.#ova.hasManifest || this.#taken === undefined) return ["sha1", "sha256"];
+    if (!this.knowsDigest || this.#taken === undefined) return ["sha1", "sha256"];
     const digest = this.#ova.digestOf(this.#taken.name);
     return digest === undefined ? [] : [digest.algorithm];
   }

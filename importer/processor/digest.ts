@@ -1,10 +1,13 @@
 /**
- * Computes the SHA-256 of a whole disk.
+ * Hashes a whole disk, for `--digest` or for an OVA's manifest.
  */
 import { createHash } from "node:crypto";
+import type { Hash } from "node:crypto";
+import { digestDiffers } from "../../formats/archives/ova-package.ts";
 import { readPieces } from "../engine/disk-reader.ts";
 import type { DiskPiece } from "../engine/disk-reader.ts";
 import { piecesOf } from "../targets/range-set.ts";
+import type { LateManifest } from "../unwrap/manifest-check.ts";
 import { readBack, withProgress } from "./read-back.ts";
 import type { Context, ImageFile } from "./state.ts";
 
@@ -19,11 +22,26 @@ export async function digestTarget(context: Context, size: number, source: Image
     context.target.kind === "null" && source !== undefined
       ? readPieces(source.image, source.file, context.options.decoders)
       : readBack(context, size);
-  const hash = createHash("sha256");
+  return (await hashPieces(context, "sha256", pieces, size)).digest("hex");
+}
+
+/** @throws FormatError FORMAT_CORRUPT if the written disk is not the one that the manifest lists */
+export async function checkLateManifest(context: Context, { name, digest, length, tail }: LateManifest): Promise<void> {
+  const hash = await hashPieces(context, digest.algorithm, readBack(context, length), length);
+  if (hash.update(tail).digest("hex") !== digest.hex) throw digestDiffers(name, digest.algorithm);
+}
+
+async function hashPieces(
+  context: Context,
+  algorithm: string,
+  pieces: Iterable<DiskPiece> | AsyncIterable<DiskPiece>,
+  size: number,
+): Promise<Hash> {
+  const hash = createHash(algorithm);
   for await (const { length, bytes } of withProgress(context, withShortHoles(pieces, size))) {
     hash.update(bytes ?? zeros.subarray(0, length));
   }
-  return hash.digest("hex");
+  return hash;
 }
 
 /** Cuts holes to the length of `zeros`, and pads the disk with holes up to `size`. */

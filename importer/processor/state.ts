@@ -12,6 +12,7 @@ import type { Source } from "../sources/source.ts";
 import type { Resources } from "../system/resources.ts";
 import type { EarlyFlush } from "../targets/early-flush.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
+import type { LateManifest } from "../unwrap/manifest-check.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import type { Meter } from "./meter.ts";
 import type { Role } from "./role.ts";
@@ -58,6 +59,8 @@ export interface ImageInput extends Input {
    * when the target is `null:` and cannot be read back.
    */
   readonly secondReading: ImageFile | undefined;
+  /** Filled at the end of a streamed archive, if its manifest follows a raw disk. */
+  readonly lateManifests: readonly LateManifest[];
 }
 
 /** The threads and state that write to the target while an image is copied. */

@@ -6,18 +6,17 @@
  * first file that does not look like a disk is buffered, and is used as the disk if no better candidate follows.
  */
 import type { Archive } from "../../formats/archives/archive.ts";
-import { checkDigest } from "../../formats/archives/choose-member.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { ArchiveContext, CompressedArchive } from "../../formats/archives/compressed-archive.ts";
 import { MAX_KEPT_MEMBER } from "../../formats/archives/member-rule.ts";
-import { bytesStream, withRead } from "../../formats/helpers/byte-stream.ts";
+import { bytesStream, readSparse, withRead } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
-import type { Warning } from "../../formats/disk-format.ts";
 import { identifyHead, refuseFileType } from "../../formats/identify/identify.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
-import { MemberDigests } from "./member-digests.ts";
+import { withManifestCheck } from "./manifest-check.ts";
+import type { OnLateManifest } from "./manifest-check.ts";
 import { MemberWalker } from "./member-walker.ts";
 import type { ListEntries, WalkOptions } from "./member-walker.ts";
 import { tarEntries } from "./tar-entries.ts";
@@ -37,6 +36,7 @@ export interface MemberStreamOptions
    * Called at the end of the archive, once the choice of member is certain. `chosen` includes the archive's warnings.
    */
   readonly onChosen?: (chosen: ChosenMember) => void;
+  readonly onLateManifest?: OnLateManifest | undefined;
 }
 
 /** @throws FormatError from MemberChoice or the archive, here or in the stream's `read` */
@@ -54,23 +54,21 @@ export async function openMemberStream(
   try {
     const taken = await untilTaken(walker, options.isRaw === true);
     options.onTaken?.(taken.name);
-    // Hash the member in case an OVA manifest follows. Hashing doubles the time, and zip and 7z have their own CRCs, so
-    // their members are hashed only if files of an OVF package have already been seen.
-    const hashes = archive.name === "tar" || walker.choice.sawPackageFiles;
-    const digests = new MemberDigests(hashes ? walker.choice.digestsWanted : []);
+    const { content, check } = await withManifestCheck(
+      taken.content,
+      archive.name,
+      walker.choice,
+      options.onLateManifest,
+    );
     let isChecked = false;
     return withRead({
       async readSparse(into) {
         if (isChecked) return 0;
-        const count = await digests.readSparse(taken.content, into);
+        const count = await readSparse(content, into);
         if (count !== 0) return count;
         const chosen = await confirm(walker, taken.index);
-        if (hashes) checkDigest(chosen, digests.finish());
-        options.onChosen?.(
-          hashes || chosen.digest === undefined
-            ? chosen
-            : { ...chosen, warnings: [...chosen.warnings, MANIFEST_UNCHECKED] },
-        );
+        const warnings = [...chosen.warnings, ...check(chosen)];
+        options.onChosen?.({ ...chosen, warnings });
         isChecked = true;
         return 0;
       },
@@ -81,11 +79,6 @@ export async function openMemberStream(
     throw error;
   }
 }
-
-const MANIFEST_UNCHECKED: Warning = {
-  code: "OVA_MANIFEST_UNCHECKED",
-  message: "the OVF manifest comes after the disk, so only the archive's CRC-32 was verified",
-};
 
 /**
  * Returns a placeholder stream for a large member that is not a disk. It is read only if the archive has no other file,

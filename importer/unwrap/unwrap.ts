@@ -29,6 +29,7 @@ import { openMember } from "./archive-file.ts";
 import { openMemberStream, streamWalker } from "./archive-stream.ts";
 import { detectInFile, detectInStream, readHead } from "./detect-image.ts";
 import type { DetectOptions } from "./detect-image.ts";
+import type { OnLateManifest } from "./manifest-check.ts";
 import type { WalkOptions } from "./member-walker.ts";
 import { selectMember } from "./select-member.ts";
 import type { SelectOptions, Selection } from "./select-member.ts";
@@ -50,6 +51,7 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions
   readonly verbatimOnceDecoded?: boolean;
   /** Set when unpacking a tree of files: only compression is removed, and the tar reader validates the rest. */
   readonly isTree?: boolean;
+  readonly onLateManifest?: OnLateManifest | undefined;
   /** Closing these resources cancels the search for an archive's disk. */
   readonly resources?: Resources;
   /** Opens a spill file for an archive that cannot be read without its index. `resources` closes the file. */
@@ -181,6 +183,7 @@ export async function unwrapStream(
           usedMember: options.usedMember,
           configuration: options.configuration,
           onDescriptor: options.onDescriptor,
+          onLateManifest: options.onLateManifest,
           onTaken: (name) => (options = within(name, options)),
           onChosen: (chosen) => addMember(found, chosen),
         });

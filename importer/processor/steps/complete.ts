@@ -11,7 +11,7 @@ import type { ChangeCheck } from "../../sources/changes/changes.ts";
 import type { Source } from "../../sources/source.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { BaseTarget, Target } from "../../targets/target.ts";
-import { digestTarget } from "../digest.ts";
+import { checkLateManifest, digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, Input } from "../state.ts";
@@ -42,8 +42,10 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     throwIfInterrupted(signal);
     if (role.followedBy !== "overlay") target.flush(options.verify);
   });
-  meter.expectChecks((options.verify ? verifiedSize(state) : 0) + (options.digest ? finalSize : 0));
+  const hashed = input.lateManifests.reduce((sum, { length }) => sum + length, 0);
+  meter.expectChecks(hashed + (options.verify ? verifiedSize(state) : 0) + (options.digest ? finalSize : 0));
   if (options.verify) await verifyTarget(context, state);
+  for (const late of input.lateManifests) await checkLateManifest(context, late);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
   // Check again, because flushing and verifying may have added warnings.

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
+import { withRead } from "../../../formats/helpers/byte-stream.ts";
 import { StreamWindow } from "../../../importer/io/stream-window.ts";
 import { MemberContent } from "../../../importer/unwrap/member-content.ts";
 import { readAll } from "../../support/fakes/http-client.ts";
@@ -29,16 +30,21 @@ describe("MemberContent", () => {
       { offset: 20, length: 1, hostOffset: 19 },
     ];
     const content = new MemberContent({ name: "disk", size: 23, extents }, windowOf(OUTER));
-    const bytes = await readAll({ read: (into) => content.read(into), close: () => undefined });
+    const bytes = await readAll(withRead({ readSparse: (into) => content.readSparse(into), close: () => undefined }));
     assert.equal(bytes.toString("latin1"), `\0\x001236789abcde${"\0".repeat(6)}j\0\0`);
-    assert.equal(await content.read(new Uint8Array(1)), 0);
+    assert.equal(await content.readSparse(new Uint8Array(1)), 0);
   });
 
   it("fails with FORMAT_CORRUPT if the archive ends inside the member", async () => {
     const member = { name: "disk", size: 30, extents: [{ offset: 0, length: 30, hostOffset: 0 }] };
     const content = new MemberContent(member, windowOf(OUTER));
-    await assert.rejects(readAll({ read: (into) => content.read(into), close: () => undefined }), (error) => {
-      return error instanceof FormatError && error.code === "FORMAT_CORRUPT" && /inside its member/.test(error.message);
-    });
+    await assert.rejects(
+      readAll(withRead({ readSparse: (into) => content.readSparse(into), close: () => undefined })),
+      (error) => {
+        return (
+          error instanceof FormatError && error.code === "FORMAT_CORRUPT" && /inside its member/.test(error.message)
+        );
+      },
+    );
   });
 });
