@@ -1,29 +1,40 @@
+import { withRead } from "../helpers/byte-stream.ts";
 import type { ByteStream } from "../helpers/byte-stream.ts";
+import { copyBytes } from "../helpers/bytes.ts";
 import { closedStream } from "./errors.ts";
+
+/** Bytes, or a count of zeros. */
+export type Piece = Uint8Array | number;
 
 /**
  * Reads the pieces of a generator as a stream. A piece is fully copied before the next is requested, so its buffer can be reused.
  * @param input what the generator reads; it is closed with the stream
  */
-export function generatedStream(source: AsyncIterable<Uint8Array>, input: Pick<ByteStream, "close">): ByteStream {
+export function generatedStream(source: AsyncIterable<Piece>, input: Pick<ByteStream, "close">): ByteStream {
   const pieces = source[Symbol.asyncIterator]();
   let pending: Uint8Array = new Uint8Array(0);
-  let next: Promise<IteratorResult<Uint8Array>> | undefined;
+  let zeros = 0;
+  let next: Promise<IteratorResult<Piece>> | undefined;
   let isClosed = false;
   const assertOpen = (): void => {
     if (isClosed) throw closedStream();
   };
-  return {
-    async read(into) {
+  return withRead({
+    async readSparse(into) {
       assertOpen();
-      while (pending.length === 0) {
+      while (pending.length === 0 && zeros === 0) {
         // A rejection stays in `next`: a generator that has thrown would report a normal end.
         const { done, value } = await (next ??= pieces.next()).finally(assertOpen);
         if (done === true) return 0;
-        [pending, next] = [value, undefined];
+        if (typeof value === "number") zeros = value;
+        else pending = value;
+        next = undefined;
       }
+      const count = Math.min(zeros, into.length);
+      zeros -= count;
+      if (count > 0) return -count;
       const part = pending.subarray(0, into.length);
-      into.set(part);
+      copyBytes(into, part);
       pending = pending.subarray(part.length);
       return part.length;
     },
@@ -32,5 +43,5 @@ export function generatedStream(source: AsyncIterable<Uint8Array>, input: Pick<B
       isClosed = true;
       return input.close();
     },
-  };
+  });
 }

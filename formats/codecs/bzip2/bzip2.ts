@@ -7,6 +7,7 @@ import { hasMagic, isZero, MIB } from "../../helpers/bytes.ts";
 import type { Codec } from "../codec.ts";
 import { corruptData, trailingData, truncatedData } from "../errors.ts";
 import { generatedStream } from "../generated-stream.ts";
+import type { Piece } from "../generated-stream.ts";
 import { BlockQueue } from "./queue.ts";
 import { BLOCK_MARKER, END_MARKER, MARKER_BITS, readBits } from "./segments.ts";
 import type { Segment } from "./segments.ts";
@@ -29,7 +30,7 @@ export const bzip2: Codec = {
   },
 };
 
-async function* decodeStreams(queue: BlockQueue, input: ByteStream): AsyncGenerator<Uint8Array> {
+async function* decodeStreams(queue: BlockQueue, input: ByteStream): AsyncGenerator<Piece> {
   let crc = 0;
   for (;;) {
     const segment = await queue.next();

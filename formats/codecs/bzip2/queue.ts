@@ -2,15 +2,17 @@
  * The segments of a bzip2 file in order. The blocks after the current one are already being decoded on other threads.
  */
 import type { ByteStream } from "../../helpers/byte-stream.ts";
-import { MIB } from "../../helpers/bytes.ts";
+import { isZero, MIB } from "../../helpers/bytes.ts";
 import { reserveMemory } from "../budget.ts";
 import type { Reservation } from "../budget.ts";
 import type { DecodeOptions } from "../codec.ts";
 import { closedStream, corruptData, missingLibrary, truncatedData } from "../errors.ts";
+import type { Piece } from "../generated-stream.ts";
 import { openLibbz2 } from "../system/libbz2.ts";
 import type { Bz2Decoder, Libbz2 } from "../system/libbz2.ts";
 import { asStream, BLOCK_MARKER, joinSegments, splitAtMarkers } from "./segments.ts";
 import type { Segment } from "./segments.ts";
+import { ZeroBlocks } from "./zero-blocks.ts";
 
 /** Output that a block may have ready. Runs of equal bytes can make it longer; the rest is then decoded in its turn. */
 const OUTPUT_LENGTH = 4 * MIB;
@@ -34,6 +36,7 @@ export class BlockQueue {
   /** The first is the current one. */
   readonly #entries: Entry[] = [];
   readonly #freeOutputs: Uint8Array[] = [];
+  readonly #zeroBlocks = new ZeroBlocks();
   #isClosed = false;
 
   constructor(input: ByteStream, options: DecodeOptions) {
@@ -59,13 +62,22 @@ export class BlockQueue {
   }
 
   /** The output of the current segment, a block. Each piece is valid until the next is requested. */
-  async *decode(): AsyncGenerator<Uint8Array> {
+  async *decode(): AsyncGenerator<Piece> {
     for (let joins = 0; joins <= MAX_FALSE_MARKERS; joins++) {
       const { segment, decoder, output, produced } = this.#entries[0] as Required<Entry>;
-      let count = await produced;
-      if (count > 0) {
-        yield output.subarray(0, count);
-        while (count === output.length) yield output.subarray(0, (count = await decoder.read(output)));
+      const zeros = this.#zeroBlocks.lengthOf(segment);
+      if (zeros !== undefined) {
+        yield zeros;
+        return;
+      }
+      let [length, areZeros] = [0, true];
+      for (let count = await produced; count > 0; count = count < output.length ? 0 : await decoder.read(output)) {
+        length += count;
+        areZeros &&= isZero(output, 0, count);
+        yield areZeros ? count : output.subarray(0, count);
+      }
+      if (length > 0) {
+        if (areZeros) this.#zeroBlocks.add(segment, length);
         return;
       }
       // No output: the block continues past the marker that ends this segment.
@@ -85,6 +97,7 @@ export class BlockQueue {
   #start(segment: Segment): Entry {
     this.#assertOpen();
     if (segment.marker !== BLOCK_MARKER || this.#library === undefined) return { segment };
+    if (this.#zeroBlocks.lengthOf(segment) !== undefined) return { segment };
     const decoder = this.#library.decoder(asStream(segment));
     const output = this.#freeOutputs.pop() ?? Buffer.allocUnsafeSlow(OUTPUT_LENGTH);
     const produced = decoder.read(output);
