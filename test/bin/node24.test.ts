@@ -26,6 +26,13 @@ async function runWithoutGlibc(machineVersion: number) {
   });
 }
 
+it("finds its Node.js through a link, although PATH has no tools", () =>
+  withFolder((PATH) => {
+    fs.symlinkSync(path.join(SCRIPT, "..", "decant"), `${PATH}/decant`);
+    const result = spawnSync(`${PATH}/decant`, ["--version"], { env: { ...process.env, PATH }, encoding: "utf8" });
+    assert.partialDeepStrictEqual(result, { status: 0, stderr: "" });
+  }));
+
 describe("bin/node24 without glibc", () => {
   it("runs the machine's Node.js, also if the packaged one is first on PATH", async () => {
     assert.partialDeepStrictEqual(await runWithoutGlibc(24), { status: 0, stdout: "24\n", stderr: "" });
