@@ -9,6 +9,7 @@ import { UsageError, SourceError } from "../../errors.ts";
 import { Agents } from "../../http/connection/agents.ts";
 import type { AgentSettings } from "../../http/connection/agents.ts";
 import { isOutage } from "../../http/failure.ts";
+import { withLowerCaseNames } from "./aws-files.ts";
 
 /** AWS access keys. They are secrets. */
 export interface AwsCredentials {
@@ -62,11 +63,15 @@ export async function queryProviderChain(
   profile?: string,
 ): Promise<AwsCredentials | undefined> {
   const { defaultProvider } = await import("@aws-sdk/credential-provider-node");
+  // oxlint-disable-next-line node/no-process-env -- the files that the chain itself would choose
+  const { AWS_SHARED_CREDENTIALS_FILE, AWS_CONFIG_FILE } = process.env;
   const agents = new Agents(network);
   try {
     const httpsAgent = agents.for(new URL(`https://sts.${region}.amazonaws.com/`));
     const found = await defaultProvider({
       ...(profile === undefined ? {} : { profile }),
+      filepath: await withLowerCaseNames(AWS_SHARED_CREDENTIALS_FILE || "~/.aws/credentials"),
+      configFilepath: await withLowerCaseNames(AWS_CONFIG_FILE || "~/.aws/config"),
       timeout: METADATA_TIMEOUT_MS,
       maxRetries: 0,
       clientConfig: { region, requestHandler: { httpsAgent } },

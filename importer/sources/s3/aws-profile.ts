@@ -6,6 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import type { Environment } from "../../contract/config.ts";
+import { withLowerCaseNames } from "./aws-files.ts";
 
 /**
  * Adds the profile's endpoint and region to `env`, unless it sets them already. If `env` has an access key, no profile
@@ -15,7 +16,11 @@ export async function withProfileSettings(env: Environment): Promise<Environment
   const configFilepath = env["AWS_CONFIG_FILE"] || (env["HOME"] && path.join(env["HOME"], ".aws", "config"));
   if (env["AWS_ACCESS_KEY_ID"] || !configFilepath || !fs.existsSync(configFilepath)) return env;
   const { loadSharedConfigFiles } = await import("@smithy/shared-ini-file-loader");
-  const { configFile } = await loadSharedConfigFiles({ configFilepath, filepath: os.devNull, ignoreCache: true });
+  const { configFile } = await loadSharedConfigFiles({
+    configFilepath: await withLowerCaseNames(configFilepath),
+    filepath: os.devNull,
+    ignoreCache: true,
+  });
   const profile = configFile[env["AWS_PROFILE"] || "default"] ?? {};
   const services = configFile[`services.${profile["services"] ?? ""}`] ?? {};
   return {

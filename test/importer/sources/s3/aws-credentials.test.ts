@@ -6,6 +6,7 @@ import { inspect } from "node:util";
 import { SourceError, UsageError } from "../../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
 import { findAwsCredentials } from "../../../../importer/sources/s3/aws-credentials.ts";
+import { withProfileSettings } from "../../../../importer/sources/s3/aws-profile.ts";
 import { makeAuthority } from "../../../support/servers/certificates.ts";
 import { withServer } from "../../../support/servers/misbehaving-server.ts";
 import { requireTools } from "../../../support/tools.ts";
@@ -74,6 +75,16 @@ describe("AWS credentials", () => {
     assert.equal((await found({ AWS_PROFILE: "second" }))?.accessKeyId, "two");
     process.env["AWS_SHARED_CREDENTIALS_FILE"] = write("elsewhere", profiles.replace("one", "three"));
     assert.equal((await found())?.accessKeyId, "three");
+  });
+
+  it("may have names in upper case in both files, as may their endpoint", async () => {
+    const keys = "AWS_ACCESS_KEY_ID=Key\r\nAws_Secret_Access_Key = Se=Cret\r\n";
+    process.env["AWS_SHARED_CREDENTIALS_FILE"] = write("upper", `[One]\r\n${keys}`);
+    process.env["AWS_CONFIG_FILE"] = write("upper-config", `[profile Two]\n${keys}ENDPOINT_URL=http://127.0.0.1/A`);
+    for (const AWS_PROFILE of ["One", "Two"])
+      assert.partialDeepStrictEqual(await found({ AWS_PROFILE }), { accessKeyId: "Key", secretAccessKey: "Se=Cret" });
+    const env = await withProfileSettings({ ...process.env, AWS_PROFILE: "Two" });
+    assert.equal(env["AWS_ENDPOINT_URL"], "http://127.0.0.1/A");
   });
 
   it("come from credential_process, whose error output is not revealed", async () => {
