@@ -53,7 +53,8 @@ export function* replayLog(
       "FORMAT_CORRUPT",
       `the log at host offset ${hex(logOffset)} is in use but has no valid sequence of entries`,
       {
-        remedy: "The file is corrupt; attach the disk once on the system that wrote it, or download it again.",
+        remedy:
+          "If a VM is writing the disk, try again or shut it down. Otherwise attach the disk once on the system that wrote it, or download it again.",
       },
     );
   }

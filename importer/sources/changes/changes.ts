@@ -100,7 +100,7 @@ export async function confirmDamaged(
       : error instanceof SourceError && error.code === "SOURCE_CHECKSUM";
   if (
     error instanceof FormatError &&
-    error.advice === REMEDY.truncatedOrCorrupt &&
+    (error.code === "FORMAT_CORRUPT" || error.advice === REMEDY.truncatedOrCorrupt) &&
     !signal.aborted &&
     locks?.isShared === true &&
     locks.hasWriter

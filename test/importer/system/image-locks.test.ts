@@ -13,6 +13,7 @@ import { loadKernel } from "../../../importer/system/kernel.ts";
 import type { Kernel } from "../../../importer/system/kernel.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { encodeVolume } from "../../../importer/worker/clone/send-volume.ts";
+import { buildVhdx, writeLog } from "../../support/builders/vhdx.ts";
 import { runCommand } from "../../support/process/command-io.ts";
 import { isQemuLockedOut, whileQemuHolds } from "../../support/process/qemu-holder.ts";
 import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
@@ -90,6 +91,20 @@ describe("a source that QEMU has open for writing", { skip }, () => {
           assert.equal(shared.status, 0, shared.stderr);
           assert.match(shared.stderr, /SOURCE_IN_USE/);
         }
+      });
+    });
+  });
+
+  it("is not called corrupt under -U while its VHDX log is half written", async () => {
+    await withImage(async (image) => {
+      const file = buildVhdx({ disk: Buffer.alloc(2 ** 20) });
+      writeLog(file, []);
+      fs.writeFileSync(image, file);
+      const run = () => convert(image, "null:", { forceShare: true });
+      await assert.rejects(run, { code: "FORMAT_CORRUPT" });
+      await whileQemuHolds(["-f", "raw", image], async () => {
+        await assert.rejects(run, { code: "SOURCE_CHANGED", message: /is in use/ });
+        await assert.rejects(openMap(image, { forceShare: true }), { remedy: /^If a VM is writing/ });
       });
     });
   });
