@@ -34,6 +34,9 @@ const BYTES: readonly Column[] = [
 
 const ALONE = [...TIME, ...BYTES].filter(({ title }) => ["seconds", "CPU s", "peak MB", "read MB/s"].includes(title));
 
+/** With it, a row of ALONE fits 80 columns. */
+const MAX_NAME_LENGTH = 28;
+
 const LEGEND =
   `seconds: median, with start-up; range: minimum and maximum. ratio: seconds divided by the first row's; above 1,
 the first row is faster. peak: peak RSS of all processes; cgroup: peak cgroup memory, including page cache.
@@ -82,14 +85,20 @@ function isAlone({ entries }: Work): boolean {
 
 /** What the whole process took, in one row for each source. */
 function aloneText(works: readonly Work[], columns: number): string {
-  const entries = works.flatMap((work, at) =>
+  const entries = works.flatMap((work) =>
     work.entries.map((entry) => ({
       ...entry,
-      name: `${works.length > 1 ? `source ${at + 1}` : entry.name}, with start-up`,
+      name: `${works.length > 1 ? shortName(work) : entry.name}, with start-up`,
     })),
   );
   const skipped = new Set(works.map(({ leftOut }) => leftOutText(leftOut)).filter((text) => text !== ""));
   return [...table(entries, ALONE), ...skipped.values().map((text) => wrap(`skipped: ${text}`, columns, 2))].join("\n");
+}
+
+/** The end of the source's name, which tells the sources apart: "from a file" for the generated sample. */
+function shortName({ source }: Work): string {
+  const name = shown(source).replace(/^generated sample, /, "");
+  return name.length > MAX_NAME_LENGTH ? `…${name.slice(1 - MAX_NAME_LENGTH)}` : name;
 }
 
 function workText(work: Work, columns: number): string {

@@ -24,6 +24,22 @@ describe("resultTable", () => {
     assert.match(text, /\n\n +seconds +CPU s +peak MB +read MB\/s\ndecant.*, with start-up[ \d.]+\n$/);
   });
 
+  it("names the source in each such row", () => {
+    const report = sampleReport();
+    const alone = { ...report.works[0], entries: report.works[0].entries.slice(0, 1), leftOut: [] };
+    const works = ["generated sample, from a file", `${"/long".repeat(9)}/b.vmdk`].map((source) => ({
+      ...alone,
+      source,
+    }));
+    const [first, second] = resultTable({ ...report, works }, 80)
+      .trimEnd()
+      .split("\n")
+      .slice(-2);
+    assert.match(first, /^from a file, with start-up/);
+    assert.match(second, /^….*\/b\.vmdk, with start-up/);
+    assert.ok(second.length <= 80);
+  });
+
   it("prints no control characters from source names", () => {
     assert.doesNotMatch(resultTable(sampleReport(), 80).replaceAll("\n", ""), /\p{Cc}/u);
   });
