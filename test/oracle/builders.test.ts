@@ -51,11 +51,17 @@ const images: readonly BuiltImage[] = [
     readers: { "qemu-img": byQemu("vmdk"), "7zz": by7Zip("VMDK") },
   },
   {
-    name: "vmdk, grains of each table last to first, padding at the end",
+    name: "vmdk, grains of each table last to first",
+    image: buildStreamOptimized(disk, { reversed: true }),
+    format: "vmdk",
+    readers: { "7zz": by7Zip("VMDK") },
+  },
+  {
+    name: "vmdk, the same with padding at the end",
     image: buildStreamOptimized(disk, { reversed: true, padding: 2 * KIB }),
     format: "vmdk",
-    // 7-Zip looks for the footer at the very end.
-    readers: { "7zz": by7Zip("VMDK", buildStreamOptimized(disk, { reversed: true })) },
+    // The other tools look for the footer at the very end.
+    readers: {},
   },
   {
     name: "vmdk, grains of 4 KiB, grain directory offset in the header",
@@ -196,12 +202,8 @@ function byQemuAfterReplay(file: string): Buffer {
   return byQemu("vhdx")(file);
 }
 
-/** @param instead what to read in place of the image, where 7-Zip is stricter */
-function by7Zip(type: string, instead?: Uint8Array): Reader {
-  return (file) => {
-    if (instead !== undefined) writeFileSync(file, instead);
-    return output("7zz", ["e", "-so", `-t${type}`, file]);
-  };
+function by7Zip(type: string): Reader {
+  return (file) => output("7zz", ["e", "-so", `-t${type}`, file]);
 }
 
 function byTar(member: string): Reader {
