@@ -2,7 +2,6 @@
 /**
  * The command line's entry point. Subcommands are loaded on demand, so that `decant --version` starts quickly.
  */
-import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import type { Completable } from "./completion.ts";
 import { confineHeapLimitToMainThread } from "./heap-limit.ts";
@@ -11,6 +10,8 @@ import { processIo } from "./output/command-io.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { report } from "./output/report-error.ts";
 import { wrapText } from "./output/wrap-text.ts";
+import { isCommandName, isVersionFlag, versionLine } from "./program.ts";
+import type { CommandName } from "./program.ts";
 
 interface Subcommand {
   readonly summary: string;
@@ -20,7 +21,7 @@ interface Subcommand {
   }>;
 }
 
-const subcommands: Readonly<Record<string, Subcommand>> = {
+const subcommands: Readonly<Record<CommandName, Subcommand>> = {
   convert: {
     summary: "convert an image to a raw disk or a qcow2 file",
     load: () => import("./convert.ts"),
@@ -75,26 +76,20 @@ Example: decant convert disk.qcow2 disk.raw
 `;
 }
 
-function version(): string {
-  // The relative path is the same from dist/ and from cmd/.
-  const file = readFileSync(new URL("../package.json", import.meta.url), "utf8");
-  return (JSON.parse(file) as { version: string }).version;
-}
-
 async function main(args: readonly string[], io: CommandIo): Promise<number> {
   const [name, ...rest] = args;
   if (name === undefined || name === "--help" || name === "-h" || name === "help") {
     const topic = name === "help" ? rest[0] : undefined;
-    if (topic !== undefined && Object.hasOwn(subcommands, topic)) return await main([topic, "--help"], io);
+    if (isCommandName(topic)) return await main([topic, "--help"], io);
     const output = name === undefined ? io.stderr : io.stdout;
     output.write(wrapText(help(), output.columns));
     return name === undefined ? 2 : 0;
   }
-  if (name === "--version" || name === "-V") {
-    io.stdout.write(`decant ${version()}\n`);
+  if (isVersionFlag(name)) {
+    io.stdout.write(versionLine());
     return 0;
   }
-  const subcommand = Object.hasOwn(subcommands, name) ? subcommands[name] : undefined;
+  const subcommand = isCommandName(name) ? subcommands[name] : undefined;
   if (subcommand === undefined) {
     const { suggestCommand } = await import("./options/command-line.ts");
     const advice = (await import("./options/other-tools.ts")).adviceForCommand(name);

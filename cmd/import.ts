@@ -19,9 +19,10 @@ import { standalone } from "../importer/worker/modes/standalone.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { explainPhases } from "../importer/phases.ts";
 import type { CommandIo } from "./output/command-io.ts";
-import { parseGoFlags } from "./options/go-flags.ts";
+import { parseGoFlags, refuseCommand } from "./options/go-flags.ts";
 import { processWorker } from "./options/process-worker.ts";
 import { CommonOption } from "./options/short-help.ts";
+import { versionLine } from "./program.ts";
 
 const HELP = `docs/worker.md lists the environment variables. The source argument and all options except --explain need --standalone.
 -v=N sets the log's verbosity, from 0 to 9. CDI's other logging flags, such as -alsologtostderr, are ignored.
@@ -78,6 +79,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const flags = parseGoFlags(args, (flag) =>
     define(io).options.some(({ short, long }) => flag === short || flag === long),
   );
+  if (flags.version) {
+    io.stdout.write(versionLine());
+    return EXIT_OK;
+  }
   if (flags.help) {
     parseCommand(define(io), [args.includes("-h") ? "-h" : "--help"]);
     return EXIT_OK;
@@ -104,6 +109,8 @@ function workerOf({ standalone: given, verbosity }: WorkerFlags, io: CommandIo):
     if (command.getOptionValue("verbose") === true) onTrace((text) => worker.log.info("trace", { text }));
     return { ...worker, args: { ...args, secrets } };
   } catch (error) {
+    // Only after a failure, because a source file may have the name of a command.
+    refuseCommand(given.rest[0]);
     if (error instanceof UsageError) error.message = withoutSecrets(error.message, secrets);
     throw error;
   }

@@ -5,11 +5,13 @@
 import { UsageError } from "../../importer/errors.ts";
 import { VOLUME_POLICIES } from "../../importer/worker/modes/volume-policy.ts";
 import type { VolumePolicy } from "../../importer/worker/modes/volume-policy.ts";
+import { isCommandName, isVersionFlag } from "../program.ts";
 
 export interface WorkerFlags {
   readonly verbosity: number;
   readonly explain: boolean;
   readonly help: boolean;
+  readonly version?: true;
   /** `rest` has the arguments that are not in Go's syntax. */
   readonly standalone?: { readonly volumePolicy: VolumePolicy; readonly rest: readonly string[] };
 }
@@ -42,7 +44,9 @@ export function parseGoFlags(args: readonly string[], isOption?: (flag: string) 
   );
   const given = readGoFlags(spelt, [], ["standalone", "force", "keep-existing"], rest);
   const [other] = rest;
+  if (isVersionFlag(other)) return { ...workerFlags(given), version: true };
   if (!isStandalone && other !== undefined) {
+    refuseCommand(other);
     const [flag] = /^-[^=]+/.exec(other) ?? [];
     if (flag !== undefined && isOption?.(flag) !== true) throw undefinedFlag(other);
     throw new UsageError(`${flag ?? "a source argument"} needs --standalone`);
@@ -55,6 +59,14 @@ export function parseGoFlags(args: readonly string[], isOption?: (flag: string) 
   if (force && given.has("keep-existing")) throw new UsageError("--force and --keep-existing are mutually exclusive");
   const volumePolicy = VOLUME_POLICIES[force ? "replace" : keeps ? "keep" : "refuse"];
   return { ...workerFlags(given), ...(standalone && { standalone: { volumePolicy, rest } }) };
+}
+
+/** `docker run IMAGE convert …` gives the command to the worker. @throws UsageError if `word` is a command */
+export function refuseCommand(word: string | undefined): void {
+  if (!isCommandName(word)) return;
+  throw new UsageError(`the worker, which is the image's entry point, has no command "${word}"`, {
+    remedy: `Use docker run --entrypoint decant IMAGE ${word} …, or in a pod, command: [decant].`,
+  });
 }
 
 /**

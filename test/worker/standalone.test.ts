@@ -349,6 +349,17 @@ describe("a worker without --standalone", () => {
       }
     }));
 
+  it("names the entry point if it is given a command", () =>
+    withFolder(async (folder) => {
+      for (const line of ["convert a b", "--standalone convert -O qcow2 a b", "import --standalone a"]) {
+        const { status, log } = await runWorker(workerPlace(folder), { args: line.split(" ") });
+        assert.equal(status, 2);
+        assert.match(log, /--entrypoint decant IMAGE (convert|import)/);
+      }
+      const { log } = await runWorker(workerPlace(folder), { args: ["--standalone", "convert"] });
+      assert.match(log, /SOURCE_NOT_FOUND/);
+    }));
+
   it("refuses --force, and a value that would turn --standalone off", () =>
     withFolder(async (folder) => {
       for (const flag of ["--force", "--keep-existing", "--standalone=yes"])

@@ -11,6 +11,7 @@ describe("parseGoFlags", () => {
     assert.deepEqual(parseGoFlags(["--v", "2", "-v=5"]), { ...none, verbosity: 5 });
     assert.deepEqual(parseGoFlags(["-logtostderr=true", "-stderrthreshold=INFO", "-vmodule=a=1"]), none);
     assert.deepEqual(parseGoFlags(["--explain", "-h"]), { ...none, explain: true, help: true });
+    assert.deepEqual(parseGoFlags(["-alsologtostderr", "--version"]), { ...none, version: true });
     assert.deepEqual(parseGoFlags(["-explain=false"]), none);
   });
 
