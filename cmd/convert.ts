@@ -136,7 +136,10 @@ export function define(io: CommandIo): Command {
         .choices(["auto", "bar", "plain", "json", "none"])
         .default("auto"),
     )
-    .option("-p", "show progress, as in qemu-img; it is on by default")
+    .option(
+      "-p",
+      "show progress, which is the default; it is not qemu-img's (N/100%), so scripts should use --progress json",
+    )
     .option("-q, --quiet", "print no progress and no summary, only warnings and errors");
   return addConnectionOptions(addQemuImgOptions(command));
 }
