@@ -5,14 +5,15 @@ import fs from "node:fs";
 import os from "node:os";
 import { targetCall } from "../errors.ts";
 import { filesystemAt } from "../system/filesystem.ts";
+import type { FilesystemKind } from "../system/filesystem.ts";
 import { kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 
 /**
- * The filesystems whose syncfs reports lost writes, by their type in linux/magic.h: ext4, XFS, Btrfs, and tmpfs, which
- * loses none. FUSE and overlayfs, for example, do not pass on the errors of the storage below them.
+ * The filesystems whose syncfs reports lost writes; tmpfs loses none. FUSE and overlayfs, for example, do not pass on
+ * the errors of the storage below them.
  */
-const REPORTS_LOST_WRITES: readonly number[] = [0xef53, 0x58465342, 0x9123683e, 0x01021994];
+const REPORTS_LOST_WRITES: readonly FilesystemKind[] = ["ext4", "xfs", "btrfs", "tmpfs"];
 
 export interface FilesystemSync extends Disposable {
   /** @throws a system error if any write to the filesystem has failed since this was opened */
@@ -28,8 +29,8 @@ export function openFilesystemSync(folder: string, kernel: Kernel | undefined): 
   const [major = 0, minor = 0] = os.release().split(/\D/, 2).map(Number);
   // Before Linux 5.8, syncfs succeeds even if writes were lost.
   if (kernel === undefined || major < 5 || (major === 5 && minor < 8)) return undefined;
-  const { type } = targetCall("open the directory", folder, () => filesystemAt(folder));
-  if (!REPORTS_LOST_WRITES.includes(type)) return undefined;
+  const { kind } = targetCall("open the directory", folder, () => filesystemAt(folder));
+  if (!REPORTS_LOST_WRITES.includes(kind)) return undefined;
   const fd = targetCall("open the directory", folder, () => fs.openSync(folder, fs.constants.O_DIRECTORY));
   return {
     sync() {

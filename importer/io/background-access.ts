@@ -1,19 +1,19 @@
 /**
  * Reads a local file on libuv's threads.
  */
+import { tuningOf } from "../system/tuning.ts";
 import { JoinedFiles, partAt, partsOf } from "./joined-files.ts";
 import { cannotRead, FileSegments, openLocalAccess, truncatedWhileRead } from "./random-access.ts";
 import type { FilePart, RandomAccess, ReadSpec } from "./random-access.ts";
 import { readSomeInBackground } from "./read-descriptor.ts";
 
-/** Shorter reads are made synchronously, because that costs less than handing them to a libuv thread. */
+/** Shorter reads are made synchronously, if the storage suits that. */
 const MIN_BACKGROUND_READ = 64 * 1024;
 
 export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
   const { segments, size } = spec;
   const parts = partsOf(spec);
-  // A direct read always waits for the storage.
-  const shortest = parts.some(({ direct }) => direct === true) ? 0 : MIN_BACKGROUND_READ;
+  const shortest = parts.every((part) => tuningOf(part).readsInline) ? MIN_BACKGROUND_READ : 0;
   const name = spec.parts === undefined ? spec.name : `a file of ${spec.name}`;
   const readAt = async (into: Uint8Array, offset: number): Promise<number> => {
     let done = 0;

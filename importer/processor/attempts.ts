@@ -26,7 +26,7 @@ import { trace } from "../system/trace.ts";
 export interface ImportEndpoints {
   readonly source: Source;
   readonly target: AnyTarget;
-  /** Reopens a local file, which only a lack of room for the extent size hint calls for. */
+  /** Reopens a local file. Used only to retry without the extent size hint. */
   readonly reopenFile?: (() => Promise<Source>) | undefined;
   /** Reopens the target after it was aborted. */
   readonly reopenTarget: (aborted: AnyTarget) => AnyTarget;
@@ -109,7 +109,7 @@ export class ImportAttempts {
     this.#history.push(restart);
     this.#sawChange ||= error instanceof SourceError && error.code === "SOURCE_CHANGED";
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
-    if (restart.cause === "no-room-for-hint") this.#role = { ...this.#role, reservedSpace: Infinity };
+    if (restart.cause === "no-room-for-hint") this.#role = { ...this.#role, omitsHint: true };
     const wasComplete =
       restart.cause === "mixed-versions" && this.progress.phase === "Complete" && error instanceof SourceError;
     if (this.#options.strict && wasComplete) {
@@ -142,7 +142,7 @@ function failureOf(
   const causes: Cause[] = restartCauses(source, error);
   if (saved?.restartCause !== undefined) causes.unshift(saved.restartCause);
   // A disk that is kept for resuming cannot lose its hint.
-  if (isFull(error) && target.spendsSpace === true && target.checkpoints?.exists !== true)
+  if (isFull(error) && target.hasOptionalHint === true && target.checkpoints?.exists !== true)
     causes.push("no-room-for-hint");
   if (error instanceof FormatError && error.context.holdsDisk === false && keepsTar === true)
     causes.push("tar-without-disk");
@@ -150,8 +150,8 @@ function failureOf(
 }
 
 /** For an import that cannot restart. A disk with a checkpoint keeps its hint, so it has to be deleted first. */
-function explainHint(error: unknown, { spendsSpace, checkpoints }: AnyTarget): unknown {
-  if (!isFull(error) || spendsSpace !== true) return error;
+function explainHint(error: unknown, { hasOptionalHint, checkpoints }: AnyTarget): unknown {
+  if (!isFull(error) || hasOptionalHint !== true) return error;
   const { advice = "" } = error;
   const first = checkpoints?.exists === true ? ", once its saved progress is deleted" : "";
   const local = advise`${advice} A sparse disk takes less space with ${OPTION.noHint}${first}.`;

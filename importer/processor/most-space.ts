@@ -1,6 +1,6 @@
 /**
- * The most space that an import may take on its target's filesystem, if the disk had no holes. A file target spends
- * space on a better layout only if that much is free.
+ * The most space that an import may take on its target's filesystem, if the disk had no holes. A file gets the
+ * optional extent size hint only if that much is free.
  */
 import type { Context, StateOf } from "./state.ts";
 
@@ -14,7 +14,7 @@ const SPILLED_DISKS = 2;
 export function mostSpace(
   { source, options, role }: Context,
   { outcome, input: { image, unwrapped } }: StateOf<"stream" | "random-access">,
-  finalSize = Infinity,
+  finalSize: number | undefined,
 ): number {
   const imageSize = unwrapped.wrappers.length === 0 ? source.size : undefined;
   const disk = image.virtualSize ?? imageSize ?? source.capacity ?? Infinity;
@@ -22,6 +22,8 @@ export function mostSpace(
   const maySpill = outcome === "stream" && image.virtualSize !== undefined;
   const spill = maySpill ? (imageSize ?? (hasSnapshots ? Infinity : SPILLED_DISKS * disk)) : 0;
   const copy = options.saved?.copy?.use === undefined ? 0 : (source.size ?? Infinity);
-  const withOverlays = role.followedBy === "overlay" ? (1 + SPILLED_DISKS) * finalSize : 0;
-  return Math.max(disk + spill, withOverlays) + copy + (role.reservedSpace ?? 0);
+  const withOverlays = role.followedBy === "overlay" ? (1 + SPILLED_DISKS) * (finalSize ?? Infinity) : 0;
+  // The temporary files are gone by the time that a VM fills the grown disk.
+  const grown = finalSize ?? options.finalSize(0);
+  return Math.max(Math.max(disk + spill, withOverlays) + copy, grown) + (role.reservedSpace ?? 0);
 }

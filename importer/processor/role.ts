@@ -19,8 +19,10 @@ export interface Role {
   readonly overlay?: OverlayHeader;
   /** Set if an overlay or other disks follow this run. The run then leaves the commit to its caller. */
   readonly followedBy?: "overlay" | "other disks" | undefined;
-  /** The bytes that this run must leave for later disks. With Infinity, it spends no space on its layout. */
+  /** The bytes that this run must leave for later disks. */
   readonly reservedSpace?: number;
+  /** An earlier attempt ran out of space with the optional extent size hint. */
+  readonly omitsHint?: boolean;
   /** If set, the run writes nothing. It only decodes the source again and computes the disk's checksums in `sums`. */
   readonly sums?: DiskSums;
   /** Lets the next run reuse a successful run's stream buffer (`slab`), since V8 is slow to free shared memory. */

@@ -105,7 +105,7 @@ function openRaw(name: string, options: TargetOptions): Target {
     return device;
   }
   const { extentSizeHint, nocow, reflink } = options;
-  const file = { preallocate, force, direct, resume, kernel, extentSizeHint, nocow, reflink };
+  const file = { preallocate, force, direct, resume, kernel, extentSizeHint, nocow, reflink, mayRepeat: force };
   if (stat === undefined) {
     checkFolder(name);
     // `missing/../disk` fails to stat but resolves to `disk`, which may exist, so check the resolved path too.

@@ -32,8 +32,8 @@ export interface BaseTarget {
    * the data only if a checkpoint exists.
    */
   readonly checkpoints?: CheckpointStore | undefined;
-  /** Whether the target spends space on its layout, because the `mostSpace` of `begin` was free. */
-  readonly spendsSpace?: boolean | undefined;
+  /** Whether the file has an extent size hint that nobody asked for, without which it may take less space. */
+  readonly hasOptionalHint?: boolean | undefined;
   /** Checks that the unfinished result still belongs to this run, as `commit` does. @throws TargetError TARGET_BUSY */
   requireOwn?(): void;
   /** Durably puts the result in place, and closes it. @throws TargetError, UsageError */
@@ -65,7 +65,8 @@ export interface Target extends BaseTarget {
    * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's
    * first and last MiB.
    * @param virtualSize the final disk size; undefined if unknown until the stream ends
-   * @param mostSpace the most bytes that the import takes if the disk has no holes, with its temporary files; default: no bound
+   * @param mostSpace the most bytes that the import takes with its temporary files, or that the disk takes once it is
+   *   full; default: no bound
    * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE, stating the needed and the available size; TARGET_IO
    */
   begin(virtualSize: number | undefined, mostSpace?: number): void;

@@ -74,7 +74,7 @@ describe("a disk's file on XFS", { skip: noXfs }, () => {
     onXfs(async ({ folder, disk }) => {
       const image = scattered(folder, 128);
       for (const [source, options] of [
-        [image, { size: "1Ti" }],
+        [image, { size: "128Mi" }],
         [image, { outputFormat: "qcow2" }],
         [image, { outputFormat: "qcow2", compression: "zstd" }],
         [fs.createReadStream(image), { direct: true }],

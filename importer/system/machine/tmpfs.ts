@@ -8,9 +8,6 @@ import { deviceFolder } from "../kernel.ts";
 import { osPath } from "../os-path.ts";
 import { readOrEmpty } from "./cgroup.ts";
 
-/** TMPFS_MAGIC and RAMFS_MAGIC of statfs(2). */
-const IN_MEMORY = new Set([0x0102_1994, 0x8584_58f6]);
-
 /** The most bytes of memory that writing to these paths can take. The paths need not exist yet. */
 export function tmpfsRoom(outputs: readonly string[]): number {
   const byFilesystem = new Map(outputs.flatMap(roomAt));
@@ -25,8 +22,8 @@ function roomAt(name: string): [filesystem: number, bytes: number][] {
       const backing = readOrEmpty(deviceFolder(stat.rdev), "loop/backing_file").trimEnd();
       return backing === "" ? [] : roomAt(backing);
     }
-    const { type, free, total } = filesystemAt(name);
-    return IN_MEMORY.has(type) ? [[stat.dev, total === 0 ? Infinity : free]] : [];
+    const { kind, free, total } = filesystemAt(name);
+    return kind === "tmpfs" || kind === "ramfs" ? [[stat.dev, total === 0 ? Infinity : free]] : [];
   } catch {
     return path.dirname(name) === name ? [] : roomAt(path.dirname(name));
   }

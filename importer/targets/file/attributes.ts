@@ -1,13 +1,9 @@
 /**
  * The attributes that decide how a filesystem lays out a disk's file: XFS's extent size hint, and Btrfs's nocow. Both can
  * be changed only while the file is empty.
- *
- * With a hint of 1 MiB, a write of 4 KiB allocates a whole MiB. So a hint that the user has not asked for is set only
- * if the disk would also fit without any holes.
  */
 import fs from "node:fs";
 import path from "node:path";
-import { MIB } from "../../../formats/helpers/bytes.ts";
 import { filesystemAt } from "../../system/filesystem.ts";
 import { readAttributes, setExtentSizeHint, setNocow } from "../../system/inode-attributes.ts";
 import type { InodeAttributes } from "../../system/inode-attributes.ts";
@@ -16,13 +12,16 @@ import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
 import { trace } from "../../system/trace.ts";
 import type { Findings } from "../findings.ts";
+import { chooseHint } from "./extent-size-hint.ts";
 
-/** What the user has asked for. As in qemu-img, 0 and false still let the file inherit from its directory. */
+/** What the user has asked for. As in qemu-img, a hint of 0 removes an inherited hint, but false leaves an inherited nocow. */
 export interface FileAttributes {
   readonly extentSizeHint?: number | undefined;
   readonly nocow?: boolean | undefined;
   /** The file then gets no attribute by default: a hint would waste space, and nocow would prevent the sharing. */
   readonly reflink?: boolean | undefined;
+  /** The user has allowed replacing a disk, and so is likely to replace this one too. */
+  readonly mayRepeat?: boolean | undefined;
 }
 
 interface NewFile {
@@ -34,58 +33,59 @@ interface NewFile {
   readonly findings: Findings;
 }
 
-/** qemu-img's default. */
-const DEFAULT_HINT = MIB;
-
-/** For the extent tree of a fragmented file, and for what XFS reserves during a write. */
-const MARGIN = { share: 0.01, bytes: 16 * MIB };
-
-// linux/magic.h
-const XFS = 0x58465342;
-const BTRFS = 0x9123683e;
+/** asm-generic/fcntl.h; Node.js lacks the constant. */
+const O_TMPFILE = 0o2000_0000 | fs.constants.O_DIRECTORY;
 
 /**
- * Gives an empty file the attributes that were asked for, or else those of the file that it replaces, or else its directory's.
+ * Gives an empty file the attributes that were asked for, or else those of the file that it replaces, or else those of
+ * any new file.
  * @param mostSpace as for `Target.begin`
- * @returns whether the file got a hint that neither the user nor the directory asks for
  * @throws errors of node:fs
  */
-export function chooseAttributes(file: NewFile, asked: FileAttributes, mostSpace: number): boolean {
+export function chooseAttributes(file: NewFile, asked: FileAttributes, mostSpace: number): void {
   const { name, fd, finalPath, kernel, findings } = file;
-  if (kernel === undefined) return false;
-  const { type, free } = orUndefined(() => filesystemAt(path.dirname(finalPath))) ?? { type: 0, free: 0 };
-  const isAsked = Boolean(asked.extentSizeHint) || asked.nocow === true;
-  if (type !== XFS && type !== BTRFS && !isAsked) return false;
-  const old = attributesAt(finalPath, kernel);
-  // What an unreadable directory passes on shows in the new file.
-  const folder = attributesAt(path.dirname(finalPath), kernel) ?? readAttributes(fd, kernel);
-  const inherited = folder.extentSizeHint;
-  const wanted = asked.extentSizeHint ?? (old?.extentSizeHint || inherited || DEFAULT_HINT);
-  const isOptional = asked.extentSizeHint === undefined && wanted !== inherited;
-  const needed = mostSpace * (1 + MARGIN.share) + MARGIN.bytes + wanted;
-  const shares = asked.reflink === true;
-  const isLeftOut = isOptional && (shares || type !== XFS || needed > free || hasQuota(fd, kernel));
-  const hint = (isLeftOut ? 0 : wanted) || inherited;
-  const nocow = (asked.nocow ?? (old?.nocow === true && !shares)) || folder.nocow;
+  if (kernel === undefined) return;
+  const { kind, free } = orUndefined(() => filesystemAt(path.dirname(finalPath))) ?? { kind: "other", free: 0 };
+  const isAsked = asked.extentSizeHint !== undefined || asked.nocow === true;
+  if (kind !== "xfs" && kind !== "btrfs" && !isAsked) return;
+  const old = attributesAt(finalPath, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK, kernel);
+  const inherited = inheritedAttributes(file, kernel);
+  const reflinks = asked.reflink === true;
+  const hint = chooseHint({
+    asked: asked.extentSizeHint,
+    inherited: inherited.extentSizeHint,
+    old: old && { hint: old.extentSizeHint, space: old.space },
+    isXfs: kind === "xfs",
+    reflinks,
+    hasQuota: hasQuota(fd, kernel),
+    free,
+    mostSpace,
+    mayRepeat: asked.mayRepeat === true,
+  });
+  const nocow = (asked.nocow ?? (old?.nocow === true && !reflinks)) || inherited.nocow;
   // Both are set in any case, since an emptied partial file still has an earlier run's attributes.
   setExtentSizeHint(fd, hint, kernel);
   setNocow(fd, nocow, kernel);
-  if (type === XFS)
-    trace(`extent size hint: ${hint}${isLeftOut && !shares ? ", since room for another is not certain" : ""}`);
-  const noteLost = (what: string): void => {
-    const why = shares ? "since it is to share blocks with the image" : "with which the disk may not fit";
-    findings.add("note", { code: "TARGET_NOTE", message: `${name} does not keep its ${what}, ${why}` });
-  };
-  if (isLeftOut && wanted === old?.extentSizeHint) noteLost(`extent size hint of ${wanted} bytes`);
-  if (!nocow && asked.nocow === undefined && old?.nocow === true) noteLost("nocow attribute");
-  return isOptional && !isLeftOut;
+  if (kind === "xfs") trace(`extent size hint: ${hint}, with ${free} bytes free for at most ${mostSpace}`);
+  const note = (text: string): void => findings.add("note", { code: "TARGET_NOTE", message: `${name} ${text}` });
+  const why = reflinks ? "since it is to share blocks with the image" : "with which it or its replacement may not fit";
+  if (asked.extentSizeHint === undefined && old?.extentSizeHint && old.extentSizeHint !== hint)
+    note(`does not keep its extent size hint of ${old.extentSizeHint} bytes, ${why}`);
+  if (!nocow && asked.nocow === undefined && old?.nocow === true) note(`does not keep its nocow attribute, ${why}`);
+  if (nocow && asked.nocow === false) note("has nocow, which its directory or mount gives to every new file");
 }
 
-/** What `chooseAttributes` returns, for the partial file of an earlier run. */
-export function hasOptionalHint({ fd, finalPath, kernel }: NewFile, asked: FileAttributes): boolean {
+/** Whether the file has an extent size hint that neither the user nor the directory asks for. */
+export function hasOptionalHint(file: NewFile, asked: FileAttributes): boolean {
+  const { fd, kernel } = file;
   if (kernel === undefined) return false;
-  const inherited = attributesAt(path.dirname(finalPath), kernel)?.extentSizeHint;
-  return ![0, inherited, asked.extentSizeHint].includes(readAttributes(fd, kernel).extentSizeHint);
+  const hint = readAttributes(fd, kernel).extentSizeHint;
+  return hint !== 0 && hint !== asked.extentSizeHint && hint !== inheritedAttributes(file, kernel).extentSizeHint;
+}
+
+/** Only a new file shows them: its directory does not show the mount's options, and the partial file may be an old one. */
+function inheritedAttributes({ fd, finalPath }: NewFile, kernel: Kernel): InodeAttributes {
+  return attributesAt(path.dirname(finalPath), O_TMPFILE | fs.constants.O_RDWR, kernel) ?? readAttributes(fd, kernel);
 }
 
 /** Reports what was asked for in vain. A target that is no file has no `fd`. */
@@ -104,10 +104,7 @@ export function reportUnmet(
     findings.unmetOption(`${name} did not get nocow, which needs a new file on Btrfs`);
 }
 
-/**
- * Under a quota, the free space proves nothing. statfs ignores the limits of users and groups, and may report a
- * project's limit even if the filesystem has less left.
- */
+/** statfs ignores the limits of users and groups, and may report a project's limit even if the filesystem has less left. */
 function hasQuota(fd: number, kernel: Kernel): boolean {
   if (readAttributes(fd, kernel).project !== 0) return true;
   const device = deviceNumber(fs.fstatSync(fd).dev);
@@ -115,11 +112,15 @@ function hasQuota(fd: number, kernel: Kernel): boolean {
   return mounts.split("\n").some((line) => line.split(" ")[2] === device && /,(?:usr|grp)quota\b/.test(line));
 }
 
-function attributesAt(name: string, kernel: Kernel): InodeAttributes | undefined {
-  const fd = orUndefined(() => fs.openSync(osPath(name), fs.constants.O_RDONLY | fs.constants.O_NONBLOCK));
+function attributesAt(
+  name: string,
+  flags: number,
+  kernel: Kernel,
+): (InodeAttributes & { readonly space: number }) | undefined {
+  const fd = orUndefined(() => fs.openSync(osPath(name), flags, 0o600));
   if (fd === undefined) return undefined;
   try {
-    return readAttributes(fd, kernel);
+    return { ...readAttributes(fd, kernel), space: fs.fstatSync(fd).blocks * 512 };
   } finally {
     fs.closeSync(fd);
   }

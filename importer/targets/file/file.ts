@@ -123,7 +123,7 @@ class FileTarget implements Target {
     isSlow: () => !this.#startsZeroed || this.#hidesHoles,
     drain: () => this.#writer.drain(),
   });
-  spendsSpace = false;
+  hasOptionalHint = false;
   readonly #finalPath: string;
   readonly #partial: string;
   readonly #options: FileOptions;
@@ -180,7 +180,7 @@ class FileTarget implements Target {
 
   begin(virtualSize: number | undefined, mostSpace = Infinity): void {
     this.requireOwn();
-    const { kernel, preallocate } = this.#options;
+    const { kernel } = this.#options;
     const file = { name: this.name, findings: this.findings, fd: this.#fd, finalPath: this.#finalPath, kernel };
     if (this.checkpoints?.isRestored !== true) {
       targetCall("empty", this.name, () => {
@@ -188,10 +188,9 @@ class FileTarget implements Target {
         removeCheckpoint(checkpointPath(this.#finalPath));
         if (fs.fstatSync(this.#fd).size > 0) fs.ftruncateSync(this.#fd, 0);
       });
-      // Preallocation also fills the part by which the disk grows.
-      const space = Math.max(mostSpace, preallocate === "off" ? 0 : (virtualSize ?? Infinity));
-      this.spendsSpace = targetCall("create", this.name, () => chooseAttributes(file, this.#options, space));
-    } else this.spendsSpace = hasOptionalHint(file, this.#options);
+      targetCall("create", this.name, () => chooseAttributes(file, this.#options, mostSpace));
+    }
+    this.hasOptionalHint = hasOptionalHint(file, this.#options);
     reportUnmet(file, this.#options);
     if (virtualSize !== undefined) this.#setLength(virtualSize);
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or

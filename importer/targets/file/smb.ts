@@ -10,12 +10,9 @@ const HIDDEN = 0x02;
 /** FILE_ATTRIBUTE_NORMAL, which is set to clear all attributes, because a value of 0 means "unchanged". */
 const NORMAL = 0x80;
 
-/** CIFS_SUPER_MAGIC and SMB2_SUPER_MAGIC. */
-const SMB_TYPES: readonly number[] = [0xff534d42, 0xfe534d42];
-
 /** On SMB, fallocate reports success but only sets the file's length, and Samba by default allocates nothing. */
 export function ignoresFallocate(folder: string): boolean {
-  return SMB_TYPES.includes(filesystemAt(folder).type);
+  return filesystemAt(folder).kind === "smb";
 }
 
 /**

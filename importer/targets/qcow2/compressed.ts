@@ -79,8 +79,8 @@ export class CompressedQcow2Target implements Target {
       : { ...file.writer, clusters: this.#clusters, compression: { type, level, staging } };
   }
 
-  get spendsSpace(): boolean | undefined {
-    return this.#file.spendsSpace;
+  get hasOptionalHint(): boolean | undefined {
+    return this.#file.hasOptionalHint;
   }
 
   begin(virtualSize: number | undefined, mostSpace = Infinity): void {

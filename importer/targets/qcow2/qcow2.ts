@@ -53,8 +53,8 @@ export class Qcow2Target implements Target {
     });
   }
 
-  get spendsSpace(): boolean | undefined {
-    return this.#file.spendsSpace;
+  get hasOptionalHint(): boolean | undefined {
+    return this.#file.hasOptionalHint;
   }
 
   begin(virtualSize: number | undefined, mostSpace = Infinity): void {

@@ -79,6 +79,7 @@ export function openWorkerDisk(
     ...common,
     ...attributes,
     force: mode.volumePolicy.overwrites,
+    mayRepeat: mode.volumePolicy.overwrites && !mode.volumePolicy.isNew,
     resume,
     mode: DISK_MODE,
     owner: undefined,
