@@ -44,9 +44,9 @@ export interface DiskOutlet {
   expect?(dataBytes: number): void;
 }
 
-/** The part of an outlet that copying a random-access image uses. */
+/** The part of an outlet that a download uses. */
 export interface CopyOutlet extends Omit<DiskOutlet, "pool" | "checkFits" | "zeros"> {
-  readonly pool: Omit<JobPool, "totals" | "close">;
+  readonly pool: Pick<JobPool, "submit" | "waitForJob"> & Partial<Pick<JobPool, "expectDecoding">>;
   /** Whether the disk from this offset on has become unnecessary, so that a download may leave it out. */
   skipsFrom?(offset: number): boolean;
 }
@@ -57,7 +57,7 @@ export function routeExtent(extent: Extent, outlet: CopyOutlet): DataExtent | un
   if (extent.kind !== "data") return undefined;
   if (extent.stored.encoding === "inline") outlet.inline(extent.stored.bytes, extent.offset);
   else {
-    if (extent.stored.encoding !== "plain" && extent.stored.encoding !== "vhd-block") outlet.pool.expectDecoding();
+    if (extent.stored.encoding !== "plain" && extent.stored.encoding !== "vhd-block") outlet.pool.expectDecoding?.();
     return { offset: extent.offset, length: extent.length, stored: extent.stored };
   }
   return undefined;

@@ -32,3 +32,12 @@ export async function* interruptible<T>(items: Iterable<T> | AsyncIterable<T>, s
     throwIfInterrupted(signal);
   }
 }
+
+/** Returns a function for a long loop to await, which shares the event loop and throws Interrupted after the signal. */
+export function interruptionPoint(signal: AbortSignal | undefined): () => Promise<void> {
+  const yielder = new EventLoopYielder();
+  return async () => {
+    await yielder.due();
+    throwIfInterrupted(signal);
+  };
+}

@@ -7,7 +7,7 @@ import { openCacheAdvice } from "../../io/cache-advice.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import { READS_AHEAD, runAhead } from "../../io/read-ahead.ts";
 import { throttledFile } from "../../io/throttle.ts";
-import type { CopyOutlet } from "../disk-outlet.ts";
+import type { DiskOutlet } from "../disk-outlet.ts";
 import { JobBuffers } from "../jobs/job-buffers.ts";
 import { ITEM, ITEM_FIELDS, itemField } from "../jobs/job.ts";
 import { RUN_LENGTH } from "../jobs/planner.ts";
@@ -16,10 +16,10 @@ import { prefetching } from "./prefetch.ts";
 
 export class JobReader {
   readonly #file: RandomAccess;
-  readonly #outlet: CopyOutlet;
+  readonly #outlet: DiskOutlet;
   readonly #buffers = new JobBuffers(RUN_LENGTH);
 
-  constructor({ spec, pace }: RandomAccess, outlet: CopyOutlet) {
+  constructor({ spec, pace }: RandomAccess, outlet: DiskOutlet) {
     this.#file = throttledFile(openBackgroundAccess(spec), pace);
     this.#outlet = outlet;
   }

@@ -13,13 +13,13 @@ import { Interrupted } from "../../errors.ts";
 import { endOf } from "../../io/pieces.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import { EventLoopYielder, interruptible } from "../../system/event-loop-yielder.ts";
-import { copyDisk } from "../copy-disk.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
 import { ExtentReader } from "../disk-reader.ts";
 import type { DiskPiece, DiskReader } from "../disk-reader.ts";
 import { firstDifference } from "../first-difference.ts";
 import { ITEM_FIELDS, itemExtent } from "../jobs/job.ts";
 import type { Job } from "../jobs/job.ts";
+import { RemoteCopier } from "./copy-remote-disk.ts";
 
 /** This much of each hole is compared immediately. The rest waits, since reading it would leave the connection idle. */
 const EARLY_HOLE_LENGTH = MIB;
@@ -65,7 +65,8 @@ export class RemoteComparison implements Disposable {
     const size = image.virtualSize ?? 0;
     this.#limit = end;
     try {
-      await copyDisk(image, file, this.#outlet(), this.#signal);
+      await new RemoteCopier(file, this.#outlet(), this.#signal).copy(image);
+      await this.#turn;
     } finally {
       // After a failure, other connections may still deliver jobs, which must not use the readers any more.
       await this.#inTurn(() => Promise.reject(new Interrupted())).catch(() => undefined);
@@ -89,15 +90,11 @@ export class RemoteComparison implements Disposable {
     };
     return {
       pool: {
-        isInline: false,
-        threads: 1,
-        expectDecoding: () => undefined,
         submit: async (job, done) => {
           await this.#inTurn(() => this.#compareJob(job));
           done?.({ zeroRanges: new Float64Array(0) });
         },
         waitForJob: () => Promise.resolve(false),
-        drain: () => this.#turn,
       },
       skipsFrom: (offset) => offset >= this.#limit,
       data: () => undefined,

@@ -10,6 +10,7 @@ import type { DiskImage, DiskTables, Extent } from "../../../formats/disk-format
 import { driveParser } from "../../io/drive-parser.ts";
 import { extentsAhead, extentsOf } from "../../io/extents-ahead.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
+import { interruptionPoint } from "../../system/event-loop-yielder.ts";
 import { routeExtent } from "../disk-outlet.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
 import { JobDownload } from "./download-jobs.ts";
@@ -27,17 +28,15 @@ export class RemoteCopier {
   #diskBytes = 0;
   #storedBytes = 0;
 
-  /** @param pause yields to the event loop, so that signals are handled */
-  constructor(file: RandomAccess, network: Network, outlet: CopyOutlet, pause: () => Promise<void>) {
-    const download = new JobDownload(network.downloader, outlet);
-    this.#network = network;
+  constructor(file: RandomAccess, outlet: CopyOutlet, signal: AbortSignal | undefined) {
+    const { downloader, cache } = file;
+    if (downloader === undefined || cache === undefined) throw new Error("the image is not remote");
+    const download = new JobDownload(downloader, outlet);
+    this.#network = { downloader, cache };
     this.#file = file;
     this.#outlet = outlet;
-    this.#pause = pause;
-    this.#sweep = new FileSweep(file.size, async (jobs) => {
-      await outlet.settle();
-      await download.run(jobs, pause);
-    });
+    this.#pause = interruptionPoint(signal);
+    this.#sweep = new FileSweep(file.size, (jobs) => download.run(jobs, this.#pause));
   }
 
   /** Resolves once all jobs are submitted. @throws FormatError, SourceError, TargetError */

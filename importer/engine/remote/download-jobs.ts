@@ -49,6 +49,7 @@ export class JobDownload implements PieceSink<JobPiece> {
    * @param pause lets signals be handled while an earlier run's data is read back from the target
    */
   async run(jobs: IterableIterator<FileJob>, pause: () => Promise<void>): Promise<void> {
+    await this.#outlet.settle();
     const repeated: JobPiece[] = [];
     while (this.#outlet.ledger?.isReadingBack === true) {
       const next = jobs.next();

@@ -1,0 +1,60 @@
+/**
+ * Copies a local image to a target, a batch of extents at a time.
+ */
+import type { DiskImage } from "../../../formats/disk-format.ts";
+import { dataBytesFrom } from "../../io/data-bytes.ts";
+import { dataRanges } from "../../io/data-ranges.ts";
+import { extentsAhead } from "../../io/extents-ahead.ts";
+import type { RandomAccess } from "../../io/random-access.ts";
+import { interruptionPoint } from "../../system/event-loop-yielder.ts";
+import { PAGE } from "../../system/page-aligned.ts";
+import { routeExtent } from "../disk-outlet.ts";
+import type { DiskOutlet } from "../disk-outlet.ts";
+import { ENCODED_RUN_LENGTH, JobPlanner, RUN_LENGTH } from "../jobs/planner.ts";
+import { jobsInDiskOrder } from "./disk-order.ts";
+import { JobReader } from "./read-jobs.ts";
+
+/** Resolves once all jobs are submitted. */
+export async function copyLocalDisk(
+  image: DiskImage,
+  file: RandomAccess,
+  outlet: DiskOutlet,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const pause = interruptionPoint(signal);
+  const runLength = runLengthOf(file);
+  const planner = new JobPlanner(file.size, runLength);
+  const reader = new JobReader(file, outlet);
+  const runBatch = async (): Promise<void> => {
+    await outlet.settle();
+    // Worker threads run only to decode or compress, and each has the buffers of several jobs.
+    const length = outlet.pool.isInline ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
+    await reader.run(jobsInDiskOrder(planner.pieces(length), file.size, length));
+  };
+  const holes = dataRanges(file, outlet.grain);
+  let listedBytes = 0;
+  let needsTotal = outlet.expect !== undefined;
+  for await (const extents of extentsAhead(image, file)) {
+    for (const extent of extents) {
+      for (const part of holes.split(extent)) {
+        if (planner.isFull && needsTotal) {
+          outlet.expect?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, pause)));
+          needsTotal = false;
+        }
+        if (planner.isFull) await runBatch();
+        const data = routeExtent(part, outlet);
+        if (data !== undefined) planner.add(data);
+        listedBytes += data?.length ?? 0;
+      }
+    }
+    await outlet.settle();
+    // A stretch of the disk without data starts no job, so nothing above has yielded to the event loop.
+    await pause();
+  }
+  await runBatch();
+}
+
+/** Under a low rate limit jobs are short, so that the writes are as even as the reads. */
+function runLengthOf({ pace }: RandomAccess): number {
+  return Math.min(RUN_LENGTH, Math.max(PAGE, 2 ** Math.floor(Math.log2(pace?.pieceLength ?? Infinity))));
+}
