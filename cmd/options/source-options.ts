@@ -15,6 +15,10 @@ export function addSourceOptions(command: Command): Command {
       "apply a qcow2 overlay, such as an incremental backup; repeat it for several, oldest first",
       (name: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), name],
     )
+    .option(
+      "--file-order",
+      "read a local image from start to end, for a mount that seeks slowly; may fragment the disk",
+    )
     .addOption(forceShareOption());
 }
 

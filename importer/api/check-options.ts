@@ -105,6 +105,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   resume: FLAG,
   scratch: TEXT,
   onProgress: FUNCTION,
+  fileOrder: FLAG,
   onNote: FUNCTION,
 };
 

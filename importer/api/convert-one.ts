@@ -66,8 +66,8 @@ export async function convertOne(
     saving: {
       paths: progressPaths(targetName, stateFolderOf(call.env)),
       preallocates: (options.preallocate ?? "off") !== "off",
-      onNote: callbacks.guard((note) => wordWarnings([note]).forEach((worded) => onNote?.(worded))),
     },
+    onNote: callbacks.guard((note) => wordWarnings([note]).forEach((worded) => onNote?.(worded))),
     policy(source) {
       call.warnings.push(...(warningsOf?.(source) ?? []));
       return policy;

@@ -3,6 +3,7 @@
  * added here protects each of them.
  */
 import path from "node:path";
+import type { Warning } from "../../formats/disk-format.ts";
 import { amended, FormatError, isStrictRefusal } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
@@ -41,7 +42,9 @@ export interface ImportPlan {
   readonly openTarget: (aborted?: AnyTarget) => AnyTarget;
   /** Opens the target before the source, so that a bad target does not waste a one-time download link. */
   readonly opensTargetFirst?: boolean;
-  readonly saving?: Omit<SaveOptions, "isExplicit">;
+  readonly saving?: Omit<SaveOptions, "isExplicit" | "onNote">;
+  /** Gets the notes that cannot wait for the report, which has them too. */
+  readonly onNote?: (note: Warning) => void;
   /** Called once the source is open. */
   readonly policy: (source: Source) => Policy;
   /** Runs the import, and reports its progress meanwhile. */
@@ -60,7 +63,9 @@ export interface Imported {
 
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
 export async function importSource(call: Call, plan: ImportPlan): Promise<Imported> {
-  const saved = call.resources.use(new SavedProgress({ ...plan.saving, isExplicit: plan.options.resume === true }));
+  const saved = call.resources.use(
+    new SavedProgress({ ...plan.saving, onNote: plan.onNote, isExplicit: plan.options.resume === true }),
+  );
   return await importSaving(call, plan, saved).catch((error: unknown) => {
     saved.noteKeptFiles(error);
     throw error;
@@ -82,7 +87,12 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   const open = (): Promise<Source> => call.open(pending, { ...http, copy: saved.copy });
   const source = await open();
   const checksum = listed?.checksumOf(pending, source.pieces) ?? given;
-  const runOptions = { ...toRunOptions(options, call, plan.policy(source)), checksum, saved };
+  const liveNotes = new Set<Warning>();
+  const onNote = (note: Warning): void => {
+    if (!liveNotes.has(note)) plan.onNote?.(note);
+    liveNotes.add(note);
+  };
+  const runOptions = { ...toRunOptions(options, call, plan.policy(source)), checksum, saved, onNote };
   const isPiece = await checkNeighbours(source, options, call);
   refuseOwnInput(source, targetName, options);
   const target = early ?? openTarget();
@@ -100,7 +110,10 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
     source,
     target,
     checksum,
-    report: { ...report, notes: [...(listed?.notes ?? []), ...call.notes, ...saved.notes, ...report.notes, ...unused] },
+    report: {
+      ...report,
+      notes: [...(listed?.notes ?? []), ...call.notes, ...saved.notes, ...liveNotes, ...report.notes, ...unused],
+    },
   };
 }
 
@@ -153,6 +166,7 @@ function toRunOptions(options: ConvertOptions, call: Call, policy: Policy): Omit
     verify: options.verify === true,
     digest: options.digest === true,
     reflink: options.reflink === true,
+    fileOrder: options.fileOrder === true,
     strict: options.strict === true,
     warnings: call.warnings,
   };

@@ -129,6 +129,8 @@ export type ConvertOptions = ImageOptions &
     direct: boolean;
     /** Reads local files and devices with O_DIRECT, for storage that another host may have written. */
     directSource: boolean;
+    /** Reads a local image from start to end, for storage that seeks slowly. The target may become fragmented. */
+    fileOrder: boolean;
     /** Reflinks data from a local image instead of copying it. Works on XFS and Btrfs. */
     reflink: boolean;
     /** Trusts that a target device already reads as zeros. */
@@ -154,7 +156,7 @@ export type ConvertOptions = ImageOptions &
     scratch: string;
     /** Called at the start, every 100 ms, and after success. An exception from it rejects the call. */
     onProgress: (progress: Progress) => void;
-    /** Gets notes about resuming as they arise, and about the files that a failure keeps. An exception rejects the call. */
+    /** Gets notes about resuming and slow seeks as they arise, and about the files that a failure keeps. An exception rejects the call. */
     onNote: (note: Warning) => void;
   }>;
 

@@ -33,7 +33,7 @@ const RULES: readonly Rule[] = [
   [["stallTimeout"], "a server", [...SERVERS, "nbd"]],
   [["limitRate"], "a source with data", [...SERVERS, "nbd", ...LOCAL, "stream"]],
   [["follow", "followDir"], "the path of a local image", ["file"]],
-  [["forceShare"], "a local disk image", ["file", "stdin"]],
+  [["forceShare", "fileOrder"], "a local disk image", ["file", "stdin"]],
   [["directSource"], "a local source", LOCAL],
   [["member"], "an archive, a container image or a VM", ["archive", "registry", "layout", "vddk"]],
   [["configuration"], "an OVA or OVF", ["archive"]],

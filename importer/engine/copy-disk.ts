@@ -5,6 +5,7 @@ import type { DiskImage } from "../../formats/disk-format.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import { copyLocalDisk } from "./local/copy-local-disk.ts";
+import type { ReadOptions } from "./local/read-jobs.ts";
 import { copyInBatches } from "./remote/copy-in-batches.ts";
 import { RemoteCopier } from "./remote/copy-remote-disk.ts";
 
@@ -17,10 +18,10 @@ export async function copyDisk(
   image: DiskImage,
   file: RandomAccess,
   outlet: DiskOutlet,
-  signal?: AbortSignal,
+  options: ReadOptions = {},
 ): Promise<void> {
-  const { downloader } = file;
-  if (downloader === undefined) await copyLocalDisk(image, file, outlet, signal);
+  const [{ downloader }, { signal }] = [file, options];
+  if (downloader === undefined) await copyLocalDisk(image, file, outlet, options);
   else if (outlet.ledger?.countsBatches === true) await copyInBatches(image, file, downloader, outlet, signal);
   else await new RemoteCopier(file, outlet, signal).copy(image);
   await outlet.pool.drain();

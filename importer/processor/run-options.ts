@@ -31,9 +31,12 @@ export interface RunOptions extends Budget {
   readonly digest: boolean;
   /** Share blocks with a local image if the filesystem supports it. */
   readonly reflink?: boolean;
-  /** Open the files that a local image refers to, such as backing files and VMDK extents. Never set in a worker pod. */
+  /** Open the files that a local image refers to, such as backing files and VMDK extents. A DataVolume cannot set it. */
   readonly follow?: boolean;
   readonly followDirs?: readonly string[];
+  readonly fileOrder?: boolean;
+  /** Gets a note that the user should see while the import runs. */
+  readonly onNote?: (note: Warning) => void;
   readonly saved?: SavedProgress | undefined;
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;

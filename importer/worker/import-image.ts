@@ -60,10 +60,10 @@ export async function importInto(
       paths: workerProgressPaths(volume.kind, paths),
       preallocates: config.preallocation,
       cleansUpAfter: (error) => cleansUpAfter(error, settings.mode, config),
-      onNote(note) {
-        logged.add(note);
-        logFindings({ warnings: [], notes: [note] }, settings);
-      },
+    },
+    onNote(note) {
+      logged.add(note);
+      logFindings({ warnings: [], notes: [note] }, settings);
     },
     policy(source) {
       logSource(source, settings);

@@ -36,8 +36,10 @@ const PACKAGES: Readonly<Record<string, string>> = {
   iptables: "iptables",
   mke2fs: "e2fsprogs",
   "mkfs.btrfs": "btrfs-progs",
+  "mkfs.exfat": "exfatprogs",
   "mkfs.xfs": "xfsprogs",
   mount: "mount",
+  "mount.exfat-fuse": "exfat-fuse",
   nbdcopy: "libnbd-bin",
   nbdfuse: "libnbd-bin",
   nbdkit: "nbdkit",
@@ -75,6 +77,7 @@ const LIBRARIES: Readonly<Record<string, string>> = {
   libisal2: "libisal.so.2",
   liblzma5: "liblzma.so.5",
   libzstd1: "libzstd.so.1",
+  "python3-fusepy": "python3/dist-packages/fusepy.py",
   "python3-libvhdi": `python3/dist-packages/pyvhdi.cpython-311-${os.machine()}-linux-gnu.so`,
   "python3-pip": "python3/dist-packages/pip",
 };

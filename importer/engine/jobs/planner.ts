@@ -60,7 +60,7 @@ export class JobPlanner {
   /** Yields the batch's jobs in host order, and leaves the planner empty. */
   *jobs(): Generator<FileJob> {
     let run = new Run(this.#hostSize, this.#runLength);
-    for (const piece of this.pieces(this.#runLength, this.#hostOrder())) {
+    for (const piece of this.pieces(this.#runLength, this.hostOrder())) {
       if (!run.takes(piece)) {
         yield run.job();
         run = new Run(this.#hostSize, this.#runLength);
@@ -101,7 +101,7 @@ export class JobPlanner {
     return at + runLength >= length;
   }
 
-  #hostOrder(): Uint32Array {
+  hostOrder(): Uint32Array {
     const order = new Uint32Array(this.#count);
     let sorted = true;
     let previous = -1;

@@ -1,5 +1,8 @@
 /**
  * Copies a local image to a target, a batch of extents at a time.
+ *
+ * The default is disk order, whatever the order in the image file. A filesystem allocates blocks in the order of the
+ * writes, so any other order leaves the disk's file fragmented.
  */
 import type { DiskImage } from "../../../formats/disk-format.ts";
 import { dataBytesFrom } from "../../io/data-bytes.ts";
@@ -11,25 +14,27 @@ import { PAGE } from "../../system/page-aligned.ts";
 import { routeExtent } from "../disk-outlet.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
 import { ENCODED_RUN_LENGTH, JobPlanner, RUN_LENGTH } from "../jobs/planner.ts";
-import { jobsInDiskOrder } from "./disk-order.ts";
+import { localJobs } from "./local-jobs.ts";
 import { JobReader } from "./read-jobs.ts";
+import type { ReadOptions } from "./read-jobs.ts";
 
 /** Resolves once all jobs are submitted. */
 export async function copyLocalDisk(
   image: DiskImage,
   file: RandomAccess,
   outlet: DiskOutlet,
-  signal: AbortSignal | undefined,
+  options: ReadOptions,
 ): Promise<void> {
-  const pause = interruptionPoint(signal);
+  const pause = interruptionPoint(options.signal);
   const runLength = runLengthOf(file);
   const planner = new JobPlanner(file.size, runLength);
-  const reader = new JobReader(file, outlet);
+  const reader = new JobReader(file, outlet, options);
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
     // Worker threads run only to decode or compress, and each has the buffers of several jobs.
     const length = outlet.pool.isInline ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
-    await reader.run(jobsInDiskOrder(planner.pieces(length), file.size, length));
+    const order = options.fileOrder === true ? planner.hostOrder() : undefined;
+    await reader.run(localJobs(planner.pieces(length, order), file.size, length, options.fileOrder));
   };
   const holes = dataRanges(file, outlet.grain);
   let listedBytes = 0;

@@ -5,7 +5,7 @@
 import { KIB, MIB } from "../../../formats/helpers/bytes.ts";
 import type { Span } from "../../io/pieces.ts";
 import { readMachine } from "../../system/machine/machine.ts";
-import type { LocalJob } from "./disk-order.ts";
+import type { LocalJob } from "./local-jobs.ts";
 
 /** Windows start short, so that writing starts at once, and then double. */
 const FIRST_WINDOW = 16 * MIB;

@@ -2,26 +2,46 @@
  * Runs the jobs of a local image: libuv's threads read each job's bytes into shared memory, and the pool decodes and
  * writes them. The image is not memory-mapped, since truncating it would kill the process with SIGBUS.
  */
+import type { Warning } from "../../../formats/disk-format.ts";
 import { openBackgroundAccess } from "../../io/background-access.ts";
 import { openCacheAdvice } from "../../io/cache-advice.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import { READS_AHEAD, runAhead } from "../../io/read-ahead.ts";
+import { ReadQueue } from "../../io/read-queue.ts";
 import { throttledFile } from "../../io/throttle.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
 import { JobBuffers } from "../jobs/job-buffers.ts";
 import { ITEM, ITEM_FIELDS, itemField } from "../jobs/job.ts";
 import { RUN_LENGTH } from "../jobs/planner.ts";
-import type { LocalJob, PlacedRead } from "./disk-order.ts";
+import type { LocalJob, PlacedRead } from "./local-jobs.ts";
 import { prefetching } from "./prefetch.ts";
+import { SEEKS_SLOWLY, SlowSeeks } from "./slow-seeks.ts";
+
+export interface ReadOptions {
+  readonly signal?: AbortSignal;
+  /** Read the image file from start to end, instead of writing the disk from start to end. */
+  readonly fileOrder?: boolean | undefined;
+  /** May get the same note repeatedly. */
+  readonly onNote?: ((note: Warning) => void) | undefined;
+}
+
+/** As many as the launcher gives libuv threads. */
+const MAX_PENDING_READS = 16;
 
 export class JobReader {
   readonly #file: RandomAccess;
   readonly #outlet: DiskOutlet;
   readonly #buffers = new JobBuffers(RUN_LENGTH);
+  readonly #queue: ReadQueue;
+  readonly #seeks = new SlowSeeks();
+  readonly #onNote: ReadOptions["onNote"];
 
-  constructor({ spec, pace }: RandomAccess, outlet: DiskOutlet) {
+  constructor({ spec, pace }: RandomAccess, outlet: DiskOutlet, { signal, fileOrder = false, onNote }: ReadOptions) {
     this.#file = throttledFile(openBackgroundAccess(spec), pace);
     this.#outlet = outlet;
+    // Parallel reads would reach the storage out of order.
+    this.#queue = new ReadQueue(fileOrder ? 1 : MAX_PENDING_READS, signal);
+    this.#onNote = fileOrder || pace !== undefined ? undefined : onNote;
   }
 
   /** Resolves once all jobs are submitted. @throws SourceError, and the first error of any job */
@@ -35,6 +55,8 @@ export class JobReader {
     const loaded = runAhead(jobs, (job) => this.#load(job), depth);
     for await (const { request, result: buffer, waitedMs } of loaded) {
       const { items, positions, reads, length } = request;
+      this.#seeks.add(request, waitedMs);
+      if (this.#seeks.isSlow) this.#onNote?.(SEEKS_SLOWLY);
       // A stage's time is summed over the threads, and all of them wait for a late read.
       const readMs = waitedMs * pool.threads;
       const input = {
@@ -44,18 +66,21 @@ export class JobReader {
         reads: reads.length,
         readMs,
       } as const;
-      await pool.submit({ input, items }, (result) => {
-        this.#buffers.release(buffer);
-        this.#outlet.jobDone(result);
-      });
+      await pool
+        .submit({ input, items }, (result) => {
+          this.#buffers.release(buffer);
+          this.#outlet.jobDone(result);
+        })
+        .catch((error: unknown) => {
+          this.#queue.fail(error);
+          throw error;
+        });
     }
   }
 
   async #load({ reads, length, items }: LocalJob): Promise<Uint8Array> {
     const buffer = this.#buffers.take(length);
-    // No read may outlast a failure, because the file is closed next.
-    for (const outcome of await Promise.allSettled(reads.map((read) => this.#read(read, buffer, items))))
-      if (outcome.status === "rejected") throw outcome.reason;
+    await this.#queue.run(reads, (read) => this.#read(read, buffer, items));
     return buffer;
   }
 

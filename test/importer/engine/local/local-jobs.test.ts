@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { KIB, MIB } from "../../../../formats/helpers/bytes.ts";
 import { itemExtent } from "../../../../importer/engine/jobs/job.ts";
 import { JobPlanner, RUN_LENGTH } from "../../../../importer/engine/jobs/planner.ts";
-import { jobsInDiskOrder, MAX_ROWS } from "../../../../importer/engine/local/disk-order.ts";
+import { localJobs, MAX_ROWS } from "../../../../importer/engine/local/local-jobs.ts";
 import { plain } from "../../../support/drivers/job-files.ts";
 import { assertProperty } from "../../../support/property.ts";
 
@@ -13,21 +13,23 @@ function plan(places, hostSize = Infinity) {
   const planner = new JobPlanner(hostSize, RUN_LENGTH, places.length);
   let end = 0;
   for (const [hostOffset, length] of places) planner.add(plain((end += length) - length, length, hostOffset));
-  return [...jobsInDiskOrder(planner.pieces(), hostSize)];
+  return [...localJobs(planner.pieces(), hostSize)];
 }
 
 const strided = (count, length, stride) => Array.from({ length: count }, (_, index) => [index * stride, length]);
 const readCounts = (places) => plan(places).map(({ reads }) => reads.length);
 
-describe("jobsInDiskOrder", () => {
+describe("localJobs", () => {
   it("reads neighbours in the file at once, in either direction and across short gaps", () => {
     assert.deepEqual(readCounts(strided(64, 64 * KIB, 64 * KIB)), [1, 1]);
     assert.deepEqual(readCounts(strided(64, 64 * KIB, 64 * KIB).reverse()), [1, 1]);
-    assert.deepEqual(readCounts(strided(128, 4 * KIB, 32 * KIB)), [1, 1]);
+    assert.deepEqual(readCounts(strided(64, 60 * KIB, 64 * KIB)), [1, 1]);
   });
 
   it("does not read another job's clusters", () => {
     assert.deepEqual(readCounts(strided(32, 64 * KIB, 128 * KIB)), [32]);
+    for (const { length, positions } of plan(strided(128, 4 * KIB, 32 * KIB)))
+      assert.ok(length <= positions.length * 4.5 * KIB);
   });
 
   it("limits a job's reads and its buffer", () => {

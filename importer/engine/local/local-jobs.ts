@@ -1,8 +1,6 @@
 /**
- * Groups a local image's extents into jobs in disk order, whatever their order in the image file.
- *
- * A filesystem allocates blocks in the order of the writes, so any other order leaves the disk's file fragmented. A job
- * may therefore need many reads. They fill one buffer, in which neighbours on the disk usually end up as neighbours.
+ * Groups a local image's extents into jobs. Those of a used image are scattered over its file, so a job may need many
+ * reads. They fill one buffer, in which neighbours on the disk usually end up as neighbours.
  */
 import { KIB } from "../../../formats/helpers/bytes.ts";
 import type { Span } from "../../io/pieces.ts";
@@ -14,6 +12,8 @@ export const MAX_ROWS = 512;
 
 /** A shorter gap is read through. A whole cluster of the usual size is not, since another job will read it. */
 const GAP_LIMIT = 64 * KIB;
+/** A gap may hold other jobs' clusters, which are then read twice. So a job's gaps are at most this share of its data. */
+const GAP_SHARE = 1 / 8;
 
 /** A range of the image file, and where it goes in the job's buffer. */
 export interface PlacedRead extends Span {
@@ -31,13 +31,15 @@ export interface LocalJob {
 }
 
 /**
- * @param pieces   rows of a job, in disk order
+ * @param pieces   rows of a job, in the order of writing
  * @param hostSize length of the image file; no job reads past it
+ * @param fileOrder the pieces are sorted by their place in the file, so no other job of their batch reads their gaps
  */
-export function* jobsInDiskOrder(
+export function* localJobs(
   pieces: Iterable<Float64Array>,
   hostSize: number,
   runLength = RUN_LENGTH,
+  fileOrder = false,
 ): Generator<LocalJob> {
   const items = new Float64Array(MAX_ROWS * ITEM_FIELDS);
   let [rows, length, hostEnd] = [0, 0, 0];
@@ -48,7 +50,7 @@ export function* jobsInDiskOrder(
     const gap = start > hostEnd && start - hostEnd < GAP_LIMIT ? start - hostEnd : 0;
     const longest = piece[ITEM.encoding] === PLAIN ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
     if (rows === MAX_ROWS || (rows > 0 && length + gap + stored > longest)) {
-      yield placeReads(items.slice(0, rows * ITEM_FIELDS), runLength);
+      yield placeReads(items.slice(0, rows * ITEM_FIELDS), runLength, fileOrder);
       rows = 0;
     }
     length = rows === 0 ? stored : length + gap + stored;
@@ -56,7 +58,7 @@ export function* jobsInDiskOrder(
     items.set(piece, rows * ITEM_FIELDS);
     items[rows++ * ITEM_FIELDS + ITEM.storedLength] = stored;
   }
-  if (rows > 0) yield placeReads(items.slice(0, rows * ITEM_FIELDS), runLength);
+  if (rows > 0) yield placeReads(items.slice(0, rows * ITEM_FIELDS), runLength, fileOrder);
 }
 
 const UNPLACED = -1;
@@ -64,14 +66,15 @@ const UNPLACED = -1;
 type Read = { -readonly [Key in keyof PlacedRead]: number };
 
 /** Joins rows that are close in the file into one read, and places the reads in the order of their first rows. */
-function placeReads(items: Float64Array, runLength: number): LocalJob {
+function placeReads(items: Float64Array, runLength: number, fileOrder: boolean): LocalJob {
   const startOf = (row: number): number => itemField(items, row, ITEM.storedAt);
   const lengthOf = (row: number): number => itemField(items, row, ITEM.storedLength);
   const positions = new Uint32Array(items.length / ITEM_FIELDS);
   const rows = Array.from(positions.keys()).filter((row) => lengthOf(row) > 0);
   const reads: Read[] = [];
   const readOfRow = new Map<number, Read>();
-  let roomForGaps = rows.reduce((room, row) => room - lengthOf(row), runLength);
+  const stored = rows.reduce((sum, row) => sum + lengthOf(row), 0);
+  let roomForGaps = Math.min(runLength - stored, fileOrder ? Infinity : stored * GAP_SHARE);
   for (const row of rows.toSorted((a, b) => startOf(a) - startOf(b))) {
     let read = reads.at(-1);
     const gap = read === undefined ? Infinity : Math.max(0, startOf(row) - read.offset - read.length);
