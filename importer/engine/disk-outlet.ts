@@ -3,7 +3,7 @@
  */
 import type { Extent } from "../../formats/disk-format.ts";
 import { TargetError } from "../errors.ts";
-import { grainOf } from "../targets/disk-writer.ts";
+import { minHoleLengthOf } from "../targets/disk-writer.ts";
 import type { Target } from "../targets/target.ts";
 import type { DiskSums } from "./disk-sums.ts";
 import type { JobLedger } from "./jobs/job-ledger.ts";
@@ -14,7 +14,7 @@ import type { DataExtent } from "./jobs/planner.ts";
 export interface DiskOutlet {
   readonly pool: JobPool;
   /** Holes shorter than this many bytes are written with the data around them. Set for a compressed qcow2. */
-  readonly grain?: number | undefined;
+  readonly minHoleLength?: number | undefined;
   /** Tracks finished jobs and saves checkpoints. Set only for a resumable import. */
   readonly ledger?: JobLedger | undefined;
   /**
@@ -46,7 +46,7 @@ export interface DiskOutlet {
 
 /** The part of an outlet that a download uses. */
 export interface CopyOutlet extends Omit<DiskOutlet, "pool" | "checkFits" | "zeros"> {
-  readonly pool: Pick<JobPool, "submit" | "waitForJob"> & Partial<Pick<JobPool, "expectDecoding">>;
+  readonly pool: Pick<JobPool, "submit" | "waitForJob"> & Partial<Pick<JobPool, "expectDecoding" | "counters">>;
   /** Whether the disk from this offset on has become unnecessary, so that a download may leave it out. */
   skipsFrom?(offset: number): boolean;
 }
@@ -75,7 +75,7 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
   const { zeros } = target;
   return {
     pool,
-    grain: grainOf(target.writer),
+    minHoleLength: minHoleLengthOf(target.writer),
     checkFits: (end) => checkFits(target, end),
     data: (offset, length) => zeros.remove(offset, length),
     zero: (offset, length) => zeros.add(offset, length),

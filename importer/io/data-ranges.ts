@@ -35,15 +35,15 @@ type FindData = (offset: number) => Range;
 /** So many ranges take about 4 MB. */
 const MAX_REMEMBERED = 65_536;
 
-/** @param grain the alignment of holes; the unaligned edges of a hole count as data */
-export function dataRanges(file: RandomAccess, grain = 1): DataRanges {
+/** @param minHoleLength the alignment of holes; the unaligned edges of a hole count as data */
+export function dataRanges(file: RandomAccess, minHoleLength = 1): DataRanges {
   const { segments } = file.spec;
   const find = segments === undefined ? findInFile(file) : findInSegments(new PackedExtents(segments), file.size);
   let data: Range = { start: 0, end: 0 };
   // A generator, because a raw disk is one extent that may have millions of holes.
   function* parts(start: number, hostStart: number, hostEnd: number): Generator<Extent> {
     for (let at = hostStart, length = 0; at < hostEnd; at += length) {
-      if (at < data.start || at >= data.end) data = widened(find(at), grain);
+      if (at < data.start || at >= data.end) data = widened(find(at), minHoleLength);
       const offset = start + at - hostStart;
       const isHole = at < data.start;
       length = Math.min(hostEnd, isHole ? data.start : data.end) - at;
@@ -62,8 +62,8 @@ export function dataRanges(file: RandomAccess, grain = 1): DataRanges {
   };
 }
 
-function widened({ start, end }: Range, grain: number): Range {
-  return { start: alignDown(start, grain), end: end === Infinity ? end : alignUp(end, grain) };
+function widened({ start, end }: Range, minHoleLength: number): Range {
+  return { start: alignDown(start, minHoleLength), end: end === Infinity ? end : alignUp(end, minHoleLength) };
 }
 
 /** Lists the ranges once, from the file's start, because a fragmented image's extents jump back and forth among them. */

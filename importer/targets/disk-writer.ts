@@ -22,7 +22,7 @@ export interface DiskWriterSpec extends WriterSpec {
  * Returns the target's write granularity: holes and stretches of zeros shorter than this should be written with the
  * data around them. Undefined means that zeros of any length may be skipped.
  */
-export function grainOf(spec: DiskWriterSpec | undefined): number | undefined {
+export function minHoleLengthOf(spec: DiskWriterSpec | undefined): number | undefined {
   return spec?.compression === undefined ? undefined : CLUSTER_SIZE;
 }
 

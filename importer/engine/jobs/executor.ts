@@ -10,7 +10,7 @@ import type { BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
 import type { ReadSpec } from "../../io/random-access.ts";
-import { grainOf, openDiskWriter } from "../../targets/disk-writer.ts";
+import { minHoleLengthOf, openDiskWriter } from "../../targets/disk-writer.ts";
 import type { DiskWriter, DiskWriterSpec } from "../../targets/disk-writer.ts";
 import { Counters } from "../threads/counters.ts";
 import { DiskSums } from "../disk-sums.ts";
@@ -25,7 +25,6 @@ import { splitZeros } from "../../io/zero-search.ts";
 export interface ExecutorSpec {
   /** The local image file, if there is one. */
   readonly read: ReadSpec | undefined;
-  readonly slab: SharedArrayBuffer | undefined;
   /** Where to write. If undefined, the data is decoded and discarded. */
   readonly writer: DiskWriterSpec | undefined;
   /** Whether unwritten ranges of the target read as zeros. */
@@ -40,12 +39,6 @@ export interface ExecutorSpec {
   readonly stopped?: SharedArrayBuffer;
 }
 
-/** A job's input bytes, and where each row's stored bytes start in them. */
-interface LoadedInput {
-  readonly bytes: Uint8Array;
-  readonly positionOf: (row: number) => number;
-}
-
 /** Decoded clusters that follow each other on the disk are gathered up to this length before they are written. */
 const GATHER_LENGTH = 512 * 1024;
 
@@ -58,7 +51,6 @@ export const MIN_ZERO_RANGE = 64 * 1024;
 export class JobExecutor {
   readonly counters: Counters;
   readonly #spec: ExecutorSpec;
-  readonly #slab: Uint8Array | undefined;
   readonly #writer: DiskWriter | undefined;
   readonly #reflink: Reflink | undefined;
   readonly #sums: DiskSums | undefined;
@@ -73,7 +65,6 @@ export class JobExecutor {
   constructor(spec: ExecutorSpec) {
     this.#spec = spec;
     this.counters = new Counters(spec.counters);
-    this.#slab = spec.slab === undefined ? undefined : new Uint8Array(spec.slab);
     this.#writer =
       spec.writer && openDiskWriter(spec.writer, spec.decoders, (ms) => this.counters.add("compressMs", ms));
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
@@ -86,14 +77,13 @@ export class JobExecutor {
   run(job: Job): JobResult {
     this.#zeroRanges = [];
     this.#crc = job.needsCrc === true ? 0 : undefined;
-    const { items } = job;
-    const input = this.#load(job);
+    const { bytes, items, positions } = job;
     for (let row = 0; row < items.length / ITEM_FIELDS;) {
       if (this.#stopped !== undefined && Atomics.load(this.#stopped, 0) !== 0) break;
-      if (itemField(items, row, ITEM.encoding) === PLAIN) row = this.#plain(job, row, input);
+      if (itemField(items, row, ITEM.encoding) === PLAIN) row = this.#plain(job, row);
       else {
-        const at = input.positionOf(row);
-        this.#encoded(items, row, input.bytes.subarray(at, at + itemField(items, row, ITEM.storedLength)));
+        const at = positions[row] as number;
+        this.#encoded(items, row, bytes.subarray(at, at + itemField(items, row, ITEM.storedLength)));
         row += 1;
       }
     }
@@ -105,30 +95,15 @@ export class JobExecutor {
     this.#decoder.close();
   }
 
-  #load({ input, items }: Job): LoadedInput {
-    const storedAt = (row: number): number => itemField(items, row, ITEM.storedAt);
-    if (input.kind === "bytes") return { bytes: input.bytes, positionOf: storedAt };
-    if (input.kind === "slab") {
-      if (this.#slab === undefined) throw new Error("job without a slab");
-      return { bytes: this.#slab, positionOf: storedAt };
-    }
-    const { bytes } = input;
-    this.counters.add("bytesRead", bytes.length);
-    this.counters.add("reads", input.kind === "local" ? input.reads : 1);
-    if (input.kind === "downloaded") return { bytes, positionOf: (row) => storedAt(row) - input.offset };
-    this.counters.add("readMs", input.readMs);
-    return { bytes, positionOf: (row) => input.positions[row] as number };
-  }
-
   /**
    * Writes a plain row together with the plain rows that follow it both on the disk and in memory.
    * @returns the next row
    */
-  #plain({ items, input }: Job, first: number, { bytes, positionOf }: LoadedInput): number {
+  #plain({ bytes, items, positions }: Job, first: number): number {
     this.#flush();
-    const [offset, at] = [itemField(items, first, ITEM.offset), positionOf(first)];
+    const [offset, at] = [itemField(items, first, ITEM.offset), positions[first] as number];
     // Each row is reflinked from its own place in the image file.
-    const isShared = this.#reflink !== undefined && input.kind === "local";
+    const isShared = this.#reflink !== undefined;
     const end = isShared ? first + 1 : items.length / ITEM_FIELDS;
     let [row, length] = [first, 0];
     do {
@@ -139,7 +114,7 @@ export class JobExecutor {
       row < end &&
       itemField(items, row, ITEM.encoding) === PLAIN &&
       itemField(items, row, ITEM.offset) === offset + length &&
-      positionOf(row) === at + length
+      positions[row] === at + length
     );
     this.#put(bytes.subarray(at, at + length), offset, isShared ? itemField(items, first, ITEM.storedAt) : undefined);
     return row;
@@ -200,7 +175,7 @@ export class JobExecutor {
       this.counters.add("bytesWritten", end - start);
       this.counters.add("writes", 1);
     };
-    splitZeros(bytes, offset, putRun, grainOf(this.#spec.writer));
+    splitZeros(bytes, offset, putRun, minHoleLengthOf(this.#spec.writer));
     this.counters.add("writeMs", writeMs);
     this.counters.add("zeroSearchMs", performance.now() - started - writeMs);
   }

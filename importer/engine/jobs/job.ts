@@ -15,10 +15,7 @@ export const ITEM = {
   /** Virtual offset. */
   offset: 1,
   length: 2,
-  /**
-   * Where the extent's stored bytes start. For a job whose input is `local` or `downloaded` this is a host offset.
-   * Otherwise it is a position in the job's memory: the stream's shared buffer, or the bytes sent with the job.
-   */
+  /** Host offset of the extent's stored bytes. */
   storedAt: 3,
   storedLength: 4,
   decodedLength: 5,
@@ -37,27 +34,12 @@ export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
   "vhd-block",
 ];
 
-export type JobInput =
-  /** Ranges of a local image file, in shared memory. `positions` has the start of each row's bytes. */
-  | {
-      readonly kind: "local";
-      readonly bytes: Uint8Array;
-      readonly positions: Uint32Array;
-      readonly reads: number;
-      readonly readMs: number;
-    }
-  /** The image file's bytes from `offset` on, in shared memory. */
-  | { readonly kind: "downloaded"; readonly offset: number; readonly bytes: Uint8Array }
-  /**
-   * The bytes are in the slab, the shared memory that holds a stream's slots. Positions count from the slab's start.
-   */
-  | { readonly kind: "slab" }
-  /** Bytes whose buffer is transferred to the thread. */
-  | { readonly kind: "bytes"; readonly bytes: Uint8Array };
-
 export interface Job {
-  readonly input: JobInput;
+  /** Shared memory, which stays unchanged until the job has ended. Other memory is transferred to the job's thread. */
+  readonly bytes: Uint8Array;
   readonly items: Float64Array;
+  /** Where each row's stored bytes start in `bytes`. This is no column of `items`, because checkpoints hash those. */
+  readonly positions: Uint32Array;
   /** Asks for `crc` in the result. */
   readonly needsCrc?: boolean;
 }
@@ -88,7 +70,6 @@ export function setItem(
   items: Float64Array,
   row: number,
   item: { readonly offset: number; readonly length: number; readonly stored: Exclude<Stored, { encoding: "inline" }> },
-  storedAt: number,
   storedLength: number = item.stored.length,
 ): void {
   const { stored } = item;
@@ -96,7 +77,7 @@ export function setItem(
   items[at + ITEM.encoding] = ENCODINGS.indexOf(stored.encoding);
   items[at + ITEM.offset] = item.offset;
   items[at + ITEM.length] = item.length;
-  items[at + ITEM.storedAt] = storedAt;
+  items[at + ITEM.storedAt] = stored.offset;
   items[at + ITEM.storedLength] = storedLength;
   items[at + ITEM.decodedLength] = stored.encoding === "plain" ? storedLength : stored.decodedLength;
   items[at + ITEM.skip] = stored.encoding === "plain" ? 0 : stored.skip;

@@ -24,7 +24,7 @@ export const REMOTE_RUN_LENGTH = 1024 * 1024;
 export const ENCODED_RUN_LENGTH = 1024 * 1024;
 
 /** Reading through a gap up to this length is cheaper than a second read. */
-const MAX_GAP = 64 * 1024;
+const MAX_READ_GAP = 64 * 1024;
 
 export interface DataExtent {
   readonly offset: number;
@@ -53,17 +53,17 @@ export class JobPlanner {
   }
 
   add(extent: DataExtent): void {
-    setItem(this.#items, this.#count, extent, extent.stored.offset);
+    setItem(this.#items, this.#count, extent);
     this.#count += 1;
   }
 
   /** Yields the batch's jobs in host order, and leaves the planner empty. */
   *jobs(): Generator<FileJob> {
-    let run = new Run(this.#hostSize, this.#runLength);
+    let run = new ReadGroup(this.#hostSize, this.#runLength);
     for (const piece of this.pieces(this.#runLength, this.hostOrder())) {
       if (!run.takes(piece)) {
         yield run.job();
-        run = new Run(this.#hostSize, this.#runLength);
+        run = new ReadGroup(this.#hostSize, this.#runLength);
       }
       run.add(piece);
     }
@@ -117,7 +117,7 @@ export class JobPlanner {
 }
 
 /** A group of extents that are fetched with a single read. */
-class Run {
+class ReadGroup {
   readonly #hostSize: number;
   readonly #runLength: number;
   readonly #fields: number[] = [];
@@ -141,7 +141,7 @@ class Run {
     // overlaps a long extent in the file: the long extent was cut into pieces, and this run starts at a later piece.
     if (start < this.#start) return false;
     const longest = item[ITEM.encoding] === PLAIN ? this.#runLength : ENCODED_RUN_LENGTH;
-    return start - this.#end <= MAX_GAP && Math.max(end, this.#end) - this.#start <= longest;
+    return start - this.#end <= MAX_READ_GAP && Math.max(end, this.#end) - this.#start <= longest;
   }
 
   add(item: Float64Array): void {

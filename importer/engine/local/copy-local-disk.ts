@@ -36,7 +36,7 @@ export async function copyLocalDisk(
     const order = options.fileOrder === true ? planner.hostOrder() : undefined;
     await reader.run(localJobs(planner.pieces(length, order), file.size, length, options.fileOrder));
   };
-  const holes = dataRanges(file, outlet.grain);
+  const holes = dataRanges(file, outlet.minHoleLength);
   let listedBytes = 0;
   let needsTotal = outlet.expect !== undefined;
   for await (const extents of extentsAhead(image, file)) {

@@ -14,7 +14,7 @@ const MAX_WINDOW = 256 * MIB;
 const MEMORY_SHARE = 1 / 8;
 
 /** A network volume transfers about this much in the time that another request would cost. */
-const MAX_GAP = 128 * KIB;
+const MAX_PREFETCH_GAP = 128 * KIB;
 /** A read of this length is efficient as it is. */
 const LONG_READ = 512 * KIB;
 
@@ -59,7 +59,7 @@ function scatteredRanges(window: readonly LocalJob[], mostGaps: number): Span[] 
   for (const { offset, length } of short.sort((a, b) => a.offset - b.offset)) {
     const last = ranges.at(-1);
     const gap = last === undefined ? Infinity : Math.max(0, offset - last.offset - last.length);
-    if (last !== undefined && last.length < LONG_READ && gap <= Math.min(MAX_GAP, mostGaps - gaps)) {
+    if (last !== undefined && last.length < LONG_READ && gap <= Math.min(MAX_PREFETCH_GAP, mostGaps - gaps)) {
       gaps += gap;
       last.length = Math.max(last.length, offset + length - last.offset);
     } else ranges.push({ offset, length });

@@ -58,16 +58,11 @@ export class JobReader {
       this.#seeks.add(request, waitedMs);
       if (this.#seeks.isSlow) this.#onNote?.(SEEKS_SLOWLY);
       // A stage's time is summed over the threads, and all of them wait for a late read.
-      const readMs = waitedMs * pool.threads;
-      const input = {
-        kind: "local",
-        bytes: buffer.subarray(0, length),
-        positions,
-        reads: reads.length,
-        readMs,
-      } as const;
+      pool.counters.add("readMs", waitedMs * pool.threads);
+      pool.counters.add("bytesRead", length);
+      pool.counters.add("reads", reads.length);
       await pool
-        .submit({ input, items }, (result) => {
+        .submit({ bytes: buffer.subarray(0, length), items, positions }, (result) => {
           this.#buffers.release(buffer);
           this.#outlet.jobDone(result);
         })

@@ -17,7 +17,7 @@ import type { CopyOutlet } from "../disk-outlet.ts";
 import { ExtentReader } from "../disk-reader.ts";
 import type { DiskPiece, DiskReader } from "../disk-reader.ts";
 import { firstDifference } from "../first-difference.ts";
-import { ITEM_FIELDS, itemExtent } from "../jobs/job.ts";
+import { ITEM, ITEM_FIELDS, itemExtent, itemField } from "../jobs/job.ts";
 import type { Job } from "../jobs/job.ts";
 import { RemoteCopier } from "./copy-remote-disk.ts";
 
@@ -26,7 +26,7 @@ const EARLY_HOLE_LENGTH = MIB;
 const MAX_WAITING_HOLES = 65_536;
 
 /** Extents that follow each other on the disk, so that the local disk is read in long pieces. */
-interface Run {
+interface DiskRange {
   readonly start: number;
   end: number;
   /** Empty for a hole. */
@@ -39,9 +39,9 @@ export class RemoteComparison implements Disposable {
   readonly #decoder: BlockDecoder;
   readonly #remote: ExtentReader;
   readonly #yielder = new EventLoopYielder();
-  /** The runs that need no download: those to compare next, and the holes to compare last. */
-  readonly #due: Run[] = [];
-  readonly #holes: Run[] = [];
+  /** The ranges that need no download: those to compare next, and the holes to compare last. */
+  readonly #due: DiskRange[] = [];
+  readonly #holes: DiskRange[] = [];
   #comparedBytes = 0;
   /** The bytes of the job that is being compared. */
   #input: { readonly offset: number; readonly bytes: Uint8Array } = { offset: 0, bytes: new Uint8Array(0) };
@@ -103,7 +103,7 @@ export class RemoteComparison implements Disposable {
       hole,
       inline: (bytes, offset) => {
         const stored = { encoding: "inline", bytes } as const;
-        this.#due.push(...runsOf([{ kind: "data", offset, length: bytes.length, stored }]));
+        this.#due.push(...rangesOf([{ kind: "data", offset, length: bytes.length, stored }]));
       },
       settle: () =>
         this.#inTurn(async () => {
@@ -118,16 +118,15 @@ export class RemoteComparison implements Disposable {
     return (this.#turn = this.#turn.then(work));
   }
 
-  async #compareJob({ input, items }: Job): Promise<void> {
-    if (input.kind !== "downloaded") throw new Error("the image is not remote");
-    this.#input = input;
-    const runs = runsOf(Array.from({ length: items.length / ITEM_FIELDS }, (_, row) => itemExtent(items, row)));
-    await this.#compare(runs);
+  async #compareJob({ bytes, items, positions }: Job): Promise<void> {
+    this.#input = { bytes, offset: itemField(items, 0, ITEM.storedAt) - (positions[0] as number) };
+    const ranges = rangesOf(Array.from({ length: items.length / ITEM_FIELDS }, (_, row) => itemExtent(items, row)));
+    await this.#compare(ranges);
   }
 
-  async #compare(runs: readonly Run[]): Promise<void> {
-    for (const { start, end: runEnd, extents } of runs) {
-      const end = Math.min(runEnd, this.#limit);
+  async #compare(ranges: readonly DiskRange[]): Promise<void> {
+    for (const { start, end: rangeEnd, extents } of ranges) {
+      const end = Math.min(rangeEnd, this.#limit);
       if (start >= end) continue;
       await this.#yielder.due();
       await using remote = this.#decode(extents);
@@ -150,13 +149,13 @@ export class RemoteComparison implements Disposable {
   }
 }
 
-function runsOf(extents: readonly Extent[]): Run[] {
-  const runs: Run[] = [];
+function rangesOf(extents: readonly Extent[]): DiskRange[] {
+  const ranges: DiskRange[] = [];
   for (const extent of extents) {
-    let run = runs.at(-1);
-    if (run?.end !== extent.offset) runs.push((run = { start: extent.offset, end: extent.offset, extents: [] }));
-    run.extents.push(extent);
-    run.end = endOf(extent);
+    let range = ranges.at(-1);
+    if (range?.end !== extent.offset) ranges.push((range = { start: extent.offset, end: extent.offset, extents: [] }));
+    range.extents.push(extent);
+    range.end = endOf(extent);
   }
-  return runs;
+  return ranges;
 }

@@ -24,7 +24,7 @@ export async function copyInBatches(
   const pause = interruptionPoint(signal);
   const planner = new JobPlanner(file.size, REMOTE_RUN_LENGTH);
   const download = new JobDownload(downloader, outlet);
-  const holes = dataRanges(file, outlet.grain);
+  const holes = dataRanges(file, outlet.minHoleLength);
   for await (const extents of extentsAhead(image, file)) {
     for (const part of extents.values().flatMap((extent) => holes.split(extent))) {
       if (planner.isFull) await download.run(planner.jobs(), pause);

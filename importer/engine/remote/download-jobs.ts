@@ -7,7 +7,7 @@ import type { FillPiece, PieceDownloader, PieceSink, Span } from "../../io/piece
 import type { CopyOutlet } from "../disk-outlet.ts";
 import { JobBuffers } from "../jobs/job-buffers.ts";
 import type { LedgerEntry } from "../jobs/job-ledger.ts";
-import { lowestOffset } from "../jobs/job.ts";
+import { ITEM, ITEM_FIELDS, itemField, lowestOffset } from "../jobs/job.ts";
 import type { FileJob } from "../jobs/job.ts";
 import { clearUnwritten } from "../../../formats/parsing/sector-bitmap.ts";
 import { splitBlock } from "./split-block.ts";
@@ -111,17 +111,16 @@ export class JobDownload implements PieceSink<JobPiece> {
     const buffer = this.#buffers.take(length);
     const bytes = buffer.subarray(0, length);
     await fill(bytes);
-    await this.#outlet.pool.submit(
-      {
-        input: { kind: "downloaded", offset: job.input.offset, bytes },
-        items: job.items,
-        needsCrc: entry?.needsCrc === true,
-      },
-      (result) => {
-        this.#buffers.release(buffer);
-        this.#outlet.jobDone(result);
-        if (entry !== undefined) this.#outlet.ledger?.done(entry, result.crc);
-      },
+    const [{ pool }, { items }] = [this.#outlet, job];
+    pool.counters?.add("bytesRead", length);
+    pool.counters?.add("reads", 1);
+    const positions = new Uint32Array(items.length / ITEM_FIELDS).map(
+      (_, row) => itemField(items, row, ITEM.storedAt) - job.input.offset,
     );
+    await pool.submit({ bytes, items, positions, needsCrc: entry?.needsCrc === true }, (result) => {
+      this.#buffers.release(buffer);
+      this.#outlet.jobDone(result);
+      if (entry !== undefined) this.#outlet.ledger?.done(entry, result.crc);
+    });
   }
 }

@@ -8,7 +8,7 @@
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { endOf, MAX_GAP } from "../../io/pieces.ts";
 import type { Span } from "../../io/pieces.ts";
-import { FutureExtents, MAX_FUTURE_LENGTH } from "../stream/future-extents.ts";
+import { FutureExtents, MAX_FUTURE_LENGTH } from "../jobs/future-extents.ts";
 import { ITEM_FIELDS } from "../jobs/job.ts";
 import type { FileJob } from "../jobs/job.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH } from "../jobs/planner.ts";

@@ -10,40 +10,31 @@
  */
 import { aliasCheck } from "../../../formats/parsing/alias-check.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
-import { copyBytes, hex, isZero } from "../../../formats/helpers/bytes.ts";
+import { hex, isZero } from "../../../formats/helpers/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../../formats/disk-format.ts";
 import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import { Interrupted } from "../../errors.ts";
 import { EventLoopYielder } from "../../system/event-loop-yielder.ts";
 import { checkFulfilled, checkNeed } from "../../io/drive-parser.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
-import { FutureExtents } from "./future-extents.ts";
+import { FutureExtents } from "../jobs/future-extents.ts";
 import { Hold } from "./hold.ts";
 import type { Spill } from "../../io/spill.ts";
 import { MIN_ZERO_RANGE } from "../jobs/executor.ts";
-import { ITEM_FIELDS, setItem } from "../jobs/job.ts";
 import { SLOT_LENGTH } from "../jobs/slab.ts";
 import { StreamBuffer, MAX_SHARED_TAIL } from "./stream-buffer.ts";
 import type { LiveSlot } from "./stream-buffer.ts";
+import { StreamJobs } from "./stream-jobs.ts";
+import type { Pending } from "./stream-jobs.ts";
 import { StreamZeroAhead } from "./zero-ahead.ts";
 import type { DataExtent } from "../jobs/planner.ts";
 import type { Slab } from "../jobs/slab.ts";
-
-/** A job is sent once it has this many bytes or rows. */
-const JOB_BYTES = 1024 * 1024;
-const JOB_ROWS = 4096;
 
 /**
  * The longest compressed cluster or grain that is buffered while its last bytes are still to arrive. It allows for a 2
  * MiB qcow2 cluster that did not shrink.
  */
 const MAX_ENCODED_LENGTH = 2 * 1024 * 1024 + 64 * 1024;
-
-/**
- * The return type of methods that run once per extent. They return a promise only if they must wait: with small
- * clusters, a promise for every extent would make up most of the garbage to collect.
- */
-type Pending = Promise<void> | undefined;
 
 export class StreamCopier {
   readonly #buffer: StreamBuffer;
@@ -57,12 +48,7 @@ export class StreamCopier {
   readonly #future = new FutureExtents();
   /** Encoded extents that have arrived only in part. */
   #incomplete: DataExtent[] = [];
-  #rows = new Float64Array(JOB_ROWS * ITEM_FIELDS);
-  #rowCount = 0;
-  #rowBytes = 0;
-  #rowSlots: LiveSlot[] = [];
-  /** The slot into which bytes from the hold are copied, so that the next job can read them from shared memory. */
-  #staging: { readonly number: number; filled: number } | undefined;
+  readonly #jobs: StreamJobs;
   readonly #yielder = new EventLoopYielder();
   #closed = false;
 
@@ -70,12 +56,8 @@ export class StreamCopier {
     this.#slab = slab;
     this.#hold = new Hold(openSpill);
     this.#buffer = new StreamBuffer(stream, slab, this.#hold);
-    this.#zeroAhead = new StreamZeroAhead(this.#buffer, slab, () => this.#waitForSlot());
-  }
-
-  /** The memory that jobs of this stream refer to. */
-  get slab(): SharedArrayBuffer {
-    return this.#slab.memory;
+    this.#jobs = new StreamJobs(this.#buffer, slab, () => this.#out);
+    this.#zeroAhead = new StreamZeroAhead(this.#buffer, slab, () => this.#jobs.waitForSlot());
   }
 
   get spilledBytes(): number {
@@ -122,7 +104,7 @@ export class StreamCopier {
     this.#buffer.holding = false;
     while (await this.#advance());
     await this.#placeIncomplete();
-    await this.#send();
+    await this.#jobs.send();
     this.#checkNothingWaits();
     await this.#out.pool.drain();
     if (this.#step?.done !== true) throw new Error("finish() before copy()");
@@ -141,7 +123,7 @@ export class StreamCopier {
     } else {
       if (value[0] !== undefined) await this.#zeroAhead.before(value[0].offset, this.#out);
       for (const extent of value) await this.#place(extent);
-      await this.#send();
+      await this.#jobs.send();
       await this.#out.settle();
       await this.#yieldIfDue();
       this.#step = this.#scan.next();
@@ -168,20 +150,14 @@ export class StreamCopier {
    * end.
    */
   async #advance(enough?: number): Promise<boolean> {
-    const came = await this.#buffer.advance(() => this.#waitForSlot(), enough);
+    const came = await this.#buffer.advance(() => this.#jobs.waitForSlot(), enough);
     if (!came) return false;
     await this.#yieldIfDue();
     const { position } = this.#buffer;
     await this.#placeIncomplete();
     while (this.#future.nextOffset < position) await this.#placeData(this.#future.take());
-    await this.#send();
+    await this.#jobs.send();
     return true;
-  }
-
-  async #waitForSlot(): Promise<void> {
-    await this.#send();
-    if (this.#slab.hasFree) return;
-    if (!(await this.#out.pool.waitForJob())) throw new Error("every slot is in use and no job is under way");
   }
 
   async #yieldIfDue(): Promise<void> {
@@ -217,12 +193,12 @@ export class StreamCopier {
         const held = this.#hold.read(at, Math.min(end - at, SLOT_LENGTH));
         if (held === undefined) throw alreadyPassed(at);
         const stored = { encoding: "plain", offset: at, length: held.length } as const;
-        await this.#stage({ offset, length: held.length, stored }, held);
+        await this.#jobs.addCopy({ offset, length: held.length, stored }, held);
         at += held.length;
         continue;
       }
       if (this.#isZero(slot, at, length)) this.#out.zero(offset, length);
-      else await this.#addRow({ offset, length, stored: { encoding: "plain", offset: at, length } }, slot);
+      else await this.#jobs.add({ offset, length, stored: { encoding: "plain", offset: at, length } }, slot);
       at += length;
     }
     this.#buffer.claim(start, end);
@@ -258,15 +234,15 @@ export class StreamCopier {
     const held =
       slot === undefined ? this.#hold.read(stored.offset, Math.min(end - stored.offset, SLOT_LENGTH)) : undefined;
     if (slot !== undefined && slot.end >= end) {
-      await this.#addRow(extent, slot);
+      await this.#jobs.add(extent, slot);
     } else if (held?.length === end - stored.offset) {
       // `gather` would allocate a buffer for each cluster of a spill file, faster than they are collected.
-      await this.#stage(extent, held);
+      await this.#jobs.addCopy(extent, held);
     } else {
       const bytes = this.#buffer.gather(stored.offset, end - stored.offset);
-      if (bytes.length === 0) throw this.#hold.failure ?? alreadyPassed(stored.offset);
-      if (slot === undefined && bytes.length <= SLOT_LENGTH) await this.#stage(extent, bytes);
-      else await this.#sendBytes(extent, bytes);
+      if (bytes.length === 0) throw this.#hold.tails.failure ?? alreadyPassed(stored.offset);
+      if (slot === undefined && bytes.length <= SLOT_LENGTH) await this.#jobs.addCopy(extent, bytes);
+      else await this.#jobs.sendAlone(extent, bytes);
     }
     this.#buffer.claim(stored.offset, Math.max(stored.offset + 1, storedEnd - MAX_SHARED_TAIL), extent);
   }
@@ -275,70 +251,6 @@ export class StreamCopier {
     const incomplete = this.#incomplete;
     this.#incomplete = [];
     for (const extent of incomplete) await this.#placeEncoded(extent);
-  }
-
-  #addRow(extent: DataExtent, slot: LiveSlot): Pending {
-    this.#buffer.materialize(slot);
-    const storedAt = slot.slabAt + extent.stored.offset - slot.start;
-    const storedLength = Math.min(extent.stored.length, slot.end - extent.stored.offset);
-    if (!this.#rowSlots.includes(slot)) {
-      this.#buffer.use(slot);
-      this.#rowSlots.push(slot);
-    }
-    return this.#appendRow(extent, storedAt, storedLength);
-  }
-
-  /**
-   * Copies an extent's bytes from the hold into a spare slot, so that many small clusters share one job and need no
-   * buffers of their own.
-   */
-  #stage(extent: DataExtent, bytes: Uint8Array): Pending {
-    if (this.#staging === undefined || this.#staging.filled + bytes.length > SLOT_LENGTH) {
-      return this.#renewStaging().then(() => this.#stage(extent, bytes));
-    }
-    const storedAt = this.#slab.positionOf(this.#staging.number) + this.#staging.filled;
-    copyBytes(this.#slab.bytes, bytes, storedAt);
-    this.#staging.filled += bytes.length;
-    return this.#appendRow(extent, storedAt, bytes.length);
-  }
-
-  async #renewStaging(): Promise<void> {
-    if (this.#staging !== undefined) await this.#send();
-    while (this.#staging === undefined) {
-      const number = this.#slab.take();
-      if (number === undefined) await this.#waitForSlot();
-      else this.#staging = { number, filled: 0 };
-    }
-  }
-
-  #appendRow(extent: DataExtent, storedAt: number, storedLength: number): Pending {
-    setItem(this.#rows, this.#rowCount, extent, storedAt, storedLength);
-    this.#rowCount += 1;
-    this.#rowBytes += extent.length;
-    return this.#rowCount === JOB_ROWS || this.#rowBytes >= JOB_BYTES ? this.#send() : undefined;
-  }
-
-  async #send(): Promise<void> {
-    if (this.#rowCount === 0) return;
-    const items = this.#rows.slice(0, this.#rowCount * ITEM_FIELDS);
-    const slots = this.#rowSlots;
-    const staging = this.#staging;
-    this.#staging = undefined;
-    this.#rowCount = 0;
-    this.#rowBytes = 0;
-    this.#rowSlots = [];
-    await this.#out.pool.submit({ input: { kind: "slab" }, items }, (result) => {
-      for (const slot of slots) this.#buffer.release(slot);
-      if (staging !== undefined) this.#slab.release(staging.number);
-      this.#out.jobDone(result);
-    });
-  }
-
-  /** @param bytes must not be used afterwards: its whole ArrayBuffer is transferred to the job's thread */
-  async #sendBytes(extent: DataExtent, bytes: Uint8Array): Promise<void> {
-    const items = new Float64Array(ITEM_FIELDS);
-    setItem(items, 0, extent, 0, bytes.length);
-    await this.#out.pool.submit({ input: { kind: "bytes", bytes }, items }, (result) => this.#out.jobDone(result));
   }
 
   /**

@@ -219,10 +219,10 @@ export class StreamBuffer {
         this.materialize(slot);
         const from = slot.slabAt + at - slot.start;
         const bytes = this.#slab.bytes.subarray(from, from + start - at);
-        if (before === undefined || bytes.length > MAX_SHARED_TAIL) await this.#hold.put(at, bytes, false);
+        if (before === undefined || bytes.length > MAX_SHARED_TAIL) await this.#hold.put(at, bytes);
         // Neighbours on the disk were written one after the other. Any other gap may hold a cluster of another table.
-        else if (cluster?.offset === before.offset + before.length) await this.#hold.put(at, bytes, true);
-        else await this.#hold.keepTail(at, bytes);
+        else if (cluster?.offset === before.offset + before.length) this.#hold.tails.add(at, bytes);
+        else await this.#hold.tails.keep(at, bytes);
       }
       if (end > at) {
         at = end;

@@ -1,11 +1,11 @@
 /**
  * Runs a bounded number of jobs at once. The first error stops all of them.
  */
-import type { Totals } from "./counters.ts";
+import type { Counters, Totals } from "./counters.ts";
 import type { ExecutorSpec } from "../jobs/executor.ts";
 import type { Job, JobResult } from "../jobs/job.ts";
 
-export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped">;
+export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped"> & { readonly isStream: boolean };
 
 export interface JobPool {
   /** True while no worker thread is running, so that `submit` runs each job on the calling thread. */
@@ -25,6 +25,8 @@ export interface JobPool {
   waitForJob(): Promise<boolean>;
   /** Waits until no job is under way. Rejects with the first error of any job. */
   drain(): Promise<void>;
+  /** For the readers on the main thread to count in. `totals` includes them. */
+  readonly counters: Counters;
   totals(): Totals;
   /** Ends the threads, whatever they are doing. Waits until they are gone, so that no write comes later. */
   close(): Promise<void>;
@@ -43,7 +45,7 @@ const STREAM_JOBS_PER_THREAD = 8;
 const DOWNLOAD_JOBS_PER_THREAD = 4;
 
 /** How many jobs a thread may have at once, running or queued. */
-export function jobsPerThread({ read, slab }: PoolSpec): number {
+export function jobsPerThread({ read, isStream }: PoolSpec): number {
   if (read !== undefined) return JOBS_PER_THREAD;
-  return slab === undefined ? DOWNLOAD_JOBS_PER_THREAD : STREAM_JOBS_PER_THREAD;
+  return !isStream ? DOWNLOAD_JOBS_PER_THREAD : STREAM_JOBS_PER_THREAD;
 }

@@ -34,7 +34,8 @@ interface Slot {
 
 export class WorkerPool implements JobPool {
   readonly #slots: Slot[] = [];
-  readonly #counters: Counters[] = [];
+  readonly counters = new Counters();
+  readonly #counters = [this.counters];
   /**
    * Runs plain jobs on the main thread while the workers start, which takes 50 to 100 ms. Jobs that need decoding wait
    * for the workers, because the portable zstd decoder adds 15 MB to each thread that uses it.
@@ -108,7 +109,7 @@ export class WorkerPool implements JobPool {
       if (slot !== undefined) {
         const numbered: NumberedJob = { number: this.#submitted++, job };
         slot.pending.set(numbered.number, done);
-        slot.worker.postMessage(numbered, job.input.kind === "bytes" ? [job.input.bytes.buffer as ArrayBuffer] : []);
+        slot.worker.postMessage(numbered, job.bytes.buffer instanceof ArrayBuffer ? [job.bytes.buffer] : []);
         return;
       }
       if (this.#startupThread === undefined || !isPlain(job)) {

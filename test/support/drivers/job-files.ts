@@ -5,7 +5,7 @@ import fs from "node:fs";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import type { PoolSpec } from "../../../importer/engine/threads/job-pool.ts";
 import { ITEM_FIELDS, setItem } from "../../../importer/engine/jobs/job.ts";
-import type { Job, JobInput } from "../../../importer/engine/jobs/job.ts";
+import type { Job } from "../../../importer/engine/jobs/job.ts";
 import type { DataExtent } from "../../../importer/engine/jobs/planner.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import type { LocalAccess, RandomAccess } from "../../../importer/io/random-access.ts";
@@ -50,7 +50,6 @@ export interface JobFilesOptions {
   /** What the target holds before. */
   readonly target?: Uint8Array;
   readonly startsZeroed?: boolean;
-  readonly slab?: SharedArrayBuffer;
   readonly decoders?: DecoderChoice;
 }
 
@@ -67,7 +66,6 @@ export async function withJobFiles<T>(
         file,
         spec: {
           read: file.spec,
-          slab: options.slab,
           writer,
           startsZeroed: options.startsZeroed ?? true,
           decoders: options.decoders ?? "auto",
@@ -82,17 +80,13 @@ export async function withJobFiles<T>(
   );
 }
 
-/** A job of `extents`, whose stored offsets are relative to `input`. */
-export function jobOf(input: JobInput, ...extents: readonly DataExtent[]): Job {
-  const items = new Float64Array(extents.length * ITEM_FIELDS);
-  for (const [row, extent] of extents.entries()) setItem(items, row, extent, extent.stored.offset);
-  return { input, items };
-}
-
-/** A job of `extents`, for which all of the local `image` has been read. */
+/** A job of `extents`, for which all of `image` has been read. */
 export function localJob(image: Uint8Array, ...extents: readonly DataExtent[]): Job {
-  const positions = Uint32Array.from(extents, ({ stored }) => stored.offset);
-  return jobOf({ kind: "local", bytes: image, positions, reads: 1, readMs: 0 }, ...extents);
+  const items = new Float64Array(extents.length * ITEM_FIELDS);
+  for (const [row, extent] of extents.entries()) setItem(items, row, extent);
+  const bytes = new Uint8Array(new SharedArrayBuffer(image.length));
+  bytes.set(image);
+  return { bytes, items, positions: Uint32Array.from(extents, ({ stored }) => stored.offset) };
 }
 
 export function plain(offset: number, length: number, storedAt: number): DataExtent {

@@ -17,8 +17,8 @@ export interface MemoryDisk {
   bytes(size: number): Buffer;
 }
 
-/** @param slab the stream's memory; @param delay how many later submissions a job may be kept back by */
-export function memoryDisk(slab: SharedArrayBuffer, delay = 3): MemoryDisk {
+/** @param delay how many later submissions a job may be kept back by */
+export function memoryDisk(delay = 3): MemoryDisk {
   const pieces: [number, Uint8Array][] = [];
   const jobs: Job[] = [];
   const zeros: (readonly [number, number])[] = [];
@@ -26,7 +26,7 @@ export function memoryDisk(slab: SharedArrayBuffer, delay = 3): MemoryDisk {
   const runOne = (index: number): void => {
     const [entry] = waiting.splice(index, 1);
     if (entry === undefined) return;
-    run(entry.job, slab, pieces);
+    run(entry.job, pieces);
     entry.done?.({ zeroRanges: new Float64Array(0) });
   };
   const pool: JobPool = {
@@ -72,11 +72,10 @@ export function memoryDisk(slab: SharedArrayBuffer, delay = 3): MemoryDisk {
   };
 }
 
-function run(job: Job, slab: SharedArrayBuffer, pieces: [number, Uint8Array][]): void {
-  const memory = job.input.kind === "bytes" ? job.input.bytes : new Uint8Array(slab);
+function run(job: Job, pieces: [number, Uint8Array][]): void {
   for (let row = 0; row < job.items.length / ITEM_FIELDS; row++) {
     const field = (column: number): number => itemField(job.items, row, column);
-    const bytes = memory.slice(field(ITEM.storedAt), field(ITEM.storedAt) + field(ITEM.storedLength));
+    const bytes = new Uint8Array(job.bytes.subarray(job.positions[row], job.positions[row] + field(ITEM.storedLength)));
     const [offset, length, stored] = [field(ITEM.offset), field(ITEM.length), bytes.length];
     if (field(ITEM.encoding) === PLAIN) {
       if (stored !== length) throw new FormatError("FORMAT_CORRUPT", "plain data is short");

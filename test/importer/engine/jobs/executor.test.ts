@@ -7,7 +7,7 @@ import { JobExecutor } from "../../../../importer/engine/jobs/executor.ts";
 import type { Job, JobResult } from "../../../../importer/engine/jobs/job.ts";
 import type { DataExtent } from "../../../../importer/engine/jobs/planner.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
-import { jobOf, localJob, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
+import { localJob, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
 import type { JobFiles, JobFilesOptions } from "../../../support/drivers/job-files.ts";
 
 const KIB = 1024;
@@ -62,30 +62,16 @@ function whole(image: Uint8Array, extents: readonly DataExtent[]): Job {
 }
 
 describe("JobExecutor", () => {
-  it("copies several plain extents with one read", async () => {
+  it("copies several plain extents from their positions in the job's bytes", async () => {
     const image = Buffer.from(disk.subarray(CLUSTER, 3 * CLUSTER));
-    const job = jobOf(
-      { kind: "downloaded", offset: 512, bytes: image.subarray(512, 512 + 100 * KIB) },
-      plain(40 * KIB, 20_000, 512),
-      plain(0, 9000, 60_000),
-    );
+    const rows = localJob(image, plain(40 * KIB, 20_000, 512), plain(0, 9000, 60_000));
+    const job = { ...rows, bytes: image.subarray(512), positions: rows.positions.map((at) => at - 512) };
     const { target, totals } = await execute(image, job);
     assert.ok(target.subarray(40 * KIB, 40 * KIB + 20_000).equals(image.subarray(512, 20_512)));
     assert.ok(target.subarray(0, 9000).equals(image.subarray(60_000, 69_000)));
     assert.equal(target.length, 40 * KIB + 20_000);
-    assert.deepEqual([totals.reads, totals.bytesRead, totals.bytesDecoded], [1, 100 * KIB, 0]);
+    assert.equal(totals.bytesDecoded, 0);
     assert.equal(totals.bytesWritten + totals.bytesZeroed, 29_000);
-  });
-
-  it("takes its input from the slab or from the job's own bytes", async () => {
-    const slab = new SharedArrayBuffer(128 * KIB);
-    new Uint8Array(slab).set(disk.subarray(0, 128 * KIB));
-    const inSlab = await execute(new Uint8Array(0), jobOf({ kind: "slab" }, plain(0, 512, CLUSTER)), { slab });
-    assert.ok(inSlab.target.equals(disk.subarray(CLUSTER, CLUSTER + 512)));
-    const bytes = Uint8Array.from(disk.subarray(0, 512));
-    const own = await execute(new Uint8Array(0), jobOf({ kind: "bytes", bytes }, plain(100, 412, 100)));
-    assert.ok(own.target.subarray(100).equals(disk.subarray(100, 512)));
-    assert.equal(own.totals.reads, 0);
   });
 
   it("coalesces consecutive clusters into one write", async () => {

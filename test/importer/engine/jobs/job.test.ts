@@ -7,7 +7,7 @@ describe("job items", () => {
     for (const encoding of ["deflate", "zlib", "zstd", "vmdk-grain"] as const) {
       const items = new Float64Array(3 * ITEM_FIELDS);
       const stored = { encoding, offset: 2 ** 45 + 1, length: 777, decodedLength: 65_536, skip: 4096 };
-      setItem(items, 1, { offset: 2 ** 50 + 512, length: 1024, stored }, 2 ** 45 + 1);
+      setItem(items, 1, { offset: 2 ** 50 + 512, length: 1024, stored: { ...stored, offset: 2 ** 45 + 1 } });
       assert.equal(itemEncoding(items, 1), encoding);
       const fields = [ITEM.offset, ITEM.length, ITEM.storedAt, ITEM.storedLength, ITEM.decodedLength, ITEM.skip];
       assert.deepEqual(
@@ -20,7 +20,7 @@ describe("job items", () => {
 
   it("store plain data with equal lengths and no skip", () => {
     const items = new Float64Array(ITEM_FIELDS).fill(9);
-    setItem(items, 0, { offset: 1, length: 5, stored: { encoding: "plain", offset: 3, length: 5 } }, 40);
+    setItem(items, 0, { offset: 1, length: 5, stored: { encoding: "plain", offset: 40, length: 5 } });
     assert.deepEqual([...items], [PLAIN, 1, 5, 40, 5, 5, 0]);
     assert.throws(() => itemEncoding(items, 0), /not encoded/);
   });

@@ -43,7 +43,7 @@ async function copyStream(
     return spill;
   });
   const image = await stream.drive(format.open(undefined));
-  const target = memoryDisk(slab.memory, delay);
+  const target = memoryDisk(delay);
   const outcome = await stream.copy(image, target.outlet);
   const size = await stream.finish();
   return { disk: target.bytes(size), outcome, spilled: stream.spilledBytes };
@@ -86,7 +86,7 @@ describe("StreamCopier", () => {
       slab.bytes.fill(0xaa);
       const stream = new StreamCopier(bytes, slab, () => assert.fail("nothing is to be spilled"));
       const image = await stream.drive(raw.open(undefined));
-      const target = memoryDisk(slab.memory);
+      const target = memoryDisk();
       await stream.copy(image, target.outlet);
       assert.ok(target.bytes(file.length).equals(file));
       assert.equal(target.jobs.length, 2);
@@ -107,7 +107,7 @@ describe("StreamCopier", () => {
         slab,
         () => assert.fail("a spill"),
       );
-      const target = memoryDisk(slab.memory);
+      const target = memoryDisk();
       await stream.copy(await stream.drive(raw.open(undefined)), target.outlet);
       assert.equal(await stream.finish(), Math.ceil(file.length / 512) * 512);
       assert.ok(target.bytes(file.length).equals(file));

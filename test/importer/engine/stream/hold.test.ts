@@ -96,11 +96,11 @@ describe("Hold", () => {
       return spill;
     });
     const fits = Math.floor(MAX_HELD_BYTES / (MIB + 128));
-    for (let i = 0; i < fits; i++) await hold.put(i * MIB, Buffer.alloc(MIB, i), false);
+    for (let i = 0; i < fits; i++) await hold.put(i * MIB, Buffer.alloc(MIB, i));
     assert.deepEqual([opened, hold.spilledBytes], [0, 0]);
     const large = Buffer.alloc(3 * MIB, 0xcc);
-    await hold.put(fits * MIB, large, false);
-    await hold.put((fits + 3) * MIB, Buffer.alloc(MIB, 0xdd), false);
+    await hold.put(fits * MIB, large);
+    await hold.put((fits + 3) * MIB, Buffer.alloc(MIB, 0xdd));
     assert.deepEqual([opened, hold.spilledBytes], [1, (fits + 4) * MIB], "what was in memory goes too");
     assert.ok(readAll(hold, fits * MIB, (fits + 3) * MIB)?.equals(large));
     assert.ok(readAll(hold, (fits - 1) * MIB, fits * MIB)?.equals(Buffer.alloc(MIB, fits - 1)));
@@ -118,7 +118,7 @@ describe("Hold", () => {
     const hold = new Hold(noSpill);
     const piece = Buffer.alloc(MIB, 1);
     for (let i = 0; i < 500; i++) {
-      await hold.put(i * MIB, piece, false);
+      await hold.put(i * MIB, piece);
       // In three parts: first the middle.
       if (i < 20) continue;
       const start = (i - 20) * MIB;
@@ -128,7 +128,7 @@ describe("Hold", () => {
     }
     assert.equal(hold.spilledBytes, 0);
     await assert.rejects(async () => {
-      for (let i = 500; i < 530; i++) await hold.put(i * MIB, piece, false);
+      for (let i = 500; i < 530; i++) await hold.put(i * MIB, piece);
     }, /no place to spill/);
   });
 
@@ -136,15 +136,15 @@ describe("Hold", () => {
     const hold = new Hold(noSpill);
     const one = Uint8Array.of(1);
     await assert.rejects(async () => {
-      for (let i = 0; i <= MAX_HELD_BYTES / 100; i++) await hold.put(2 * i, one, false);
+      for (let i = 0; i <= MAX_HELD_BYTES / 100; i++) await hold.put(2 * i, one);
     }, /no place to spill/);
   });
 
   it("drops the padding after compressed clusters once the stream is far ahead", async () => {
     const hold = new Hold(noSpill);
-    await hold.put(1000, Uint8Array.of(1, 2), true);
-    await hold.put(5 * MIB, Uint8Array.of(3), true);
-    await hold.put(6000, Uint8Array.of(9), false);
+    hold.tails.add(1000, Uint8Array.of(1, 2));
+    hold.tails.add(5 * MIB, Uint8Array.of(3));
+    await hold.put(6000, Uint8Array.of(9));
     hold.forgetTails(17 * MIB + 2000);
     assert.equal(hold.read(1000, 1), undefined);
     assert.equal(hold.read(5 * MIB, 1)?.[0], 3);
@@ -157,7 +157,7 @@ describe("padding after compressed clusters", () => {
 
   it("needs no spill file, and reads back", async () => {
     const hold = new Hold(noSpill);
-    for (let at = 0; at < 4 * MAX_HELD_BYTES; at += 65_536) await hold.put(at, padding, false);
+    for (let at = 0; at < 4 * MAX_HELD_BYTES; at += 65_536) await hold.put(at, padding);
     assert.deepEqual(Buffer.from(hold.read(65_536, MIB)), padding);
     hold.forget(100, 200);
     hold.forget(1000, 2000);
@@ -167,8 +167,8 @@ describe("padding after compressed clusters", () => {
 
   it("moves to the spill file whole", async () => {
     const hold = new Hold(() => new MemorySpill());
-    await hold.put(0, padding, false);
-    await hold.put(MIB, Buffer.alloc(MAX_HELD_BYTES, 1), false);
+    await hold.put(0, padding);
+    await hold.put(MIB, Buffer.alloc(MAX_HELD_BYTES, 1));
     assert.deepEqual(Buffer.from(hold.read(0, MIB)), padding);
   });
 });

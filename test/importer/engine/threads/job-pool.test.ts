@@ -8,7 +8,7 @@ import type { JobPool } from "../../../../importer/engine/threads/job-pool.ts";
 import { openJobPool } from "../../../../importer/engine/threads/open-job-pool.ts";
 import { Interrupted, SourceError, TargetError } from "../../../../importer/errors.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
-import { jobOf, localJob, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
+import { localJob, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
 import type { JobFiles, JobFilesOptions } from "../../../support/drivers/job-files.ts";
 
 const KIB = 1024;
@@ -32,7 +32,7 @@ async function withPool(
 }
 
 /** A job that copies [offset, offset + length) of the file to the same offset. */
-function copy(offset: number, length: number, image: Uint8Array = disk): ReturnType<typeof jobOf> {
+function copy(offset: number, length: number, image: Uint8Array = disk) {
   return localJob(new Uint8Array(image.subarray(offset, offset + length)), plain(offset, length, 0));
 }
 
@@ -49,7 +49,7 @@ for (const threads of [1, 2]) {
         );
         assert.ok(target().equals(disk));
         assert.equal(pool.totals().bytesWritten, disk.length);
-        assert.equal(pool.totals().reads, 64);
+        assert.equal(pool.totals().writes, 64);
         assert.equal(await pool.waitForJob(), false);
       });
     });
@@ -58,9 +58,9 @@ for (const threads of [1, 2]) {
       const slab = new SharedArrayBuffer(MIB);
       new Uint8Array(slab).set(disk.subarray(0, MIB));
       const use = async (pool: JobPool, { target }: JobFiles): Promise<void> => {
-        await pool.submit(jobOf({ kind: "slab" }, plain(0, 64 * KIB, 512)));
+        await pool.submit(localJob(new Uint8Array(slab), plain(0, 64 * KIB, 512)));
         const bytes = Uint8Array.from(disk.subarray(MIB, MIB + 64 * KIB));
-        await pool.submit(jobOf({ kind: "bytes", bytes }, plain(64 * KIB, 64 * KIB, 0)));
+        await pool.submit({ ...localJob(bytes, plain(64 * KIB, 64 * KIB, 0)), bytes });
         await pool.drain();
         assert.ok(
           target()
@@ -73,7 +73,7 @@ for (const threads of [1, 2]) {
             .equals(disk.subarray(MIB, MIB + 64 * KIB)),
         );
       };
-      await withPool(disk, threads, use, { slab });
+      await withPool(disk, threads, use);
     });
 
     it("reports a job's zero ranges", async () => {
@@ -225,14 +225,14 @@ describe("job pool with workers", () => {
       let started = 0;
       const count = () => void (started += 1);
       process.on("worker", count);
-      const pool = openJobPool({ ...spec, read: undefined }, 3);
+      const pool = openJobPool({ ...spec, read: undefined, isStream: true }, 3);
       try {
         for (const [item, workers] of [
           [plain(0, 512, 0), 1],
           [encoded("vhd-block"), 1],
           [encoded("deflate"), 3],
         ]) {
-          await pool.submit(jobOf({ kind: "slab" }, item));
+          await pool.submit(localJob(new Uint8Array(slab), item));
           await pool.drain();
           assert.equal(started, workers);
         }
@@ -245,7 +245,10 @@ describe("job pool with workers", () => {
 
   it("starts two workers for a stream with direct I/O", async () => {
     await withJobFiles(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
-      const pool = openJobPool({ ...spec, read: undefined, writer: { ...spec.writer, direct: true } }, 3);
+      const pool = openJobPool(
+        { ...spec, read: undefined, isStream: true, writer: { ...spec.writer, direct: true } },
+        3,
+      );
       const { threads } = pool;
       await pool.close();
       assert.equal(threads, 2);
@@ -254,10 +257,10 @@ describe("job pool with workers", () => {
 
   it("never runs a stream's jobs inline", async () => {
     await withJobFiles(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
-      const pool = openJobPool({ ...spec, read: undefined }, 2);
+      const pool = openJobPool({ ...spec, read: undefined, isStream: true }, 2);
       try {
         let done = 0;
-        const job = jobOf({ kind: "slab" }, plain(0, 512, 0));
+        const job = copy(0, 512);
         for (let i = 0; i < 8; i++) await pool.submit(job, () => void (done += 1));
         const oneMore = pool.submit(job, () => void (done += 1));
         assert.equal(done, 0, "it waits for a worker");

@@ -21,4 +21,4 @@ for (const [title, facts, hint] of [
   ["the user's, even without room", { asked: 2 * MIB, free: 0 }, 2 * MIB],
   ["none if the user says so, despite the directory's", { asked: 0, inherited: MIB }, 0],
 ])
-  it(`the extent size hint is ${title}`, () => assert.equal(chooseHint({ ...ROOM_FOR_ONE, ...facts }), hint));
+  it(`the extent size hint is ${title as string}`, () => assert.equal(chooseHint({ ...ROOM_FOR_ONE, ...facts }), hint));

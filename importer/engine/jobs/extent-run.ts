@@ -5,8 +5,8 @@
  * followed by the differences.
  */
 import { SECTOR } from "../../../formats/helpers/bytes.ts";
-import { ENCODINGS } from "../jobs/job.ts";
-import type { DataExtent } from "../jobs/planner.ts";
+import { ENCODINGS } from "./job.ts";
+import type { DataExtent } from "./planner.ts";
 
 const FIELDS = 6;
 

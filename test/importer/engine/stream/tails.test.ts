@@ -9,7 +9,7 @@ const tailOf = (index) => Buffer.alloc(2 + (index % 510), `${index},`);
 
 async function holdWith(count, openSpill) {
   const hold = new Hold(openSpill);
-  for (let index = 0; index < count; index++) await hold.keepTail(startOf(index), tailOf(index));
+  for (let index = 0; index < count; index++) await hold.tails.keep(startOf(index), tailOf(index));
   hold.forgetTails(Infinity);
   return hold;
 }
@@ -31,6 +31,6 @@ describe("the kept tails of compressed clusters", () => {
     const failure = new ScratchNeeded("none");
     const hold = await holdWith(9000, () => Promise.reject(failure));
     assert.ok(tailOf(0).equals(hold.read(startOf(0), 1000)));
-    assert.deepEqual([hold.read(startOf(8192), 9), hold.failure], [undefined, failure]);
+    assert.deepEqual([hold.read(startOf(8192), 9), hold.tails.failure], [undefined, failure]);
   });
 });

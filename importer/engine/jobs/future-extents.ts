@@ -5,7 +5,7 @@
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import { ExtentRun, RUN_EXTENTS } from "./extent-run.ts";
-import type { DataExtent } from "../jobs/planner.ts";
+import type { DataExtent } from "./planner.ts";
 
 /** The memory limit for waiting extents: enough for over 15 million, or a terabyte of scattered 64 KiB clusters. */
 export const MAX_FUTURE_LENGTH = 160 * MIB;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { FormatError } from "../../../../formats/errors.ts";
-import { FutureExtents, MAX_FUTURE_LENGTH } from "../../../../importer/engine/stream/future-extents.ts";
+import { FutureExtents, MAX_FUTURE_LENGTH } from "../../../../importer/engine/jobs/future-extents.ts";
 import type { DataExtent } from "../../../../importer/engine/jobs/planner.ts";
 import { plain } from "../../../support/drivers/job-files.ts";
 import { assertProperty } from "../../../support/property.ts";
