@@ -22,7 +22,7 @@ import { ScratchNeeded } from "../../engine/stream/spill-file.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
-import { readSparse } from "../../../formats/helpers/byte-stream.ts";
+import { asRead, readSparse } from "../../../formats/helpers/byte-stream.ts";
 import { readRequest } from "../request.ts";
 
 export interface UploadRequest extends UploadOptions {
@@ -69,23 +69,32 @@ function explainScratch(error: unknown, { env }: Worker): never {
 function uploadSource(body: ByteStream, { encoding, length, size }: UploadRequest): Source {
   if (encoding !== undefined && encoding !== "sparse") throw new UsageError(`unknown encoding ${quoted(encoding)}`);
   if (size !== undefined && !/^\d{1,15}$/.test(size)) throw new UsageError(`invalid size ${quoted(size)}`);
-  const decoder = encoding === undefined ? undefined : new SparseDecoder(body);
-  const stream = decoder ?? body;
   const decodedSize = size === undefined ? undefined : Number(size);
+  const stream = encoding === undefined ? body : decodedBody(body, decodedSize);
   return {
     name: "the upload",
     path: undefined,
-    size: decoder === undefined ? length : decodedSize,
+    size: encoding === undefined ? length : decodedSize,
     file: undefined,
     stream: () => stream,
     async confirm(): Promise<undefined> {
       const rest = new Uint8Array(64 * 1024);
       while ((await readSparse(stream, rest)) !== 0);
-      if ((await body.read(rest)) > 0) throw new UsageError("data follows the end of the sparse stream");
-      if (decoder !== undefined && decoder.position !== (decodedSize ?? decoder.position)) {
-        throw new SourceError("SOURCE_CHANGED", `the client announced ${size} bytes and sent ${decoder.position}`);
-      }
     },
     close: () => void stream.close(),
   };
+}
+
+/** Ends only when the body does. A reader may close a stream at its end, which would cancel an unfinished upload. */
+function decodedBody(body: ByteStream, size: number | undefined): ByteStream {
+  const decoder = new SparseDecoder(body);
+  const read = async (into: Uint8Array, maxZeros?: number): Promise<number> => {
+    const count = await decoder.readSparse(into, maxZeros);
+    if (count !== 0) return count;
+    if ((await body.read(into)) > 0) throw new UsageError("data follows the end of the sparse stream");
+    if (decoder.position !== (size ?? decoder.position))
+      throw new SourceError("SOURCE_CHANGED", `the client announced ${size} bytes and sent ${decoder.position}`);
+    return 0;
+  };
+  return { read: (into) => asRead(read(into), into), readSparse: read, close: () => decoder.close() };
 }
