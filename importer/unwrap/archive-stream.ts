@@ -19,6 +19,7 @@ import { withManifestCheck } from "./manifest-check.ts";
 import type { OnLateManifest } from "./manifest-check.ts";
 import { MemberWalker } from "./member-walker.ts";
 import type { ListEntries, WalkOptions } from "./member-walker.ts";
+import { StreamedVmdks } from "./streamed-vmdks.ts";
 import { tarEntries } from "./tar-entries.ts";
 
 export interface MemberStreamOptions
@@ -47,12 +48,13 @@ export async function openMemberStream(
   options: MemberStreamOptions = {},
 ): Promise<ByteStream> {
   const walker = streamWalker(archive, outer, wanted, options);
+  const vmdks = new StreamedVmdks();
   const close = async (): Promise<void> => {
     await walker.close();
     await outer.close();
   };
   try {
-    const taken = await untilTaken(walker, options.isRaw === true);
+    const taken = await untilTaken(walker, vmdks, options.isRaw === true);
     options.onTaken?.(taken.name);
     const { content, check } = await withManifestCheck(
       taken.content,
@@ -66,7 +68,9 @@ export async function openMemberStream(
         if (isChecked) return 0;
         const count = await readSparse(content, into);
         if (count !== 0) return count;
-        const chosen = await confirm(walker, taken.index);
+        const chosen = await confirm(walker, vmdks, taken.index).catch((error: unknown) => {
+          throw vmdks.corrected(error);
+        });
         const warnings = [...chosen.warnings, ...check(chosen)];
         options.onChosen?.({ ...chosen, warnings });
         isChecked = true;
@@ -76,7 +80,7 @@ export async function openMemberStream(
     });
   } catch (error) {
     await close();
-    throw error;
+    throw vmdks.corrected(error);
   }
 }
 
@@ -119,10 +123,11 @@ export function streamWalker(
 }
 
 /** Advances to the member that appears to be the disk. */
-async function untilTaken(walker: MemberWalker, isRaw: boolean): Promise<Taken> {
+async function untilTaken(walker: MemberWalker, vmdks: StreamedVmdks, isRaw: boolean): Promise<Taken> {
   let kept: Taken | undefined;
   for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) {
-    const { verdict, content } = await walker.consider(entry);
+    const { verdict, content, head: start } = await walker.consider(entry);
+    await vmdks.add(entry.member, content, start);
     if (verdict !== "take" && verdict !== "maybe") continue;
     const { index } = entry;
     const { name, size = MAX_KEPT_MEMBER } = entry.member;
@@ -134,14 +139,17 @@ async function untilTaken(walker: MemberWalker, isRaw: boolean): Promise<Taken> 
     kept = { name, index, content: head.length > length ? refusedDocument(head) : bytesStream(head) };
   }
   const chosen = walker.choice.finish();
-  if (kept?.index !== chosen.index) throw walker.choice.tooLate(chosen);
+  if (kept?.index !== chosen.index) throw walker.choice.tooLate({ ...chosen, name: vmdks.memberFor(chosen.name) });
   return kept;
 }
 
 /** Reads the remaining members. Throws if they show that the disk is not the member with the index `delivered`. */
-async function confirm(walker: MemberWalker, delivered: number): Promise<ChosenMember> {
-  for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) await walker.consider(entry);
+async function confirm(walker: MemberWalker, vmdks: StreamedVmdks, delivered: number): Promise<ChosenMember> {
+  for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) {
+    const { content, head } = await walker.consider(entry);
+    await vmdks.add(entry.member, content, head);
+  }
   const chosen = walker.finish();
-  if (chosen.index !== delivered) throw walker.choice.tooLate(chosen);
+  if (chosen.index !== delivered) throw walker.choice.tooLate({ ...chosen, name: vmdks.memberFor(chosen.name) });
   return chosen;
 }

@@ -8,6 +8,7 @@ import { FormatError } from "../../../formats/errors.ts";
 import { openMemberStream } from "../../../importer/unwrap/archive-stream.ts";
 import { readAll } from "../../suites/codec.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
+import { noise } from "../../support/builders/noise.ts";
 import { manifestOf, ovaEntries, buildOva } from "../../support/builders/ova.ts";
 import type { OvaOptions } from "../../support/builders/ova.ts";
 import { buildQcow2 } from "../../support/builders/qcow2.ts";
@@ -236,5 +237,42 @@ describe("openMemberStream on an OVA", () => {
       "FORMAT_UNSUPPORTED",
       /"disk1\.vmdk" was identified only after the stream had passed it/,
     );
+  });
+});
+
+describe("the advice for a streamed VMDK of several files", () => {
+  const descriptor = (name: string, ...extents: string[]): TarEntry => ({
+    name,
+    content: Buffer.from(`# Disk DescriptorFile\nversion=1\ncreateType="custom"\n${extents.join("\n")}\n`),
+  });
+  const flat = (name: string, content: Buffer, size = content.length): TarEntry[] => [
+    { name: `vm/${name}-flat.vmdk`, content },
+    descriptor(`vm/${name}.vmdk`, `RW ${size / 512} FLAT "${name}-flat.vmdk" 0`),
+  ];
+  const [small, large] = [noise(0, 65_536), noise(0, 9 * MIB)];
+
+  it("names the flat extent, which can be selected", async () => {
+    for (const entries of [flat("a", small), flat("a", large), flat("a", large).reverse()]) {
+      await assertRefused(buildTar(entries), "FORMAT_UNSUPPORTED", /member "vm\/a-flat.vmdk"\.$/);
+    }
+    assert.ok((await read(buildTar(flat("a", large)), "vm/a-flat.vmdk")).equals(large));
+  });
+
+  it("offers the flat extent of each disk", async () => {
+    for (const content of [small, large]) {
+      const archive = buildTar([...flat("a", content), ...flat("b", small)]);
+      await assertRefused(archive, "FORMAT_UNSUPPORTED", /member: "vm\/a-flat.vmdk", "vm\/b-flat.vmdk"\.$/);
+    }
+  });
+
+  it("offers no member that would give another disk", async () => {
+    const halves = ["one", "two"].map((name) => ({ name, content: large }));
+    for (const entries of [
+      flat("longer", large, MIB),
+      flat("image", Buffer.concat([disk], MIB)),
+      [...halves, descriptor("a.vmdk", ...halves.map(({ name }) => `RW ${large.length / 512} FLAT "${name}" 0`))],
+    ]) {
+      await assertRefused(buildTar(entries), "FORMAT_UNSUPPORTED", /cannot be joined.*into one file\.$/);
+    }
   });
 });
