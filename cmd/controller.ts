@@ -59,6 +59,7 @@ interface ControllerOptions {
   readonly maxClones: string;
   readonly maxMeasuredSize: string;
   readonly uploadScratchSize?: string;
+  readonly keepUploadScratch?: true;
   readonly metricsPort: string;
   readonly apiPort?: string;
   readonly peerNamespaces: string;
@@ -94,6 +95,7 @@ export function define(io: CommandIo): Command {
     .option("--restart-terminal-errors", "restart importers after errors that a retry cannot fix, as CDI does")
     .option("--allow-node-identity", "let every tenant's S3 and GCS imports use the node's cloud identity")
     .option("--upload-scratch-size <size>", "size of an upload's scratch volume; 0 means none (default: fits the disk)")
+    .option("--keep-upload-scratch", "never give an idle upload's scratch volume to a disk that lacks room")
     .optionsGroup("Limits:")
     .addOption(
       new CommonOption(
@@ -191,6 +193,7 @@ function settingsOf(options: ControllerOptions, env: CommandIo["env"]): GivenSet
       options.uploadScratchSize === undefined
         ? undefined
         : quantity("--upload-scratch-size", options.uploadScratchSize),
+    keepsUploadScratch: options.keepUploadScratch === true,
     restartsTerminalErrors: options.restartTerminalErrors === true,
     allowsNodeIdentity: options.allowNodeIdentity === true,
     recommendedLabels: Object.fromEntries(

@@ -34,7 +34,7 @@ import { clusterFacts } from "./reconcile/observe.ts";
 import { Progress, metricsEndpointOf } from "./reconcile/progress.ts";
 import type { MetricsEndpoint } from "./reconcile/progress.ts";
 import { Reconciler } from "./reconcile/reconciler.ts";
-import { retireWorker } from "./reconcile/retire-worker.ts";
+import { callWorker } from "./reconcile/ask-worker.ts";
 import { CONFIG_KEY, affectedKeys, isNewImport, parseKey } from "./reconcile/keys.ts";
 import { ExtensionServer } from "./server/extension-server.ts";
 
@@ -158,7 +158,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
       keyring,
       installation: () => installation,
       health: () => installed,
-      retireWorker,
+      callWorker,
       progressOf: (key) => progress.of(key),
     });
     await planCluster(reconciler, parts);

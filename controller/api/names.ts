@@ -162,9 +162,13 @@ export const ANNOTATIONS = {
   scratchLimit: "decant.dev/scratch-limit",
   /** On an upload's scratch PVC: the name of a disk that lacks quota or space. It passes to the next worker, like `noScratch`. */
   scratchWantedBy: "decant.dev/scratch-wanted-by",
-  /** On an upload's scratch PVC: its worker has refused to be replaced. */
+  /** Passes to the next worker too: whether that disk was finished or deleted at the last try to get the volume back. */
+  scratchRetried: "decant.dev/scratch-retried",
+  /** On the PVC that an upload fills: an image was refused for lack of scratch space, so the upload no longer yields. */
+  scratchNeeded: "decant.dev/scratch-needed",
+  /** On an upload's scratch PVC: other disks cannot have its room at present. */
   scratchInUse: "decant.dev/scratch-in-use",
-  /** On the PVC that an upload fills: why its last worker got no scratch volume. It stays until the next worker exists. */
+  /** On the PVC that an upload fills: why its last worker got no scratch volume. It moves to the next worker's pod. */
   noScratch: "decant.dev/no-scratch-reason",
   /** On a DataVolume: the webhook's signed permission to clone from another namespace. */
   cloneGrant: "decant.dev/clone-grant",

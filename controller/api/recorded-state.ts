@@ -14,6 +14,8 @@ export const RECORDED_STATE = [
   ANNOTATIONS.warned,
   ANNOTATIONS.uploadAddress,
   ANNOTATIONS.noScratch,
+  ANNOTATIONS.scratchRetried,
+  ANNOTATIONS.scratchNeeded,
 ] as const;
 
 /**

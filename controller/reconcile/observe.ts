@@ -19,7 +19,7 @@ import { Turns } from "./turns.ts";
 
 export type UncachedFacts = Pick<
   ObservedDataVolume,
-  "pending" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents" | "lostNodes" | "retirement"
+  "pending" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents" | "lostNodes" | "workerAnswer"
 >;
 
 export interface ObserveOptions {

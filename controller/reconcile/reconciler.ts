@@ -32,7 +32,6 @@ import { selectedNodes } from "../plan/data-volume/prime/deleted-node.ts";
 import { isMeasured } from "../plan/data-volume/size/measure.ts";
 import { nodesOfUnreadyPods } from "../plan/data-volume/stalled-objects.ts";
 import { nodesOfWaitingVolume } from "../plan/data-volume/stranded-volume.ts";
-import { workerToRetire } from "../plan/data-volume/upload/idle-worker.ts";
 import { claimUsingProxyConfigMap } from "../plan/data-volume/worker/proxy-config-map.ts";
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
 import { execute, NAMESPACE_TERMINATING } from "./executor.ts";
@@ -47,7 +46,8 @@ import { grantOf, mayObserve } from "./permissions.ts";
 import { ProxyCertificates } from "./proxy-certificates.ts";
 import { ProxyCopies } from "./proxy-copies.ts";
 import { reread, risksData } from "./reread.ts";
-import type { retireWorker } from "./retire-worker.ts";
+import { askWorker } from "./ask-worker.ts";
+import type { callWorker } from "./ask-worker.ts";
 import { Turns } from "./turns.ts";
 import { parseKey } from "./keys.ts";
 import type { ParsedKey } from "./keys.ts";
@@ -65,7 +65,7 @@ export interface ReconcilerOptions {
   readonly keyring: Keyring;
   readonly installation: () => Installation | undefined;
   readonly health?: () => InstallationHealth | undefined;
-  readonly retireWorker: typeof retireWorker;
+  readonly callWorker: typeof callWorker;
   readonly progressOf: (key: string) => string | undefined;
   /**
    * Whether the work queue has so many waiting keys that plans should save API calls by not writing short-lived states.
@@ -241,24 +241,14 @@ export class Reconciler {
     const nodes = [selectedNodes(first), nodesOfUnreadyPods(first), nodesOfWaitingVolume(first)];
     const lostNodes = await this.#nodes.among(nodes.flat());
     const primeEvents = prime === undefined ? [] : await this.#pending.takeNew(prime);
-    const retirement = await this.#retire(key, first);
+    const workerAnswer = await askWorker(first, this.#options).catch((error: unknown) => {
+      this.#options.log.warn("cannot ask an upload worker whether it is idle", { unit: key, cause: String(error) });
+      return undefined;
+    });
     return {
-      plan: plan({ pending, proxyCopy, primeEvents, lostNodes, retirement }),
+      plan: plan({ pending, proxyCopy, primeEvents, lostNodes, workerAnswer }),
       refreshInMs: soonest(...claimsDue, certificatesDue),
     };
-  }
-
-  async #retire(key: string, observed: ObservedDataVolume): Promise<ObservedDataVolume["retirement"]> {
-    const { retireWorker, keyring, log } = this.#options;
-    const pod = workerToRetire(observed);
-    if (pod === undefined) return undefined;
-    const worker = { host: pod.status?.podIP ?? "", targetUid: observed.target?.metadata.uid ?? "" };
-    try {
-      return { uid: pod.metadata.uid, isAccepted: await retireWorker(worker, keyring) };
-    } catch (error) {
-      log.warn("cannot ask an upload worker whether it is idle", { unit: key, cause: String(error) });
-      return undefined;
-    }
   }
 
   #planConfig(): readonly Action[] {

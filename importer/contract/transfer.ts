@@ -18,11 +18,23 @@ export interface TlsCredentials {
 /** The DNS name in the proxy's certificate. Workers accept uploads from no other client. */
 export const PROXY_IDENTITY = "upload-proxy.decant.internal";
 
-/** The DNS name in the certificate with which the controller calls RETIRE_PATH. */
+/** The DNS name in the certificate with which the controller calls RETIRE_PATH and STATE_PATH. */
 export const CONTROLLER_IDENTITY = "controller.decant.internal";
 
-/** An upload worker answers 204 and stops accepting uploads, or 409 if it has received one. */
+/** An upload worker answers 204 and stops accepting uploads, or 409 if it is busy. */
 export const RETIRE_PATH = "/retire";
+
+/** An upload worker answers with its UploadState. */
+export const STATE_PATH = "/state";
+
+/**
+ * - `busy`: it serves a request, or holds a finished or resumable upload
+ * - `idle`: replacing it loses nothing
+ * - `needs-scratch`: it is idle, and has refused an image for lack of scratch space
+ */
+export const UPLOAD_STATES = ["busy", "idle", "needs-scratch"] as const;
+
+export type UploadState = (typeof UPLOAD_STATES)[number];
 
 /**
  * The DNS name in a worker's certificate. Tenants can read the worker's key, so the certificate is valid for one role

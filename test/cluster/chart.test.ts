@@ -42,6 +42,7 @@ const FLAGS = {
   maxClones: 0,
   maxMeasuredSize: "2Ti",
   uploadScratchSize: 0,
+  keepUploadScratch: true,
   restartTerminalErrors: true,
   allowNodeIdentity: true,
   workerImage: "mirror.example.org/decant:1",

@@ -2,11 +2,12 @@
  * The upload worker as a process, called as the proxy calls it.
  */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { CONTROLLER_IDENTITY, RETIRE_PATH, workerIdentity } from "../../importer/contract/transfer.ts";
+import { CONTROLLER_IDENTITY, RETIRE_PATH, STATE_PATH, workerIdentity } from "../../importer/contract/transfer.ts";
 import { EVERY_FORMAT, imageIn } from "../support/builders/all-formats.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { noise } from "../support/builders/noise.ts";
@@ -198,6 +199,8 @@ describe("a POST to the upload worker", options, () => {
           (await send(worker.endpoint, dataFirst(800))).text,
           /needs a temporary file.*no scratch volume: a quota.*decant convert/,
         );
+        const state = { ...worker.endpoint, ...site.identity(CONTROLLER_IDENTITY), path: STATE_PATH };
+        assert.equal((await send(state)).text, "needs-scratch");
         assert.equal((await send(worker.endpoint, image)).status, 200);
         assertEnding(await worker.ended, UPLOAD_COMPLETE);
         assert.ok(fs.readFileSync(device).subarray(0, patterned.length).equals(patterned));
@@ -205,7 +208,7 @@ describe("a POST to the upload worker", options, () => {
     });
   });
 
-  it("retires for the controller alone, and only before its first upload", async () => {
+  it("retires for the controller alone, and not during an upload", async () => {
     await withTransferSite(async (site) => {
       const [idle, busy] = await Promise.all([site.upload(), site.upload()]);
       const retire = async ({ endpoint }, caller: object = site.identity(CONTROLLER_IDENTITY)) =>
@@ -283,6 +286,30 @@ describe("a tus upload", options, () => {
       assert.equal((await send(worker.endpoint, image)).status, 409);
       assert.equal((await tus(worker, "DELETE", id)).status, 204);
       await assertUploaded(worker, raw);
+    });
+  });
+
+  it("keeps its worker while it is paused, and not after it has failed", async () => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload();
+      const controller = { ...worker.endpoint, ...site.identity(CONTROLLER_IDENTITY) };
+      const ask = async (): Promise<unknown[]> => [
+        (await send({ ...controller, path: STATE_PATH })).text,
+        (await send({ ...controller, path: RETIRE_PATH })).status,
+      ];
+      const id = (await tus(worker, "POST", "", { "upload-length": raw.length + 1 })).headers.location ?? "";
+      assert.equal((await tus(worker, "PATCH", id, { "upload-offset": 0 }, raw)).status, 204);
+      assert.deepEqual(await ask(), ["busy", 409]);
+      assert.equal((await tus(worker, "PATCH", id, { "upload-offset": raw.length }, Buffer.alloc(2))).status, 400);
+
+      // A form's upload starts only with its file, but the proxy can no longer send the request elsewhere.
+      const headers = { "content-type": "multipart/form-data; boundary=b", expect: "100-continue" };
+      const form = openRequest({ ...worker.endpoint, method: "POST", path: "/v1beta1/upload-form", headers });
+      await once(form.request, "continue");
+      assert.deepEqual(await ask(), ["busy", 409]);
+      form.request.end();
+      assert.equal((await form.reply).status, 400);
+      assert.deepEqual(await ask(), ["idle", 204]);
     });
   });
 

@@ -73,6 +73,8 @@ export interface ControllerSettings {
   readonly maxMeasuredSize: number;
   /** The default size of an upload's scratch volume in bytes, or 0 for none. If undefined, it fits the disk. */
   readonly uploadScratchSize?: number | undefined;
+  /** If true, an idle upload never yields its scratch volume to another disk. */
+  readonly keepsUploadScratch?: boolean;
   /**
    * If true, importers exit with a failure even on errors that a retry cannot fix, so the kubelet restarts them, as it
    * does CDI's.

@@ -2,6 +2,7 @@
  * The planner's whole input: the observed state of one DataVolume. It is identified by namespace and name, and consists
  * of the DataVolume (if any), the target PVC, and the objects created to fill it.
  */
+import type { UploadState } from "../../../importer/contract/transfer.ts";
 import type { DataVolume, VolumeImportSource, VolumeUploadSource } from "../../api/cdi.ts";
 import type { CloneGrant } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
@@ -62,8 +63,10 @@ export interface ObservedDataVolume {
   readonly primeEvents?: readonly { readonly isWarning: boolean; readonly reason: string; readonly message: string }[];
   /** The lost nodes among those that this import's pods or PVCs are tied to. */
   readonly lostNodes?: ReadonlyMap<string, NodeLoss>;
-  /** The answer of the upload worker with this UID, if it has just been asked to retire. */
-  readonly retirement?: { readonly uid: string | undefined; readonly isAccepted: boolean } | undefined;
+  /** The answer of the upload worker with this UID, if it has just been asked. */
+  readonly workerAnswer?:
+    | { readonly uid: string | undefined; readonly state: UploadState | undefined; readonly isRetired: boolean }
+    | undefined;
   /** The last progress scraped from the worker, such as `45.31%`. */
   readonly progress: string | undefined;
   /** The DataVolume's verified permission to clone from another namespace. */

@@ -16,7 +16,7 @@ import { claimToFill, primeRef, requestedOperation } from "./claim-to-fill.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { requestedBytes } from "./target/claim-size.ts";
-import { requestedScratchSize } from "./upload/upload-scratch.ts";
+import { requestedScratchSize } from "./upload/scratch-size.ts";
 
 interface Shortage {
   /** The scratch PVCs that take what the disk lacks. */

@@ -19,7 +19,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Interrupted } from "../../errors.ts";
 import type { ServerResponse } from "node:http";
 import type { WorkerConfig } from "../../contract/config.ts";
-import { CONTROLLER_IDENTITY, PROXY_IDENTITY, RETIRE_PATH, isPeer } from "../../contract/transfer.ts";
+import { CONTROLLER_IDENTITY, PROXY_IDENTITY, RETIRE_PATH, STATE_PATH, isPeer } from "../../contract/transfer.ts";
 import type { TLSSocket } from "node:tls";
 import { limitConnections } from "../../contract/connection-limit.ts";
 import { serveTus } from "./tus.ts";
@@ -76,11 +76,14 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
 async function serve(response: ServerResponse, slot: UploadSlot, config: WorkerConfig): Promise<void> {
   const request = response.req;
   if (requestPath(request) === "/healthz") return reply(response, 200, "OK");
-  if (requestPath(request) === RETIRE_PATH && isPeer(request.socket as TLSSocket, CONTROLLER_IDENTITY))
-    return reply(response, slot.retire() ? 204 : 409);
+  if (isPeer(request.socket as TLSSocket, CONTROLLER_IDENTITY)) {
+    if (requestPath(request) === STATE_PATH) return reply(response, 200, slot.state);
+    if (requestPath(request) === RETIRE_PATH) return reply(response, slot.retire() ? 204 : 409);
+  }
   if (!isPeer(request.socket as TLSSocket, PROXY_IDENTITY))
     throw new HttpError(401, "uploads must go through the upload proxy");
 
+  using _ = slot.enter();
   const route = uploadRoute(requestPath(request));
   if (route?.kind === "tus") return await serveTus(response, route.id, slot);
   if (route?.isAsync === true && request.method === "HEAD") return reply(response, 200);

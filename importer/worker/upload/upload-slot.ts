@@ -4,12 +4,13 @@
 import { UploadFeed } from "./upload-feed.ts";
 import { ERROR_CODE_HEADER, HttpError } from "../../contract/upload-http.ts";
 import type { ErrorCode } from "../../contract/outcome.ts";
+import type { UploadState } from "../../contract/transfer.ts";
 import type { Report } from "../../processor/report.ts";
 import type { Worker } from "../worker.ts";
 import type { UploadRequest } from "./convert-upload.ts";
 import { SourceError } from "../../errors.ts";
 import { readConfig } from "../../contract/config.ts";
-import { convertUpload } from "./convert-upload.ts";
+import { NoScratchVolume, convertUpload } from "./convert-upload.ts";
 import { archiveAdvice, sizeToRequest } from "../../contract/failure-text.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
@@ -46,7 +47,8 @@ export class UploadSlot {
   report: Report | undefined;
   readonly #worker: Worker;
   readonly #completion = Promise.withResolvers<void>();
-  #isUsed = false;
+  #requests = 0;
+  #needsScratch = false;
   #retiredUntil = 0;
 
   constructor(worker: Worker) {
@@ -57,16 +59,27 @@ export class UploadSlot {
     return this.#completion.promise;
   }
 
-  /** Refuses uploads from now on, unless one has ever begun. @returns whether it does */
+  get state(): UploadState {
+    if (this.#requests > 0 || this.current?.hasFailed === false) return "busy";
+    return this.#needsScratch ? "needs-scratch" : "idle";
+  }
+
+  /** Refuses requests from now on, unless it is busy. @returns whether it does */
   retire(): boolean {
-    if (!this.#isUsed) this.#retiredUntil = performance.now() + RETIREMENT_MS;
-    return !this.#isUsed;
+    if (this.state === "busy") return false;
+    this.#retiredUntil = performance.now() + RETIREMENT_MS;
+    return true;
+  }
+
+  /** Keeps the worker from retiring during a request. @throws HttpError if it has retired */
+  enter(): Disposable {
+    if (performance.now() < this.#retiredUntil) throw new HttpError(503, "the upload worker is being replaced");
+    this.#requests += 1;
+    return { [Symbol.dispose]: () => void (this.#requests -= 1) };
   }
 
   /** Call this before reading an upload's first byte. @throws HttpError */
   admit(): void {
-    if (performance.now() < this.#retiredUntil) throw new HttpError(503, "the upload worker is being replaced");
-    this.#isUsed = true;
     if (this.isComplete) throw new HttpError(409, "the upload is already complete");
     const { current } = this;
     if (current !== undefined && !current.hasFailed && current.replaceableAt > performance.now()) {
@@ -94,6 +107,7 @@ export class UploadSlot {
         const fields = CAPACITY_ERRORS.includes(errorCode(error)) ? { summary: TOO_LARGE } : {};
         log.error("the upload failed; waiting for another", error, fields);
         session.hasFailed = true;
+        this.#needsScratch ||= error instanceof NoScratchVolume;
         return failureResponse(error);
       } finally {
         feed.close();

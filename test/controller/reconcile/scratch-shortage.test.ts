@@ -160,6 +160,111 @@ describe("a disk that lacks quota", () => {
   }
 });
 
+describe("an upload that may yield its scratch volume", () => {
+  const worker = (cluster) => cluster.find("Pod", TEAM, "cdi-upload-a");
+  const status = (cluster) => vm(cluster, "a").status.conditions.find(({ type }) => type === "Running").message ?? "";
+  const replacements = ({ writes }) => writes.filter((one) => one === "delete Pod cdi-upload-a").length;
+  const ADVICE = /the disk vm needed its quota or space.*finish or delete that disk/;
+
+  async function yielded() {
+    const cluster = await withUploads({ a: 1 });
+    assert.deepEqual(await addDisk(cluster, 2), ["ImportInProgress"]);
+    return cluster;
+  }
+
+  async function refuseImage(cluster) {
+    cluster.workerStates.set(worker(cluster).metadata.uid, "needs-scratch");
+    await cluster.settle(10);
+  }
+
+  async function setQuota(cluster, gib) {
+    cluster.api.claimQuotas.set(TEAM, gib * GIB);
+    await cluster.settle(10);
+  }
+
+  it("names the disk and the remedy to its worker and in its status", async () => {
+    const cluster = await yielded();
+    assert.match(status(cluster), ADVICE);
+    assert.match(JSON.stringify(worker(cluster).spec.containers[0].env), ADVICE);
+  });
+
+  it("leaves spare quota to the unfinished disk until an image needs it", async () => {
+    const cluster = await yielded();
+    await setQuota(cluster, 3);
+    assert.deepEqual(scratchClaims(cluster), []);
+  });
+
+  it("gets it back after a refusal as soon as the quota has room, and does not yield again", async () => {
+    const cluster = await yielded();
+    await refuseImage(cluster);
+    assert.deepEqual([replacements(cluster), scratchClaims(cluster)], [1, []]);
+    await setQuota(cluster, 3);
+    assert.deepEqual([status(cluster), scratchClaims(cluster)], ["", ["a-scratch"]]);
+    await cluster.api.create(ADMIN, dataVolumeIn(TEAM, "third", fromUrl("os"), LOCAL_CLASS));
+    await cluster.settle(10);
+    assert.deepEqual([replacements(cluster), stateOf(vm(cluster, "third"))], [2, "ErrExceededQuota"]);
+  });
+
+  it("tries a full pool once for each refusal, and when the disk is finished or deleted", async () => {
+    const cluster = await yielded();
+    cluster.model.provisioningError = () => "no space left";
+    await setQuota(cluster, 9);
+    await refuseImage(cluster);
+    assert.equal(replacements(cluster), 3);
+    assert.match(status(cluster), /the disk vm needed its quota or space, and /);
+    cluster.model.imageFor = ({ metadata }) => (metadata.name.startsWith("importer") ? "image" : undefined);
+    await cluster.settle(20);
+    assert.deepEqual([replacements(cluster), stateOf(vm(cluster, "a"))], [5, "UploadReady"]);
+    cluster.model.provisioningError = () => undefined;
+    cluster.model.remove(vm(cluster));
+    await cluster.settle(10);
+    assert.deepEqual([status(cluster), scratchClaims(cluster)], ["", ["a-scratch"]]);
+  });
+
+  it("keeps a worker that starts to receive just after it has answered", async () => {
+    const cluster = await yielded();
+    await setQuota(cluster, 9);
+    cluster.isIdle = () => false;
+    await refuseImage(cluster);
+    assert.equal(replacements(cluster), 1);
+  });
+
+  for (const [quotaGib, left] of [
+    [2, []],
+    [3, ["a-scratch"]],
+  ] as const) {
+    it(`yields after a failed attempt only if the disk still lacks room: a quota of ${quotaGib} GiB`, async () => {
+      const cluster = await withUploads({ a: 1 });
+      cluster.isIdle = () => false;
+      assert.deepEqual(await addDisk(cluster, 2), ["ErrExceededQuota", "a-scratch"]);
+      await setQuota(cluster, quotaGib);
+      cluster.isIdle = () => true;
+      await cluster.settle(10);
+      assert.deepEqual([stateOf(vm(cluster)), scratchClaims(cluster)], ["ImportInProgress", left]);
+    });
+  }
+
+  it("keeps it while the operator has turned yielding off", async () => {
+    const cluster = await withUploads({ a: 1 });
+    const configure = (keepsUploadScratch) =>
+      Object.assign(cluster, { settings: { ...cluster.settings, keepsUploadScratch } }).restart();
+    configure(true);
+    assert.deepEqual(await addDisk(cluster, 2), ["ErrExceededQuota", "a-scratch"]);
+    configure(false);
+    await cluster.settle(10);
+    assert.equal(stateOf(vm(cluster)), "ImportInProgress");
+  });
+
+  it("gets a first one after a refusal, if the quota had no room at its start", async () => {
+    const cluster = await withUploads({});
+    assert.deepEqual(await addDisk(cluster, 2, UPLOAD), ["UploadReady"]);
+    assert.match(messages(cluster), /has no scratch volume.*exceeded quota/);
+    cluster.workerStates.set(cluster.all("Pod")[0].metadata.uid, "needs-scratch");
+    await setQuota(cluster, 3);
+    assert.deepEqual(scratchClaims(cluster), ["vm-scratch"]);
+  });
+});
+
 for (const className of [CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS]) {
   describe(`an upload that the class ${className} cannot provision`, () => {
     async function fail(error, namespace = TEAM) {

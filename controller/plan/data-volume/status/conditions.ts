@@ -8,6 +8,7 @@ import { invalidSizeText } from "../../common/invalid-size.ts";
 import { scratchHoldersText } from "../scratch-shortage.ts";
 import { EXPANSION_FAILED, SIZE_KEPT, expansionProblem, keptSizeText } from "../size/expand.ts";
 import { deferredSizeText } from "../size/replace-too-small.ts";
+import { noScratchStatus } from "../upload/no-scratch-text.ts";
 import { unappliedOverrides } from "../worker/current-request.ts";
 import { boundCondition } from "./bound-condition.ts";
 import { consumerText } from "./condition-texts.ts";
@@ -18,6 +19,8 @@ import type { StatusView } from "./status-view.ts";
 export function conditionsOf(view: StatusView, phase: DataVolumePhase): readonly Condition[] {
   let bound = boundCondition(view, phase);
   let running = runningCondition(view, phase);
+  const noScratch = noScratchStatus(view.observed.worker);
+  if (noScratch !== undefined) running = withSentence(running, noScratch);
   const holders = scratchHoldersText(view.observed);
   if (holders !== undefined) {
     if (bound.status === "True") running = withSentence(running, holders);

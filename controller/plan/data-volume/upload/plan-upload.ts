@@ -6,10 +6,12 @@ import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { envVar, targetEnvironment } from "../../common/pod/environment.ts";
 import { taskArgs } from "../../common/pod/task-pod.ts";
+import { rejectedCreate } from "../../common/rejection.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { planPrime } from "../prime/prime.ts";
 import { currentRequest } from "../worker/current-request.ts";
+import { scratchName } from "../worker/object-name.ts";
 import { waitForScratchName } from "../worker/plan-scratch.ts";
 import { planWorker } from "../worker/plan-worker.ts";
 import { scratchMount } from "../worker/scratch-claim.ts";
@@ -25,7 +27,9 @@ import {
 } from "../worker/transfer-pod.ts";
 import { isWorkerOf } from "../worker/worker-removal.ts";
 import { replaceIdleWorker } from "./idle-worker.ts";
-import { noScratchReason, planUploadScratch, requestedScratchSize } from "./upload-scratch.ts";
+import { givenUpText } from "./no-scratch-text.ts";
+import { requestedScratchSize } from "./scratch-size.ts";
+import { noScratchReason, planUploadScratch } from "./upload-scratch.ts";
 
 export function planUpload(draft: DataVolumeDraft): void {
   planPrime(draft);
@@ -54,10 +58,15 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   if (target === undefined || placement === undefined) return;
   const noScratch = noScratchReason(draft.observed, claim);
   if (noScratch === undefined && scratch !== undefined) return waitForScratchName(draft, claim, scratch);
+  // An earlier worker's rejection is remembered until its backoff ends, and would count against this worker.
+  if (noScratch === undefined && rejectedCreate(draft.observed, claim.kind, scratchName(claim.metadata.name))) return;
   const request = currentRequest(draft.observed, claim);
   const metadata = workerMetadata(claim, target);
+  const givenUp = annotationsOf(claim)[ANNOTATIONS.noScratch] ? annotationsOf(claim) : {};
   const recorded = defined({
-    [ANNOTATIONS.scratchWantedBy]: noScratch && annotationsOf(claim)[ANNOTATIONS.scratchWantedBy],
+    [ANNOTATIONS.noScratch]: givenUp[ANNOTATIONS.noScratch] && noScratch,
+    [ANNOTATIONS.scratchRetried]: givenUp[ANNOTATIONS.scratchRetried],
+    [ANNOTATIONS.scratchWantedBy]: givenUp[ANNOTATIONS.scratchWantedBy],
     [ANNOTATIONS.scratchSize]: requestedScratchSize(draft.observed)?.toString(),
   });
   startReceiver(draft, claim, {
@@ -70,7 +79,7 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
       env: [
         { name: "IMPORTER_SOURCE", value: "upload" },
         ...targetEnvironment(claim, request, cluster),
-        ...(noScratch === undefined ? [] : [envVar("DECANT_NO_SCRATCH_REASON", noScratch)]),
+        ...(noScratch === undefined ? [] : [envVar("DECANT_NO_SCRATCH_REASON", givenUpText(recorded) ?? noScratch)]),
       ],
       ports: [{ name: "upload", containerPort: TRANSFER_PORT, protocol: "TCP" }],
       readinessProbe: readinessProbe("https"),

@@ -3,8 +3,6 @@
  * replayed. Many images need none, so a worker that cannot get the volume is replaced by a worker without it.
  */
 import { isDeepStrictEqual } from "node:util";
-import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
-import { filesystemFor } from "../../../../importer/contract/target-size.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, NO_PROVISIONER } from "../../../api/names.ts";
@@ -16,20 +14,24 @@ import { stateWithWarning } from "../../common/pod/pod-warning.ts";
 import { VOLUME_AFFINITY, schedulerMessage } from "../../common/pod/running-state.ts";
 import { rejectedCreate } from "../../common/rejection.ts";
 import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts";
+import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { bindableVolumes, wasProvisionedFor } from "../target/static-volumes.ts";
 import { hasScratch } from "../worker/ending.ts";
 import { scratchName } from "../worker/object-name.ts";
 import { isScratchOf, planScratch } from "../worker/plan-scratch.ts";
-import { SCRATCH_MODES, largestDisk } from "../worker/scratch-claim.ts";
+import { SCRATCH_MODES } from "../worker/scratch-claim.ts";
 import { topologyOf } from "../worker/worker-placement.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
+import { MAX_REASON_BYTES, yieldReason } from "./no-scratch-text.ts";
+import { usualScratchSize } from "./scratch-size.ts";
 
 /** The longest wait for a scratch volume that has not failed. virtctl waits five minutes for the worker. */
 const MAX_WAIT_MS = 60_000;
 
-const MAX_REASON_BYTES = 1024;
+/** What the PVC carries from one worker to the next. */
+const HANDED_ON = [ANNOTATIONS.noScratch, ANNOTATIONS.scratchWantedBy, ANNOTATIONS.scratchRetried];
 
 /** Matches what the scheduler and the kubelet say about a pod that waits for a volume. */
 const ABOUT_VOLUMES = /volume|free storage/i;
@@ -43,7 +45,7 @@ export function noScratchReason(observed: ObservedDataVolume, claim: Claim): str
   const { [ANNOTATIONS.noScratch]: recorded, [ANNOTATIONS.contentType]: contentType } = annotationsOf(claim);
   if (recorded) return truncate(recorded, MAX_REASON_BYTES);
   if (contentType === "archive") return "an archive gets none";
-  if (scratchSize(observed, claim) <= 0)
+  if (usualScratchSize(observed, claim) <= 0)
     return `the annotation ${ANNOTATIONS.scratchSize} is not set to a size such as 10Gi (decant upload sets 0 for a raw disk)`;
   if (scratch !== undefined) {
     const { name, deletionTimestamp } = scratch.metadata;
@@ -61,15 +63,14 @@ export function noScratchReason(observed: ObservedDataVolume, claim: Claim): str
  */
 export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
   const { observed } = draft;
-  if (!hasScratch(worker)) {
-    // The reason has reached this worker, and the next worker tries again.
-    draft.annotate(claim, { [ANNOTATIONS.noScratch]: undefined, [ANNOTATIONS.scratchWantedBy]: undefined });
-    return true;
-  }
+  const isPending = (worker.status?.phase ?? "Pending") === "Pending";
+  // Once it is settled what this worker gets, the next worker tries afresh.
+  if (!hasScratch(worker) || !isPending)
+    draft.annotate(claim, Object.fromEntries(HANDED_ON.map((name) => [name, undefined])));
+  if (!hasScratch(worker)) return true;
   // The disk's volume comes first where it can, since the scratch volume has to go to the same node.
   const bindsAlone = !waitsForFirstConsumer(findClass(observed.cluster, claim.spec.storageClassName));
   if (bindsAlone && observed.volume === undefined) return true;
-  const isPending = (worker.status?.phase ?? "Pending") === "Pending";
   const wait = isPending ? volumeWait(observed, worker) : undefined;
   const restMs = MAX_WAIT_MS - (observed.scratch === undefined ? 0 : ageMs(observed.scratch, observed.now));
   const late = wait ? `it was not ready within ${MAX_WAIT_MS / 1000} s: ${wait}` : wantedReason(observed);
@@ -79,7 +80,7 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
     if (isPending && late !== undefined) draft.requeue(restMs);
     // Every new worker waits for a moment, which is news only if the recorded state is that of an earlier worker.
     const isRoutine = wait !== undefined && annotationsOf(claim)[ANNOTATIONS.podPhase] === undefined;
-    return planScratch(draft, claim, worker, scratchSize(observed, claim)) && !isRoutine;
+    return planScratch(draft, claim, worker, usualScratchSize(observed, claim)) && !isRoutine;
   }
   giveUpScratch(draft, claim, worker, reason);
   return false;
@@ -88,19 +89,27 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
 /** Replaces the worker with a worker that has no scratch volume. */
 export function giveUpScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod, reason: string): void {
   const { dataVolume, target, scratch } = draft.observed;
-  const { noScratch, scratchWantedBy } = ANNOTATIONS;
+  const { noScratch, scratchWantedBy, scratchRetried } = ANNOTATIONS;
   const text = truncate(reason, MAX_REASON_BYTES);
-  draft.annotate(claim, { [noScratch]: text, [scratchWantedBy]: annotationsOf(scratch)[scratchWantedBy] });
+  const disk = wantedReason(draft.observed) && annotationsOf(scratch)[scratchWantedBy];
+  draft.annotate(claim, { [noScratch]: text, ...(disk && { [scratchWantedBy]: disk, [scratchRetried]: undefined }) });
   removeWorker(draft, worker);
   const message = `The upload goes on without a scratch volume, which some images need: ${text}`;
   draft.event(dataVolume ?? target ?? claim, "Warning", "NoScratchSpace", message);
 }
 
 /** Why the worker should give its scratch volume to a disk, if one has asked for it. */
-export function wantedReason({ scratch, worker }: ObservedDataVolume): string | undefined {
-  const isOwn = scratch !== undefined && worker !== undefined && isControlledBy(scratch, worker);
-  const disk = isOwn ? annotationsOf(scratch)[ANNOTATIONS.scratchWantedBy] : undefined;
-  return disk === undefined ? undefined : `the disk ${disk} needed its quota or space`;
+export function wantedReason(observed: ObservedDataVolume): string | undefined {
+  const { scratch, worker } = observed;
+  if (scratch === undefined || worker === undefined || !isControlledBy(scratch, worker)) return undefined;
+  const { [ANNOTATIONS.scratchWantedBy]: disk, [ANNOTATIONS.scratchInUse]: inUse } = annotationsOf(scratch);
+  return disk === undefined || inUse !== undefined || neverYields(observed) ? undefined : yieldReason(disk);
+}
+
+/** Whether the upload keeps its scratch volume even while it is idle. */
+export function neverYields(observed: ObservedDataVolume): boolean {
+  const { keepsUploadScratch = false } = observed.cluster.settings;
+  return keepsUploadScratch || ANNOTATIONS.scratchNeeded in annotationsOf(claimToFill(observed));
 }
 
 /**
@@ -111,28 +120,12 @@ export function mayDisplaceDisk({ scratch }: ObservedDataVolume, claim: Claim): 
   return scratch?.status?.phase === "Bound" && claim.status?.phase === "Pending";
 }
 
-/** The scratch PVC's request in bytes, or 0 for no scratch PVC. */
-function scratchSize(observed: ObservedDataVolume, claim: Claim): number {
-  const { dataVolume, target, cluster } = observed;
-  const { [ANNOTATIONS.scratchSize]: own, [ANNOTATIONS.scratchLimit]: limit = "" } = annotationsOf(
-    dataVolume ?? target,
-  );
-  const size = requestedScratchSize(observed) ?? filesystemFor(largestDisk(claim, cluster));
-  return own === undefined ? Math.min(size, quantityInBytes(limit) || Infinity) : size;
-}
-
-/** The size in bytes that the user, or else the operator, has chosen. */
-export function requestedScratchSize({ dataVolume, target, cluster }: ObservedDataVolume): number | undefined {
-  const size = annotationsOf(dataVolume ?? target)[ANNOTATIONS.scratchSize];
-  return size === undefined ? cluster.settings.uploadScratchSize : (quantityInBytes(size) ?? 0);
-}
-
 /** Static volumes are meant for disks and may hold one, so scratch space takes them only from a class named for it. */
 function hasStaticVolumes(observed: ObservedDataVolume, claim: Claim): boolean {
   const { namespace, cluster, volume } = observed;
   if (cluster.config?.status?.scratchSpaceStorageClass) return false;
   const name = claim.spec.storageClassName;
-  const resources = { requests: { storage: String(scratchSize(observed, claim)) } };
+  const resources = { requests: { storage: String(usualScratchSize(observed, claim)) } };
   const spec = { ...claim.spec, ...SCRATCH_MODES, resources };
   return (
     (findClass(cluster, name)?.provisioner ?? NO_PROVISIONER) === NO_PROVISIONER ||

@@ -66,6 +66,7 @@ export class ModelApi {
           : model.find(kind, name, namespace),
       get: async ({ kind }, name, namespace) => this.#get({ kind, name, namespace }),
       create: async (object) => await this.create(user, object),
+      dryRun: async (claim) => this.#checkClaimQuota(claim),
       patch: async (key, patch, preconditions, part) => await this.patch(user, key, patch, preconditions, part),
       delete: async (key, { uid }) => {
         if (this.#get(key).metadata.uid !== uid) throw new ApiError(409, "Conflict", "another object has the name");

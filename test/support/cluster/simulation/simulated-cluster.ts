@@ -2,6 +2,7 @@
  * The real reconciler, cache, requeueing and webhook on a ClusterModel, one step at a time and without timers.
  */
 import assert from "node:assert/strict";
+import { RETIRE_PATH } from "../../../../importer/contract/transfer.ts";
 import { generateKeyPairSync } from "node:crypto";
 import { keyOf } from "../../../../controller/api/action.ts";
 import type { KubeObject } from "../../../../controller/api/kube.ts";
@@ -74,6 +75,8 @@ export class SimulatedCluster {
   onDelete: (object: any) => void = () => undefined;
   /** An upload worker's answer when it is asked to retire. */
   isIdle: (pod: any) => boolean = () => true;
+  /** What upload workers say of their state instead, by their UIDs. */
+  readonly workerStates = new Map<string, string>();
   /** Called after every step of the controller or the model. */
   onStep: () => void = () => undefined;
   /** The controller is killed before its write of this number, and starts again. */
@@ -185,7 +188,11 @@ export class SimulatedCluster {
       settings: this.settings,
       keyring: this.keyring,
       installation: () => undefined,
-      retireWorker: async ({ host }) => this.isIdle(this.all("Pod").find(({ status }) => status.podIP === host)),
+      callWorker: async ({ host, path }) => {
+        const pod = this.all("Pod").find(({ status }) => status.podIP === host);
+        if (path === RETIRE_PATH) return { status: this.isIdle(pod) ? 204 : 409, text: "" };
+        return { status: 200, text: this.workerStates.get(pod.metadata.uid) ?? (this.isIdle(pod) ? "idle" : "busy") };
+      },
       progressOf: () => undefined,
       isQueueDeep: () => false,
     });

@@ -1,0 +1,23 @@
+/** The size of an upload's scratch PVC in bytes, where 0 means no PVC. */
+import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
+import { filesystemFor } from "../../../../importer/contract/target-size.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+import { largestDisk } from "../worker/scratch-claim.ts";
+
+export function usualScratchSize(observed: ObservedDataVolume, claim: Claim): number {
+  const { dataVolume, target, cluster } = observed;
+  const { [ANNOTATIONS.scratchSize]: own, [ANNOTATIONS.scratchLimit]: limit = "" } = annotationsOf(
+    dataVolume ?? target,
+  );
+  const size = requestedScratchSize(observed) ?? filesystemFor(largestDisk(claim, cluster));
+  return own === undefined ? Math.min(size, quantityInBytes(limit) || Infinity) : size;
+}
+
+/** The size that the user, or else the operator, has chosen. */
+export function requestedScratchSize({ dataVolume, target, cluster }: ObservedDataVolume): number | undefined {
+  const size = annotationsOf(dataVolume ?? target)[ANNOTATIONS.scratchSize];
+  return size === undefined ? cluster.settings.uploadScratchSize : (quantityInBytes(size) ?? 0);
+}
