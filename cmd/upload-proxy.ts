@@ -8,7 +8,7 @@ import { openLog } from "../controller/kube/log.ts";
 import { runUploadProxy } from "../controller/server/upload-proxy/upload-proxy.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { TLS_DIRECTORY, TRANSFER_PORT } from "../importer/contract/transfer.ts";
-import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
+import { HELP_SHOWN, newCommand, parseCommand, secondsArgument } from "./options/command-line.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { redirectWarnings } from "./output/process-warnings.ts";
 
@@ -18,10 +18,14 @@ After SIGTERM it exits when the running uploads have ended; the pod's terminatio
 
 const EXIT_FAILED = 1;
 
+/** Below the 60 s after which `decant upload` and many ingresses give up on a silent request. */
+const WORKER_WAIT_SECONDS = 45;
+
 interface ProxyFlags {
   readonly port: number;
   readonly probePort?: number;
   readonly workerPort: number;
+  readonly workerWait: number;
   readonly tlsDir: string;
   readonly servingDir: string;
   readonly kubeconfig?: string;
@@ -32,6 +36,12 @@ export function define(io: CommandIo): Command {
     .option("--port <port>", "port to listen on", Number, TRANSFER_PORT)
     .option("--probe-port <port>", "plain HTTP port of /healthz, /readyz and /metrics (default: not served)", Number)
     .option("--worker-port <port>", "port of upload workers", Number, TRANSFER_PORT)
+    .option(
+      "--worker-wait <seconds>",
+      "how long to hold a request while its worker starts",
+      secondsArgument("--worker-wait"),
+      WORKER_WAIT_SECONDS,
+    )
     .option("--tls-dir <directory>", "directory with tls.key, tls.crt, ca.crt and token.pub", TLS_DIRECTORY)
     .option(
       "--serving-dir <directory>",

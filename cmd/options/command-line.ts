@@ -86,3 +86,10 @@ export function suggestCommand(typo: string, names: readonly string[]): string {
   }
   return "";
 }
+
+export function secondsArgument(flag: string): (text: string) => number {
+  return (text) => {
+    if (/^\d{1,7}$/.test(text)) return Number(text);
+    throw new UsageError(`${flag} must be a whole number of seconds`);
+  };
+}

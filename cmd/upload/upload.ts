@@ -8,7 +8,7 @@ import { EXIT_OK } from "../../importer/contract/outcome.ts";
 import { Interrupted, UsageError } from "../../importer/errors.ts";
 import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
 import { orInterrupted } from "../../importer/system/or-interrupted.ts";
-import { HELP_SHOWN, newCommand, parseCommand } from "../options/command-line.ts";
+import { HELP_SHOWN, newCommand, parseCommand, secondsArgument } from "../options/command-line.ts";
 import {
   exitCodesHelp,
   forceShareOption,
@@ -109,7 +109,12 @@ export function define(io: CommandIo): Command {
     )
     .option("--cacert <file>", "also trust this CA for the proxy")
     .option("--insecure", "skip TLS certificate verification of the proxy")
-    .option("--wait <seconds>", "how long to wait for the volume, or for a lost connection", secondsArgument, 300)
+    .option(
+      "--wait <seconds>",
+      "how long to wait for the volume, or for a lost connection",
+      secondsArgument("--wait"),
+      300,
+    )
     .optionsGroup("Output options:")
     .addOption(
       new CommonOption(
@@ -193,9 +198,4 @@ async function upload(
 function checksumArgument(text: string): string {
   const { algorithm, hex } = parseChecksum(withAlgorithm(text));
   return `${algorithm}:${hex}`;
-}
-
-function secondsArgument(text: string): number {
-  if (/^\d{1,7}$/.test(text)) return Number(text);
-  throw new UsageError("--wait must be a whole number of seconds");
 }

@@ -14,7 +14,7 @@ import { describe, it } from "node:test";
 import tls from "node:tls";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { TUS_PATH } from "../../importer/contract/upload-http.ts";
-import { PROXY_IDENTITY, workerIdentity } from "../../importer/contract/transfer.ts";
+import { CONTROLLER_IDENTITY, PROXY_IDENTITY, RETIRE_PATH, workerIdentity } from "../../importer/contract/transfer.ts";
 import { noise } from "../support/builders/noise.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
@@ -234,6 +234,45 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
       };
       await upload();
       await withStubWorker(cluster, "another", (_, response) => response.end(), upload);
+    });
+  });
+
+  it("holds a request while its worker is retired, gone and not ready, and gives the next worker all of it", async () => {
+    await withUploadCluster(async (cluster) => {
+      cluster.proxyPort = 0;
+      await cluster.startProxy("--worker-wait=600");
+      const old = await cluster.startWorker();
+      const retire = { ...old.endpoint, ...cluster.site.identity(CONTROLLER_IDENTITY), path: RETIRE_PATH };
+      assert.equal((await send(retire)).status, 204);
+      let isAnswered = false;
+      const reply = send(post(cluster, await cluster.token()), raw).finally(() => (isAnswered = true));
+      const untilTriedAgain = async (): Promise<void> => {
+        const reads = cluster.claimReads + 2;
+        await until(() => isAnswered || cluster.claimReads >= reads);
+      };
+      await untilTriedAgain();
+      old.child.kill();
+      await old.ended;
+      await untilTriedAgain();
+      cluster.claim.metadata.annotations[ANNOTATIONS.podReady] = "false";
+      await untilTriedAgain();
+      const next = await cluster.startWorker();
+      assert.equal((await reply).status, 200);
+      await assertUploaded(next, raw);
+    });
+  });
+
+  it("never forwards the rest of a body that a worker has begun to read", async () => {
+    await withUploadCluster(async (cluster) => {
+      cluster.proxyPort = 0;
+      await cluster.startProxy("--worker-wait=600");
+      const { uid } = cluster.createClaim(READY).metadata;
+      let requests = 0;
+      const serve: RequestListener = (request, response) =>
+        void (++requests === 1 ? request.once("data", () => request.destroy()) : response.end());
+      await withStubWorker(cluster, uid, serve, async () => {
+        assert.deepEqual([(await send(post(cluster, await cluster.token()), raw)).status, requests], [503, 1]);
+      });
     });
   });
 

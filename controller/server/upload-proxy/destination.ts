@@ -4,7 +4,6 @@
 import type { KeyObject } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
 import { workerIdentity } from "../../../importer/contract/transfer.ts";
 import { HttpError, TOKEN_HEADER, headerOf } from "../../../importer/contract/upload-http.ts";
 import type { UploadRoute } from "../../../importer/contract/upload-http.ts";
@@ -15,6 +14,7 @@ import { ANNOTATIONS } from "../../api/names.ts";
 import type { ApiClient } from "../../kube/api-client.ts";
 import { verifyUploadToken } from "../../pki/tokens.ts";
 import type { UploadToken } from "../../pki/tokens.ts";
+import { NoWorker } from "./hold.ts";
 
 export interface Destination {
   readonly host: string;
@@ -23,10 +23,6 @@ export interface Destination {
   readonly isArchive: boolean;
   readonly claim: KubeObject;
 }
-
-/** How often the PVC is polled for a ready worker. The total wait equals that of CDI's proxy. */
-const READY_POLLS = 10;
-const READY_POLL_MS = 1000;
 
 const CONTENT_TYPES: readonly string[] = ["", "kubevirt", "archive"];
 const MAX_SHOWN_TYPE_BYTES = 100;
@@ -49,24 +45,21 @@ export async function findDestination(
   signal: AbortSignal,
 ): Promise<Destination> {
   const { namespace, name, uid } = token;
-  for (let poll = 1; ; poll++) {
-    const claim = await api.find(CACHED_KINDS.PersistentVolumeClaim, name, namespace, signal);
-    if (claim?.metadata.uid !== uid || claim.metadata.deletionTimestamp !== undefined) {
-      throw new HttpError(401, "the upload token is for a PVC that was deleted");
-    }
-    const { annotations = {} } = claim.metadata;
-    if (annotations[ANNOTATIONS.podPhase] === "Succeeded") throw new HttpError(409, "the upload is already complete");
-    // Tenants can write this address, so it is not trusted: the connection succeeds only if the worker there has the
-    // certificate for this PVC.
-    const host = annotations[ANNOTATIONS.uploadAddress] ?? "";
-    if (annotations[ANNOTATIONS.podReady] === "true" && isIP(host) !== 0 && !host.includes("%")) {
-      const contentType = annotations[ANNOTATIONS.contentType] ?? "";
-      if (!CONTENT_TYPES.includes(contentType)) throw invalidContentType(name, contentType, route);
-      return { host, identity: workerIdentity("receiver", uid), isArchive: contentType === "archive", claim };
-    }
-    if (poll === READY_POLLS) throw new HttpError(503, "the PVC is not ready for an upload");
-    await sleep(READY_POLL_MS, undefined, { signal });
+  const claim = await api.find(CACHED_KINDS.PersistentVolumeClaim, name, namespace, signal);
+  if (claim?.metadata.uid !== uid || claim.metadata.deletionTimestamp !== undefined) {
+    throw new HttpError(401, "the upload token is for a PVC that was deleted");
   }
+  const { annotations = {} } = claim.metadata;
+  if (annotations[ANNOTATIONS.podPhase] === "Succeeded") throw new HttpError(409, "the upload is already complete");
+  // Tenants can write this address, so it is not trusted: the connection succeeds only if the worker there has the
+  // certificate for this PVC.
+  const host = annotations[ANNOTATIONS.uploadAddress] ?? "";
+  if (annotations[ANNOTATIONS.podReady] === "true" && isIP(host) !== 0 && !host.includes("%")) {
+    const contentType = annotations[ANNOTATIONS.contentType] ?? "";
+    if (!CONTENT_TYPES.includes(contentType)) throw invalidContentType(name, contentType, route);
+    return { host, identity: workerIdentity("receiver", uid), isArchive: contentType === "archive", claim };
+  }
+  throw new NoWorker("the PVC is not ready for an upload");
 }
 
 /**

@@ -27,6 +27,7 @@ import { ProxyCredentials } from "./credentials.ts";
 import type { CredentialPaths } from "./credentials.ts";
 import { authenticate, findDestination } from "./destination.ts";
 import { REQUEST_HEADERS, RESPONSE_HEADERS, forward } from "./forward.ts";
+import { holdRequest } from "./hold.ts";
 import { uploadPage } from "./page.ts";
 import { createProxyMetrics } from "./proxy-metrics.ts";
 import { refusalEvent } from "./refusal-event.ts";
@@ -36,6 +37,8 @@ export interface ProxyOptions extends CredentialPaths {
   /** A separate plain HTTP port for probes and metrics. If undefined, probes use /healthz on `port`. */
   readonly probePort?: number | undefined;
   readonly workerPort: number;
+  /** The seconds for which a request waits for its worker. */
+  readonly workerWait: number;
   readonly api: ApiClient;
   readonly log: Log;
   readonly signal: AbortSignal;
@@ -153,13 +156,13 @@ class UploadProxy {
   }
 
   async #relay(response: ServerResponse, route: UploadRoute, token: UploadToken): Promise<void> {
-    const { api, log, workerPort: port } = this.#options;
+    const { api, log, workerPort: port, workerWait } = this.#options;
     const request = response.req;
     const fields = { namespace: token.namespace, pvc: token.name, method: request.method };
     const gone = new AbortController();
     if (response.closed) return;
     response.once("close", () => gone.abort());
-    try {
+    const deliver = async (): Promise<void> => {
       const destination = await findDestination(api, token, route, gone.signal);
       const isArchive = destination.isArchive && route.kind === "body" && request.method === "POST";
       const path = isArchive ? "/v1beta1/upload-archive" : requestPath(request);
@@ -169,6 +172,9 @@ class UploadProxy {
       reply(response, status, text, headers);
       const event = refusalEvent(destination.claim, { status, text, headers });
       if (event !== undefined) await this.#events.write(event, 0);
+    };
+    try {
+      await holdRequest(deliver, workerWait * 1000, gone.signal);
     } catch (error) {
       if (gone.signal.aborted) return log.info("the client disconnected", fields);
       const refusal = error instanceof HttpError ? error : new HttpError(503, "the PVC cannot be read");

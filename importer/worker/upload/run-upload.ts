@@ -51,6 +51,8 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
       reply(response, 500, "internal error");
     });
   });
+  // Node.js would ask for the body at once, even if the worker has retired.
+  server.on("checkContinue", (request, response) => server.emit("request", request, response));
   const connections = limitConnections(server, MAX_CONNECTIONS);
   server.on("secureConnection", (socket) => void (isPeer(socket, PROXY_IDENTITY) && connections.protect(socket)));
   log.info("listening", { port: await listen(server, options.port) });
@@ -84,6 +86,7 @@ async function serve(response: ServerResponse, slot: UploadSlot, config: WorkerC
     throw new HttpError(401, "uploads must go through the upload proxy");
 
   using _ = slot.enter();
+  if (request.headers.expect !== undefined) response.writeContinue();
   const route = uploadRoute(requestPath(request));
   if (route?.kind === "tus") return await serveTus(response, route.id, slot);
   if (route?.isAsync === true && request.method === "HEAD") return reply(response, 200);

@@ -47,6 +47,7 @@ export class UploadCluster {
   /** Every token that was issued. */
   readonly tokens: string[] = [];
   readonly events: Record<string, any>[] = [];
+  claimReads = 0;
   keys = generateKeyPairSync("ec", { namedCurve: "P-256" });
   /** Added to the environment of the programs that are started from now on. */
   env: Record<string, string> = {};
@@ -108,7 +109,7 @@ export class UploadCluster {
   async startProxy(...flags: string[]): Promise<void> {
     const ports = ["--port", String(this.proxyPort), "--worker-port", String(this.workerPort), ...flags];
     const directories = ["--tls-dir", this.identity.directory, "--serving-dir", this.servingDir];
-    this.proxy = this.decant("upload-proxy", ...ports, ...directories);
+    this.proxy = this.decant("upload-proxy", "--worker-wait=0", ...ports, ...directories);
     this.proxyPort = await listeningPort(this.proxy.log);
     this.uploadProxyURL ??= `https://127.0.0.1:${this.proxyPort}`;
   }
@@ -180,6 +181,7 @@ export class UploadCluster {
     const asked = this.#claims.get(path.basename(url));
     switch (`${method} ${url.split(`/namespaces/${NAMESPACE}/`)[1]}`) {
       case `GET persistentvolumeclaims/${asked?.metadata.name}`:
+        this.claimReads += 1;
         return send({
           apiVersion: "v1",
           kind: "PersistentVolumeClaim",
