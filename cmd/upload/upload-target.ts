@@ -5,17 +5,20 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { keyOf } from "../../controller/api/action.ts";
 import type { DataVolume } from "../../controller/api/cdi.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
-import type { AccessMode, Claim, StringMap, VolumeMode } from "../../controller/api/kube.ts";
-import { annotationsOf } from "../../controller/api/metadata.ts";
+import type { AccessMode, Claim, VolumeMode } from "../../controller/api/kube.ts";
+import { annotationsOf, isTerminating } from "../../controller/api/metadata.ts";
 import { ANNOTATIONS, API_VERSION, GROUP } from "../../controller/api/names.ts";
 import { ApiClient } from "../../controller/kube/api-client.ts";
 import { apiErrorOf } from "../../controller/kube/api-error.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { sendRequest, readText } from "../../controller/kube/http-exchange.ts";
+import { requestedBytes } from "../../controller/plan/data-volume/target/claim-size.ts";
+import { scratchName } from "../../controller/plan/data-volume/worker/object-name.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { TargetError, UsageError } from "../../importer/errors.ts";
 import { Outage, clusterError, printable } from "./remote-error.ts";
+import { scratchAnnotations } from "./scratch-space.ts";
 
 export interface StorageFlags {
   readonly size?: number;
@@ -99,7 +102,7 @@ export class UploadTarget {
     const size = `${Math.max(1, Math.ceil(flags.size / MIB))}Mi`;
     const annotations = {
       ...(forceBind && { [ANNOTATIONS.immediateBind]: "true" }),
-      ...scratchAnnotation(flags, maxSpill),
+      ...scratchAnnotations(flags.scratchSize, maxSpill),
     };
     const storage = {
       resources: { requests: { storage: size } },
@@ -140,6 +143,20 @@ export class UploadTarget {
       "ready for the upload",
       ({ claim }) => claim?.metadata.annotations?.[ANNOTATIONS.podReady] === "true",
     );
+  }
+
+  /** The bytes of a ready upload's scratch PVC, or 0 for none. Undefined if it cannot be read, which stops no upload. */
+  async scratchSpace(): Promise<number | undefined> {
+    try {
+      const { claim } = await this.#read();
+      const name = scratchName(annotationsOf(claim)[ANNOTATIONS.prime] ?? this.#name);
+      const scratch = (await this.#api.find(CACHED_KINDS.PersistentVolumeClaim, name, this.#namespace)) as
+        | Claim
+        | undefined;
+      return scratch === undefined || isTerminating(scratch) ? 0 : requestedBytes(scratch.spec);
+    } catch {
+      return undefined;
+    }
   }
 
   async untilSucceeded(): Promise<void> {
@@ -195,12 +212,6 @@ export class UploadTarget {
     const [dataVolume, claim] = await Promise.all(found);
     return { dataVolume, claim } as Objects;
   }
-}
-
-/** Without --scratch-size, it only lowers the cluster's default, which the operator may have set to 0. */
-function scratchAnnotation({ scratchSize }: StorageFlags, maxSpill: number | undefined): StringMap {
-  if (scratchSize !== undefined || maxSpill === 0) return { [ANNOTATIONS.scratchSize]: String(scratchSize ?? 0) };
-  return maxSpill === undefined ? {} : { [ANNOTATIONS.scratchLimit]: String(filesystemFor(maxSpill)) };
 }
 
 function hasSucceeded({ dataVolume, claim }: Objects): boolean {

@@ -27,6 +27,7 @@ import { ProxyClient } from "./proxy-client.ts";
 import { findProxy } from "./proxy-route.ts";
 import type { ProxyFlags } from "./proxy-route.ts";
 import { ResumableUpload } from "./resumable-upload.ts";
+import { scratchWarning } from "./scratch-space.ts";
 import { defaultSize, UploadTarget } from "./upload-target.ts";
 import type { StorageFlags } from "./upload-target.ts";
 import { CommonOption } from "../options/short-help.ts";
@@ -83,7 +84,7 @@ export function define(io: CommandIo): Command {
     )
     .option(
       "--scratch-size <size>",
-      "scratch space of a new DataVolume, or 0; default: at most what the image can need",
+      "scratch space of a new DataVolume, or 0; default: what the image can need",
       quantityArgument,
     )
     .option("--no-force-bind", "on WaitForFirstConsumer storage, wait for a consumer instead of binding at once")
@@ -159,10 +160,9 @@ async function upload(
 ): Promise<void> {
   const { signal } = io;
   const namespace = flags.namespace ?? connection.namespace ?? "default";
-  const notify = (text: string): void => {
-    if (flags.progress === "json") io.stderr.write(`${JSON.stringify({ message: text })}\n`);
-    else if (flags.progress !== "none") io.stderr.write(`${text}\n`);
-  };
+  const warn = (text: string): void =>
+    io.stderr.write(`${flags.progress === "json" ? JSON.stringify({ message: text }) : text}\n`);
+  const notify = flags.progress === "none" ? () => undefined : warn;
   const waiting = { waitMs: flags.wait * 1000, notify, signal };
   const target = new UploadTarget(connection, namespace, name, waiting);
   // Validate everything before creating any object.
@@ -184,6 +184,10 @@ async function upload(
     const link = `${route.url}/#${await target.newToken()}`;
     notify("Open this link and choose a file within five minutes:");
     return io.stdout.write(`${flags.json ? JSON.stringify({ namespace, name, link }) : link}\n`);
+  }
+  if (image.maxSpill && flags.scratchSize === undefined) {
+    const warning = scratchWarning(await target.scratchSpace(), image.maxSpill);
+    if (warning !== undefined) warn(warning);
   }
   const display = progressDisplay(flags.json && flags.progress === "auto" ? "none" : flags.progress, io);
   const proxy = new ProxyClient(route, () => target.newToken(), signal);

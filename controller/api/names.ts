@@ -160,6 +160,10 @@ export const ANNOTATIONS = {
   scratchSize: "decant.dev/scratch-size",
   /** `decant upload` sets this to the most scratch space that its file can need. It only lowers the default size. */
   scratchLimit: "decant.dev/scratch-limit",
+  /** `decant upload` sets this to the same value. It only raises the default size. */
+  scratchEstimate: "decant.dev/scratch-estimate",
+  /** On the PVC that an upload fills: its last worker did not get the estimated size, so the next asks for the default. */
+  scratchReduced: "decant.dev/scratch-reduced",
   /** On an upload's scratch PVC: the name of a disk that lacks quota or space. It passes to the next worker, like `noScratch`. */
   scratchWantedBy: "decant.dev/scratch-wanted-by",
   /** Passes to the next worker too: whether that disk was finished or deleted at the last try to get the volume back. */

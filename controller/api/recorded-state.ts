@@ -16,6 +16,7 @@ export const RECORDED_STATE = [
   ANNOTATIONS.noScratch,
   ANNOTATIONS.scratchRetried,
   ANNOTATIONS.scratchNeeded,
+  ANNOTATIONS.scratchReduced,
 ] as const;
 
 /**

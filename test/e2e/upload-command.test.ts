@@ -99,6 +99,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       assert.deepEqual(cluster.dataVolume["metadata"].annotations, {
         [ANNOTATIONS.immediateBind]: "true",
         [ANNOTATIONS.scratchLimit]: String(300 * MIB),
+        [ANNOTATIONS.scratchEstimate]: String(300 * MIB),
       });
       await fails(cluster, [file], 2, /images\/disk is already populated.*destroys the data/);
     });
@@ -140,6 +141,22 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       assert.deepEqual(cluster.dataVolume?.["metadata"].annotations, {});
     });
   });
+
+  for (const [size, output] of [
+    ["300Mi", /^Uploaded/],
+    ["100Mi", /^Warning: the image may need 300Mi of scratch space, but the upload has 100Mi.*\nUploaded/],
+    [undefined, /^Warning: .* has none.*scratch-size=300Mi\nUploaded/],
+  ] as const) {
+    it(`warns only of too little scratch space, and still uploads: ${size ?? "none"}`, async () => {
+      await withUploadCluster(async (cluster) => {
+        cluster.createClaim({ [ANNOTATIONS.prime]: "prime" });
+        if (size !== undefined) Object.assign(cluster, { claimSize: size }).createClaim({}, "prime-scratch");
+        await cluster.startWorker();
+        const { stderr } = await cluster.decant("upload", "--progress=none", fileOf(cluster, image), NAME).ended;
+        assert.match(stderr, output);
+      });
+    });
+  }
 
   it("does not send holes", async () => {
     await withUploadCluster(async (cluster) => {

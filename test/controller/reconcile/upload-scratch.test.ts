@@ -145,6 +145,27 @@ describe("an upload's scratch volume", () => {
     });
   }
 
+  for (const [name, uploadScratchSize, quota, bytes] of [
+    ["that size", undefined, Infinity, 5e9],
+    ["the operator's size", 7e6, Infinity, 7e6],
+    ["the default size, if the quota allows no more", undefined, 4e9, 1255 * 2 ** 20],
+    ["none, if the quota allows none", undefined, 3e9, undefined],
+  ]) {
+    it(`has, for a client's estimate above the default, ${name}`, async () => {
+      const configure = (one) => {
+        Object.assign(one, { settings: { ...one.settings, uploadScratchSize } }).restart();
+        one.api.claimQuotas.set(TEAM, quota);
+        // The next worker then starts while the rejection of the larger PVC is still remembered.
+        const { now } = one.model;
+        one.onStep = () => one.model.now - now < 10_000 && (one.model.now = now);
+      };
+      const annotations = { [ANNOTATIONS.scratchEstimate]: "5G", [ANNOTATIONS.scratchLimit]: "5G" };
+      const cluster = await waitingUpload(CSI_CLASS, configure, annotations);
+      assert.equal(cluster.all(PVC).find(isScratch)?.spec.resources.requests.storage, bytes?.toString());
+      await assertFinishes(cluster);
+    });
+  }
+
   it("stays with a worker that has received data, or that waits for something else", async () => {
     const running = await waitingUpload(CSI_CLASS, (one) => (one.isIdle = () => false));
     await running.annotate(vm(running), { [ANNOTATIONS.scratchSize]: "0" });

@@ -47,6 +47,8 @@ export class UploadCluster {
   /** Every token that was issued. */
   readonly tokens: string[] = [];
   readonly events: Record<string, any>[] = [];
+  /** What every PVC requests. */
+  claimSize = "1Gi";
   claimReads = 0;
   keys = generateKeyPairSync("ec", { namedCurve: "P-256" });
   /** Added to the environment of the programs that are started from now on. */
@@ -187,7 +189,7 @@ export class UploadCluster {
           kind: "PersistentVolumeClaim",
           ...asked,
           metadata: { ...asked?.metadata, namespace: NAMESPACE },
-          spec: {},
+          spec: { resources: { requests: { storage: this.claimSize } } },
           status: { phase: "Bound" },
         });
       case `GET datavolumes/${NAME}`:

@@ -7,6 +7,15 @@ import { ANNOTATIONS } from "../../../api/names.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { largestDisk } from "../worker/scratch-claim.ts";
 
+/** The client's estimate raises only a size that nobody has chosen, and only until the cluster has refused it. */
+export function scratchSize(observed: ObservedDataVolume, claim: Claim): number {
+  const usual = usualScratchSize(observed, claim);
+  if (requestedScratchSize(observed) !== undefined || ANNOTATIONS.scratchReduced in annotationsOf(claim)) return usual;
+  const estimate = annotationsOf(observed.dataVolume ?? observed.target)[ANNOTATIONS.scratchEstimate];
+  return Math.max(usual, quantityInBytes(estimate ?? "") ?? 0);
+}
+
+/** The size without the client's estimate. */
 export function usualScratchSize(observed: ObservedDataVolume, claim: Claim): number {
   const { dataVolume, target, cluster } = observed;
   const { [ANNOTATIONS.scratchSize]: own, [ANNOTATIONS.scratchLimit]: limit = "" } = annotationsOf(

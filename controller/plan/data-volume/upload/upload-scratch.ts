@@ -25,13 +25,18 @@ import { SCRATCH_MODES } from "../worker/scratch-claim.ts";
 import { topologyOf } from "../worker/worker-placement.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { MAX_REASON_BYTES, yieldReason } from "./no-scratch-text.ts";
-import { usualScratchSize } from "./scratch-size.ts";
+import { scratchSize, usualScratchSize } from "./scratch-size.ts";
 
 /** The longest wait for a scratch volume that has not failed. virtctl waits five minutes for the worker. */
 const MAX_WAIT_MS = 60_000;
 
 /** What the PVC carries from one worker to the next. */
-const HANDED_ON = [ANNOTATIONS.noScratch, ANNOTATIONS.scratchWantedBy, ANNOTATIONS.scratchRetried];
+const HANDED_ON = [
+  ANNOTATIONS.noScratch,
+  ANNOTATIONS.scratchWantedBy,
+  ANNOTATIONS.scratchRetried,
+  ANNOTATIONS.scratchReduced,
+];
 
 /** Matches what the scheduler and the kubelet say about a pod that waits for a volume. */
 const ABOUT_VOLUMES = /volume|free storage/i;
@@ -80,9 +85,13 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
     if (isPending && late !== undefined) draft.requeue(restMs);
     // Every new worker waits for a moment, which is news only if the recorded state is that of an earlier worker.
     const isRoutine = wait !== undefined && annotationsOf(claim)[ANNOTATIONS.podPhase] === undefined;
-    return planScratch(draft, claim, worker, usualScratchSize(observed, claim)) && !isRoutine;
+    return planScratch(draft, claim, worker, scratchSize(observed, claim)) && !isRoutine;
   }
-  giveUpScratch(draft, claim, worker, reason);
+  if (scratchSize(observed, claim) > usualScratchSize(observed, claim)) {
+    // The estimate is an upper bound, so a smaller volume may do.
+    draft.annotate(claim, { [ANNOTATIONS.scratchReduced]: "true" });
+    removeWorker(draft, worker);
+  } else giveUpScratch(draft, claim, worker, reason);
   return false;
 }
 
