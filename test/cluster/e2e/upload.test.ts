@@ -8,6 +8,7 @@ import { describe, it } from "node:test";
 import type { CdiConfig } from "../../../controller/api/cdi.ts";
 import type { Claim, Pod } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS, API_VERSION, LABELS } from "../../../controller/api/names.ts";
+import { TUS_PATH } from "../../../importer/contract/upload-http.ts";
 import { PROXY_IDENTITY } from "../../../importer/contract/transfer.ts";
 import { noise } from "../../support/builders/noise.ts";
 import { buildQcow2 } from "../../support/builders/qcow2.ts";
@@ -174,7 +175,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
     });
   });
 
-  it("give up an idle scratch volume for a disk that lacks quota, but not after the first byte", async () => {
+  it("give up an idle scratch volume for a disk that lacks quota, but not a paused one, and get it back after a refusal", async () => {
     await withUploader(cluster, async (user) => {
       const { imports } = user;
       const quota = ["-n", imports.namespace, "quota", "storage"];
@@ -186,13 +187,21 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
         await untilReady(user, name);
       };
       await Promise.all([create("idle", "350Mi"), create("used", "400Mi")]);
-      assert.match(await post(user, await tokenFor(user, "used"), image.subarray(0, 100)), / 400$/);
+      const tus = ["--request-target", TUS_PATH, "-H", "Tus-Resumable: 1.0.0", "-H", "Upload-Length: 512"];
+      assert.match(await post(user, await tokenFor(user, "used"), Buffer.alloc(0), ...tus), / 201$/);
       await create("third", "0");
       await imports.untilEvent("idle", "Warning NoScratchSpace: ", /the disk third needed/);
       assert.equal((await imports.claim("used-scratch")).metadata.annotations?.[ANNOTATIONS.scratchInUse], "true");
       await untilReady(user, "idle");
-      await uploadAsVirtctl(user, "idle", image);
-      await user.assertHolds("idle", patterned);
+      const resized = resizedQcow2(user);
+      const sendResized = async (): Promise<string> =>
+        await post(user, await tokenFor(user, "idle"), fs.readFileSync(resized.file));
+      assert.match(await sendResized(), /the disk third needed.*finish or delete that disk.* 400$/);
+      await cluster.kubectl(["patch", ...quota, "-p", '{"spec":{"hard":{"requests.storage":"2Gi"}}}']);
+      await imports.untilClaim("idle-scratch");
+      await untilReady(user, "idle");
+      assert.equal(await sendResized(), " 200");
+      await user.assertHolds("idle", resized.disk);
     });
   });
 

@@ -346,6 +346,33 @@ describe("an upgrade from 0.6.0", () => {
   });
 });
 
+describe("an upgrade from 0.10.0", () => {
+  const upgraded = async () =>
+    await upgradedFrom("0.10.0", (cluster) => {
+      cluster.model.imageFor = () => undefined;
+      cluster.isIdle = ({ metadata }) => metadata.name !== "cdi-upload-receiving";
+      for (const { metadata } of cluster.all("Pod"))
+        cluster.workerStates.set(metadata.uid, "uploads must go through the upload proxy");
+    });
+
+  it("replaces no worker, and names the disk that an upload has yielded to", async () => {
+    const cluster = await upgraded();
+    assert.doesNotMatch(cluster.writes.join(), /Pod|PersistentVolume/);
+    assert.match(JSON.stringify(cluster.find("DataVolume", TEAM, "yielded").status), /the disk importing needed/);
+  });
+
+  it("returns a yielded scratch volume, although the worker cannot tell its state", async () => {
+    const cluster = await upgraded();
+    assert.equal(cluster.find(PVC, TEAM, "yielded-scratch"), undefined);
+    cluster.model.remove(cluster.find("DataVolume", TEAM, "importing"));
+    await cluster.settle();
+    assert.equal(cluster.find(PVC, TEAM, "yielded-scratch").status.phase, "Bound");
+    cluster.model.imageFor = () => "image";
+    await cluster.settle();
+    for (const name of ["yielded", "receiving"]) assert.deepEqual(outcome(cluster, name), ["Succeeded", "image"]);
+  });
+});
+
 describe("an upgrade from 0.9.0", () => {
   const names = ["importing", "uploading", "uploading-in-place"];
 
