@@ -71,7 +71,12 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
       const { uid } = cluster.createClaim(READY).metadata;
       const discard: RequestListener = (request, response) => void request.resume().on("end", () => response.end());
       await withStubWorker(cluster, uid, discard, async () => {
-        assert.equal((await send(post(cluster, await cluster.token()), Buffer.alloc(384 * MIB))).status, 200);
+        const length = 384 * MIB;
+        const { request, reply } = openRequest(post(cluster, await cluster.token(), { "content-length": length }));
+        // In pieces, because encrypting it all at once can hold the headers back beyond the proxy's timeout.
+        for (let sent = 0; sent < length; sent += raw.length) await write(request, raw);
+        request.end();
+        assert.equal((await reply).status, 200);
       });
       const [minor, major] = [count(constants.NODE_PERFORMANCE_GC_MINOR), count(constants.NODE_PERFORMANCE_GC_MAJOR)];
       assert.ok(minor > 0 && major <= 4, `${minor} minor and ${major} full collections`);
