@@ -4,6 +4,7 @@ import fs from "node:fs";
 import { Readable } from "node:stream";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
+import { MAX_KEPT_MEMBER } from "../../../formats/archives/member-rule.ts";
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { convert } from "../../../importer/index.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
@@ -13,7 +14,8 @@ import { buildFooter } from "../../support/builders/vhd.ts";
 import { buildStreamOptimized } from "../../support/builders/vmdk.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
-const disk = Buffer.concat([baseDisk(4 * MIB), Buffer.alloc(4 * MIB)]);
+// A smaller disk would be buffered until the manifest is known.
+const disk = Buffer.concat([baseDisk(4 * MIB), Buffer.alloc(MAX_KEPT_MEMBER - 3 * MIB)]);
 const damaged = Buffer.from(disk).fill(1, 6 * MIB, 6 * MIB + 1);
 const piped = (entries) => Readable.from([zlib.zstdCompressSync(buildTar(entries))]);
 
