@@ -195,11 +195,12 @@ async function runWithProgress(
   const { call } = callbacks;
   const tick = callbacks.guard(() => {
     const { signal, isReconnecting } = call;
+    const { progress } = attempts;
     const check = digest ? "the digest of the whole disk" : verify && "the verification of the disk";
-    const waitingFor = call.waitingFor ?? (attempts.progress.phase === "Complete" && check);
+    const waitingFor = progress.waitingFor ?? call.waitingFor ?? (progress.phase === "Complete" && check);
     if (!signal.aborted)
       onProgress({
-        ...attempts.progress,
+        ...progress,
         ...(isReconnecting && { reconnecting: true }),
         ...(waitingFor && { waitingFor }),
       });

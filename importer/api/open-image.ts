@@ -71,5 +71,5 @@ export async function openImage(
 }
 
 async function temporaryCopy({ resources }: Call, stream: ByteStream): Promise<RandomAccess> {
-  return await copyToTemporary(stream, resources.use(new TemporaryFile(os.tmpdir(), "TMPDIR")));
+  return await copyToTemporary(stream, resources.use(new TemporaryFile(os.tmpdir(), undefined, "TMPDIR")));
 }

@@ -73,6 +73,7 @@ export function checkFits({ capacity, name }: Target, end: number): void {
 
 export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, sums?: DiskSums): DiskOutlet {
   const { zeros } = target;
+  let lastInline: Promise<void> | undefined;
   return {
     pool,
     minHoleLength: minHoleLengthOf(target.writer),
@@ -80,10 +81,14 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
     data: (offset, length) => zeros.remove(offset, length),
     zero: (offset, length) => zeros.add(offset, length),
     hole: (offset, length) => zeros.add(offset, length),
-    settle: () => zeros.settle(signal),
+    async settle() {
+      await lastInline;
+      await zeros.settle(signal);
+    },
     inline(bytes, offset) {
       sums?.add(bytes, offset);
-      target.writeAt(bytes, offset);
+      // The error of an earlier write is repeated by every later call.
+      (lastInline = target.writeAt(bytes, offset)).catch(() => undefined);
     },
     jobDone: ({ zeroRanges }) => {
       // On resuming, the ranges of finished jobs are read back from the target and checked. So with checkpoints, a

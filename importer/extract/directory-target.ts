@@ -7,6 +7,7 @@ import path from "node:path";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { targetCall, TargetError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
+import { Thread } from "../system/threads/thread.ts";
 import { createPartial, leadsTo, partialPath } from "../targets/file/partial-file.ts";
 import { Findings } from "../targets/findings.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
@@ -68,14 +69,16 @@ export function openDirectoryTarget(
   });
   const held = opening.move();
   const findings = new Findings();
+  const thread = new Thread();
   return {
     kind: "directory",
     findings,
+    thread,
     name: directory,
     staging,
     async unpack(stream, signal) {
       targetCall("write to", directory, requireAlone);
-      const options = { folder: staging, kernel: loadKernel(), signal, beforeEntry: existing?.beforeEntry };
+      const options = { folder: staging, kernel: loadKernel(), signal, thread, beforeEntry: existing?.beforeEntry };
       return await unpackArchive(stream, options);
     },
     commit: () =>

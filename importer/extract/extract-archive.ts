@@ -22,6 +22,8 @@ import { errnoName, Interrupted, toTargetError } from "../errors.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { StreamWindow } from "../io/stream-window.ts";
 import { refusalOf } from "../targets/file/refused-attributes.ts";
+import { Hosted } from "../system/threads/hosted.ts";
+import { Thread } from "../system/threads/thread.ts";
 import { WRITE_BEHIND_WINDOW } from "../targets/write-behind.ts";
 import { bytesOf, namesOf } from "./entry-path.ts";
 import { FileWriter } from "./file-writer.ts";
@@ -29,6 +31,7 @@ import { openFilesystemSync } from "./filesystem-sync.ts";
 import type { FilesystemSync } from "./filesystem-sync.ts";
 import { FolderWalk, visitFolder } from "./folder-walk.ts";
 import type { HeldFolder } from "./held-folder.ts";
+import { MemberCalls } from "./member-calls.ts";
 import { isOwnName } from "./own-names.ts";
 import { BufferedStream } from "./buffered-stream.ts";
 
@@ -38,6 +41,7 @@ export interface UnpackOptions {
   /** Without native calls, each file and directory is synced separately, and named pipes are rejected. */
   readonly kernel: Kernel | undefined;
   readonly signal: AbortSignal;
+  readonly thread?: Thread;
   readonly beforeEntry?: ((entry: TarEntry) => void) | undefined;
 }
 
@@ -77,6 +81,7 @@ class Unpacker {
   readonly #options: UnpackOptions;
   readonly #filesystem: FilesystemSync | undefined;
   readonly #walk: FolderWalk;
+  readonly #calls: Hosted<MemberCalls>;
   readonly #writer: FileWriter;
   readonly #warnings: Warning[] = [];
   #entries = 0;
@@ -92,7 +97,8 @@ class Unpacker {
     this.#window = window;
     this.#options = options;
     this.#walk = new FolderWalk({ root: options.folder, syncs: filesystem === undefined });
-    this.#writer = new FileWriter(window, options.kernel !== undefined);
+    this.#calls = new Hosted(options.thread ?? new Thread(), "members", undefined, () => new MemberCalls());
+    this.#writer = new FileWriter(window, this.#calls, options.kernel !== undefined);
   }
 
   async run(): Promise<Unpacked> {
@@ -115,7 +121,7 @@ class Unpacker {
     }
     if (!hasEndMarker) this.#warn("the archive has no end marker, so it may be truncated and lack files");
     await this.#window.drain();
-    this.#finish();
+    await this.#finish();
     return {
       entries: this.#entries,
       contentLength: this.#contentLength,
@@ -174,28 +180,28 @@ class Unpacker {
     const { parent, name } = this.#place(entry);
     const fd = createFile(parent, name);
     try {
-      const written = await this.#writer.write(fd, entry);
+      const written = await this.#writer.write(fd, entry, this.#options.signal);
       this.#setAttributes(() => {
         fs.fchmodSync(fd, attributes.mode);
         if (attributes.modifiedAt !== undefined) fs.futimesSync(fd, attributes.modifiedAt, attributes.modifiedAt);
       });
       this.#contentLength += entry.size;
-      this.#settle(fd, written);
+      await this.#settle(fd, written);
     } finally {
       fs.closeSync(fd);
     }
   }
 
   /** Syncs periodically, or thousands of small files would fill the page cache. */
-  #settle(fd: number, written: number): void {
+  async #settle(fd: number, written: number): Promise<void> {
     if (this.#filesystem === undefined) {
-      fs.fsyncSync(fd);
+      await this.#calls.call("syncFile", [fd]);
       return;
     }
     if (written < WRITE_BEHIND_WINDOW) this.#dirty += written;
     if (this.#dirty < WRITE_BEHIND_WINDOW) return;
     this.#dirty = 0;
-    this.#filesystem.sync();
+    await this.#calls.call("syncFilesystem", [this.#filesystem.fd]);
   }
 
   #makeSymbolicLink(entry: TarEntry): void {
@@ -254,12 +260,12 @@ class Unpacker {
     return { parent: this.#walk.goTo(folder), name };
   }
 
-  #finish(): void {
+  async #finish(): Promise<void> {
     const { folder } = this.#options;
     try {
       this.#walk.leaveAll();
       for (const name of this.#walk.keptFolders) this.#warn(keptFolderWarning(name).message);
-      this.#filesystem?.sync();
+      if (this.#filesystem !== undefined) await this.#calls.call("syncFilesystem", [this.#filesystem.fd]);
     } catch (error) {
       throw toTargetError(error, "finish", folder);
     }

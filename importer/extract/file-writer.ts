@@ -4,23 +4,26 @@
 import fs from "node:fs";
 import type { Member } from "../../formats/archives/archive.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
-import { splitZeros } from "../io/zero-search.ts";
+import { throwIfInterrupted } from "../system/or-interrupted.ts";
+import type { Hosted } from "../system/threads/hosted.ts";
 import { truncated } from "../unwrap/member-content.ts";
 import type { StreamWindow } from "../io/stream-window.ts";
-import { WRITE_BEHIND_WINDOW, WriteBehind, writeBehindSpec } from "../targets/write-behind.ts";
+import { WRITE_BEHIND_WINDOW, writeBehindSpec } from "../targets/write-behind.ts";
+import { MemberCalls } from "./member-calls.ts";
 
 const PIECE_LENGTH = MIB;
 
 export class FileWriter {
   /** The total over all files. */
   bytesWritten = 0;
-  /** The end of the last write in the current file. */
-  #end = 0;
+  readonly #calls: Hosted<MemberCalls>;
+  readonly #inline = new MemberCalls();
   readonly #window: StreamWindow;
   readonly #kernelCalls: boolean;
-  readonly #piece = new Uint8Array(PIECE_LENGTH);
+  readonly #piece = new Uint8Array(new SharedArrayBuffer(PIECE_LENGTH));
 
-  constructor(window: StreamWindow, kernelCalls: boolean) {
+  constructor(window: StreamWindow, calls: Hosted<MemberCalls>, kernelCalls: boolean) {
+    this.#calls = calls;
     this.#window = window;
     this.#kernelCalls = kernelCalls;
   }
@@ -30,21 +33,30 @@ export class FileWriter {
    * @returns the bytes written
    * @throws FormatError FORMAT_CORRUPT if the archive is truncated; errors of node:fs and the stream
    */
-  async write(fd: number, member: Member): Promise<number> {
+  async write(fd: number, member: Member, signal: AbortSignal): Promise<number> {
     const before = this.bytesWritten;
-    this.#end = 0;
-    const isLarge = member.size >= WRITE_BEHIND_WINDOW;
-    const behind = isLarge ? new WriteBehind(writeBehindSpec(fd, this.#kernelCalls)) : undefined;
+    let end = 0;
+    this.#calls.thread.expect(member.size);
+    // A small file is written where it is created, since handing it over would take longer than the write.
+    const calls = member.size < PIECE_LENGTH ? undefined : this.#calls;
+    await calls?.call("limitDirtyPages", [
+      member.size >= WRITE_BEHIND_WINDOW ? writeBehindSpec(fd, this.#kernelCalls) : undefined,
+    ]);
     for (const { offset, length, hostOffset } of member.extents) {
       await this.#window.skipTo(hostOffset);
       for (let at = 0; at < length;) {
         const bytes = await this.#read(Math.min(PIECE_LENGTH, length - at));
         if (bytes.length === 0) throw truncated(member);
-        this.#writeData(fd, bytes, offset + at, behind);
+        throwIfInterrupted(signal);
+        const written = calls
+          ? await calls.call("write", [fd, bytes, offset + at])
+          : this.#inline.write(fd, bytes, offset + at);
+        this.bytesWritten += written.count;
+        end = written.end || end;
         at += bytes.length;
       }
     }
-    if (this.#end < member.size) fs.ftruncateSync(fd, member.size);
+    if (end < member.size) fs.ftruncateSync(fd, member.size);
     return this.bytesWritten - before;
   }
 
@@ -57,15 +69,5 @@ export class FileWriter {
       count += came;
     }
     return this.#piece.subarray(0, count);
-  }
-
-  #writeData(fd: number, bytes: Uint8Array, offset: number, behind: WriteBehind | undefined): void {
-    splitZeros(bytes, offset, (start, end, zero) => {
-      if (zero) return;
-      for (let at = start; at < end;) at += fs.writeSync(fd, bytes, at, end - at, offset + at);
-      this.bytesWritten += end - start;
-      this.#end = offset + end;
-      behind?.wrote(offset + start, end - start);
-    });
   }
 }

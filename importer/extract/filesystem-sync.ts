@@ -6,7 +6,6 @@ import os from "node:os";
 import { targetCall } from "../errors.ts";
 import { filesystemAt } from "../system/filesystem.ts";
 import type { FilesystemKind } from "../system/filesystem.ts";
-import { kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 
 /**
@@ -16,8 +15,8 @@ import type { Kernel } from "../system/kernel.ts";
 const REPORTS_LOST_WRITES: readonly FilesystemKind[] = ["ext4", "xfs", "btrfs", "tmpfs"];
 
 export interface FilesystemSync extends Disposable {
-  /** @throws a system error if any write to the filesystem has failed since this was opened */
-  sync(): void;
+  /** Its syncfs fails if any write to the filesystem has failed since this was opened. */
+  readonly fd: number;
 }
 
 /**
@@ -33,10 +32,7 @@ export function openFilesystemSync(folder: string, kernel: Kernel | undefined): 
   if (!REPORTS_LOST_WRITES.includes(kind)) return undefined;
   const fd = targetCall("open the directory", folder, () => fs.openSync(folder, fs.constants.O_DIRECTORY));
   return {
-    sync() {
-      const errno = kernel.syncFilesystem(fd);
-      if (errno !== undefined) throw kernelError(errno, "syncfs");
-    },
+    fd,
     [Symbol.dispose]: () => fs.closeSync(fd),
   };
 }

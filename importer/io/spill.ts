@@ -4,7 +4,9 @@
 
 export interface Spill {
   /** Each range is written at most once. */
-  write(bytes: Uint8Array, offset: number): void;
+  write(bytes: Uint8Array, offset: number): Promise<void>;
+  /** Must come between a write and the next read. */
+  sync(): Promise<void>;
   read(into: Uint8Array, offset: number): void;
   close(): void;
 }

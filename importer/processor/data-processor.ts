@@ -26,6 +26,8 @@ import type { Usage } from "./usage.ts";
 import type { AnyTarget, DirectoryTarget } from "../extract/directory-target.ts";
 import { confirmDamaged } from "../sources/changes/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
+import { explainSlowStop, stopWrites } from "../targets/stop-writes.ts";
+import { isBlank } from "../sources/blank.ts";
 
 /** After a failure, how long to wait for the running step to notice that its threads and source are closed. */
 const STOP_GRACE_MS = 1000;
@@ -43,7 +45,7 @@ export class DataProcessor {
       target,
       options,
       signal,
-      meter: new Meter(source, target.kind === "directory" ? undefined : target.zeros),
+      meter: new Meter(source, target.kind === "directory" ? undefined : target.zeros, target.thread.pending),
       activities: new Resources(),
       inputs: new Resources(),
       async decodeInto(sums, again) {
@@ -89,6 +91,11 @@ export class DataProcessor {
    */
   async run(): Promise<Report> {
     const { source, target, options, signal, role } = this.#context;
+    await using writing = new AsyncDisposableStack();
+    writing.use(target.thread.hold());
+    using _note = explainSlowStop(target, signal, options.onNote);
+    // The thread starts while the image is opened.
+    if (!isBlank(source.file)) target.thread.expect(source.size ?? 0);
     await using inputs = this.#context.inputs;
     await using activities = this.#context.activities;
     inputs.use(source);
@@ -110,6 +117,9 @@ export class DataProcessor {
       // Close a stream now, since a read from it may never return. A file stays open while a step may still read it.
       if (source.file === undefined) source.close();
       await settled(work, STOP_GRACE_MS);
+      await (role.overlay === undefined ? stopWrites(target) : target.thread.pending.settled());
+      // A step that is still running could queue another write, so the thread ends before the descriptor is closed.
+      await writing.disposeAsync();
       options.saved?.settle(error, target);
       if (role.overlay === undefined) target.abort();
       await source.finish?.(false);

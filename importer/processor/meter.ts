@@ -11,6 +11,7 @@ import type { Phase, Progress } from "../phases.ts";
 import type { Source } from "../sources/source.ts";
 import { STDIN_PATH } from "../sources/standard-input.ts";
 import { startProcessClock } from "../system/process-clock.ts";
+import type { PendingWrites } from "../system/threads/pending-writes.ts";
 import type { ZeroRanges } from "../targets/zero-ranges.ts";
 import type { Usage } from "./usage.ts";
 import { waitedMsOf } from "../sources/source-facts.ts";
@@ -34,8 +35,13 @@ export class Meter {
   #pool: JobPool | undefined;
   readonly #targetMs = { zero: 0, flush: 0 };
   readonly #clock = startProcessClock();
+  readonly #pending: PendingWrites;
+  /** Those of earlier runs on the same target. */
+  readonly #earlierPausesMs: number;
 
-  constructor(source: Source, zeros: ZeroRanges | undefined) {
+  constructor(source: Source, zeros: ZeroRanges | undefined, pending: PendingWrites) {
+    this.#pending = pending;
+    this.#earlierPausesMs = pending.allPausesMs;
     this.#zeros = zeros;
     this.#source = source;
   }
@@ -110,7 +116,7 @@ export class Meter {
     const dataBytes = (this.#pool?.totals().bytesWritten ?? 0) + (this.#disk?.outlet.ledger?.skippedBytes ?? 0);
     // A stream of unknown length has ended by the time that its holes are zeroed.
     const total = copying.total ?? (phase === "Resize" || phase === "Complete" ? copying.done : undefined);
-    const copied = { ...copying, total };
+    const copied = { ...copying, total, ...this.#pending.progress };
     return withChecks(this.#zeros?.addTo(copied, dataBytes) ?? copied, this.checking);
   }
 
@@ -150,12 +156,15 @@ export class Meter {
     const totals = this.#pool?.totals() ?? sumTotals([]);
     const threads = this.#pool?.threads ?? 1;
     const { zero: zeroMs, flush: flushMs } = this.#targetMs;
+    // A thread counts a write only once it returns, and no job counts the waits for temporary files and checkpoints.
+    const { pauseMs } = this.#pending;
+    const pausesMs = this.#pending.allPausesMs - this.#earlierPausesMs;
     const { unwrapMs } = this;
     const { path } = this.#source;
     const isLocal = path !== undefined && path !== STDIN_PATH;
     const streamReadMs = isLocal ? this.sourceWaitMs : 0;
     // A read also stays pending while this thread decrypts, decodes or writes, which is no fault of the source.
-    const sourceWaitMs = isLocal ? 0 : Math.min(this.sourceWaitMs, idleMs);
+    const sourceWaitMs = isLocal ? 0 : Math.min(this.sourceWaitMs, Math.max(0, idleMs - pausesMs));
     const { readMs, decodeMs, zeroSearchMs, compressMs } = totals;
     const writeMs = Math.max(0, totals.writeMs - compressMs);
     return {
@@ -169,7 +178,7 @@ export class Meter {
         decodeMs,
         zeroSearchMs,
         compressMs,
-        writeMs: writeMs + zeroMs,
+        writeMs: writeMs + zeroMs + pauseMs,
         flushMs,
       },
       times: {
@@ -177,7 +186,7 @@ export class Meter {
         unwrapMs,
         // What the jobs of a remote source read is a temporary file.
         sourceMs: isLocal ? streamReadMs + readMs / threads : sourceWaitMs,
-        targetMs: writeMs / threads + zeroMs + flushMs,
+        targetMs: Math.max(pausesMs, writeMs / threads + zeroMs + flushMs + pauseMs),
         flushMs,
       },
     };

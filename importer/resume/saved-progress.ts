@@ -69,6 +69,7 @@ export class SavedProgress {
     if ((this.#hadCheckpoint || checkpoints?.exists === true) && this.#stage === "writing")
       this.#note("NOT_RESUMED", this.#options.isExplicit || checkpoints ? whyNotRestored(target) : notAsked);
     this.#hadCheckpoint = false;
+    if (this.#copy !== undefined) this.#copy.pending = target.thread.pending;
     this.#copy?.begin(this.#options.isExplicit ? OTHER_SOURCE : notAsked);
     if (this.#options.isExplicit && checkpoints?.isInUse === true) this.#checkFolder();
     if (this.notes.some(({ code }) => code === "NOT_RESUMABLE")) return;

@@ -14,6 +14,7 @@ import { GIB, MIB } from "../../formats/helpers/bytes.ts";
 import { errnoName, toTargetError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
+import type { PendingWrites } from "../system/threads/pending-writes.ts";
 import { isOwnFile } from "./own-file.ts";
 import { syncFolder } from "./sync-folder.ts";
 import type { Findings } from "./findings.ts";
@@ -73,6 +74,7 @@ export interface CheckpointedTarget {
   /** False once another run has taken over the target's path, and with it the checkpoint's. */
   readonly isOwn?: () => boolean;
   readonly findings: Findings;
+  readonly pending: PendingWrites;
 }
 
 export class CheckpointStore {
@@ -126,7 +128,11 @@ export class CheckpointStore {
   }
 
   /** Syncs the target, then records the checkpoint. Calls must not overlap. @throws TargetError if the sync fails */
-  async save({ jobs, plan, data }: Checkpoint): Promise<void> {
+  save(checkpoint: Checkpoint): Promise<void> {
+    return this.#target.pending.track(this.#save(checkpoint));
+  }
+
+  async #save({ jobs, plan, data }: Checkpoint): Promise<void> {
     const { name, fd, id, findings } = this.#target;
     const source = this.#source;
     if (source === undefined || this.#isClosed) return;
@@ -151,7 +157,7 @@ export class CheckpointStore {
     if (this.#isOwn) removeCheckpoint(this.#file);
   }
 
-  /** Stops saving checkpoints. A save that is in progress records nothing. */
+  /** Stops saving checkpoints. The caller has waited for a save that was in progress. */
   close(checkpoint: "keep" | "discard" = "keep"): void {
     this.#isClosed = true;
     try {
@@ -168,16 +174,14 @@ export class CheckpointStore {
   async #replace(content: object): Promise<boolean> {
     if (this.#isClosed || !this.#isOwn) return false;
     const next = nextPath(this.#file);
-    fs.rmSync(osPath(next), { force: true });
-    const fd = fs.openSync(osPath(next), "wx", 0o600);
-    try {
-      fs.writeFileSync(fd, `${JSON.stringify(content)}\n`);
-      await fdatasync(fd);
-    } finally {
-      fs.closeSync(fd);
+    await fs.promises.rm(osPath(next), { force: true });
+    {
+      await using file = await fs.promises.open(osPath(next), "wx", 0o600);
+      await file.writeFile(`${JSON.stringify(content)}\n`);
+      await file.datasync();
     }
     if (this.#isClosed || !this.#isOwn) return false;
-    fs.renameSync(osPath(next), osPath(this.#file));
+    await fs.promises.rename(osPath(next), osPath(this.#file));
     return true;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Chooses the length of zeroing commands from the storage's speed. Each command costs a round trip, so fast storage gets
- * long ones. Each also blocks the thread that answers signals and reports progress, so slow storage gets short ones.
+ * long ones. A command can neither be cancelled nor report its progress, so slow storage gets short ones.
  */
 import { performance } from "node:perf_hooks";
 import { alignUp, GIB, MIB } from "../../formats/helpers/bytes.ts";
@@ -18,11 +18,11 @@ export class CommandPace {
   #length = MIN_LENGTH;
 
   /** Runs `command` on a range piece by piece, until it returns false. Yields each finished piece. */
-  *run([from, to]: Range, command: (piece: Range) => boolean): Generator<Range> {
+  async *run([from, to]: Range, command: (piece: Range) => Promise<boolean>): AsyncGenerator<Range> {
     for (let start = from; start < to;) {
       const end = Math.min(to, alignUp(start + this.#length, MIN_LENGTH));
       const started = performance.now();
-      if (!command([start, end])) return;
+      if (!(await command([start, end]))) return;
       this.#adapt(end - start, performance.now() - started);
       yield [start, end];
       start = end;

@@ -2,6 +2,7 @@
  * `null:`, a target that discards its data. It is for checking an image and for benchmarks.
  */
 import { UsageError } from "../errors.ts";
+import { Thread } from "../system/threads/thread.ts";
 import { Findings } from "./findings.ts";
 import type { Target } from "./target.ts";
 import { ZeroRanges } from "./zero-ranges.ts";
@@ -16,18 +17,23 @@ export function openNullTarget(): Target {
     capacity: undefined,
     writer: undefined,
     findings: new Findings(),
-    begin: nothing,
-    writeAt: nothing,
+    thread: new Thread(),
+    begin: done,
+    writeAt: done,
     readAt() {
       throw new UsageError(`${NULL_TARGET} discards its data and cannot be read back`);
     },
     nextData: (offset) => offset,
-    zeros: new ZeroRanges({ startsZeroed: () => true, clear: () => [], drain: nothing }),
-    resize: nothing,
-    flush: nothing,
+    zeros: new ZeroRanges({ startsZeroed: () => true, clear: () => [], drain: done }),
+    resize: done,
+    flush: done,
     commit: nothing,
     abort: nothing,
   };
+}
+
+function done(): Promise<void> {
+  return Promise.resolve();
 }
 
 function nothing(): void {

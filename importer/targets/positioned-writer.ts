@@ -13,14 +13,11 @@ import type { Kernel } from "../system/kernel.ts";
 import { TargetError, toTargetError } from "../errors.ts";
 import { recheckMark } from "./device/ownership.ts";
 import type { Ownership } from "./device/ownership.ts";
-import { piecesOf } from "./range-set.ts";
-import type { Range } from "./range-set.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";
 import { WriteBehind, writeBehindSpec } from "./write-behind.ts";
 import type { WriteBehindSpec } from "./write-behind.ts";
 import { SLOT_BYTES, WriteQueue } from "./write-queue.ts";
 import type { WriteQueueSpec } from "./write-queue.ts";
-import type { ZeroStep } from "./zero-ranges.ts";
 
 /** The settings and shared state of a writer, as plain data that can be sent to a thread. */
 export interface WriterSpec {
@@ -105,14 +102,6 @@ export class PositionedWriter {
     this.#zeros ??= new Uint8Array(ZERO_LENGTH);
     for (let done = 0; done < length; done += ZERO_LENGTH) {
       this.write(this.#zeros.subarray(0, Math.min(ZERO_LENGTH, length - done)), offset + done);
-    }
-  }
-
-  /** Writes a long range of zeros. */
-  *zeroInSteps(range: Range): Generator<ZeroStep, void> {
-    for (const [start, end] of piecesOf([range], ZERO_LENGTH)) {
-      this.zeroes(start, end - start);
-      yield ["written", end - start];
     }
   }
 

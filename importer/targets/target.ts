@@ -1,7 +1,7 @@
 /**
  * The interface of a target: a raw or qcow2 file, a block device, or `null:`.
  *
- * Only zeroing, `readBack` and `finish` are asynchronous. A target lives in the main thread; worker threads write through a
+ * A target lives in the main thread. Its asynchronous methods run on its writer thread, and jobs write through a
  * DiskWriter created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize,
  * flush, commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths
  * are in bytes of the disk. The zeroed and written ranges of one image never overlap.
@@ -9,6 +9,7 @@
 import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { ReadPiece } from "../io/range-reader.ts";
+import type { Thread } from "../system/threads/thread.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
 import type { DiskWriterSpec } from "./disk-writer.ts";
 import type { Findings } from "./findings.ts";
@@ -27,6 +28,8 @@ export interface BaseTarget {
   readonly name: string;
   /** The target's warnings and notes. The list is complete after commit. */
   readonly findings: Findings;
+  /** Runs the calls that wait for the storage. Whoever writes to the target holds it meanwhile. */
+  readonly thread: Thread;
   /**
    * Present if resuming was requested. A disk's `begin` keeps earlier data only if a checkpoint was restored, and `abort` keeps
    * the data only if a checkpoint exists.
@@ -39,7 +42,7 @@ export interface BaseTarget {
   /** Durably puts the result in place, and closes it. @throws TargetError, UsageError */
   commit(): void;
   /**
-   * Leaves nothing bootable, and closes the target. All writers must have stopped. It never throws, and does nothing
+   * Leaves nothing bootable, and closes the target. No write may be pending (`stopWrites`). It never throws, and does nothing
    * after commit. It leaves alone what another run has taken over.
    */
   abort(): void;
@@ -69,15 +72,15 @@ export interface Target extends BaseTarget {
    *   full; default: no bound
    * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE, stating the needed and the available size; TARGET_IO
    */
-  begin(virtualSize: number | undefined, mostSpace?: number): void;
+  begin(virtualSize: number | undefined, mostSpace?: number): Promise<void>;
   /**
    * Reports that the disk is at least `size` bytes long, if `begin` was given no size. Called before those bytes are
    * written.
    * @throws TargetError
    */
   reach?(size: number): void;
-  /** Writes all of `bytes`, and keeps no reference to them. @throws TargetError */
-  writeAt(bytes: Uint8Array, offset: number): void;
+  /** Queues a write of a copy of `bytes`. `zeros.sync`, `resize` and `flush` wait for it. @throws TargetError */
+  writeAt(bytes: Uint8Array, offset: number): Promise<void>;
   /**
    * Reads the disk as it will be after commit.
    * @returns the number of bytes, which is short only at the target's end
@@ -89,7 +92,7 @@ export interface Target extends BaseTarget {
   /** Skips holes: returns the first offset from `offset` on that may hold data, or Infinity. */
   nextData(offset: number): number;
   /** Sets the final length. A device only checks and records it. @throws TargetError as `begin` does */
-  resize(size: number): void;
+  resize(size: number): Promise<void>;
   /**
    * Called after the last `resize`: does long work that had to wait for all the data.
    * @throws TargetError, Interrupted
@@ -101,5 +104,5 @@ export interface Target extends BaseTarget {
    *   caller cannot read back, such as qcow2 metadata
    * @throws TargetError
    */
-  flush(verifies?: boolean): void;
+  flush(verifies?: boolean): Promise<void>;
 }

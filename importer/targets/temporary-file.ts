@@ -14,14 +14,16 @@ import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { toTargetError } from "../errors.ts";
-import type { TargetError } from "../errors.ts";
 import { openLocalAccess } from "../io/random-access.ts";
 import type { LocalAccess } from "../io/random-access.ts";
 import type { Spill } from "../io/spill.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
-import { PositionedWriter, readFully as readAt, writerSpec } from "./positioned-writer.ts";
+import { Thread } from "../system/threads/thread.ts";
+import { readFully as readAt, writerSpec } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+import { openStorage } from "./storage-calls.ts";
+import type { Storage } from "./storage-calls.ts";
 
 const CHECK_SCRATCH = "Check that this scratch space is writable, and that its filesystem and pool have room";
 
@@ -35,17 +37,15 @@ export const TEMPORARY_NAME = /^\.decant-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]
 export class TemporaryFile implements Spill {
   /** For other threads. The file does not see their writes, so call `sync` once they have finished. */
   readonly writer: WriterSpec;
-  readonly #writer: PositionedWriter;
+  readonly #storage: Storage;
   /** The end of all that `write` was given, and of the part that it stored. */
   #size = 0;
   #storedSize = 0;
   #isDirty = false;
   #isOpen = true;
-  /** The kernel reports a lost write only once, so the first failure is repeated for every later call. */
-  #failure: TargetError | undefined;
 
   /** @param setting what the user sets to choose another directory */
-  constructor(folder: string, setting: Remedy = OPTION.scratch) {
+  constructor(folder: string, thread = new Thread(), setting: Remedy = OPTION.scratch) {
     const remedy = {
       local: advise`${CHECK_SCRATCH}, or choose another directory with ${setting}.`,
       upload: `${CHECK_SCRATCH}. For a larger scratch volume, set the annotation decant.dev/scratch-size and delete the upload's pod.`,
@@ -56,11 +56,11 @@ export class TemporaryFile implements Spill {
       { ...file, sectorSize: 1, capacity: undefined, direct: false, heldHead: undefined },
       loadKernel(),
     );
-    this.#writer = new PositionedWriter(this.writer);
+    this.#storage = openStorage(thread, this.writer);
   }
 
   /** Leaves holes for zeros, with which a preallocated or trimmed image would fill the volume. */
-  write(bytes: Uint8Array, offset: number, block = ZERO_BLOCK): void {
+  async write(bytes: Uint8Array, offset: number, block = ZERO_BLOCK): Promise<void> {
     this.#isDirty = true;
     this.#size = Math.max(this.#size, offset + bytes.length);
     for (let at = 0; at < bytes.length; at += block) {
@@ -68,15 +68,21 @@ export class TemporaryFile implements Spill {
       while (at < bytes.length && !isZero(bytes.subarray(at, at + block))) at += block;
       const data = bytes.subarray(start, at);
       if (data.length === 0) continue;
-      this.#call("write", () => this.#writer.write(data, offset + start));
+      await this.#storage.queueCopy("write", data, offset + start);
       this.#storedSize = Math.max(this.#storedSize, offset + start + data.length);
     }
   }
 
   /** @returns the number of bytes, which is short only at the file's end */
   readAt(into: Uint8Array, offset: number): number {
-    if (this.#isDirty) this.sync();
-    return this.#call("read", (fd) => readAt(fd, into, offset));
+    const { fd, name, temporary } = this.writer;
+    this.#storage.requireDone();
+    if (this.#isDirty) throw new Error(`${name} is read before it is synced`);
+    try {
+      return readAt(fd, into, offset);
+    } catch (error) {
+      throw toTargetError(error, "read", name, temporary?.remedy);
+    }
   }
 
   read(into: Uint8Array, offset: number): void {
@@ -86,36 +92,32 @@ export class TemporaryFile implements Spill {
     into.fill(0, stored.length);
   }
 
-  sync(): void {
-    this.#call("flush", (fd) => fs.fdatasyncSync(fd));
+  async sync(): Promise<void> {
+    await this.#storage.call("flush", []);
     this.#isDirty = false;
   }
 
   /** Sets the file's length once it is written, and returns access to it. */
-  finish(size: number, name: string): LocalAccess {
-    this.#call("resize", (fd) => fs.ftruncateSync(fd, size));
-    this.sync();
+  async finish(size: number, name: string): Promise<LocalAccess> {
+    await this.#storage.call("setLength", [size, "resize"]);
+    await this.sync();
     return openLocalAccess({ fd: this.writer.fd, name, size });
   }
 
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
+    // The descriptor's number may be reused at once, so a queued write could otherwise reach another file.
+    const closed = this.#storage.close();
+    if (this.#storage.pending === 0) this.#closeDescriptor();
+    else void closed.then(() => this.#closeDescriptor());
+  }
+
+  #closeDescriptor(): void {
     try {
       fs.closeSync(this.writer.fd);
     } catch {
       // NFS reports failed writes here, but only of data that was never read.
-    }
-  }
-
-  #call<T>(doing: string, action: (fd: number) => T): T {
-    const { fd, name, temporary } = this.writer;
-    if (!this.#isOpen) throw new Error(`${name} is closed`);
-    if (this.#failure !== undefined) throw this.#failure;
-    try {
-      return action(fd);
-    } catch (error) {
-      throw (this.#failure = toTargetError(error, doing, name, temporary?.remedy));
     }
   }
 }
@@ -132,10 +134,10 @@ export async function copyToTemporary(stream: ByteStream, file: TemporaryFile): 
       continue;
     }
     const count = (await asRead(first, block)) + (await readFully(stream, block.subarray(Math.abs(first))));
-    file.write(block.subarray(0, count), size, BLOCK);
+    await file.write(block.subarray(0, count), size, BLOCK);
     size += count;
   }
-  return file.finish(size, "the unwrapped image");
+  return await file.finish(size, "the unwrapped image");
 }
 
 /**

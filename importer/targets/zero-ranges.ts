@@ -30,12 +30,12 @@ export interface Zeroing {
   /** Whether zeros may take as long as data, so that progress has to count them. Default: false. */
   isSlow?(): boolean;
   /** Waits for writes in flight, which complete in any order. */
-  drain(): void;
+  drain(): Promise<void>;
   /**
    * Returns a generator function that zeroes a range ahead of its data and yields each zeroed piece, or undefined if
    * zeroing ahead is not cheap.
    */
-  ahead?(): ((range: Range) => Generator<Range>) | undefined;
+  ahead?(): ((range: Range) => AsyncIterable<Range>) | undefined;
 }
 
 export class ZeroRanges {
@@ -198,7 +198,7 @@ export class ZeroRanges {
         await pause();
       }
       // Wait until the zeros are written, or they could overwrite data that a stream or an overlay writes here later.
-      this.#zeroing.drain();
+      await this.#zeroing.drain();
     };
     return (this.#running = this.#running.then(work));
   }

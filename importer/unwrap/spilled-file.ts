@@ -21,7 +21,8 @@ export async function spilledFile(stream: ByteStream, spill: Spill, name: string
   try {
     const block = Buffer.allocUnsafe(MIB);
     for (let count; (count = await readFully(stream, block)) > 0; size += count)
-      spill.write(block.subarray(0, count), size);
+      await spill.write(block.subarray(0, count), size);
+    await spill.sync();
   } catch (error) {
     close();
     throw error;

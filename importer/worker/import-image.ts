@@ -135,7 +135,7 @@ function policyOf(
       // that can restart assumes the worst: a full disk, and the whole image spilled.
       const canGetScratch = mode.refuseScratch === undefined && config.source !== "upload";
       const canRestart = canGetScratch || source.download?.mayHaveRanges === true;
-      return spill.open(diskSize + (source.size ?? diskSize), canRestart);
+      return spill.folder(diskSize + (source.size ?? diskSize), canRestart);
     },
   };
 }

@@ -21,6 +21,8 @@ export function logProgress(
     const { done, total } = progress.checking ?? progress;
     const speed = rate.sample(progress);
     if (!isDue) return;
+    if (progress.waitingFor !== undefined)
+      log.warn("waiting", { for: progress.waitingFor, text: `waiting for ${progress.waitingFor}` });
     if (!total) return log.info("progress", { text: `${Math.round(done / 1e6)} MB of an unknown total`, done });
     // Unlike the metric, the log falls back when an import restarts.
     const percent = new ProgressScale().update(done, total);

@@ -18,6 +18,7 @@ import { readChainWith, requireDissect } from "../support/process/python-readers
 import { runDecant } from "../support/process/run-decant.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
+import { writeInline } from "../support/system/inline-writes.ts";
 
 const CLUSTER = 64 * KIB;
 const ZLIB = { outputFormat: "qcow2", compression: "zlib" };
@@ -76,10 +77,10 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
     }));
 
   it("never writes a cluster twice", () =>
-    withDisk((at) => {
+    withDisk(async (at) => {
       const compression = { type: "zlib", level: 1, hasOverlays: false, threads: 1 };
       const target = openTarget(at("out"), { format: "qcow2", compression });
-      target.begin(MIB);
+      await target.begin(MIB);
       const write = () => openDiskWriter(target.writer).write(Buffer.alloc(CLUSTER, 1), 0);
       write();
       assert.throws(write, /written twice/);
@@ -91,6 +92,7 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
       const { writeSync } = fs;
       let deflate;
       for (const isFull of [() => true, () => deflate.mock.callCount() > 0]) {
+        writeInline(t);
         const write = t.mock.method(fs, "writeSync", (...args) => {
           if (args[0] > 2 && isFull())
             throw Object.assign(new Error("full"), { code: "ENOSPC", errno: -28, syscall: "write" });

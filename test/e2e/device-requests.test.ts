@@ -14,6 +14,7 @@ import { assertSame } from "../suites/target.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withLoopDevice, withRamfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { writeInline } from "../support/system/inline-writes.ts";
 
 const MIB = 1024 * 1024;
 const SIZE = 64 * MIB;
@@ -95,6 +96,7 @@ describe(
 
       it(`does not send a zeroing command for each: ${what}`, async (t) => {
         t.mock.method(performance, "now", () => 0);
+        writeInline(t);
         const { mock } = t.mock.method(loadKernel(), "fallocate");
         await importTo({}, source, options);
         // The first command is a probe, and the next ones start short.

@@ -16,6 +16,7 @@ import { noise } from "../support/builders/noise.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withLoopDevice, withRamfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { writeInline } from "../support/system/inline-writes.ts";
 
 const IMAGES = `
   cp data small; truncate -s 64M small; gzip -1k small data; : > empty
@@ -55,6 +56,7 @@ describe("empty space", { skip: requireLoopDevices() || requireTools("qemu-img",
         const kernel = loadKernel();
         const fallocate = kernel.fallocate.bind(kernel);
         // Always punch, or preallocation would take 32 GiB of the machine's disk.
+        writeInline(t);
         const { mock } = t.mock.method(kernel, "fallocate", (to, _, ...range) => fallocate(to, "punch-hole", ...range));
         await convert(at(source), device, { threads: 1, overlays: overlays.map(at), ...options });
         assert.ok(mock.callCount() <= 100, `${mock.callCount()} commands`);
@@ -68,6 +70,7 @@ describe("empty space", { skip: requireLoopDevices() || requireTools("qemu-img",
       for (let offset = 0; offset < 40 * MIB; offset += 2 * MIB) noise(offset, MIB).copy(bytes, offset);
       const expected = fs.readFileSync(backing).fill(bytes, 0, bytes.length);
       t.mock.method(performance, "now", () => 0);
+      writeInline(t);
       const { mock } = t.mock.method(loadKernel(), "fallocate");
       // A checksum makes the download a stream.
       const checksum = `sha256:${hash("sha256", bytes)}`;

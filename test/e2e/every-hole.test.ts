@@ -97,7 +97,7 @@ it("has completed its queued zeros before a checkpoint or more data", { skip }, 
   withMirror({ size: 8 * MIB }, async (device, leg) => {
     const target = openTarget(device, { direct: true });
     using _ = { [Symbol.dispose]: () => target.abort() };
-    target.begin(8 * MIB);
+    await target.begin(8 * MIB);
     target.zeros.add(2 * MIB, 64 * KIB, true);
     await target.zeros.sync();
     assert.equal(leg[2 * MIB], 0);

@@ -14,6 +14,7 @@ import { runWorker, workerPlace } from "../support/process/worker.ts";
 import { startHaltingServer } from "../support/servers/halting-server.ts";
 import { withFilesystem, withFolder, withLoopDevice, withXfs } from "../support/system/loop-device.ts";
 import { requireFilesystem, requireLoopDevices, requireTools } from "../support/tools.ts";
+import { writeInline } from "../support/system/inline-writes.ts";
 
 const sh = (cwd, line, input) => execFileSync("sh", ["-ec", line], { cwd, input, encoding: "utf8" });
 const hintOf = (file) => Number(/\d+/.exec(sh("/", `xfs_io -r -c extsize ${file}`)));
@@ -36,6 +37,7 @@ const onXfs = (body) =>
   withXfs((volume) => withFolder((folder) => body({ volume, folder, disk: `${volume}/disk.img` })));
 
 function takeRoomAtFirstWrite(context, volume, size) {
+  writeInline(context);
   context.mock.method(PositionedWriter.prototype, "write").mock.mockImplementationOnce(function (...args) {
     assert.equal(hintOf(`${volume}/.disk.img.decant-partial`), MIB);
     sh(volume, `fallocate -l ${size} neighbour`);

@@ -64,14 +64,14 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
       if (options.kernelCalls === false) continue; // writer threads make no kernel calls
       it(`accepts interleaved sub-sector writes from two threads, ${variant}`, async () => {
         await withPlace(options, async ({ target, read }) => {
-          target.begin(DISK_SIZE);
+          await target.begin(DISK_SIZE);
           const offset = MIB - 4 * KIB; // straddles the first MiB, which is held back until commit
           const toCome = new SharedArrayBuffer(4);
           new Int32Array(toCome)[0] = 2;
           const work = { spec: must(target.writer), offset, pieces: 8192, pieceLength: 128, step: 2, toCome };
           await Promise.all([runWorker({ ...work, first: 0 }), runWorker({ ...work, first: 1 })]);
-          target.resize(DISK_SIZE);
-          target.flush();
+          await target.resize(DISK_SIZE);
+          await target.flush();
           target.commit();
           const expected = Buffer.alloc(work.pieces * work.pieceLength);
           for (let i = 0; i < work.pieces; i++) expected.fill(i, i * work.pieceLength, (i + 1) * work.pieceLength);
@@ -81,11 +81,11 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
     }
 
     it("accepts a disk whose size is unknown at begin", async () => {
-      await withPlace({}, ({ target, read }) => {
-        target.begin(undefined);
-        target.writeAt(Buffer.alloc(DISK_SIZE, 7), 0);
-        target.resize(DISK_SIZE);
-        target.flush();
+      await withPlace({}, async ({ target, read }) => {
+        await target.begin(undefined);
+        await target.writeAt(Buffer.alloc(DISK_SIZE, 7), 0);
+        await target.resize(DISK_SIZE);
+        await target.flush();
         target.commit();
         target.abort(); // a no-op after commit
         assertSame(read(), Buffer.alloc(DISK_SIZE, 7));
@@ -114,18 +114,18 @@ export async function writeDisk(target: Target, commit = true): Promise<Buffer> 
     [5 * MIB, 2 * MIB + 100],
     [DISK_SIZE - 700, 700],
   ] as const;
-  target.begin(DISK_SIZE);
+  await target.begin(DISK_SIZE);
   let at = 0;
   for (const [offset, length] of pieces) {
     target.zeros.add(at, offset - at);
     const bytes = disk.subarray(offset, offset + length).fill(`piece at ${offset} `);
-    target.writeAt(bytes, offset);
+    await target.writeAt(bytes, offset);
     at = offset + length;
   }
   target.zeros.add(at, DISK_SIZE - at);
   await target.zeros.finish();
-  target.resize(DISK_SIZE);
-  target.flush();
+  await target.resize(DISK_SIZE);
+  await target.flush();
   if (commit) target.commit();
   return disk;
 }

@@ -15,6 +15,7 @@ import { osPath } from "../../system/os-path.ts";
 import type { SourceVersion } from "../../targets/checkpoint-store.ts";
 import { leadsTo } from "../../targets/file/partial-file.ts";
 import { isOwnFile } from "../../targets/own-file.ts";
+import { writeFully } from "../../targets/positioned-writer.ts";
 
 export const BLOCK = MIB / 2;
 /** One sync runs while the next interval is written, so at most two intervals are dirty, or lost with the power. */
@@ -30,6 +31,7 @@ const MAX_HEADER_LENGTH = 256;
 
 const { O_NOFOLLOW, O_NONBLOCK, O_RDWR } = fs.constants;
 const fdatasync = promisify(fs.fdatasync);
+const write = promisify(fs.write);
 
 /** Methods that change the file throw the errors of node:fs. */
 export class CopyFile {
@@ -40,6 +42,8 @@ export class CopyFile {
   readonly #path: string;
   #isDraft: boolean;
   #syncing: Promise<void> | undefined;
+  #writing: Promise<void> | undefined;
+  #isClosed = false;
   #unsynced = 0;
 
   private constructor(path: string, fd: number, header: string, isDraft: boolean) {
@@ -109,10 +113,10 @@ export class CopyFile {
 
   /** Calls must not overlap. */
   async append(block: Uint8Array): Promise<void> {
-    if (this.length === 0) this.#write(Buffer.from(this.#header), 0);
-    if (!isZero(block)) this.#write(block, this.#placeOf(this.length));
-    this.#write(this.#crcOf(block, this.length), this.#placeOf(this.length) + BLOCK);
+    const offset = this.length;
     this.length += BLOCK;
+    await (this.#writing = this.#writeRecord(block, offset));
+    if (this.#isClosed) return;
     this.#unsynced += BLOCK;
     if (this.#unsynced < SYNC_INTERVAL) return;
     this.#unsynced = 0;
@@ -131,7 +135,7 @@ export class CopyFile {
   setKey(key: string): void {
     if (key === this.key) return;
     this.#header = `${this.#header.slice(0, MAGIC.length)} ${key} ${this.#header.slice(ID_OFFSET)}`;
-    this.#write(Buffer.from(this.#header), 0);
+    writeFully(this.#fd, Buffer.from(this.#header), 0);
     fs.fdatasyncSync(this.#fd);
   }
 
@@ -150,7 +154,10 @@ export class CopyFile {
   /** Does not wait for a sync, which would delay an interrupt. Errors are ignored, since the CRCs reveal lost writes. */
   close(): void {
     const close = (): void => fs.closeSync(this.#fd);
-    (this.#syncing ?? Promise.resolve()).finally(close).catch(() => undefined);
+    this.#isClosed = true;
+    Promise.allSettled([this.#writing, this.#syncing])
+      .then(close)
+      .catch(() => undefined);
   }
 
   get #name(): string {
@@ -163,9 +170,15 @@ export class CopyFile {
     loadKernel()?.dropCleanPages(this.#fd);
   }
 
-  #write(bytes: Uint8Array, place: number): void {
+  async #writeRecord(block: Uint8Array, offset: number): Promise<void> {
+    if (offset === 0) await this.#write(Buffer.from(this.#header), 0);
+    if (!isZero(block)) await this.#write(block, this.#placeOf(offset));
+    await this.#write(this.#crcOf(block, offset), this.#placeOf(offset) + BLOCK);
+  }
+
+  async #write(bytes: Uint8Array, place: number): Promise<void> {
     for (let done = 0; done < bytes.length;)
-      done += fs.writeSync(this.#fd, bytes, done, bytes.length - done, place + done);
+      done += (await write(this.#fd, bytes, done, bytes.length - done, place + done)).bytesWritten;
   }
 
   #placeOf(offset: number): number {

@@ -10,6 +10,7 @@ import fs from "node:fs";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { errnoName, Interrupted } from "../../errors.ts";
 import { osPath } from "../../system/os-path.ts";
+import { PendingWrites } from "../../system/threads/pending-writes.ts";
 import type { ReadingFacts } from "../choose-reading.ts";
 import type { Download, Reading } from "../download.ts";
 import { versionStamp } from "../version-stamp.ts";
@@ -35,6 +36,8 @@ export interface CopyUse extends Pick<Reading, "isVerified"> {
 }
 
 export class DownloadCopy {
+  /** Replaced by the target's, once the import writes to one. */
+  pending = new PendingWrites();
   /** The bytes that this attempt found in the copy, and need not download. */
   #keptBytes = 0;
   readonly #path: string;
@@ -205,7 +208,7 @@ export class DownloadCopy {
   }
 
   async #append(file: CopyFile, block: Uint8Array): Promise<void> {
-    await file.append(block).catch((error: unknown) => file === this.#file && this.#fail(error));
+    await this.pending.track(file.append(block)).catch((error: unknown) => file === this.#file && this.#fail(error));
     if (file !== this.#file) return;
     // The disk may lie gigabytes into an archive. That progress is worth keeping too, though nothing was written yet.
     if (file.isDraft && (file.length === SYNC_INTERVAL || !this.exists)) this.begin();

@@ -9,6 +9,7 @@ import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
+import { beat } from "../../system/threads/pending-writes.ts";
 import type { ReadSpec } from "../../io/random-access.ts";
 import { minHoleLengthOf, openDiskWriter } from "../../targets/disk-writer.ts";
 import type { DiskWriter, DiskWriterSpec } from "../../targets/disk-writer.ts";
@@ -37,6 +38,7 @@ export interface ExecutorSpec {
   readonly counters: SharedArrayBuffer;
   /** A flag shared by all threads; once it is set, the rest of a job is abandoned. */
   readonly stopped?: SharedArrayBuffer;
+  readonly heartbeat?: Float64Array;
 }
 
 /** Decoded clusters that follow each other on the disk are gathered up to this length before they are written. */
@@ -91,7 +93,7 @@ export class JobExecutor {
     return { zeroRanges: Float64Array.from(this.#zeroRanges), crc: this.#crc };
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#decoder.close();
   }
 
@@ -176,6 +178,7 @@ export class JobExecutor {
       this.counters.add("writes", 1);
     };
     splitZeros(bytes, offset, putRun, minHoleLengthOf(this.#spec.writer));
+    beat(this.#spec.heartbeat);
     this.counters.add("writeMs", writeMs);
     this.counters.add("zeroSearchMs", performance.now() - started - writeMs);
   }

@@ -6,9 +6,6 @@
 import type { EncodedStored, Extent, Stored } from "../../../formats/disk-format.ts";
 import type { Span } from "../../io/pieces.ts";
 
-/** The message that tells a thread to exit after its last job. */
-export const STOP = "stop";
-
 /** Columns of a row. */
 export const ITEM = {
   encoding: 0,
@@ -48,12 +45,6 @@ export interface Job {
 export interface FileJob {
   readonly input: Span;
   readonly items: Float64Array;
-}
-
-/** The message that carries a job to a thread. The reply has the same number. */
-export interface NumberedJob {
-  readonly number: number;
-  readonly job: Job;
 }
 
 export interface JobResult {

@@ -31,8 +31,8 @@ export async function copyLocalDisk(
   const reader = new JobReader(file, outlet, options);
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
-    // Worker threads run only to decode or compress, and each has the buffers of several jobs.
-    const length = outlet.pool.isInline ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
+    // Further threads run only to decode or compress, and each has the buffers of several jobs.
+    const length = outlet.pool.threads === 1 ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
     const order = options.fileOrder === true ? planner.hostOrder() : undefined;
     await reader.run(localJobs(planner.pieces(length, order), file.size, length, options.fileOrder));
   };

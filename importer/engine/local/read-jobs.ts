@@ -50,8 +50,8 @@ export class JobReader {
     // The kernel's reads would escape a rate limit.
     const advise = this.#file.pace ? undefined : openCacheAdvice(this.#file.spec);
     const jobs = advise === undefined ? planned : prefetching(planned, advise);
-    // Worker threads have jobs queued as well, each of which holds a buffer.
-    const depth = pool.isInline ? READS_AHEAD : Math.min(READS_AHEAD, pool.threads);
+    // Each thread has jobs queued as well, which hold buffers.
+    const depth = pool.threads === 1 ? READS_AHEAD : Math.min(READS_AHEAD, pool.threads);
     const loaded = runAhead(jobs, (job) => this.#load(job), depth);
     for await (const { request, result: buffer, waitedMs } of loaded) {
       const { items, positions, reads, length } = request;

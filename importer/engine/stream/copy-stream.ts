@@ -138,6 +138,7 @@ export class StreamCopier {
     // refused without waiting for a full slot to arrive.
     const enough = (): number | undefined => (this.#outlet === undefined ? end - this.#buffer.position : undefined);
     while (this.#buffer.position < end && (await this.#advance(enough())));
+    await this.#hold.prepare(need.offset, end);
     const available = Math.max(0, Math.min(need.length, this.#buffer.position - need.offset));
     const bytes = available === 0 ? new Uint8Array(0) : this.#buffer.gather(need.offset, available);
     if (bytes.length < available) throw alreadyPassed(need.offset + bytes.length);
@@ -177,7 +178,11 @@ export class StreamCopier {
 
   #placeData(extent: DataExtent): Pending {
     if (extent.stored.offset >= this.#buffer.position) this.#future.add(extent);
-    else return extent.stored.encoding === "plain" ? this.#placePlain(extent) : this.#placeEncoded(extent);
+    else {
+      const syncing = this.#hold.prepare(extent.stored.offset, extent.stored.offset + extent.stored.length);
+      if (syncing !== undefined) return syncing.then(() => this.#placeData(extent));
+      return extent.stored.encoding === "plain" ? this.#placePlain(extent) : this.#placeEncoded(extent);
+    }
     return undefined;
   }
 
@@ -250,7 +255,7 @@ export class StreamCopier {
   async #placeIncomplete(): Promise<void> {
     const incomplete = this.#incomplete;
     this.#incomplete = [];
-    for (const extent of incomplete) await this.#placeEncoded(extent);
+    for (const extent of incomplete) await this.#placeData(extent);
   }
 
   /**

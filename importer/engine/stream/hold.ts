@@ -29,6 +29,7 @@ export class Hold {
    */
   readonly #spilled: number[] = [];
   #spilledBytes = 0;
+  #isSynced = true;
   readonly #openSpill: () => Spill | Promise<Spill>;
   #spill: Spill | undefined;
   #readBuffer: Uint8Array | undefined;
@@ -49,12 +50,20 @@ export class Hold {
       return this.#held.add(start, bytes);
     const spill = (this.#spill ??= await this.#openSpill());
     // The bytes that are already in memory move too, which frees that memory for the tables still to come.
-    for (const piece of this.#held.takeAll()) this.#writeTo(spill, ...piece);
-    this.#writeTo(spill, start, bytes);
+    for (const piece of this.#held.takeAll()) await this.#writeTo(spill, ...piece);
+    await this.#writeTo(spill, start, bytes);
   }
 
-  #writeTo(spill: Spill, start: number, bytes: Uint8Array): void {
-    spill.write(bytes, start);
+  /** Must come between `put` and a `read` of [start, end). It returns a promise only if it has to wait. */
+  prepare(start: number, end: number): Promise<void> | undefined {
+    if (this.#isSynced || (this.#spilled[this.#spilledAfter(start)] ?? Infinity) >= end) return undefined;
+    this.#isSynced = true;
+    return this.#spill?.sync();
+  }
+
+  async #writeTo(spill: Spill, start: number, bytes: Uint8Array): Promise<void> {
+    this.#isSynced = false;
+    await spill.write(bytes, start);
     this.#spilledBytes += bytes.length;
     const at = this.#spilledAfter(start);
     if (this.#spilled[at - 1] === start) this.#spilled[at - 1] = start + bytes.length;

@@ -7,10 +7,11 @@ import { amended, FormatError } from "../../../formats/errors.ts";
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { isFull } from "../../errors.ts";
+import type { Thread } from "../../system/threads/thread.ts";
 import { TemporaryFile } from "../../targets/temporary-file.ts";
 
-/** The spill file's directory, or a function that opens the file on demand. Undefined forbids spilling. */
-export type SpillLocation = string | (() => Spill) | undefined;
+/** The spill file's directory, or a function that chooses it on demand. Undefined forbids spilling. */
+export type SpillLocation = string | (() => string) | undefined;
 
 /** Tells the caller to restart the run with scratch space. This is an expected outcome, not a failure. */
 export class ScratchNeeded extends Error {
@@ -21,8 +22,8 @@ export class ScratchNeeded extends Error {
 }
 
 /** @throws FormatError FORMAT_UNSUPPORTED if there is no folder; TargetError if it cannot be used; ScratchNeeded */
-export function spillInto(folder: SpillLocation): Spill {
-  if (typeof folder === "function") return folder();
+export function spillInto(location: SpillLocation, thread?: Thread): Spill {
+  const folder = typeof location === "function" ? location() : location;
   if (folder === undefined) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",
@@ -32,7 +33,7 @@ export function spillInto(folder: SpillLocation): Spill {
       },
     );
   }
-  return new TemporaryFile(folder);
+  return new TemporaryFile(folder, thread);
 }
 
 /** Throws a stream's error. If the target is full, the advice names the spill file, which is gone before the user looks. */

@@ -55,7 +55,8 @@ export class Tails {
     const at = this.#starts.length * SECTOR;
     if (at === this.#spilledLength + BATCH_LENGTH) {
       try {
-        (this.#spill ??= await this.#openSpill()).write(batch, this.#spilledLength);
+        await (this.#spill ??= await this.#openSpill()).write(batch, this.#spilledLength);
+        await this.#spill.sync();
         this.#spilledLength = at;
       } catch (error) {
         this.failure = asError(error);

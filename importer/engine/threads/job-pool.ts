@@ -1,51 +1,155 @@
 /**
- * Runs a bounded number of jobs at once. The first error stops all of them.
+ * Runs a bounded number of jobs at once, on the target's writer thread and on further threads. The first error stops
+ * all of them.
  */
-import type { Counters, Totals } from "./counters.ts";
+import { asError, Interrupted } from "../../errors.ts";
+import { ChangeSignal } from "../../system/change-signal.ts";
+import { EventLoopYielder } from "../../system/event-loop-yielder.ts";
+import { Hosted } from "../../system/threads/hosted.ts";
+import { Thread } from "../../system/threads/thread.ts";
+import { JobExecutor } from "../jobs/executor.ts";
 import type { ExecutorSpec } from "../jobs/executor.ts";
+import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "../jobs/job.ts";
 import type { Job, JobResult } from "../jobs/job.ts";
+import { Counters, sumTotals } from "./counters.ts";
+import type { Totals } from "./counters.ts";
+import type { ThreadPlan } from "./plan-threads.ts";
 
-export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped"> & { readonly isStream: boolean };
+export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped" | "heartbeat">;
 
-export interface JobPool {
-  /** True while no worker thread is running, so that `submit` runs each job on the calling thread. */
-  readonly isInline: boolean;
+/** After one thread has crashed, how long the others may take to end by themselves. */
+const CRASH_GRACE_MS = 10_000;
+
+export class JobPool {
+  /** For the readers on the main thread to count in. `totals` includes them. */
+  readonly counters = new Counters();
+  readonly #allCounters = [this.counters];
+  readonly #executors: Hosted<JobExecutor>[] = [];
+  readonly #holds: AsyncDisposable[] = [];
+  readonly #changed = new ChangeSignal();
+  readonly #yielder = new EventLoopYielder();
+  readonly #stopped = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
+  readonly #spec: PoolSpec;
+  readonly #plan: ThreadPlan;
+  readonly #writer: Thread;
+  #unfinished = 0;
+  #error: Error | undefined;
+
+  constructor(spec: PoolSpec, plan: ThreadPlan, writer: Thread) {
+    this.#spec = spec;
+    this.#plan = plan;
+    this.#writer = writer;
+    this.#add(writer);
+    this.#growTo(plan.atStart);
+  }
+
   /** How many threads run jobs now. */
-  readonly threads: number;
-  /** Announces that jobs will need decoding, which starts the worker threads if they are not running yet. */
-  expectDecoding(): void;
+  get threads(): number {
+    return this.#executors.length;
+  }
+
+  /** Starts the threads for decoding before the first such job has been read. */
+  expectDecoding(): void {
+    this.#growTo(this.#plan.forDecoding);
+  }
+
   /**
    * Queues the job as soon as a thread's queue has room, and calls `done` once the job has succeeded. Rejects with the
    * first error of any job.
    */
-  submit(job: Job, done?: (result: JobResult) => void): Promise<void>;
-  /**
-   * Waits until one of the jobs under way has ended; false if there is none. Rejects with the first error of any job.
-   */
-  waitForJob(): Promise<boolean>;
+  async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
+    this.#prepareFor(job);
+    while (this.#error === undefined && this.#unfinished >= this.threads * this.#plan.queueDepth)
+      await this.#changed.next();
+    this.#throwIfFailed();
+    const running = this.#run(job, done);
+    if (this.#writer.isRunning) return;
+    await running;
+    this.#throwIfFailed();
+    await this.#yielder.due();
+  }
+
+  /** Waits until one of the jobs under way has ended; false if there is none. Rejects with the first error of any job. */
+  async waitForJob(): Promise<boolean> {
+    this.#throwIfFailed();
+    if (this.#unfinished === 0) return false;
+    await this.#changed.next();
+    this.#throwIfFailed();
+    return true;
+  }
+
   /** Waits until no job is under way. Rejects with the first error of any job. */
-  drain(): Promise<void>;
-  /** For the readers on the main thread to count in. `totals` includes them. */
-  readonly counters: Counters;
-  totals(): Totals;
-  /** Ends the threads, whatever they are doing. Waits until they are gone, so that no write comes later. */
-  close(): Promise<void>;
-}
+  async drain(): Promise<void> {
+    while (await this.waitForJob());
+  }
 
-/** One running and one queued job, so that a thread does not idle while a message is in transit. */
-const JOBS_PER_THREAD = 2;
+  totals(): Totals {
+    return sumTotals(this.#allCounters);
+  }
 
-/**
- * A stream gets a longer queue, because its decompressor produces jobs in bursts. That costs no memory, since the jobs
- * point into a fixed set of slots. Eight jobs measured a fifth faster than two.
- */
-const STREAM_JOBS_PER_THREAD = 8;
+  /** Abandons the jobs. It waits for a write that has begun, however long that takes, so that none comes later. */
+  async close(): Promise<void> {
+    this.#fail(new Interrupted());
+    Atomics.store(new Int32Array(this.#stopped), 0, 1);
+    const threads = this.#executors.map(({ thread }) => thread);
+    using _ = setInterval(() => {
+      if (threads.some(({ crash }) => crash !== undefined)) for (const thread of threads) thread.terminate();
+    }, CRASH_GRACE_MS);
+    await Promise.all(this.#executors.map((executor) => executor.close()));
+    await Promise.all(this.#holds.splice(0).map(async (hold) => await hold[Symbol.asyncDispose]()));
+  }
 
-/** Downloads also arrive in bursts, but get a shorter queue than streams, because each job holds its own buffer. */
-const DOWNLOAD_JOBS_PER_THREAD = 4;
+  #prepareFor({ items }: Job): void {
+    const { forCopying, forDecoding } = this.#plan;
+    if (this.#writer.isRunning && this.threads === forDecoding) return;
+    for (let row = 0; row < items.length / ITEM_FIELDS; row++) {
+      this.#writer.expect(itemField(items, row, ITEM.length));
+      if (itemField(items, row, ITEM.encoding) !== PLAIN)
+        this.#growTo(itemEncoding(items, row) === "vhd-block" ? forCopying : forDecoding);
+    }
+  }
 
-/** How many jobs a thread may have at once, running or queued. */
-export function jobsPerThread({ read, isStream }: PoolSpec): number {
-  if (read !== undefined) return JOBS_PER_THREAD;
-  return !isStream ? DOWNLOAD_JOBS_PER_THREAD : STREAM_JOBS_PER_THREAD;
+  #growTo(count: number): void {
+    while (this.threads < count && this.#error === undefined) {
+      this.#add(new Thread(this.#writer.pending));
+      for (const { thread } of this.#executors) thread.expect(Infinity);
+    }
+  }
+
+  #add(thread: Thread): void {
+    const counters = new Counters();
+    const spec = {
+      ...this.#spec,
+      counters: counters.shared,
+      stopped: this.#stopped,
+      heartbeat: thread.pending.heartbeat,
+    };
+    this.#allCounters.push(counters);
+    this.#holds.push(thread.hold());
+    this.#executors.push(new Hosted(thread, "jobs", spec, () => new JobExecutor(spec)));
+  }
+
+  async #run(job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {
+    const executor = this.#executors.reduce((least, one) => (one.pending < least.pending ? one : least));
+    const { buffer } = job.bytes;
+    this.#unfinished++;
+    try {
+      const result = await executor.call("run", [job], buffer instanceof ArrayBuffer ? buffer : undefined);
+      // After a failure or `close`, the thread may have abandoned the job halfway.
+      if (this.#error === undefined) done?.(result);
+    } catch (error) {
+      this.#fail(asError(error));
+    }
+    this.#unfinished--;
+    this.#changed.notify();
+  }
+
+  #fail(error: Error): void {
+    this.#error ??= error;
+    this.#changed.notify();
+  }
+
+  #throwIfFailed(): void {
+    if (this.#error !== undefined) throw this.#error;
+  }
 }

@@ -82,7 +82,11 @@ class ChainImport implements Import {
   }
 
   get progress(): Progress {
-    return withChecks(this.#target.zeros.addTo(this.#copyProgress()), this.#attempts?.progress.checking);
+    const { zeros, thread } = this.#target;
+    return withChecks(
+      { ...zeros.addTo(this.#copyProgress()), ...thread.pending.progress },
+      this.#attempts?.progress.checking,
+    );
   }
 
   /** Progress over the whole chain, in stored bytes of all its sources. */
@@ -137,6 +141,8 @@ class ChainImport implements Import {
     this.#usageBelow = undefined;
     let report = await this.#importBase(base, warnings);
     this.#weights[0] ??= report.bytesRead;
+    // One thread serves all overlays, since starting it may take longer than writing one of them.
+    await using _ = this.#target.thread.hold();
     for (const [index, overlay] of this.#chain.overlays.entries()) {
       const source = await overlay.open();
       this.#layer = index + 1;

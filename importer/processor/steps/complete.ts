@@ -38,9 +38,9 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   ];
   checkWarnings(context, warnings);
   await meter.timeTarget("flush", async () => {
-    await output.earlyFlush?.close();
+    if (output.earlyFlush !== undefined) await target.thread.pending.track(output.earlyFlush.close());
     throwIfInterrupted(signal);
-    if (role.followedBy !== "overlay") target.flush(options.verify);
+    if (role.followedBy !== "overlay") await target.flush(options.verify);
   });
   const hashed = input.lateManifests.reduce((sum, { length }) => sum + length, 0);
   meter.expectChecks(hashed + (options.verify ? verifiedSize(state) : 0) + (options.digest ? finalSize : 0));

@@ -55,7 +55,7 @@ export async function info(context: Context): Promise<After<"Info">> {
   if (reused !== undefined) reused.slab = slab.memory;
   const copier = activities.use(
     new StreamCopier(meter.timeImage(stream), slab, () =>
-      spillOrRestart(context.source, () => spillInto(options.spillFolder)),
+      spillOrRestart(context.source, () => spillInto(options.spillFolder, context.target.thread)),
     ),
   );
   return { outcome: "stream", input: inputOf(await copier.drive(opening)), copier };
@@ -107,7 +107,8 @@ export async function openInput(context: Context<BaseTarget>, unwrapping = unwra
     checkpoints: target.checkpoints,
     copy: options.saved?.copy,
     checksum: options.checksum,
-    openSpill: options.spillFolder === undefined ? undefined : () => spillInto(options.spillFolder),
+    openSpill:
+      options.spillFolder === undefined ? undefined : () => spillInto(options.spillFolder, context.target.thread),
     follow:
       options.follow === true ? { resources: inputs, target: target.name, folders: options.followDirs } : undefined,
     onDescriptor: (xml) => (descriptor = xml),

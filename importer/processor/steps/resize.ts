@@ -20,7 +20,7 @@ export async function resize(context: Context, before: Before<"Resize">): Promis
   await meter.timeTarget("zero", async () => {
     await (role.followedBy === "overlay" ? zeros.sync(signal) : zeros.finish(signal));
     if (zeros.startsZeroed) trace("zeros: skipped, since the target is new or is known to read as zeros");
-    target.resize(finalSize);
+    await target.resize(finalSize);
   });
   if (role.followedBy !== "overlay") await target.finish?.(signal);
   return { ...state, outcome: "resized", finalSize };

@@ -14,12 +14,13 @@ import type { Remedy } from "../../../formats/remedy.ts";
 import { TargetError, targetCall } from "../../errors.ts";
 import { deviceGeometry } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
+import { Thread } from "../../system/threads/thread.ts";
 import { trace } from "../../system/trace.ts";
 import { CheckpointStore } from "../checkpoint-store.ts";
 import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { FirstMib } from "./first-mib.ts";
-import { flushWhenStalled, newOwnership, recheckMark } from "./ownership.ts";
+import { flushWhenStalled, newOwnership } from "./ownership.ts";
 import { dataFinder } from "./old-content.ts";
 import type { CheckedPiece } from "./old-content.ts";
 import { readDevice } from "./read-back.ts";
@@ -33,7 +34,8 @@ import { takenOver } from "../taken-over.ts";
 import { BOOT_AREA } from "../target.ts";
 import { pathsOfDevice } from "../progress-paths.ts";
 import type { BaseTarget, Preallocation, Target } from "../target.ts";
-import { ZeroCommands } from "../zero-commands.ts";
+import { openStorage, writeZeros, zeroByCommand } from "../storage-calls.ts";
+import type { Storage } from "../storage-calls.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import type { Findings } from "../findings.ts";
@@ -78,6 +80,8 @@ export class BlockDeviceTarget implements Target {
   readonly writer: WriterSpec;
   readonly findings: Findings;
   readonly checkpoints: CheckpointStore | undefined;
+  readonly thread = new Thread();
+  readonly #storage: Storage;
   readonly #firstMib: FirstMib;
   readonly #stallTimer: NodeJS.Timeout | undefined;
   readonly #fd: number;
@@ -116,6 +120,7 @@ export class BlockDeviceTarget implements Target {
     const ownership = newOwnership(name, fd, sectorSize);
     this.writer = writerSpec({ fd, name, sectorSize, capacity, direct, heldHead, ownership }, kernel);
     this.#writer = new PositionedWriter(this.writer);
+    this.#storage = openStorage(this.thread, this.writer, kernel, preallocate);
     // This writer has its own locks, because a terminated thread may still hold one of the shared locks.
     this.#unheld = new PositionedWriter({
       ...this.writer,
@@ -131,10 +136,10 @@ export class BlockDeviceTarget implements Target {
       startsZeroed: () => options.assumeZero && !preallocate,
       clear: (ranges) => this.#clear(ranges),
       isSlow: () => this.#zeroing.isSlow,
-      drain: () => this.#writer.drain(),
+      drain: () => this.#storage.call("drain", []),
       ahead: () =>
         this.checkpoints?.isRestored !== true && this.#zeroing.canZeroAhead
-          ? (range) => this.#zeroing.ahead(range)
+          ? (range) => this.#zeroAhead(range)
           : undefined,
     });
     if (!direct) this.#stallTimer = flushWhenStalled(ownership);
@@ -146,6 +151,7 @@ export class BlockDeviceTarget implements Target {
       length: this.capacity,
       id: () => `${this.#firstMib.diskId} ${options.preallocate}`,
       findings,
+      pending: this.thread.pending,
     });
   }
 
@@ -153,7 +159,7 @@ export class BlockDeviceTarget implements Target {
     return oldSignatureWarnings(this, diskSize);
   }
 
-  begin(virtualSize: number | undefined): void {
+  async begin(virtualSize: number | undefined): Promise<void> {
     if (virtualSize !== undefined) this.#fits(virtualSize);
     if (this.checkpoints?.isRestored === false) this.#discardCheckpoint();
     // A disk of unknown size has at least one sector.
@@ -173,8 +179,8 @@ export class BlockDeviceTarget implements Target {
     this.#probeZeroing();
   }
 
-  writeAt(bytes: Uint8Array, offset: number): void {
-    this.#writer.write(bytes, offset);
+  writeAt(bytes: Uint8Array, offset: number): Promise<void> {
+    return this.#storage.queueCopy("write", bytes, offset);
   }
 
   readAt(into: Uint8Array, offset: number): number {
@@ -201,24 +207,25 @@ export class BlockDeviceTarget implements Target {
     return offset;
   }
 
-  resize(size: number): void {
-    this.#writer.drain();
+  async resize(size: number): Promise<void> {
+    await this.#storage.call("drain", []);
     this.#fits(size);
     this.#end = alignUp(size, this.sectorSize);
   }
 
-  flush(verifies = false): void {
-    this.#writer.drain();
-    targetCall("flush", this.name, () => fs.fsyncSync(this.#fd));
+  async flush(verifies = false): Promise<void> {
+    await this.#storage.call("flush", []);
     this.writer.ownership?.isDirty.fill(0);
     this.#isVerifying ||= verifies;
     if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.findings);
   }
 
   commit(): void {
+    this.#storage.requireDone();
     clearInterval(this.#stallTimer);
     const head = this.#head.subarray(0, this.#end);
     this.#writer.drain();
+    void this.#storage.close();
     this.#writer.close();
     this.#discardCheckpoint();
     this.#firstMib.commit(head, () => this.#settleBackupGpt(head));
@@ -239,6 +246,7 @@ export class BlockDeviceTarget implements Target {
     this.#open = false;
     clearInterval(this.#stallTimer);
     this.zeros.close();
+    void this.#storage.close();
     this.#writer.close();
     try {
       if (this.#end > 0) this.#firstMib.abort(this.#end, this.checkpoints?.exists === true, () => this.#zeroTail());
@@ -253,23 +261,15 @@ export class BlockDeviceTarget implements Target {
   }
 
   #openZeroing(preallocate: boolean): DeviceZeroing {
-    const { kernel, unwrittenIsZero } = this.#options;
-    const { sectorSize, capacity } = this;
-    const writeZeros = (offset: number, length: number): void => this.#writer.zeroes(offset, length);
-    const commands = new ZeroCommands({ fd: this.#fd, sectorSize, capacity, preallocate, kernel, writeZeros });
-    const find = dataFinder(this.#fd, sectorSize);
-    const findData = (ranges: readonly Range[]): AsyncIterable<CheckedPiece> => {
-      this.#writer.drain();
-      return find(ranges);
-    };
+    const [storage, { unwrittenIsZero }] = [this.#storage, this.#options];
+    const find = dataFinder(this.#fd, this.sectorSize);
+    async function* findData(ranges: readonly Range[]): AsyncIterable<CheckedPiece> {
+      await storage.call("drain", []);
+      yield* find(ranges);
+    }
     return new DeviceZeroing({
-      command: ([start, end], mayAllocate) => {
-        recheckMark(this.writer.ownership);
-        return targetCall(`zero ${end - start} bytes at ${start} of`, this.name, () =>
-          commands.zero(start, end - start, mayAllocate),
-        );
-      },
-      write: (range) => this.#writer.zeroInSteps(range),
+      command: (range, mayAllocate) => zeroByCommand(storage, range, mayAllocate),
+      write: (range) => writeZeros(storage, range),
       findData: unwrittenIsZero && !preallocate ? findData : undefined,
     });
   }
@@ -284,10 +284,18 @@ export class BlockDeviceTarget implements Target {
     this.#zeroing.hasCommand = kernel.fallocate(this.#fd, "punch-hole", BOOT_AREA / 2, BOOT_AREA / 2) === undefined;
   }
 
+  async *#zeroAhead(range: Range): AsyncGenerator<Range> {
+    // The commands are timed, and the wait for the thread's start or its jobs would make the device seem slow.
+    this.thread.expect(range[1] - range[0]);
+    await this.#storage.call("catchUp", []);
+    yield* this.#zeroing.ahead(range);
+  }
+
   /** Zeroes the ranges. Writing zeros may fill up a thin pool, so errors get advice on how to avoid those writes. */
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep> {
     try {
       yield* this.#zeroing.clear(ranges);
+      if (ranges.length > 0) await this.#storage.call("catchUp", []);
     } catch (error) {
       if (!(error instanceof TargetError) || error.advice === undefined) throw error;
       throw amended(error, { remedy: [error.advice, this.#thinAdvice()] });

@@ -15,6 +15,7 @@ import { filesystemAt } from "../../system/filesystem.ts";
 import { isUnsupported, kernelError } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
+import { Thread } from "../../system/threads/thread.ts";
 import { CheckpointStore, removeCheckpoint } from "../checkpoint-store.ts";
 import { chooseAttributes, hasOptionalHint, reportUnmet } from "./attributes.ts";
 import type { FileAttributes } from "./attributes.ts";
@@ -32,7 +33,8 @@ import { takenOver } from "../taken-over.ts";
 import { lockReplaced } from "../target-locks.ts";
 import { readTarget } from "../target-reader.ts";
 import type { Preallocation, Target } from "../target.ts";
-import { ZeroCommands } from "../zero-commands.ts";
+import { openStorage, writeZeros, zeroByCommand } from "../storage-calls.ts";
+import type { Storage } from "../storage-calls.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import { Findings } from "../findings.ts";
@@ -116,12 +118,13 @@ class FileTarget implements Target {
   readonly writer: WriterSpec;
   readonly findings: Findings;
   readonly checkpoints: CheckpointStore | undefined;
+  readonly thread = new Thread();
   readonly zeros = new ZeroRanges({
     // A resumed partial file is not assumed to be zeroed, because another program may have written to it.
     startsZeroed: () => this.#startsZeroed && this.checkpoints?.isRestored !== true,
-    clear: (ranges) => ranges.values().flatMap((range) => this.#clear(range)),
+    clear: (ranges) => this.#clear(ranges),
     isSlow: () => !this.#startsZeroed || this.#hidesHoles,
-    drain: () => this.#writer.drain(),
+    drain: () => this.#storage.call("drain", []),
   });
   hasOptionalHint = false;
   readonly #finalPath: string;
@@ -129,8 +132,7 @@ class FileTarget implements Target {
   readonly #options: FileOptions;
   readonly #fd: number;
   readonly #writer: PositionedWriter;
-  /** Punches holes where an overlay zeroes existing data. Undefined if the file is preallocated. */
-  readonly #zeroing: ZeroCommands | undefined;
+  readonly #storage: Storage;
   readonly #pace = new CommandPace();
   #startsZeroed: boolean;
   /** Whether the partial file of an earlier run shows no holes, as on sshfs or NFS 3. */
@@ -154,17 +156,14 @@ class FileTarget implements Target {
     const sectorSize = direct ? DIRECT_BLOCK : 1;
     this.writer = writerSpec({ fd, name, sectorSize, capacity: undefined, direct, heldHead: undefined }, kernel);
     this.#writer = new PositionedWriter(this.writer);
-    if (options.preallocate === "off" && options.resume !== true) {
-      const writeZeros = (offset: number, length: number): void => this.#writer.zeroes(offset, length);
-      this.#zeroing = new ZeroCommands({ fd, sectorSize, capacity: Infinity, preallocate: false, kernel, writeZeros });
-    }
+    this.#storage = openStorage(this.thread, this.writer, kernel);
     if (options.resume !== true) return;
     const { ino, birthtimeNs, size } = fs.fstatSync(fd, { bigint: true });
     const id = (): string => `${ino} ${birthtimeNs} ${options.preallocate}`;
     const length = Number(size);
     const hidesHoles = (this.#hidesHoles = length > 0 && !(Number(kernel?.seek(fd, "hole", 0)) < length));
     const target = { name, fd, id, length, hidesHoles, findings, isOwn: () => leadsTo(partial, fd) };
-    this.checkpoints = new CheckpointStore(checkpointPath(finalPath), target);
+    this.checkpoints = new CheckpointStore(checkpointPath(finalPath), { ...target, pending: this.thread.pending });
   }
 
   /** Locks the existing file that the commit will replace, if any. @throws TargetError TARGET_BUSY */
@@ -178,7 +177,7 @@ class FileTarget implements Target {
     if (!targetCall("stat", this.#partial, () => leadsTo(this.#partial, this.#fd))) throw takenOver(this.name);
   }
 
-  begin(virtualSize: number | undefined, mostSpace = Infinity): void {
+  async begin(virtualSize: number | undefined, mostSpace = Infinity): Promise<void> {
     this.requireOwn();
     const { kernel } = this.#options;
     const file = { name: this.name, findings: this.findings, fd: this.#fd, finalPath: this.#finalPath, kernel };
@@ -192,14 +191,14 @@ class FileTarget implements Target {
     }
     this.hasOptionalHint = hasOptionalHint(file, this.#options);
     reportUnmet(file, this.#options);
-    if (virtualSize !== undefined) this.#setLength(virtualSize);
+    if (virtualSize !== undefined) await this.#setLength(virtualSize);
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
     // whether the file has to be preallocated by writing zeros.
-    this.#reserve(virtualSize ?? 1);
+    await this.#reserve(virtualSize ?? 1);
   }
 
-  writeAt(bytes: Uint8Array, offset: number): void {
-    this.#writer.write(bytes, offset);
+  writeAt(bytes: Uint8Array, offset: number): Promise<void> {
+    return this.#storage.queueCopy("write", bytes, offset);
   }
 
   readAt(into: Uint8Array, offset: number): number {
@@ -231,20 +230,20 @@ class FileTarget implements Target {
     return typeof next === "number" ? next : offset;
   }
 
-  resize(size: number): void {
-    this.#writer.drain();
-    this.#setLength(size);
-    this.#reserve(size);
+  async resize(size: number): Promise<void> {
+    await this.#setLength(size);
+    await this.#reserve(size);
   }
 
-  flush(verifies = false): void {
-    this.#writer.drain();
-    targetCall("flush", this.name, () => fs.fsyncSync(this.#fd));
+  async flush(verifies = false): Promise<void> {
+    await this.#storage.call("flush", []);
     if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.findings);
   }
 
   commit(): void {
+    this.#storage.requireDone();
     this.#writer.drain();
+    void this.#storage.close();
     this.#writer.close();
     targetCall("finish", this.name, () => {
       if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
@@ -269,6 +268,7 @@ class FileTarget implements Target {
     if (!this.#open) return;
     this.#open = false;
     this.zeros.close();
+    void this.#storage.close();
     this.#writer.close();
     try {
       this.#unlockReplaced();
@@ -286,13 +286,16 @@ class FileTarget implements Target {
     }
   }
 
-  *#clear(range: Range): Generator<ZeroStep, void> {
-    if (!this.#startsZeroed) {
-      yield* this.#writer.zeroInSteps(range);
-      return;
-    }
+  async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep, void> {
+    for (const range of ranges) yield* this.#startsZeroed ? this.#clearData(range) : writeZeros(this.#storage, range);
+  }
+
+  async *#clearData(range: Range): AsyncGenerator<ZeroStep, void> {
     let [reached] = range;
-    for (const [start, end] of this.#pace.run(range, (piece) => this.#punch(piece))) {
+    const punches = this.#options.preallocate === "off" && this.#options.resume !== true;
+    for await (const [start, end] of punches
+      ? this.#pace.run(range, (piece) => zeroByCommand(this.#storage, piece))
+      : []) {
       reached = end;
       yield ["cleared", end - start];
     }
@@ -300,41 +303,32 @@ class FileTarget implements Target {
     // pieces, so that the file keeps its holes and preallocated space.
     this.#holeBuffer ??= Buffer.alloc(MIB);
     for (const piece of readTarget(this, range[1], reached, this.#holeBuffer)) {
-      if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
+      if (piece.bytes !== undefined && !isZero(piece.bytes)) await this.writeAt(piece.bytes.fill(0), piece.offset);
       yield ["cleared", piece.length];
     }
-  }
-
-  #punch([start, end]: Range): boolean {
-    const length = end - start;
-    return targetCall(
-      `zero ${length} bytes at ${start} of`,
-      this.name,
-      () => this.#zeroing?.zero(start, length) === true,
-    );
   }
 
   #unlockReplaced(): void {
     this.#replacedLock?.[Symbol.dispose]();
   }
 
-  #setLength(size: number): void {
-    targetCall(`create a disk of ${size} bytes in`, this.name, () => fs.ftruncateSync(this.#fd, size));
+  async #setLength(size: number): Promise<void> {
+    await this.#storage.call("setLength", [size, `create a disk of ${size} bytes in`]);
     this.#size = size;
   }
 
   /** Preallocates the part by which the disk has grown. */
-  #reserve(size: number): void {
-    const { preallocate, kernel } = this.#options;
+  async #reserve(size: number): Promise<void> {
+    const { preallocate } = this.#options;
     if (preallocate === "off" || size <= this.#reserved) return;
     this.#checkSpace(size);
     const isProbe = this.#reserved === 0;
     this.#reserved = size;
     if (preallocate === "full" || !this.#startsZeroed) return;
-    const errno =
-      kernel === undefined || ignoresFallocate(path.dirname(this.#finalPath))
-        ? "ENOSYS"
-        : kernel.fallocate(this.#fd, "allocate", 0, size);
+    this.thread.expect(size);
+    const errno = ignoresFallocate(path.dirname(this.#finalPath))
+      ? "ENOSYS"
+      : await this.#storage.call("allocate", [size]);
     if (errno === undefined) return;
     if (!isProbe || !isUnsupported(errno))
       throw toTargetError(kernelError(errno, "fallocate"), `preallocate ${size} bytes for`, this.name);

@@ -3,7 +3,6 @@
  * them.
  */
 import { CLUSTER_SIZE, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
-import type { Target } from "../target.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 
 /**
@@ -11,7 +10,12 @@ import type { ClusterMap } from "./cluster-map.ts";
  * @param start the lowest host offset allowed for tables and data; clusters before it are moved too
  * @throws TargetError
  */
-export function compact(map: ClusterMap, tables: Float64Array, start: number, file: Target): void {
+export function compact(
+  map: ClusterMap,
+  tables: Float64Array,
+  start: number,
+  copyCluster: (from: number, to: number) => void,
+): void {
   const used = new Uint8Array(Math.ceil(map.end / CLUSTER_SIZE / 8));
   const byteOf = (host: number): number => Math.floor(host / CLUSTER_SIZE / 8);
   const bitOf = (host: number): number => 1 << ((host / CLUSTER_SIZE) % 8);
@@ -31,13 +35,12 @@ export function compact(map: ClusterMap, tables: Float64Array, start: number, fi
   // been moved into that table's place.
   map.evictAll();
 
-  const cluster = new Uint8Array(CLUSTER_SIZE);
   let gap = start - CLUSTER_SIZE;
   const move = (host: number): number => {
     if (host >= start && host < end) return host;
     do gap += CLUSTER_SIZE;
     while (((used[byteOf(gap)] ?? 0) & bitOf(gap)) !== 0);
-    file.writeAt(cluster.fill(0, file.readAt(cluster, host)), gap);
+    copyCluster(host, gap);
     return gap;
   };
   map.remap(0, tables.length * TABLE_COVERAGE, move);

@@ -13,6 +13,8 @@ import { CLUSTER_SIZE, dataStart, TABLE_COVERAGE } from "../../../formats/qcow2/
 import type { ImageLayout } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
+import type { Hosted } from "../../system/threads/hosted.ts";
+import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { Findings } from "../findings.ts";
 import { openNullTarget } from "../null.ts";
@@ -21,8 +23,10 @@ import { TemporaryFile } from "../temporary-file.ts";
 import type { ZeroRanges } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import type { StoredCluster } from "./cluster-map.ts";
-import { storeCluster } from "./compressing-writer.ts";
+import { storedForm } from "./compressing-writer.ts";
 import { writeMetadata } from "./metadata.ts";
+import { openQcow2Calls } from "./qcow2-calls.ts";
+import type { Qcow2Calls } from "./qcow2-calls.ts";
 import { Qcow2Target } from "./qcow2.ts";
 
 export interface CompressionOptions extends Compression {
@@ -48,6 +52,8 @@ export class CompressedQcow2Target implements Target {
    * zero anything, and with overlays the whole disk is in the temporary file.
    */
   readonly zeros: ZeroRanges;
+  readonly thread: Thread;
+  readonly #calls: Hosted<Qcow2Calls>;
   readonly #file: Target;
   readonly #temporary: TemporaryFile;
   readonly #staging: Qcow2Target;
@@ -65,9 +71,11 @@ export class CompressedQcow2Target implements Target {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     const { type, level, folder, hasOverlays } = options;
     this.#file = file;
+    this.thread = file.thread;
+    this.#calls = openQcow2Calls(file.thread, { ...file.writer, clusters: this.#clusters });
     this.#options = options;
-    this.#temporary = new TemporaryFile(folder);
-    this.#staging = new Qcow2Target(asTarget(this.#temporary));
+    this.#temporary = new TemporaryFile(folder, file.thread);
+    this.#staging = new Qcow2Target(asTarget(this.#temporary, file.thread));
     this.#map = new ClusterMap(this.#clusters, file.writer);
     this.name = file.name;
     this.findings = file.findings;
@@ -83,15 +91,15 @@ export class CompressedQcow2Target implements Target {
     return this.#file.hasOptionalHint;
   }
 
-  begin(virtualSize: number | undefined, mostSpace = Infinity): void {
-    this.#staging.begin(virtualSize);
+  async begin(virtualSize: number | undefined, mostSpace = Infinity): Promise<void> {
+    await this.#staging.begin(virtualSize);
     // The temporary file may hold the whole disk once more.
-    this.#file.begin(undefined, 2 * mostSpace);
+    await this.#file.begin(undefined, 2 * mostSpace);
     this.#map.end = this.#dataStart = dataStart(virtualSize ?? 0);
   }
 
-  writeAt(bytes: Uint8Array, offset: number): void {
-    this.#staging.writeAt(bytes, offset);
+  writeAt(bytes: Uint8Array, offset: number): Promise<void> {
+    return this.#staging.writeAt(bytes, offset);
   }
 
   readAt(into: Uint8Array, start: number): number {
@@ -114,15 +122,13 @@ export class CompressedQcow2Target implements Target {
     );
   }
 
-  resize(size: number): void {
-    this.#staging.resize(size);
+  async resize(size: number): Promise<void> {
+    await this.#staging.resize(size);
     this.#size = size;
   }
 
   async finish(signal: AbortSignal): Promise<void> {
-    const file = { write: (bytes: Uint8Array, offset: number) => this.#file.writeAt(bytes, offset) };
-    this.#staging.writeTables();
-    this.#temporary.sync();
+    await this.#temporary.sync();
     const staged = this.#stagedClusters();
     // Several `work` loops run at once, and share the generator `staged`. If a loop throws, it closes the generator,
     // which ends the other loops.
@@ -133,20 +139,20 @@ export class CompressedQcow2Target implements Target {
         if (isZero(cluster.fill(0, this.#staging.readAt(cluster, offset)))) continue;
         const encoded = await encodeInBackground(this.#options, cluster);
         throwIfInterrupted(signal);
-        storeCluster(this.#map, file, offset, cluster, encoded);
+        await this.#calls.queueCopy("store", storedForm(cluster, encoded), offset);
         freeEncoded(encoded);
       }
     };
     const results = await Promise.allSettled(Array.from({ length: this.#options.threads }, work));
     for (const result of results) if (result.status === "rejected") throw result.reason;
+    await this.#calls.call("writeTables", []);
     this.#isStaging = false;
     this.#staging.abort();
   }
 
-  flush(verifies = false): void {
+  async flush(verifies = false): Promise<void> {
     if (this.#isStaging) throw new Error("flush() before finish()");
-    this.#map.evictAll();
-    writeMetadata(this.#file, this.#layout(), verifies);
+    await writeMetadata(this.#file, this.#layout(), verifies);
   }
 
   requireOwn(): void {
@@ -159,6 +165,7 @@ export class CompressedQcow2Target implements Target {
 
   abort(): void {
     this.#staging.abort();
+    void this.#calls.close();
     this.#file.abort();
   }
 
@@ -201,9 +208,10 @@ export class CompressedQcow2Target implements Target {
   }
 }
 
-function asTarget(file: TemporaryFile): Target {
+function asTarget(file: TemporaryFile, thread: Thread): Target {
   return {
     ...openNullTarget(),
+    thread,
     name: file.writer.name,
     writer: file.writer,
     readAt: (into, offset) => file.readAt(into, offset),

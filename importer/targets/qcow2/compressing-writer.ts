@@ -18,16 +18,9 @@ type Writer = Pick<PositionedWriter, "write">;
  */
 const BATCH_LENGTH = 32 * CLUSTER_SIZE;
 
-/** @param encoded the compressed cluster; if it is not shorter than `cluster`, the cluster is stored uncompressed */
-export function storeCluster(
-  map: ClusterMap,
-  file: Writer,
-  offset: number,
-  cluster: Uint8Array,
-  encoded: Uint8Array,
-): void {
-  const bytes = encoded.length < CLUSTER_SIZE ? encoded : cluster;
-  file.write(bytes, map.pack(offset, bytes.length));
+/** A cluster that does not shrink is stored uncompressed. */
+export function storedForm(cluster: Uint8Array, encoded: Uint8Array): Uint8Array {
+  return encoded.length < CLUSTER_SIZE ? encoded : cluster;
 }
 
 export function compressingWriter(map: ClusterMap, file: Writer, staging: Writer, encode: EncodeCluster): Writer {
@@ -41,7 +34,8 @@ export function compressingWriter(map: ClusterMap, file: Writer, staging: Writer
       const encoded = encode(cluster).subarray(0, CLUSTER_SIZE);
       const copy = batch.subarray(at, at + encoded.length);
       copy.set(encoded);
-      stores.push(() => storeCluster(map, file, start + at, cluster, copy));
+      const stored = storedForm(cluster, copy);
+      stores.push(() => file.write(stored, map.pack(start + at, stored.length)));
     }
     map.exclusively(() => stores.forEach((store) => store()));
   };

@@ -12,14 +12,14 @@ import type { Target } from "../target.ts";
  * @param verifies also read the metadata back, since verifying the disk's content checks only the L2 tables
  * @throws TargetError
  */
-export function writeMetadata(file: Target, layout: ImageLayout, verifies: boolean): void {
+export async function writeMetadata(file: Target, layout: ImageLayout, verifies: boolean): Promise<void> {
   let end = 0;
   for (const [hostOffset, bytes] of metadataOf(layout)) {
-    file.writeAt(bytes, hostOffset);
+    await file.writeAt(bytes, hostOffset);
     end = hostOffset + bytes.length;
   }
-  file.resize(end);
-  file.flush(verifies);
+  await file.resize(end);
+  await file.flush(verifies);
   const stored = Buffer.alloc(CLUSTER_SIZE);
   for (const [offset, bytes] of verifies ? metadataOf(layout) : []) {
     if (stored.subarray(0, file.readAt(stored, offset)).equals(bytes)) continue;

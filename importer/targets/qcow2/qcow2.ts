@@ -5,20 +5,20 @@
  * Threads translate offsets through a shared map, which appends a cluster at its first write. Every cluster is used
  * once, so all refcounts are 1, and they can be appended last.
  */
-import { alignDown, alignUp } from "../../../formats/helpers/bytes.ts";
-import { CLUSTER_SIZE, dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
+import { dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
-import { openDiskWriter } from "../disk-writer.ts";
-import type { DiskWriter, DiskWriterSpec } from "../disk-writer.ts";
+import type { Hosted } from "../../system/threads/hosted.ts";
+import type { Thread } from "../../system/threads/thread.ts";
+import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { Findings } from "../findings.ts";
-import { PositionedWriter } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import type { Target } from "../target.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
-import { compact } from "./compact.ts";
 import { writeMetadata } from "./metadata.ts";
+import { openQcow2Calls } from "./qcow2-calls.ts";
+import type { Qcow2Calls } from "./qcow2-calls.ts";
 
 export class Qcow2Target implements Target {
   readonly kind = "file";
@@ -28,10 +28,11 @@ export class Qcow2Target implements Target {
   readonly writer: DiskWriterSpec;
   readonly findings: Findings;
   readonly zeros: ZeroRanges;
+  readonly thread: Thread;
+  readonly #calls: Hosted<Qcow2Calls>;
   readonly #file: Target;
   readonly #clusters = clusterMapSpec();
   readonly #map: ClusterMap;
-  readonly #writer: DiskWriter;
   #size = 0;
   /** Set if clusters were unmapped, or if a disk of unknown size has outgrown the space reserved for its L1 table. */
   #needsCompacting = false;
@@ -40,16 +41,16 @@ export class Qcow2Target implements Target {
   constructor(file: Target) {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     this.#file = file;
+    this.thread = file.thread;
+    this.#calls = openQcow2Calls(file.thread, { ...file.writer, clusters: this.#clusters });
     this.name = file.name;
     this.findings = file.findings;
     this.writer = { ...file.writer, clusters: this.#clusters };
     this.#map = new ClusterMap(this.#clusters, file.writer);
-    this.#writer = openDiskWriter(this.writer);
-    const queued = new PositionedWriter(file.writer);
     this.zeros = new ZeroRanges({
       startsZeroed: () => true,
-      clear: (ranges) => ranges.values().map((range) => this.#clear(range)),
-      drain: () => queued.drain(),
+      clear: (ranges) => this.#clear(ranges),
+      drain: () => this.#calls.call("drain", []),
     });
   }
 
@@ -57,14 +58,14 @@ export class Qcow2Target implements Target {
     return this.#file.hasOptionalHint;
   }
 
-  begin(virtualSize: number | undefined, mostSpace = Infinity): void {
+  async begin(virtualSize: number | undefined, mostSpace = Infinity): Promise<void> {
     this.#setSize(virtualSize ?? 0);
-    this.#file.begin(undefined, mostSpace);
+    await this.#file.begin(undefined, mostSpace);
     this.#map.end = dataStart(this.#size);
   }
 
-  writeAt(bytes: Uint8Array, offset: number): void {
-    this.#writer.write(bytes, offset);
+  writeAt(bytes: Uint8Array, offset: number): Promise<void> {
+    return this.#calls.queueCopy("write", bytes, offset);
   }
 
   readAt(into: Uint8Array, start: number): number {
@@ -79,20 +80,16 @@ export class Qcow2Target implements Target {
     return first?.offset ?? Infinity;
   }
 
-  resize(size: number): void {
+  async resize(size: number): Promise<void> {
     this.#needsCompacting ||= dataStart(size) !== dataStart(this.#size);
     this.#setSize(size);
+    await this.#calls.call("writeTables", []);
   }
 
-  /** Writes the cached L2 tables to the file. Reading the disk then causes no further write. */
-  writeTables(): void {
-    this.#map.evictAll();
-  }
-
-  flush(verifies = false): void {
-    if (this.#needsCompacting) compact(this.#map, this.#tables, dataStart(this.#size), this.#file);
-    this.writeTables();
-    writeMetadata(this.#file, { virtualSize: this.#size, tables: this.#tables, end: this.#map.end }, verifies);
+  async flush(verifies = false): Promise<void> {
+    if (this.#needsCompacting) await this.#calls.call("compact", [this.#tables, dataStart(this.#size)]);
+    await this.#calls.call("writeTables", []);
+    await writeMetadata(this.#file, { virtualSize: this.#size, tables: this.#tables, end: this.#map.end }, verifies);
   }
 
   requireOwn(): void {
@@ -105,6 +102,7 @@ export class Qcow2Target implements Target {
 
   abort(): void {
     this.zeros.close();
+    void this.#calls.close();
     this.#file.abort();
   }
 
@@ -122,16 +120,10 @@ export class Qcow2Target implements Target {
     this.#size = size;
   }
 
-  /** Unmaps the whole clusters in a range, and writes zeros to the partial clusters at its ends. */
-  #clear([start, end]: Range): ZeroStep {
-    const from = Math.min(end, alignUp(start, CLUSTER_SIZE));
-    const to = Math.max(from, alignDown(end, CLUSTER_SIZE));
-    this.writeAt(new Uint8Array(from - start), start);
-    this.writeAt(new Uint8Array(end - to), to);
-    this.#map.remap(from, to, () => {
-      this.#needsCompacting = true;
-      return 0;
-    });
-    return ["cleared", end - start];
+  async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep> {
+    for (const range of ranges) {
+      if (await this.#calls.call("clear", [range])) this.#needsCompacting = true;
+      yield ["cleared", range[1] - range[0]];
+    }
   }
 }

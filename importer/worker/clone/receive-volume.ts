@@ -10,7 +10,10 @@ import { SourceError, UsageError } from "../../errors.ts";
 import { openDirectoryTarget } from "../../extract/directory-target.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
-import type { Target } from "../../targets/target.ts";
+import type { Progress } from "../../phases.ts";
+import { explainSlowStop, stopWrites } from "../../targets/stop-writes.ts";
+import type { BaseTarget, Target } from "../../targets/target.ts";
+import { logFindings } from "../import-image.ts";
 import { CopyFit } from "../volume/copy-fit.ts";
 import type { Worker } from "../worker.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "../volume/volume.ts";
@@ -24,6 +27,7 @@ export class VolumeReceiver {
   readonly #config: WorkerConfig;
   readonly #streams: SparseDecoder[] = [];
   #target: Target | undefined;
+  #inUse: BaseTarget | undefined;
   #total: number | undefined;
   /** The warnings from writing the disk. Empty until the disk is complete. */
   notes: readonly Warning[] = [];
@@ -33,9 +37,9 @@ export class VolumeReceiver {
     this.#config = config;
   }
 
-  get progress(): { readonly done: number; readonly total: number | undefined } {
+  get progress(): Omit<Progress, "phase"> {
     const received = { done: this.#streams.reduce((sum, { position }) => sum + position, 0), total: this.#total };
-    return this.#target?.zeros.addTo(received) ?? received;
+    return { ...(this.#target?.zeros.addTo(received) ?? received), ...this.#inUse?.thread.pending.progress };
   }
 
   /** @throws SourceError, TargetError, FormatError, Interrupted */
@@ -53,6 +57,7 @@ export class VolumeReceiver {
     const fit = new CopyFit();
     const directory = kind === "block" ? undefined : openDirectoryTarget(paths.data, true, (text) => log.warn(text));
     let target: Target | undefined;
+    await using holds = new AsyncDisposableStack();
     try {
       if (diskSize !== undefined) {
         fit.require(diskSize, probeVolume(kind, paths, this.#config));
@@ -60,19 +65,32 @@ export class VolumeReceiver {
         const data = directory === undefined || filesSize === undefined ? paths.data : directory.staging;
         target = openWorkerDisk(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
         this.#target = target;
-        target.begin(diskSize, this.#total);
+        this.#use(target, holds);
+        await target.begin(diskSize, this.#total);
         await writeDisk(this.#decode(wire), target, diskSize, signal);
       }
-      if (filesSize !== undefined) await directory?.unpack(this.#decode(wire), signal);
+      if (filesSize !== undefined && directory !== undefined) {
+        this.#use(directory, holds);
+        await directory.unpack(this.#decode(wire), signal);
+      }
       target?.commit();
       directory?.commit();
       this.notes = target?.findings.of("note") ?? [];
     } catch (error) {
+      if (target !== undefined) await stopWrites(target);
       target?.abort();
       directory?.abort();
       fit.explain(error);
     }
     return manifest;
+  }
+
+  #use(target: BaseTarget, holds: AsyncDisposableStack): void {
+    const worker = this.#worker;
+    this.#inUse = target;
+    holds.use(target.thread.hold());
+    target.thread.expect(this.#total ?? 0);
+    holds.use(explainSlowStop(target, worker.signal, (note) => logFindings({ warnings: [], notes: [note] }, worker)));
   }
 
   #decode(wire: ByteStream): SparseDecoder {
@@ -99,7 +117,7 @@ async function writeDisk(stream: SparseDecoder, target: Target, size: number, si
     const count = await stream.readSparse(buffer, Infinity);
     if (count === 0 || stream.position > size) break;
     throwIfInterrupted(signal);
-    if (count > 0) target.writeAt(buffer.subarray(0, count), offset);
+    if (count > 0) await target.writeAt(buffer.subarray(0, count), offset);
     else {
       zeros.add(offset, -count);
       await zeros.settle(signal);
@@ -110,6 +128,7 @@ async function writeDisk(stream: SparseDecoder, target: Target, size: number, si
   }
   zeros.add(size, alignUp(size, target.sectorSize) - size);
   await zeros.finish(signal);
-  target.resize(size);
-  target.flush();
+  await target.resize(size);
+  await target.flush();
+  throwIfInterrupted(signal);
 }

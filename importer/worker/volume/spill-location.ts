@@ -3,9 +3,8 @@
  * volume. If neither works, the worker asks for scratch space.
  */
 import fs from "node:fs";
-import type { Spill } from "../../io/spill.ts";
 import { isFull } from "../../errors.ts";
-import { ScratchNeeded, spillInto } from "../../engine/stream/spill-file.ts";
+import { ScratchNeeded } from "../../engine/stream/spill-file.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import type { Worker } from "../worker.ts";
 import { freeSpace } from "./free-space.ts";
@@ -27,11 +26,11 @@ export class WorkerSpill {
    * @param canRestart if true, the target volume is tried only if it has that much space
    * @throws ScratchNeeded; TargetError for a volume that cannot be used
    */
-  open(mostSpace: number, canRestart: boolean): Spill {
+  folder(mostSpace: number, canRestart: boolean): string {
     const { paths, log } = this.#worker;
     if (isScratch(paths.scratch)) {
       log.info("the image needs a temporary file; spilling to the scratch volume");
-      return spillInto(paths.scratch);
+      return paths.scratch;
     }
     if (this.#kind === "block") throw new ScratchNeeded(`${NEEDS_FILE}, and a block volume cannot hold one`);
     const free = freeSpace(paths.data);
@@ -42,7 +41,7 @@ export class WorkerSpill {
     }
     log.info("the image needs a temporary file; spilling to the target volume");
     this.#isBesideDisk = true;
-    return spillInto(paths.data);
+    return paths.data;
   }
 
   /** Throws the import's error, or ScratchNeeded if the spill file and the disk have filled one volume. */

@@ -7,17 +7,17 @@ import type { DiskImage, Extent, Need, Parsing } from "../../../formats/disk-for
 import { FormatError } from "../../../formats/errors.ts";
 import { copyDisk } from "../../../importer/engine/copy-disk.ts";
 import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
-import { openJobPool } from "../../../importer/engine/threads/open-job-pool.ts";
-import { WorkerPool } from "../../../importer/engine/threads/worker-pool.ts";
+import { JobPool } from "../../../importer/engine/threads/job-pool.ts";
 import { MAX_BATCH } from "../../../importer/engine/jobs/planner.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import { PositionedWriter } from "../../../importer/targets/positioned-writer.ts";
 import { openUnnamed } from "../../../importer/targets/temporary-file.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
-import { withJobFiles } from "../../support/drivers/job-files.ts";
+import { openJobPool, withJobFiles } from "../../support/drivers/job-files.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 import { memoryFolder } from "../../support/system/temporary-folder.ts";
 import { requireHoles } from "../../support/system/capabilities.ts";
+import { writeInline } from "../../support/system/inline-writes.ts";
 
 const KIB = 1024;
 
@@ -66,7 +66,7 @@ function copy(image: DiskImage, bytes: Uint8Array, threads: number): Promise<Buf
 
 describe("copyDisk", () => {
   it("gives worker threads jobs of 1 MiB, to bound their buffers", async (context) => {
-    const submit = context.mock.method(WorkerPool.prototype, "submit");
+    const submit = context.mock.method(JobPool.prototype, "submit");
     const disk = randomBytes(4096 * KIB);
     const image = fakeImage(disk.length, () => [plainExtent(0, disk.length, 0)]);
     assert.ok((await copy(image, disk, 2)).equals(disk));
@@ -123,6 +123,7 @@ describe("copyDisk", () => {
     const bytes = randomBytes(count * length);
     const places = Array.from({ length: count }, (_, i) => ((i * 7) % count) * length);
     const image = fakeImage(bytes.length, () => places.map((place, i) => plainExtent(i * length, length, place)));
+    writeInline(context);
     const { mock } = context.mock.method(PositionedWriter.prototype, "write");
     const disk = await copy(image, bytes, 1);
     assert.ok(disk.equals(Buffer.concat(places.map((place) => bytes.subarray(place, place + length)))));

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
-import { openJobPool } from "../../../importer/engine/threads/open-job-pool.ts";
-import { withJobFiles } from "../../support/drivers/job-files.ts";
+import { openJobPool, withJobFiles } from "../../support/drivers/job-files.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 describe("diskOutlet", () => {

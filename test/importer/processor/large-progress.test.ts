@@ -7,12 +7,14 @@ import { JobExecutor } from "../../../importer/engine/jobs/executor.ts";
 import { convert } from "../../../importer/index.ts";
 import { buildOva } from "../../support/builders/ova.ts";
 import { withNbdServer } from "../../support/servers/nbd-server.ts";
+import { writeInline } from "../../support/system/inline-writes.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
 /** Takes a progress report before each job, and checks that of the middle job. */
 async function assertHalfway(context, source: string, options = {}) {
   context.mock.timers.enable({ apis: ["setInterval"] });
+  writeInline(context);
   const run = Reflect.get(JobExecutor.prototype, "run");
   context.mock.method(JobExecutor.prototype, "run", function (job) {
     context.mock.timers.tick(100);

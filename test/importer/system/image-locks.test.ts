@@ -165,7 +165,7 @@ describe("a target", { skip }, () => {
       const before = fs.readFileSync(image);
       const later = path.join(folder, "later");
       const target = openTarget(later, { force: true });
-      target.begin(512);
+      await target.begin(512);
       await whileQemuHolds([image], () => {
         for (const resume of [false, true]) {
           assert.throws(() => openTarget(image, { force: true, resume }), { code: "TARGET_BUSY" });
@@ -197,7 +197,7 @@ describe("a target", { skip }, () => {
           assert.throws(() => openTarget(device), { code: "TARGET_BUSY" });
         });
         const target = openTarget(device);
-        target.begin(512);
+        await target.begin(512);
         assert.equal(isQemuLockedOut("-r", "-f", "raw", device), true);
         target.commit();
         assert.equal(isQemuLockedOut("-f", "raw", device), false);

@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import { GIB } from "../../../formats/helpers/bytes.ts";
 import { loadKernel } from "../../../importer/system/kernel.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
+import { PendingWrites } from "../../../importer/system/threads/pending-writes.ts";
 import { CheckpointStore } from "../../../importer/targets/checkpoint-store.ts";
 import { requireKoffi } from "../../support/system/capabilities.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
@@ -22,7 +23,13 @@ describe("CheckpointStore", () => {
       await withTemporaryFolder(async (folder) => {
         await using disk = await fs.promises.open(path.join(folder, "disk"), "w");
         const file = path.join(folder, "checkpoint");
-        const target = { name: "disk", fd: disk.fd, length: VIRTUAL_SIZE, id: () => "id", notes: [] };
+        const target = {
+          name: "disk",
+          fd: disk.fd,
+          length: VIRTUAL_SIZE,
+          id: () => "id",
+          pending: new PendingWrites(),
+        };
         const first = new CheckpointStore(file, target);
         first.restore("source", VIRTUAL_SIZE);
         await first.save(CHECKPOINT);
@@ -48,7 +55,7 @@ describe("a partial file that shows no holes", () => {
         const open = () => openTarget(`${folder}/disk`, { resume: true, kernelCalls: false });
         const [first, file] = [open(), `${folder}/.disk.decant-resume`];
         first.checkpoints.restore("source", size * GIB);
-        first.begin(size * GIB);
+        await first.begin(size * GIB);
         await first.checkpoints.save({ ...CHECKPOINT, jobs });
         first.abort();
         if (isRemounted) fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace('"target":"', "$&1"));

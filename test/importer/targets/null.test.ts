@@ -8,13 +8,13 @@ describe("null target", () => {
     assert.equal(target.kind, "null");
     assert.equal(target.writer, undefined);
     assert.equal(target.zeros.startsZeroed, true);
-    target.begin(2 ** 50);
-    target.writeAt(new Uint8Array(10), 2 ** 49);
+    await target.begin(2 ** 50);
+    await target.writeAt(new Uint8Array(10), 2 ** 49);
     target.zeros.add(0, 2 ** 49);
     await target.zeros.finish();
     assert.equal(target.zeros.writtenBytes, 0);
-    target.resize(2 ** 50);
-    target.flush();
+    await target.resize(2 ** 50);
+    await target.flush();
     assert.throws(() => target.readAt(new Uint8Array(1), 0), { code: "USAGE" });
     target.commit();
     target.abort();

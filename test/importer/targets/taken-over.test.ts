@@ -22,21 +22,21 @@ function recreate(folder) {
   fs.mkdirSync(folder);
 }
 
-function written(name, fill, options) {
+async function written(name, fill, options) {
   const target = openTarget(name, options);
   target.checkpoints?.restore("source", SIZE);
-  target.begin(SIZE);
-  target.writeAt(Buffer.alloc(SIZE, fill), 0);
+  await target.begin(SIZE);
+  await target.writeAt(Buffer.alloc(SIZE, fill), 0);
   return target;
 }
 
 describe("a run whose directory a retry has recreated", () => {
   for (const options of [{}, { force: true }, { direct: true }, { format: "qcow2" }]) {
     it(`neither publishes nor removes the retry's file, with ${JSON.stringify(options)}`, () =>
-      withTemporaryFolder((folder) => {
-        const first = written(`${folder}/disk`, "a", options);
+      withTemporaryFolder(async (folder) => {
+        const first = await written(`${folder}/disk`, "a", options);
         recreate(folder);
-        const second = written(`${folder}/disk`, "b");
+        const second = await written(`${folder}/disk`, "b");
         if (first.writer.direct) assert.throws(() => first.readAt(Buffer.alloc(1), 0), BUSY);
         assert.throws(() => first.commit(), BUSY);
         first.abort();
@@ -48,12 +48,12 @@ describe("a run whose directory a retry has recreated", () => {
 
   it("neither replaces nor removes the retry's checkpoint", () =>
     withTemporaryFolder(async (folder) => {
-      const first = written(`${folder}/disk`, "a", { resume: true });
+      const first = await written(`${folder}/disk`, "a", { resume: true });
       recreate(folder);
-      const second = written(`${folder}/disk`, "b", { resume: true });
+      const second = await written(`${folder}/disk`, "b", { resume: true });
       await second.checkpoints.save({ jobs: 2, plan: "", data: "" });
       await first.checkpoints.save({ jobs: 1, plan: "", data: "" });
-      assert.throws(() => first.begin(SIZE), BUSY);
+      await assert.rejects(() => first.begin(SIZE), BUSY);
       assert.throws(() => first.commit(), BUSY);
       for (const target of [first, second]) target.abort();
       assert.equal(JSON.parse(fs.readFileSync(`${folder}/.disk.decant-resume`)).jobs, 2);

@@ -12,16 +12,16 @@ const MIB = 1024 * 1024;
 describe("readTarget", () => {
   for (const kernelCalls of [true, false]) {
     it(`returns the whole disk in order (kernel calls: ${kernelCalls})`, { skip: requireHoles() }, async () => {
-      await withFolder((folder) => {
+      await withFolder(async (folder) => {
         const target = openTarget(path.join(folder, "disk.raw"), { kernelCalls });
         const size = 9 * MIB + 77;
         const expected = Buffer.alloc(size);
-        target.begin(size);
+        await target.begin(size);
         for (const [at, length] of [
           [3 * MIB + 5, 2 * MIB],
           [7 * MIB, 10],
         ] as const) {
-          target.writeAt(expected.subarray(at, at + length).fill(at % 251), at);
+          await target.writeAt(expected.subarray(at, at + length).fill(at % 251), at);
         }
         const seen = Buffer.alloc(size, 0xff);
         let offset = 0;
@@ -44,9 +44,9 @@ describe("readTarget", () => {
   }
 
   it("fails with TARGET_IO if the target is too short", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const target = openTarget(path.join(folder, "disk.raw"), { kernelCalls: false });
-      target.begin(MIB);
+      await target.begin(MIB);
       assert.throws(() => [...readTarget(target, MIB + 1)], { code: "TARGET_IO" });
       target.abort();
     });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { TargetError } from "../../../importer/errors.ts";
+import { Thread } from "../../../importer/system/threads/thread.ts";
 import { copyToTemporary, openUnnamed, TemporaryFile } from "../../../importer/targets/temporary-file.ts";
 import { failingStream, streamOf } from "../../support/fakes/streams.ts";
 import { withFolder, withTmpfs } from "../../support/system/loop-device.ts";
@@ -61,25 +62,39 @@ describe("copyToTemporary", () => {
 });
 
 describe("TemporaryFile", () => {
-  it("syncs once between a write and the reads that follow", async (context) => {
-    await withFolder((folder) => {
-      const sync = context.mock.method(fs, "fdatasyncSync");
+  it("refuses a read before its writes are synced", () =>
+    withFolder(async (folder) => {
       const file = new TemporaryFile(folder);
-      for (const method of ["write", "write", "read", "read", "write", "read"]) file[method](Buffer.alloc(8), 0);
+      await file.write(Buffer.from("data"), 0);
+      assert.throws(() => file.read(Buffer.alloc(4), 0), /before it is synced/);
+      await file.sync();
+      assert.equal(file.readAt(Buffer.alloc(4), 0), 4);
       file.close();
-      assert.equal(sync.mock.callCount(), 2);
-    });
-  });
+    }));
+
+  it("keeps its descriptor open while a write is queued", () =>
+    withFolder(async (folder) => {
+      const thread = new Thread();
+      await using _ = thread.hold();
+      thread.expect(Infinity);
+      const file = new TemporaryFile(folder, thread);
+      await file.write(Buffer.from("data"), 0);
+      file.close();
+      assert.equal(fs.fstatSync(file.writer.fd).nlink, 0);
+      await thread.pending.settled();
+      assert.throws(() => fs.fstatSync(file.writer.fd), { code: "EBADF" });
+    }));
 
   it("repeats an error that the kernel reports only once", async (context) => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       context.mock.method(fs, "fdatasyncSync").mock.mockImplementationOnce(() => {
         throw Object.assign(new Error("lost"), { code: "EIO" });
       });
       const file = new TemporaryFile(folder);
-      file.write(Buffer.alloc(8), 0);
-      for (const attempt of ["first", "second"])
-        assert.throws(() => file.read(Buffer.alloc(8), 0), { code: "TARGET_IO", remedy: /option scratch/ }, attempt);
+      const failure = { code: "TARGET_IO", remedy: /option scratch/ };
+      await file.write(Buffer.alloc(8), 0);
+      for (const attempt of ["first", "second"]) await assert.rejects(file.sync(), failure, attempt);
+      assert.throws(() => file.read(Buffer.alloc(8), 0), failure);
       file.close();
     });
   });

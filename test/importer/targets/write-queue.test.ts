@@ -12,11 +12,11 @@ const MIB = 1024 * 1024;
 
 describe("direct writes", { skip: requireLoopDevices() }, () => {
   it("are submitted 16 at a time before one is waited for", async (t) => {
-    await withLoopDevice({ size: 16 * MIB, fill: "zeros" }, (device) => {
+    await withLoopDevice({ size: 16 * MIB, fill: "zeros" }, async (device) => {
       const [target, disk] = [openTarget(device, { direct: true }), randomBytes(16 * MIB)];
-      target.begin(disk.length);
+      await target.begin(disk.length);
       const { mock } = t.mock.method(loadKernel(), "syscall");
-      target.writeAt(disk, 0);
+      await target.writeAt(disk, 0);
       const numbers = mock.calls.map((call) => call.arguments[0]);
       target.commit();
       assert.equal(
@@ -28,14 +28,14 @@ describe("direct writes", { skip: requireLoopDevices() }, () => {
   });
 
   it("merge adjacent clusters, also of several interleaved runs", async (t) => {
-    await withLoopDevice({ size: 7 * MIB }, (device) => {
+    await withLoopDevice({ size: 7 * MIB }, async (device) => {
       const [target, disk] = [openTarget(device, { direct: true }), randomBytes(7 * MIB)];
-      target.begin(disk.length);
-      target.writeAt(disk.subarray(0, MIB), 0);
+      await target.begin(disk.length);
+      await target.writeAt(disk.subarray(0, MIB), 0);
       const { mock } = t.mock.method(loadKernel(), "syscall");
       for (let at = MIB; at < 3 * MIB; at += MIB / 16)
         for (const offset of [at, at + 2 * MIB, at + 4 * MIB])
-          target.writeAt(disk.subarray(offset, offset + MIB / 16), offset);
+          await target.writeAt(disk.subarray(offset, offset + MIB / 16), offset);
       const requests = mock.callCount();
       target.commit();
       assert.equal(requests, 12);
@@ -45,13 +45,13 @@ describe("direct writes", { skip: requireLoopDevices() }, () => {
 
   for (const isRefused of [false, true]) {
     it(`reach the device in any order and length${isRefused ? ", even if the kernel refuses them" : ""}`, async (t) => {
-      await withLoopDevice({ size: 8 * MIB }, (device) => {
+      await withLoopDevice({ size: 8 * MIB }, async (device) => {
         const [target, disk, piece] = [openTarget(device, { direct: true }), randomBytes(8 * MIB), 83_456];
-        target.begin(disk.length);
+        await target.begin(disk.length);
         if (isRefused) t.mock.method(loadKernel(), "syscall", () => "EAGAIN");
         for (let index = 0; index < 101; index++) {
           const offset = ((index * 37) % 101) * piece;
-          target.writeAt(disk.subarray(offset, offset + piece), offset);
+          await target.writeAt(disk.subarray(offset, offset + piece), offset);
         }
         target.commit();
         assertSame(fs.readFileSync(device), disk);
@@ -61,10 +61,10 @@ describe("direct writes", { skip: requireLoopDevices() }, () => {
 
   it("go one at a time where the kernel refuses asynchronous I/O", async (t) => {
     t.mock.method(loadKernel(), "syscall", () => "EPERM");
-    await withLoopDevice({ size: 4 * MIB }, (device) => {
+    await withLoopDevice({ size: 4 * MIB }, async (device) => {
       const [target, disk] = [openTarget(device, { direct: true }), randomBytes(4 * MIB)];
-      target.begin(disk.length);
-      target.writeAt(disk, 0);
+      await target.begin(disk.length);
+      await target.writeAt(disk, 0);
       target.commit();
       assertSame(fs.readFileSync(device), disk);
     });
@@ -72,10 +72,10 @@ describe("direct writes", { skip: requireLoopDevices() }, () => {
 
   it("fail the commit if one of them fails after it was submitted", async () => {
     await withTmpfs(3 * MIB, async (folder) => {
-      await withLoopDevice({ size: 16 * MIB, fill: "zeros", folder }, (device) => {
+      await withLoopDevice({ size: 16 * MIB, fill: "zeros", folder }, async (device) => {
         const target = openTarget(device, { direct: true });
-        target.begin(16 * MIB);
-        target.writeAt(randomBytes(6 * MIB), 0);
+        await target.begin(16 * MIB);
+        await target.writeAt(randomBytes(6 * MIB), 0);
         assert.throws(() => target.commit(), { code: /^TARGET_(IO|NO_SPACE)$/ });
         target.abort();
         assertSame(fs.readFileSync(device).subarray(0, MIB), Buffer.alloc(MIB));

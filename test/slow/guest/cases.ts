@@ -55,7 +55,7 @@ describe("NFS", () => {
     for (const expected of [undefined, 1]) {
       const target = openTarget("/mnt/nfs/resumed", { resume: true });
       assert.equal(target.checkpoints?.restore("source", MIB)?.jobs, expected);
-      target.begin(MIB);
+      await target.begin(MIB);
       await target.checkpoints?.save({ jobs: 1, plan: "", data: "" });
       target.abort();
     }

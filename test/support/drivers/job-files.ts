@@ -3,6 +3,8 @@
  */
 import fs from "node:fs";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
+import { Thread } from "../../../importer/system/threads/thread.ts";
+import { JobPool } from "../../../importer/engine/threads/job-pool.ts";
 import type { PoolSpec } from "../../../importer/engine/threads/job-pool.ts";
 import { ITEM_FIELDS, setItem } from "../../../importer/engine/jobs/job.ts";
 import type { Job } from "../../../importer/engine/jobs/job.ts";
@@ -87,6 +89,14 @@ export function localJob(image: Uint8Array, ...extents: readonly DataExtent[]): 
   const bytes = new Uint8Array(new SharedArrayBuffer(image.length));
   bytes.set(image);
   return { bytes, items, positions: Uint32Array.from(extents, ({ stored }) => stored.offset) };
+}
+
+export function openJobPool(spec: PoolSpec, threads: number, plan = {}): JobPool {
+  return new JobPool(
+    spec,
+    { atStart: threads, forCopying: threads, forDecoding: threads, queueDepth: 2, ...plan },
+    new Thread(),
+  );
 }
 
 export function plain(offset: number, length: number, storedAt: number): DataExtent {

@@ -27,7 +27,7 @@ export function recordingTarget(options: RecordingOptions = {}): RecordingTarget
     name: `recorded ${NULL_TARGET}`,
     calls,
     disk,
-    writeAt(bytes, offset) {
+    async writeAt(bytes, offset) {
       calls.push(["write", offset, bytes.length]);
       disk.set(bytes.subarray(0, Math.max(0, disk.length - offset)), offset);
     },

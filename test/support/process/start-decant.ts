@@ -25,6 +25,7 @@ export interface StartOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** A command that starts the program, such as strace with its options. */
   readonly under?: readonly string[];
+  readonly maxMs?: number;
 }
 
 export interface StartedDecant {
@@ -54,7 +55,7 @@ export function startDecant(args: readonly string[], options: StartOptions = {})
       NODE_COMPILE_CACHE: path.join(root, "node_modules", ".cache", "decant"),
       ...options.env,
     },
-    timeout: MAX_RUN_MS,
+    timeout: options.maxMs ?? MAX_RUN_MS,
     killSignal: "SIGKILL",
     stdio: [options.stdin ?? "ignore", "pipe", "pipe"],
     ...(options.user === undefined ? {} : { uid: options.user, gid: options.user }),
@@ -117,9 +118,9 @@ export async function traceDecant(
   }
 }
 
-/** Polls until `condition` holds. @throws Error after a minute */
-export async function until(condition: () => boolean): Promise<void> {
-  for (let tries = 0; tries < 3000; tries++) {
+/** Polls until `condition` holds. @throws Error after `maxMs` */
+export async function until(condition: () => boolean, maxMs = 60_000): Promise<void> {
+  for (let tries = 0; tries < maxMs / 20; tries++) {
     if (condition()) return;
     await sleep(20);
   }

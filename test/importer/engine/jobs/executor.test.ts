@@ -26,7 +26,7 @@ function execute(image: Uint8Array, job: Job, options: JobFilesOptions = {}): Pr
     try {
       return { result: executor.run(job), totals: executor.counters.totals(), target: places.target() };
     } finally {
-      executor.close();
+      executor[Symbol.dispose]();
     }
   });
 }
@@ -164,7 +164,7 @@ describe("JobExecutor", () => {
       const executor = newExecutor(places);
       assert.equal(executor.run(whole(image, [plain(0, image.length, 0)])).zeroRanges.length, 2);
       assert.equal(executor.run(whole(image, [plain(0, 512, 0)])).zeroRanges.length, 0);
-      executor.close();
+      executor[Symbol.dispose]();
     });
   });
 
@@ -206,7 +206,7 @@ describe("JobExecutor", () => {
     await withJobFiles(image, {}, ({ spec, target }) => {
       const executor = new JobExecutor({ ...spec, writer: undefined, counters: new Counters().shared });
       executor.run(whole(image, extents));
-      executor.close();
+      executor[Symbol.dispose]();
       assert.equal(executor.counters.totals().bytesDecoded, CLUSTER);
       assert.equal(target().length, 0);
     });

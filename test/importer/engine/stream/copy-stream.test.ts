@@ -52,11 +52,19 @@ async function copyStream(
 class MemorySpill implements Spill {
   readonly bytes = Buffer.alloc(128 * MIB);
 
-  write(bytes: Uint8Array, offset: number): void {
+  isDirty = false;
+
+  async sync() {
+    this.isDirty = false;
+  }
+
+  async write(bytes: Uint8Array, offset: number) {
+    this.isDirty = true;
     this.bytes.set(bytes, offset);
   }
 
   read(into: Uint8Array, offset: number): void {
+    assert.ok(!this.isDirty);
     into.set(this.bytes.subarray(offset, offset + into.length));
   }
 

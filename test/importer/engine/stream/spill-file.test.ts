@@ -10,12 +10,13 @@ import { requireMounts } from "../../../support/tools.ts";
 
 describe("spill file", () => {
   it("reads back writes at any offset, and has no directory entry", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       const spill = spillInto(folder);
       assert.deepEqual(fs.readdirSync(folder), []);
       const far = 2 ** 40;
-      spill.write(Buffer.from("far"), far);
-      spill.write(Buffer.from("near"), 10);
+      await spill.write(Buffer.from("far"), far);
+      await spill.write(Buffer.from("near"), 10);
+      await spill.sync();
       const into = Buffer.alloc(3);
       spill.read(into, far);
       assert.equal(into.toString(), "far");
@@ -45,9 +46,9 @@ describe("spill file", () => {
   });
 
   it("fails with TARGET_NO_SPACE if its directory is full", { skip: requireMounts() }, async () => {
-    await withTmpfs(1024 * 1024, (folder) => {
+    await withTmpfs(1024 * 1024, async (folder) => {
       const spill = spillInto(folder);
-      assert.throws(
+      await assert.rejects(
         () => spill.write(Buffer.alloc(2 * 1024 * 1024, 1), 0),
         (error) => error instanceof TargetError && error.code === "TARGET_NO_SPACE" && error.message.includes(folder),
       );

@@ -5,10 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { deflateRawSync } from "node:zlib";
 import { FormatError } from "../../../../formats/errors.ts";
 import type { JobPool } from "../../../../importer/engine/threads/job-pool.ts";
-import { openJobPool } from "../../../../importer/engine/threads/open-job-pool.ts";
 import { Interrupted, SourceError, TargetError } from "../../../../importer/errors.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
-import { localJob, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
+import { localJob, plain, openJobPool, withJobFiles } from "../../../support/drivers/job-files.ts";
 import type { JobFiles, JobFilesOptions } from "../../../support/drivers/job-files.ts";
 
 const KIB = 1024;
@@ -130,144 +129,33 @@ for (const threads of [1, 2]) {
   });
 }
 
-describe("job pool without workers", () => {
-  it("finishes a local job before submit resolves", async () => {
-    await withPool(disk, 1, async (pool, { target }) => {
-      await pool.submit(copy(0, 512));
-      assert.equal(target().length, 512, "written before anybody drained it");
-    });
-  });
-
-  it("lets timers run while it is busy", async () => {
+describe("job pool with one thread", () => {
+  it("runs jobs at once until they add up to 8 MiB, and then off the main thread", async () => {
     await withPool(disk, 1, async (pool) => {
-      let ticks = 0;
-      const timer = setInterval(() => (ticks += 1), 1);
-      for (let jobs = 0; jobs < 10_000; jobs++) {
-        await pool.submit(copy(0, MIB));
-        if (ticks > 0) break;
-      }
-      clearInterval(timer);
-      assert.ok(ticks > 0);
+      let done = 0;
+      for (let i = 0; i < 9; i++) await pool.submit(copy(0, MIB), () => void done++);
+      assert.equal(done, 7);
+      await pool.drain();
+      assert.equal(pool.totals().bytesWritten, 9 * MIB);
     });
   });
 });
 
-/** After this, the calling thread no longer runs jobs itself. */
-async function waitForWorkers(pool: JobPool): Promise<void> {
-  await pool.submit(copy(0, 512));
-  await pool.drain();
-}
-
 describe("job pool with workers", () => {
-  it("runs overflow jobs inline until the first worker responds", async () => {
-    await withPool(disk, 2, async (pool, { target }) => {
-      const done: number[] = [];
-      for (let i = 0; i < 5; i++) await pool.submit(copy(i * 512, 512), () => void done.push(i));
-      // Each worker has two jobs queued, and none starts before this event loop turn ends.
-      assert.equal(done[0], 4);
-      assert.equal(target().length, 5 * 512);
-      await pool.drain();
-      assert.deepEqual(
-        done.toSorted((a, b) => a - b),
-        [0, 1, 2, 3, 4],
-      );
-      assert.equal(pool.totals().writes, 5);
-    });
-  });
-
-  it("with a lazy start, runs jobs inline until decoding is expected", async () => {
-    await withJobFiles(disk, {}, async ({ spec, target }) => {
-      const pool = openJobPool(spec, 2, true);
-      try {
-        let done = 0;
-        const submit = (i: number): Promise<void> => pool.submit(copy(i * 512, 512), () => void (done += 1));
-        for (let i = 0; i < 8; i++) await submit(i);
-        assert.equal(done, 8, "each was done before the next was asked for");
-        pool.expectDecoding();
-        for (let i = 8; i < 12; i++) await submit(i);
-        assert.equal(done, 8, "two workers have two each");
-        await pool.drain();
-        assert.equal(done, 12);
-        assert.ok(target().equals(disk.subarray(0, 12 * 512)));
-        assert.equal(pool.totals().writes, 12);
-      } finally {
-        await pool.close();
-      }
-    });
-  });
-
-  it("with a lazy start, starts workers for the first compressed job", async () => {
-    const cluster = disk.subarray(0, 64 * KIB);
-    const stored = { encoding: "deflate", offset: 0, length: 64 * KIB, decodedLength: 64 * KIB, skip: 0 } as const;
-    await withJobFiles(deflateRawSync(cluster), {}, async ({ spec, target }) => {
-      const pool = openJobPool(spec, 2, true);
-      try {
-        let isDone = false;
-        const job = localJob(deflateRawSync(cluster), { offset: 0, length: 64 * KIB, stored });
-        await pool.submit(job, () => void (isDone = true));
-        assert.ok(!isDone, "it is done by a worker");
-        await pool.drain();
-        assert.ok(isDone && target().equals(cluster));
-      } finally {
-        await pool.close();
-      }
-    });
-  });
-
-  it("starts one worker for a stream, and the others for its first compressed job", async () => {
-    const slab = new SharedArrayBuffer(MIB);
-    new Uint8Array(slab).set(deflateRawSync(disk.subarray(0, 4 * KIB)));
+  it("adds the planned threads for the first job that needs them", async () => {
+    const image = Buffer.concat([deflateRawSync(disk.subarray(0, 4 * KIB))], MIB);
     const encoded = (encoding) => {
       const stored = { encoding, offset: 0, length: 4 * KIB + 512, decodedLength: 4 * KIB, skip: 0 };
       return { offset: 0, length: 4 * KIB, stored };
     };
-    await withJobFiles(disk, { slab }, async ({ spec }) => {
-      let started = 0;
-      const count = () => void (started += 1);
-      process.on("worker", count);
-      const pool = openJobPool({ ...spec, read: undefined, isStream: true }, 3);
+    await withJobFiles(disk, {}, async ({ spec }) => {
+      const pool = openJobPool(spec, 1, { forCopying: 2, forDecoding: 3 });
       try {
-        for (const [item, workers] of [
-          [plain(0, 512, 0), 1],
-          [encoded("vhd-block"), 1],
-          [encoded("deflate"), 3],
-        ]) {
-          await pool.submit(localJob(new Uint8Array(slab), item));
+        for (const [index, item] of [plain(0, 512, 0), encoded("vhd-block"), encoded("deflate")].entries()) {
+          await pool.submit(localJob(image, item));
           await pool.drain();
-          assert.equal(started, workers);
+          assert.equal(pool.threads, index + 1);
         }
-      } finally {
-        process.off("worker", count);
-        await pool.close();
-      }
-    });
-  });
-
-  it("starts two workers for a stream with direct I/O", async () => {
-    await withJobFiles(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
-      const pool = openJobPool(
-        { ...spec, read: undefined, isStream: true, writer: { ...spec.writer, direct: true } },
-        3,
-      );
-      const { threads } = pool;
-      await pool.close();
-      assert.equal(threads, 2);
-    });
-  });
-
-  it("never runs a stream's jobs inline", async () => {
-    await withJobFiles(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
-      const pool = openJobPool({ ...spec, read: undefined, isStream: true }, 2);
-      try {
-        let done = 0;
-        const job = copy(0, 512);
-        for (let i = 0; i < 8; i++) await pool.submit(job, () => void (done += 1));
-        const oneMore = pool.submit(job, () => void (done += 1));
-        assert.equal(done, 0, "it waits for a worker");
-        await oneMore;
-        assert.ok(done > 0);
-        await pool.drain();
-        assert.equal(done, 9);
       } finally {
         await pool.close();
       }
@@ -291,7 +179,6 @@ describe("job pool with workers", () => {
 
   it("rejects a pending submit on close, and writes nothing afterwards", async () => {
     await withPool(disk, 2, async (pool, { target }) => {
-      await waitForWorkers(pool);
       // Too long for any machine to finish. Only its last item makes the target larger than the disk.
       const long = localJob(
         disk,

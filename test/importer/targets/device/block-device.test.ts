@@ -34,10 +34,10 @@ for (const sectorSize of [512, 4096] as const) {
     });
 
     it("is marked as unfinished until the rest of its first MiB is flushed", async (context) => {
-      await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
+      await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const target = openTarget(device);
-        target.begin(DISK_SIZE);
-        target.writeAt(Buffer.alloc(MIB, "x"), 0);
+        await target.begin(DISK_SIZE);
+        await target.writeAt(Buffer.alloc(MIB, "x"), 0);
         const flushed = [];
         context.mock.method(fs, "fsyncSync", () => {
           const bytes = Buffer.from(readDevice(device));
@@ -50,23 +50,26 @@ for (const sectorSize of [512, 4096] as const) {
     });
 
     it("rejects an oversized disk with both sizes before writing anything", async () => {
-      await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
+      await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const before = readDevice(device);
         const target = openTarget(device);
-        assert.throws(() => target.begin(DISK_SIZE + 1), { code: "TARGET_TOO_SMALL", remedy: /8388609.*8388608/ });
+        await assert.rejects(() => target.begin(DISK_SIZE + 1), {
+          code: "TARGET_TOO_SMALL",
+          remedy: /8388609.*8388608/,
+        });
         target.abort();
         assertSame(readDevice(device), before);
       });
     });
 
     it("rejects writes past its end, and zeroes the ends of what a stream has reached on abort", async () => {
-      await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
+      await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const target = openTarget(device);
-        target.begin(undefined);
+        await target.begin(undefined);
         target.reach(DISK_SIZE);
-        target.writeAt(Buffer.alloc(512, 1), 0);
-        assert.throws(() => target.writeAt(new Uint8Array(1024), DISK_SIZE - 512), { code: "TARGET_TOO_SMALL" });
-        assert.throws(() => target.resize(DISK_SIZE + 1), { code: "TARGET_TOO_SMALL" });
+        await target.writeAt(Buffer.alloc(512, 1), 0);
+        await assert.rejects(() => target.writeAt(new Uint8Array(1024), DISK_SIZE - 512), { code: "TARGET_TOO_SMALL" });
+        await assert.rejects(() => target.resize(DISK_SIZE + 1), { code: "TARGET_TOO_SMALL" });
         target.abort();
         assertEmpty(readDevice(device).subarray(0, MIB));
         assertEmpty(readDevice(device).subarray(DISK_SIZE - MIB));
@@ -102,12 +105,12 @@ for (const sectorSize of [512, 4096] as const) {
     });
 
     it("accepts a disk smaller than 1 MiB and leaves the rest of the device unchanged", async () => {
-      await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
+      await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const before = readDevice(device);
         const target = openTarget(device);
-        target.begin(10_000);
-        target.writeAt(Buffer.alloc(10_000, 5), 0);
-        target.resize(10_000);
+        await target.begin(10_000);
+        await target.writeAt(Buffer.alloc(10_000, 5), 0);
+        await target.resize(10_000);
         target.commit();
         const after = readDevice(device);
         assertSame(after.subarray(0, 10_000), Buffer.alloc(10_000, 5));
@@ -145,11 +148,11 @@ for (const sectorSize of [512, 4096] as const) {
         const before = readDevice(device);
         const target = openTarget(device, { assumeZero: true });
         assert.equal(target.zeros.startsZeroed, true);
-        target.begin(DISK_SIZE);
+        await target.begin(DISK_SIZE);
         target.zeros.add(0, DISK_SIZE);
         await target.zeros.finish();
         assert.equal(target.zeros.writtenBytes, 0);
-        target.resize(DISK_SIZE);
+        await target.resize(DISK_SIZE);
         target.commit();
         const after = readDevice(device);
         assertEmpty(after.subarray(0, MIB));

@@ -69,14 +69,14 @@ describe("partition tables on a block device", { skip: requireLoopDevices() || r
   });
 
   it("makes the kernel reread the partition table, or warns without kernel calls", async () => {
-    await withLoopDevice({ size: SIZE, fill: "zeros" }, (device) => {
+    await withLoopDevice({ size: SIZE, fill: "zeros" }, async (device) => {
       for (const [kernelCalls, number] of [
         [true, 7],
         [false, 8],
       ] as const) {
         const partition = `/sys/class/block/${path.basename(addPartition(device, number, MIB, MIB))}`;
         const target = openTarget(device, { kernelCalls });
-        target.begin(MIB);
+        await target.begin(MIB);
         target.commit();
         assert.deepEqual(
           target.findings.of("warning").map(({ code }) => code),

@@ -66,9 +66,12 @@ describe("DeviceZeroing", () => {
     assert.equal(zeroing.canZeroAhead, false);
   });
 
-  it("does not zero ahead by a command that allocates", () => {
+  it("does not zero ahead by a command that allocates", async () => {
     const { zeroing, requests } = deviceWith(["fill"]);
-    assert.deepEqual([[...zeroing.ahead([0, 99 * MIB])], requests, zeroing.canZeroAhead], [[], [], false]);
+    assert.deepEqual(
+      [await Array.fromAsync(zeroing.ahead([0, 99 * MIB])), requests, zeroing.canZeroAhead],
+      [[], [], false],
+    );
   });
 
   for (const command of ["unmap", "fill"]) {
@@ -83,10 +86,10 @@ describe("DeviceZeroing", () => {
     });
   }
 
-  it("stops zeroing ahead on a slow device", (t) => {
+  it("stops zeroing ahead on a slow device", async (t) => {
     const { zeroing, requests } = deviceWith(["unmap"]);
     t.mock.method(performance, "now", () => 1500 * requests.length);
-    assert.equal([...zeroing.ahead([0, 999 * MIB])].length, 2);
+    assert.equal((await Array.fromAsync(zeroing.ahead([0, 999 * MIB]))).length, 2);
     assert.deepEqual(requests, ["unmap 1-8", "unmap 8-12"]);
   });
 });

@@ -52,18 +52,18 @@ function withVolume(sectorSize, use) {
 /** Writes the new disk up to `end`. A resumed run relies on the middle, which its checkpoint covers. */
 async function write(target, { isStream = false, end = SIZE } = {}) {
   const isRestored = target.checkpoints?.isRestored;
-  target.begin(isStream ? undefined : SIZE);
+  await target.begin(isStream ? undefined : SIZE);
   let from = 0;
   for (const to of [MIB / 2, MIB, MIB + MIDDLE, SIZE].filter((offset) => offset <= end)) {
     if (isStream && to <= MIB) target.reach(to);
-    if (from !== MIB || !isRestored) target.writeAt(DISK.subarray(from, to), from);
+    if (from !== MIB || !isRestored) await target.writeAt(DISK.subarray(from, to), from);
     if (from === MIB && isRestored === false) {
-      target.flush();
+      await target.flush();
       await target.checkpoints.save({ jobs: 1, plan: "", data: "" });
     }
     from = to;
   }
-  if (end === SIZE) target.resize(SIZE);
+  if (end === SIZE) await target.resize(SIZE);
   return target;
 }
 
@@ -120,12 +120,12 @@ for (const sectorSize of [512, 4096]) {
       assert.ok(states.size > 40 && states.keys().some((key) => key.endsWith("true")));
     });
 
-    test("does not trust zeros that a killed run left unflushed", ({ device, open }) => {
+    test("does not trust zeros that a killed run left unflushed", async ({ device, open }) => {
       device.versions = [[sector(`decant-partial ${"0".repeat(32)} changing`)], ["o", "\0"], ["\0"], ["o"], ["o"]];
       const left = [];
       device.onRequest = () => left.push(...device.afterPowerLoss());
       const target = open();
-      target.begin(SIZE);
+      await target.begin(SIZE);
       target.abort();
       for (const [first, rest] of left) assert.ok(rest === "\0" || first.includes("changing"));
     });
@@ -221,11 +221,11 @@ for (const sectorSize of [512, 4096]) {
 describe("a device that drops its writes", () => {
   for (const [name, content] of Object.entries({ empty: EMPTY, used: OLD })) {
     it(`is an error of the storage if it is ${name}`, (t) =>
-      withVolume(512, ({ device, open }) => {
+      withVolume(512, async ({ device, open }) => {
         device.content = content;
         const target = open();
         t.mock.method(PositionedWriter.prototype, "write", () => undefined);
-        assert.throws(() => target.begin(SIZE), { code: "TARGET_IO", message: /drops writes/ });
+        await assert.rejects(() => target.begin(SIZE), { code: "TARGET_IO", message: /drops writes/ });
         target.abort();
       }));
   }

@@ -18,12 +18,12 @@ describe("a run whose device another node has filled meanwhile", { skip: require
       t.mock.timers.enable({ apis: ["Date", "setInterval"], now: 1 });
       const { mock } = t.mock.method(fs, "fdatasync", (fd, done) => done(fs.fdatasyncSync(fd)));
       const target = openTarget(device);
-      begin(target);
-      target.writeAt(PAGE, MIB);
-      target.flush();
+      await begin(target);
+      await target.writeAt(PAGE, MIB);
+      await target.flush();
       t.mock.timers.tick(5000);
       for (const pauseMs of [200, 200, 200, 200, 200, 5000]) {
-        target.writeAt(PAGE, MIB);
+        await target.writeAt(PAGE, MIB);
         t.mock.timers.tick(pauseMs);
       }
       fs.writeFileSync(backing, FINISHED, { flag: "r+" });
@@ -41,7 +41,7 @@ describe("a run whose device another node has filled meanwhile", { skip: require
     ["zero after a stall", begin, 1000, (target) => target.zeros.ahead([MIB, 4 * MIB])],
     [
       "submit queued writes",
-      (target) => [begin(target), target.writeAt(PAGE, MIB)],
+      async (target) => [await begin(target), await target.writeAt(PAGE, MIB)],
       1000,
       (target) => target.flush(),
       true,
@@ -52,7 +52,7 @@ describe("a run whose device another node has filled meanwhile", { skip: require
         t.mock.timers.enable({ apis: ["Date"], now: 1 });
         const target = openTarget(device, { direct });
         try {
-          before(target);
+          await before(target);
           // Like another node's writes, this one bypasses the device's lock and page cache.
           fs.writeFileSync(backing, FINISHED, { flag: "r+" });
           t.mock.timers.tick(stallMs);

@@ -9,7 +9,7 @@ import { requireRoot, requireTools } from "../../../support/tools.ts";
 /** Replaces a file that `script` has prepared. User 1001 has the group 1001, and is also in 2000. */
 function replace(script: string, user = 0, kernelCalls = true) {
   loadKernel();
-  return withTemporaryFolder((cwd) => {
+  return withTemporaryFolder(async (cwd) => {
     const access = () =>
       execSync("stat -c %u:%g disk; getfacl -cnE disk", { cwd, encoding: "utf8" }).trim().replaceAll("\n", " ");
     execSync(`chmod 777 .; touch disk; ${script}`, { cwd });
@@ -20,7 +20,7 @@ function replace(script: string, user = 0, kernelCalls = true) {
       process.setegid(user);
       process.seteuid(user);
       target = openTarget(`${cwd}/disk`, { force: true, kernelCalls });
-      target.begin(512);
+      await target.begin(512);
       target.commit();
     } finally {
       process.seteuid(0);
@@ -65,22 +65,22 @@ describe("a replaced file", { skip: requireRoot() || requireTools("setfacl") }, 
 
 describe("a new file", { skip: requireTools("setfacl") }, () => {
   it("gives others nothing that the umask denies", (t) =>
-    withTemporaryFolder((cwd) => {
+    withTemporaryFolder(async (cwd) => {
       t.mock.method(process, "umask", () => 0o077);
       execSync("setfacl -dm u:107:rw,o::rwx .", { cwd });
       const target = openTarget(`${cwd}/disk`, { kernelCalls: false });
-      target.begin(512);
+      await target.begin(512);
       target.commit();
       assert.equal(execSync("stat -c %a disk", { cwd, encoding: "utf8" }), "660\n");
     }));
 
   for (const acl of ["u:107:rw,g::-,o::-", "g::rwx,o::rx", "g:107:rw,m::r,o::-"]) {
     it(`follows the default ACL ${acl}, as a file of the shell does`, () =>
-      withTemporaryFolder((cwd) => {
+      withTemporaryFolder(async (cwd) => {
         const run = (script: string) => execSync(script, { cwd, encoding: "utf8" });
         run(`setfacl -dm ${acl} .; touch other`);
         const target = openTarget(`${cwd}/disk`, { kernelCalls: false });
-        target.begin(512);
+        await target.begin(512);
         target.commit();
         assert.equal(run("getfacl -cn disk"), run("getfacl -cn other"));
         assert.equal(run("ls -A"), "disk\nother\n");

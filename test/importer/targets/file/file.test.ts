@@ -31,13 +31,13 @@ describe("file target", () => {
     await withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name);
-      target.begin(4 * 1024 * MIB);
-      target.writeAt(Buffer.alloc(MIB, 1), 3 * 1024 * MIB);
+      await target.begin(4 * 1024 * MIB);
+      await target.writeAt(Buffer.alloc(MIB, 1), 3 * 1024 * MIB);
       assert.equal(target.zeros.startsZeroed, true);
       target.zeros.add(0, 1024 * MIB);
       await target.zeros.finish();
       assert.equal(target.zeros.writtenBytes, 0);
-      target.resize(4 * 1024 * MIB);
+      await target.resize(4 * 1024 * MIB);
       target.commit();
       const { size, blocks } = fs.statSync(name);
       assert.equal(size, 4 * 1024 * MIB);
@@ -46,18 +46,18 @@ describe("file target", () => {
   });
 
   it("fails if fallocate works at first and is refused later", { skip: requireHoles() }, (t) =>
-    withFolder((folder) => {
+    withFolder(async (folder) => {
       const results = [undefined, "EPERM"];
       t.mock.method(loadKernel(), "fallocate", () => results.shift());
       const target = openTarget(path.join(folder, "disk.raw"), { preallocate: "falloc" });
-      target.begin(undefined);
-      assert.throws(() => target.resize(MIB), { code: "TARGET_DENIED" });
+      await target.begin(undefined);
+      await assert.rejects(() => target.resize(MIB), { code: "TARGET_DENIED" });
       target.abort();
     }),
   );
 
   it("flushes the disk before it gets its name, and the directory afterwards", (t) =>
-    withFolder((folder) => {
+    withFolder(async (folder) => {
       const name = path.join(folder, "disk.raw");
       const flushes = [];
       t.mock.method(fs, "fsyncSync", (fd) => {
@@ -66,22 +66,22 @@ describe("file target", () => {
       });
       for (const content of ["old", "new"]) {
         const target = openTarget(name, { force: content === "new" });
-        target.begin(content.length);
-        target.writeAt(Buffer.from(content), 0);
+        await target.begin(content.length);
+        await target.writeAt(Buffer.from(content), 0);
         target.commit();
       }
       assert.deepEqual(flushes, ["file none", "directory old", "file old", "directory new"]);
     }));
 
   it("is truncated or extended by resize", async () => {
-    await withFolder((folder) => {
+    await withFolder(async (folder) => {
       for (const direct of [false, true]) {
         const name = path.join(folder, `disk-${direct}.raw`);
         const target = openTarget(name, { direct });
-        target.begin(undefined);
-        target.writeAt(Buffer.alloc(10_000, 1), 0);
-        target.resize(12_345);
-        target.resize(9_001);
+        await target.begin(undefined);
+        await target.writeAt(Buffer.alloc(10_000, 1), 0);
+        await target.resize(12_345);
+        await target.resize(9_001);
         target.commit();
         assertSame(fs.readFileSync(name), Buffer.alloc(9_001, 1));
       }
@@ -159,14 +159,14 @@ describe("file target", () => {
     "allocates the whole disk with falloc, even if the size is known only at the end",
     { skip: skipLoop },
     async () => {
-      await withExt4(64 * MIB, (folder) => {
+      await withExt4(64 * MIB, async (folder) => {
         for (const sizeKnown of [true, false]) {
           const name = path.join(folder, `disk-${sizeKnown}.raw`);
           const target = openTarget(name, { preallocate: "falloc" });
-          target.begin(sizeKnown ? DISK_SIZE : undefined);
+          await target.begin(sizeKnown ? DISK_SIZE : undefined);
           assert.equal(target.zeros.startsZeroed, true);
-          target.writeAt(Buffer.alloc(5000, 9), MIB);
-          target.resize(DISK_SIZE);
+          await target.writeAt(Buffer.alloc(5000, 9), MIB);
+          await target.resize(DISK_SIZE);
           target.commit();
           assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
           assert.deepEqual(target.findings.of("unmet-option"), []);
@@ -191,9 +191,9 @@ describe("file target", () => {
   });
 
   it("asks for a stream's zeros from the start if fallocate is unsupported", { skip: skipLoop }, async () => {
-    await withExt2(8 * MIB, (folder) => {
+    await withExt2(8 * MIB, async (folder) => {
       const target = openTarget(path.join(folder, "disk.raw"), { preallocate: "falloc" });
-      target.begin(undefined);
+      await target.begin(undefined);
       target.abort();
       assert.equal(target.zeros.startsZeroed, false);
     });
@@ -208,14 +208,14 @@ describe("file target", () => {
     ];
   for (const { name, options, act } of tight) {
     it(`fails with TARGET_NO_SPACE on ${name}, and leaves no file`, { skip: skipMounts }, async () => {
-      await withTmpfs(4 * MIB, (folder) => {
+      await withTmpfs(4 * MIB, async (folder) => {
         const target = openTarget(path.join(folder, "disk.raw"), options);
-        assert.throws(
-          () => {
-            target.begin(DISK_SIZE);
+        await assert.rejects(
+          async () => {
+            await target.begin(DISK_SIZE);
             assert.equal(act, "write", "begin should have refused");
-            target.writeAt(Buffer.alloc(DISK_SIZE, 1), 0);
-            target.flush();
+            await target.writeAt(Buffer.alloc(DISK_SIZE, 1), 0);
+            await target.flush();
           },
           { code: "TARGET_NO_SPACE" },
         );
@@ -226,9 +226,9 @@ describe("file target", () => {
   }
 
   it("fails with TARGET_TOO_SMALL above the filesystem's maximum file size", { skip: skipLoop }, async () => {
-    await withExt4(16 * MIB, (folder) => {
+    await withExt4(16 * MIB, async (folder) => {
       const target = openTarget(path.join(folder, "disk.raw"));
-      assert.throws(() => target.begin(32 * 1024 * 1024 * MIB), {
+      await assert.rejects(() => target.begin(32 * 1024 * 1024 * MIB), {
         code: "TARGET_TOO_SMALL",
         message: /35184372088832.*file too large/,
       });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { ScratchNeeded } from "../../../../importer/engine/stream/spill-file.ts";
+import { ScratchNeeded, spillInto } from "../../../../importer/engine/stream/spill-file.ts";
 import { TargetError } from "../../../../importer/errors.ts";
 import { openLog } from "../../../../importer/worker/log.ts";
 import { workerPaths } from "../../../../importer/worker/paths.ts";
@@ -12,7 +12,6 @@ import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts
 import { requireMounts } from "../../../support/tools.ts";
 
 const MIB = 1024 * 1024;
-const PIECE = Buffer.alloc(64 * 1024, 1);
 
 function locationIn(data: string, scratch: string, kind = "filesystem") {
   const lines: string[] = [];
@@ -25,12 +24,7 @@ describe("WorkerSpill", { skip: requireMounts() }, () => {
     await withTemporaryFolder(async (scratch) => {
       for (const kind of ["filesystem", "block"] as const) {
         const { location, lines } = locationIn("/nowhere", scratch, kind);
-        const spill = location.open(Infinity);
-        spill.write(PIECE, 0);
-        const back = Buffer.alloc(PIECE.length);
-        spill.read(back, 0);
-        assert.ok(back.equals(PIECE));
-        spill.close();
+        assert.equal(location.folder(Infinity), scratch);
         assert.match(lines.join(""), /spilling to the scratch volume/);
         assert.deepEqual(fs.readdirSync(scratch), []);
       }
@@ -40,13 +34,13 @@ describe("WorkerSpill", { skip: requireMounts() }, () => {
   it("uses a filesystem volume that has the free space asked for", async () => {
     await withTmpfs(7 * MIB, (data) => {
       const { location, lines } = locationIn(data, "/nowhere");
-      location.open(7 * MIB).close();
+      location.folder(7 * MIB);
       assert.match(lines.join(""), /spilling to the target volume/);
-      assert.throws(() => location.open(7 * MIB + 1, true), ScratchNeeded);
+      assert.throws(() => location.folder(7 * MIB + 1, true), ScratchNeeded);
       assert.doesNotMatch(lines.join(""), /may be too small/);
-      location.open(7 * MIB + 1, false).close();
+      location.folder(7 * MIB + 1, false);
       assert.match(lines.join(""), /may be too small/);
-      assert.throws(() => locationIn(data, "/nowhere", "block").location.open(0), ScratchNeeded);
+      assert.throws(() => locationIn(data, "/nowhere", "block").location.folder(0), ScratchNeeded);
     });
   });
 
@@ -55,7 +49,7 @@ describe("WorkerSpill", { skip: requireMounts() }, () => {
       const [full, broken] = ["TARGET_NO_SPACE", "TARGET_IO"].map((code) => new TargetError(code, code));
       const [beside, apart] = ["/nowhere", folder].map((scratch) => locationIn(folder, scratch).location);
       assert.throws(() => beside.explain(full), full);
-      for (const location of [beside, apart]) location.open(0).close();
+      for (const location of [beside, apart]) location.folder(0);
       assert.throws(() => beside.explain(full), ScratchNeeded);
       assert.throws(() => beside.explain(broken), broken);
       assert.throws(() => apart.explain(full), full);
@@ -63,13 +57,14 @@ describe("WorkerSpill", { skip: requireMounts() }, () => {
   });
 
   it("takes no space for zeros", async () => {
-    await withTmpfs(MIB, (data) => {
+    await withTmpfs(MIB, async (data) => {
       const bytes = Buffer.alloc(8 * MIB)
         .fill(1, MIB - 5, MIB + 5)
         .fill(2, 3 * MIB, 3 * MIB + 1);
-      const [spill, back] = [locationIn(data, "/nowhere").location.open(0), Buffer.alloc(8 * MIB, 9)];
+      const [spill, back] = [spillInto(data), Buffer.alloc(8 * MIB, 9)];
       try {
-        spill.write(bytes, 100);
+        await spill.write(bytes, 100);
+        await spill.sync();
         spill.read(back, 100);
       } finally {
         spill.close();
@@ -81,7 +76,7 @@ describe("WorkerSpill", { skip: requireMounts() }, () => {
   it("treats a full scratch volume as absent", async () => {
     await withTmpfs(4 * MIB, (scratch) => {
       fs.writeFileSync(path.join(scratch, "filler"), Buffer.alloc(4 * MIB));
-      assert.throws(() => locationIn("/nowhere", scratch, "block").location.open(0), ScratchNeeded);
+      assert.throws(() => locationIn("/nowhere", scratch, "block").location.folder(0), ScratchNeeded);
     });
   });
 });

@@ -3,7 +3,7 @@
  */
 import { FormatError } from "../../../formats/errors.ts";
 import type { FormatErrorCode } from "../../../formats/errors.ts";
-import { asError, SourceError, TargetError } from "../../errors.ts";
+import { asError, errnoName, SourceError, TargetError } from "../../errors.ts";
 import type { SourceErrorCode, TargetErrorCode } from "../../errors.ts";
 import type { ErrorContext } from "../../../formats/errors.ts";
 import type { Remedy } from "../../../formats/remedy.ts";
@@ -27,7 +27,7 @@ export function describeError(error: unknown, depth = 0): ThreadError {
     name: shown.name,
     message: shown.message,
     stack: shown.stack,
-    code: "code" in shown && typeof shown.code === "string" ? shown.code : undefined,
+    code: errnoName(shown) ?? ("code" in shown && typeof shown.code === "string" ? shown.code : undefined),
     remedy: known ? error.advice : undefined,
     context: known ? error.context : {},
     cause: shown.cause === undefined || depth === MAX_CAUSES ? undefined : describeError(shown.cause, depth + 1),

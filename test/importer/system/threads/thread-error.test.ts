@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../../formats/errors.ts";
-import { describeError, reviveError } from "../../../../importer/engine/threads/thread-error.ts";
+import { describeError, reviveError } from "../../../../importer/system/threads/thread-error.ts";
 import { SourceError, TargetError } from "../../../../importer/errors.ts";
 
 /** Serialises and revives an error as postMessage does. */

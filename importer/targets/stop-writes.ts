@@ -1,0 +1,37 @@
+/**
+ * Ends the writes to a target that is about to be aborted. While its storage pauses, that can take any time.
+ */
+import type { Warning } from "../../formats/disk-format.ts";
+import { openStorage } from "./storage-calls.ts";
+import type { BaseTarget, Target } from "./target.ts";
+
+/** Takes the long waits off `abort`, which runs on the main thread. Nothing may be written afterwards. It never rejects. */
+export async function stopWrites({
+  kind,
+  thread,
+  writer,
+}: BaseTarget & Partial<Pick<Target, "writer">>): Promise<void> {
+  await thread.pending.settled();
+  if (writer === undefined || !thread.isRunning) return;
+  const storage = openStorage(thread, writer);
+  try {
+    await storage.call("close", []);
+    // Aborting a device flushes it, and with that all data that is still in the page cache.
+    if (kind === "block-device") await storage.call("flush", []);
+  } catch {
+    // The import has failed already.
+  }
+}
+
+/** Tells the user why an interrupt takes no effect, until the result is disposed. */
+export function explainSlowStop(
+  { name, thread }: BaseTarget,
+  signal: AbortSignal,
+  onNote: ((note: Warning) => void) | undefined,
+): Disposable {
+  const message = `a write to ${name} is still pending; decant stops as soon as the storage answers`;
+  return thread.pending.onPause(
+    () => signal.aborted,
+    () => onNote?.({ code: "TARGET_NOTE", message }),
+  );
+}

@@ -1,0 +1,101 @@
+/**
+ * The calls on a file or device that may wait for its storage. They run on the target's writer thread.
+ */
+import fs from "node:fs";
+import { MIB } from "../../formats/helpers/bytes.ts";
+import { targetCall, toTargetError } from "../errors.ts";
+import { loadKernel } from "../system/kernel.ts";
+import type { Errno, Kernel } from "../system/kernel.ts";
+import { Hosted } from "../system/threads/hosted.ts";
+import type { Thread } from "../system/threads/thread.ts";
+import { recheckMark } from "./device/ownership.ts";
+import { PositionedWriter } from "./positioned-writer.ts";
+import type { WriterSpec } from "./positioned-writer.ts";
+import { piecesOf } from "./range-set.ts";
+import type { Range } from "./range-set.ts";
+import { ZeroCommands } from "./zero-commands.ts";
+import type { ZeroStep } from "./zero-ranges.ts";
+
+interface StorageSpec {
+  readonly writer: WriterSpec;
+  readonly kernelCalls: boolean;
+  /** Keep zeroed ranges allocated. */
+  readonly preallocate: boolean;
+}
+
+export type Storage = Hosted<StorageCalls>;
+
+export function openStorage(thread: Thread, writer: WriterSpec, kernel?: Kernel, preallocate = false): Storage {
+  const spec = { writer, kernelCalls: kernel !== undefined, preallocate };
+  return new Hosted(thread, "storage", spec, () => new StorageCalls(spec, kernel));
+}
+
+/** Writes a long range of zeros. */
+export async function* writeZeros(storage: Storage, range: Range): AsyncGenerator<ZeroStep, void> {
+  for (const [start, end] of piecesOf([range], MIB)) {
+    await storage.queue(end - start, "zeroes", [start, end - start]);
+    yield ["written", end - start];
+  }
+}
+
+/** See `ZeroCommands.zero`. */
+export function zeroByCommand(storage: Storage, range: Range, mayAllocate = true): Promise<boolean> {
+  storage.thread.expect(range[1] - range[0]);
+  return storage.call("zeroByCommand", [range, mayAllocate]);
+}
+
+/** Every method throws TargetError. */
+export class StorageCalls extends PositionedWriter {
+  readonly #spec: WriterSpec;
+  readonly #kernel: Kernel | undefined;
+  readonly #commands: ZeroCommands;
+
+  constructor({ writer, kernelCalls, preallocate }: StorageSpec, kernel = kernelCalls ? loadKernel() : undefined) {
+    super(writer);
+    const { fd, sectorSize, capacity = Infinity } = (this.#spec = writer);
+    this.#kernel = kernel;
+    this.#commands = new ZeroCommands({
+      fd,
+      sectorSize,
+      capacity,
+      preallocate,
+      kernel,
+      writeZeros: this.zeroes.bind(this),
+    });
+  }
+
+  /** Does nothing, so awaiting it only waits for the thread's earlier calls. */
+  catchUp(): undefined {
+    return undefined;
+  }
+
+  zeroByCommand([start, end]: Range, mayAllocate: boolean): boolean {
+    recheckMark(this.#spec.ownership);
+    return targetCall(`zero ${end - start} bytes at ${start} of`, this.#spec.name, () =>
+      this.#commands.zero(start, end - start, mayAllocate),
+    );
+  }
+
+  allocate(size: number): Errno | undefined {
+    return this.#kernel === undefined ? "ENOSYS" : this.#kernel.fallocate(this.#spec.fd, "allocate", 0, size);
+  }
+
+  /** @param doing see `toTargetError` */
+  setLength(size: number, doing: string): void {
+    this.#afterWrites(doing, (fd) => fs.ftruncateSync(fd, size));
+  }
+
+  flush(): void {
+    this.#afterWrites("flush", this.#spec.temporary === undefined ? fs.fsyncSync : fs.fdatasyncSync);
+  }
+
+  #afterWrites(doing: string, action: (fd: number) => void): void {
+    const { fd, name, temporary } = this.#spec;
+    this.drain();
+    try {
+      action(fd);
+    } catch (error) {
+      throw toTargetError(error, doing, name, temporary?.remedy);
+    }
+  }
+}
