@@ -53,6 +53,7 @@ export const OPTION = {
   follow: shared("--follow", "follow"),
   followDir: shared("--follow-dir", "followDir"),
   force: shared("--force", "force"),
+  limitWriteRate: option("-r", "limitWriteRate"),
   fileOrder: shared("--file-order", "fileOrder"),
   forceShare: shared("--force-share", "forceShare"),
   format: override("format"),

@@ -90,7 +90,7 @@ export function addQemuImgOptions(command: Command): Command {
     .option("-n", "require the target to be an existing block device")
     .addOption(sourceCacheOption())
     .addOption(
-      new Option("-r <rate>", "--limit-rate, but 10M is binary, and 0 is no limit")
+      new Option("-r <rate>", "limit reads and also writes, unlike --limit-rate; 10M is binary, and 0 is no limit")
         .argParser((rate) => parseQuantity(rate.replace(/[kmgtpe]$/i, "$&i")))
         .conflicts("limitRate"),
     )
@@ -150,6 +150,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
     preallocate: sparse === 0 ? "full" : preallocate,
     direct: flags.direct === true || isDirectMode(cache),
     limitRate: rate || flags.limitRate,
+    limitWriteRate: rate || undefined,
     directSource: isDirectMode(sourceCache),
   };
 }

@@ -23,6 +23,7 @@ const isBetween = (value: unknown, min: number, max: number): boolean =>
 const TEXT: Rule = ["a string", isText];
 const PATHS: Rule = ["a path or an array of paths", (value) => [value].flat().every(isText)];
 const FUNCTION: Rule = ["a function", (value) => typeof value === "function"];
+const RATE: Rule = ["at least 1 byte per second", (value) => isBetween(value, 1, Number.MAX_SAFE_INTEGER)];
 const FLAG: Rule = ["a boolean", (value) => typeof value === "boolean"];
 
 const COMMON_RULES: Rules<CommonOptions> = {
@@ -43,7 +44,7 @@ const COMMON_RULES: Rules<CommonOptions> = {
   memoryLimit: ["a positive number of bytes", (value) => Number.isSafeInteger(value) && Number(value) > 0],
   headers: ["an object of strings or an array of [name, value] pairs", areHeaders],
   netrcFile: TEXT,
-  limitRate: ["at least 1 byte per second", (value) => isBetween(value, 1, Number.MAX_SAFE_INTEGER)],
+  limitRate: RATE,
   outageTimeout: [`a number of seconds up to ${MAX_STALL_SECONDS}`, (value) => isBetween(value, 0, MAX_STALL_SECONDS)],
   stallTimeout: [
     `a positive number of seconds up to ${MAX_STALL_SECONDS}`,
@@ -105,6 +106,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   resume: FLAG,
   scratch: TEXT,
   onProgress: FUNCTION,
+  limitWriteRate: RATE,
   fileOrder: FLAG,
   onNote: FUNCTION,
 };

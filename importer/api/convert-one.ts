@@ -82,6 +82,7 @@ export async function convertOne(
     report.usage,
     performance.now() - started,
     rateLimit ?? call.rateLimit,
+    opened.target.kind === "null" ? undefined : options.limitWriteRate,
   );
   return {
     source: opened.source.name,

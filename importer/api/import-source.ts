@@ -166,6 +166,7 @@ function toRunOptions(options: ConvertOptions, call: Call, policy: Policy): Omit
     verify: options.verify === true,
     digest: options.digest === true,
     reflink: options.reflink === true,
+    limitWriteRate: options.limitWriteRate,
     fileOrder: options.fileOrder === true,
     strict: options.strict === true,
     warnings: call.warnings,

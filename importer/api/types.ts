@@ -131,6 +131,8 @@ export type ConvertOptions = ImageOptions &
     directSource: boolean;
     /** Reads a local image from start to end, for storage that seeks slowly. The target may become fragmented. */
     fileOrder: boolean;
+    /** The most bytes of the disk's data to write per second. Zeros do not count. */
+    limitWriteRate: number;
     /** Reflinks data from a local image instead of copying it. Works on XFS and Btrfs. */
     reflink: boolean;
     /** Trusts that a target device already reads as zeros. */

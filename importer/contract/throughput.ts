@@ -55,7 +55,7 @@ export function throughputText(
 ): string {
   const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate((bytesWritten + bytesFilled) / seconds)}`;
   if (limitRate !== undefined)
-    return `${rates}; limited by ${wordRemedy(OPTION.limitRate, to) ?? "a rate limit"} to ${showRate(limitRate)}`;
+    return `${rates}; limited by ${wordRemedy(bottleneck === "target" ? OPTION.limitWriteRate : OPTION.limitRate, to) ?? "a rate limit"} to ${showRate(limitRate)}`;
   return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to, cpuUse)}`;
 }
 

@@ -34,6 +34,8 @@ export interface RunOptions extends Budget {
   /** Open the files that a local image refers to, such as backing files and VMDK extents. A DataVolume cannot set it. */
   readonly follow?: boolean;
   readonly followDirs?: readonly string[];
+  /** Bytes per second. */
+  readonly limitWriteRate?: number | undefined;
   readonly fileOrder?: boolean;
   /** Gets a note that the user should see while the import runs. */
   readonly onNote?: (note: Warning) => void;

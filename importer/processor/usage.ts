@@ -40,11 +40,12 @@ export function stagesOf({ stages }: Pick<Usage, "stages">): Stages {
 }
 
 /** @param elapsedMs see `bottleneckOf` */
-export function throughputOf(usage: Usage, elapsedMs: number, limit?: RateLimit): Throughput {
+export function throughputOf(usage: Usage, elapsedMs: number, limit?: RateLimit, writeRate = Infinity): Throughput {
   const { bytesRead, bytesWritten, bytesFilled, times } = usage;
   const machine = readMachine();
   const isLimited = limit !== undefined && isMostOfRun(limit.limitingMs, elapsedMs);
-  const bottleneck = isLimited ? "source" : bottleneckOf(times, machine, elapsedMs);
+  const limitsWrites = isMostOfRun((1000 * bytesWritten) / writeRate, elapsedMs);
+  const bottleneck = isLimited ? "source" : limitsWrites ? "target" : bottleneckOf(times, machine, elapsedMs);
   const cpuUse = cpuUseOf(usage, machine, bottleneck);
   return {
     bytesRead,
@@ -53,6 +54,7 @@ export function throughputOf(usage: Usage, elapsedMs: number, limit?: RateLimit)
     seconds: Math.ceil(elapsedMs) / 1000,
     bottleneck,
     cpuUse,
+    ...(limitsWrites && { limitRate: writeRate }),
     ...(isLimited && { limitRate: limit.bytesPerSecond }),
   };
 }

@@ -18,6 +18,8 @@ import { DiskSums } from "../disk-sums.ts";
 import { beyondEnd, decodingFailed } from "../extent-errors.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "./job.ts";
 import type { Job, JobResult } from "./job.ts";
+import { waitToWrite } from "./write-limit.ts";
+import type { WriteLimit } from "./write-limit.ts";
 import { openReflink } from "../reflink.ts";
 import type { Reflink } from "../reflink.ts";
 import { splitZeros } from "../../io/zero-search.ts";
@@ -34,6 +36,7 @@ export interface ExecutorSpec {
   readonly reflink?: boolean;
   /** Shared memory for the disk's checksums (a DiskSums). All decoded data is added to them, for later verification. */
   readonly sums?: SharedArrayBuffer | undefined;
+  readonly limit?: WriteLimit | undefined;
   readonly decoders: DecoderChoice;
   readonly counters: SharedArrayBuffer;
   /** A flag shared by all threads; once it is set, the rest of a job is abandoned. */
@@ -57,7 +60,7 @@ export class JobExecutor {
   readonly #reflink: Reflink | undefined;
   readonly #sums: DiskSums | undefined;
   readonly #decoder: BlockDecoder;
-  readonly #stopped: Int32Array | undefined;
+  readonly #stopped: Int32Array;
   #gathered = Buffer.alloc(0);
   #gatheredLength = 0;
   #gatheredOffset = 0;
@@ -72,7 +75,7 @@ export class JobExecutor {
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
     this.#sums = spec.sums && new DiskSums(spec.sums);
     this.#decoder = createBlockDecoder(spec.decoders);
-    this.#stopped = spec.stopped === undefined ? undefined : new Int32Array(spec.stopped);
+    this.#stopped = new Int32Array(spec.stopped ?? new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   }
 
   /** @throws FormatError FORMAT_CORRUPT where the bytes do not decode; TargetError */
@@ -81,7 +84,7 @@ export class JobExecutor {
     this.#crc = job.needsCrc === true ? 0 : undefined;
     const { bytes, items, positions } = job;
     for (let row = 0; row < items.length / ITEM_FIELDS;) {
-      if (this.#stopped !== undefined && Atomics.load(this.#stopped, 0) !== 0) break;
+      if (Atomics.load(this.#stopped, 0) !== 0) break;
       if (itemField(items, row, ITEM.encoding) === PLAIN) row = this.#plain(job, row);
       else {
         const at = positions[row] as number;
@@ -157,6 +160,16 @@ export class JobExecutor {
     this.#put(this.#gathered.subarray(0, length), this.#gatheredOffset);
   }
 
+  #write(bytes: Uint8Array, offset: number): void {
+    const { limit, heartbeat } = this.#spec;
+    if (limit === undefined || this.#writer === undefined) return this.#writer?.write(bytes, offset);
+    for (let at = 0; at < bytes.length; at += limit.pieceLength) {
+      const piece = bytes.subarray(at, at + limit.pieceLength);
+      waitToWrite(limit, piece.length, this.#stopped, heartbeat);
+      this.#writer.write(piece, offset + at);
+    }
+  }
+
   /** @param hostOffset where the image file stores these bytes unencoded, if it does */
   #put(bytes: Uint8Array, offset: number, hostOffset?: number): void {
     if (this.#crc !== undefined) this.#crc = crc32(bytes, this.#crc);
@@ -172,7 +185,7 @@ export class JobExecutor {
       const before = performance.now();
       const isShared = hostOffset !== undefined && this.#reflink?.(hostOffset + start, offset + start, end - start);
       if (isShared === true) this.counters.add("bytesShared", end - start);
-      else this.#writer?.write(bytes.subarray(start, end), offset + start);
+      else this.#write(bytes.subarray(start, end), offset + start);
       writeMs += performance.now() - before;
       this.counters.add("bytesWritten", end - start);
       this.counters.add("writes", 1);

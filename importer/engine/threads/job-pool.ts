@@ -40,6 +40,8 @@ export class JobPool {
     this.#plan = plan;
     this.#writer = writer;
     this.#add(writer);
+    // Under a limit, even a tiny image would block the main thread for long.
+    if (spec.limit !== undefined) writer.expect(Infinity);
     this.#growTo(plan.atStart);
   }
 
