@@ -25,7 +25,7 @@ const ALL = Object.keys(SOURCES).join(" ");
 /** The sources for which an option gets no note, if they hold a bare image and the target is a file. */
 const TABLE = {
   "signal env onProgress onNote format unwrap overlays size checksum checksumFile verify digest strict": ALL,
-  "threads memoryLimit scratch force outputFormat compression compressionLevel direct preallocate": ALL,
+  "threads memoryLimit scratch force outputFormat compression compressionLevel direct preallocate limitWriteRate": ALL,
   // These have their own error, warning or note.
   "snapshot join resume reflink extentSizeHint nocow": ALL,
   service: "http",
@@ -38,7 +38,7 @@ const TABLE = {
   stallTimeout: "http s3 gcs registry nbd vi",
   limitRate: ALL.replace("blank ", ""),
   "follow followDir": "file",
-  forceShare: "file stdin",
+  "forceShare fileOrder": "file stdin",
   directSource: "file stdin layout",
   member: "layout registry vi",
   "configuration assumeZero unwrittenIsZero": "",

@@ -7,8 +7,10 @@ import { STDIN_PATH } from "../../../importer/sources/standard-input.ts";
 import { openNullTarget } from "../../../importer/targets/null.ts";
 
 /** Of a run whose event loop was never idle. */
-function usageOf(path) {
-  const meter = new Meter({ path, transferred: () => ({ bytes: 9, waitedMs: 50 }) }, openNullTarget().zeros);
+function usageOf(path, pauses = {}) {
+  const pending = { pauseMs: 0, allPausesMs: 0 };
+  const meter = new Meter({ path, transferred: () => ({ bytes: 9, waitedMs: 50 }) }, openNullTarget().zeros, pending);
+  Object.assign(pending, pauses);
   const totals = { ...new Counters().totals(), readMs: 200, writeMs: 1000.06, compressMs: 600 };
   meter.countJobs({ threads: 4, totals: () => totals });
   return meter.usage();
@@ -31,6 +33,11 @@ describe("the usage of a run", () => {
   it("averages the threads' times for the verdict", () => {
     const { sourceMs, targetMs } = usageOf("disk").times;
     assert.deepEqual([sourceMs, Math.round(targetMs)], [100, 100]);
+  });
+
+  it("counts a pause that still lasts, and one that no job has timed", () => {
+    const targetMs = (pauses) => Math.round(usageOf("disk", pauses).times.targetMs);
+    assert.deepEqual([{ pauseMs: 5000, allPausesMs: 5000 }, { allPausesMs: 9000 }].map(targetMs), [5100, 9000]);
   });
 
   it("adds up over the layers of a chain", () => {
