@@ -116,6 +116,7 @@ describe(
     }
 
     it("names the declaration if the zeros fill the pool", async (t) => {
+      writeInline(t);
       t.mock.method(loadKernel(), "blockZeroOut", () => "ENOSPC");
       await assert.rejects(withoutCommand("zeros", "qcow2"), {
         code: "TARGET_NO_SPACE",

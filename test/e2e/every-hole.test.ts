@@ -15,6 +15,8 @@ import { dice } from "../support/builders/mutated-images.ts";
 import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { pick } from "../support/servers/random-server.ts";
+import { inlineLimit } from "../support/system/inline-writes.ts";
+import { withLoopDevice } from "../support/system/loop-device.ts";
 import { OLD, withMirror } from "../support/system/mirror-leg.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
@@ -78,10 +80,25 @@ async function runCase(seed, folder) {
 const skip = requireLoopDevices() || requireTools("qemu-img", "qemu-io");
 
 it("writes or zeroes every byte of the disk and none after it, in any order of completion", { skip }, async () => {
-  for (const seed of seeds(CASES, { first: 1 }))
+  for (const seed of seeds(CASES, { first: 1, tests: 2 }))
     await assert.doesNotReject(
       withTemporaryFolder((folder) => runCase(seed, folder)),
       `FUZZ_SEED=${seed}`,
+    );
+});
+
+it("replaces all old data under the disk, wherever the writer thread takes over", { skip }, async () => {
+  for (const seed of seeds(CASES / 4, { first: 1, tests: 2 }))
+    await withTemporaryFolder((folder) =>
+      withLoopDevice({ size: CAPACITY }, async (device) => {
+        const roll = dice(seed);
+        const { image, disk, options } = drawImport(roll, folder);
+        using _ = inlineLimit(roll(8 * MIB));
+        const expected = fs.readFileSync(device).fill(0, 0, options.size);
+        expected.set(disk);
+        await convert(image, device, { ...options, threads: 1 + roll(3) });
+        assert.ok(fs.readFileSync(device).equals(expected), `FUZZ_SEED=${seed}`);
+      }),
     );
 });
 

@@ -6,6 +6,7 @@ import fs from "node:fs";
 import { loadKernel } from "../../../importer/system/kernel.ts";
 import { WriteQueue } from "../../../importer/targets/write-queue.ts";
 import { dice } from "../builders/mutated-images.ts";
+import { inlineLimit } from "./inline-writes.ts";
 import { withLoopDevice } from "./loop-device.ts";
 
 export const OLD = 0xee;
@@ -19,6 +20,7 @@ export async function withMirror({ size, sectorSize = 512, canUnmap = false, see
     };
     const zero = (errno, offset, length) => errno ?? void leg.fill(0, offset, offset + length);
     using patches = new DisposableStack();
+    patches.use(inlineLimit(Infinity));
     // A mock of node:test would keep every buffer.
     const wrap = (object, name, wrapper) => {
       const real = object[name];
