@@ -175,7 +175,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     overlays: overlay,
     signal: io.signal,
     onProgress: display?.update,
-    // With both, programs expect nothing but JSON on standard error.
+    // With --json and --progress json, programs expect nothing but JSON on standard error.
     onNote: json && progress === "json" ? undefined : onNote,
   };
   const result = await (allDisks ? convertAllDisks : convert)(source, target, options).finally(display?.stop);

@@ -188,7 +188,7 @@ export class Call {
     const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
     const whole = await this.#withSiblings(source, join, allDisks);
-    // The other types limit their own connections.
+    // Other types of source apply the rate limit to their own connections.
     return type === "file" || type === "stdin" ? this.#throttled(whole) : whole;
   }
 

@@ -34,7 +34,7 @@ const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4
 /** Hooks that convertAllDisks() uses when the disk is one of several. */
 export interface ConvertHooks {
   readonly role?: Role;
-  /** The limit under which the archive is read. */
+  /** The rate limit under which the archive is read. */
   readonly rateLimit?: Call["rateLimit"];
   /** Called with each target that is opened, so that the caller can commit all disks together at the end. */
   readonly onTarget?: (target: Target) => void;

@@ -213,7 +213,7 @@ export interface ConvertResult {
    * process, so other work in it counts too.
    */
   readonly bottleneck?: Bottleneck;
-  /** The rate limit in bytes per second, if that made the source the bottleneck. */
+  /** The limit on reads or writes in bytes per second, if that set the speed. */
   readonly limitRate?: number;
   /** Where the CPU time went, if the CPU or its limit was the bottleneck, or if other programs took the cores. */
   readonly cpuUse?: CpuUse;

@@ -17,7 +17,7 @@ export interface Throughput {
   readonly bytesFilled?: number;
   readonly seconds: number;
   readonly bottleneck?: Bottleneck | undefined;
-  /** The rate limit in bytes per second, if that made the source the bottleneck. */
+  /** The limit on reads or writes in bytes per second, if that set the speed. */
   readonly limitRate?: number;
   readonly cpuUse?: CpuUse | undefined;
 }

@@ -34,7 +34,7 @@ type Failure = keyof typeof FATES;
 type Fate = { failure: Failure; checkpoint: "keep" | "discard"; copy: "keep" | "discard" | "restart" };
 
 export interface Attempt {
-  /** Whether it has begun to write the disk. */
+  /** Whether the attempt has begun to write the disk. */
   readonly hasBegun: boolean;
   /** The target's name, if it is a block device. */
   readonly device: string | undefined;
@@ -61,7 +61,7 @@ function classify(error: unknown, { hasBegun, device, copy }: Attempt): Failure 
     return copy?.isVerified === true ? "changedUnderChecksum" : "changed";
   }
   if (error instanceof FormatError && error.code === "FORMAT_CORRUPT") return "damaged";
-  // A device gains nothing from the copy's space.
+  // The copy is not stored on the device, so dropping it would free no space there.
   const lacksSpace = isFull(error)
     ? !device || error.context.path !== device
     : error instanceof ScratchNeeded && !device;

@@ -47,7 +47,7 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
   readonly asOneStream: boolean;
   /** An earlier attempt needed a spill file as a stream. */
   readonly needsRanges?: boolean;
-  /** The target's. Without them, every download is read in order, so that its copy can resume it. */
+  /** The target's checkpoints. Without them, every download is read in order, so that its copy can resume it. */
   readonly checkpoints?: { readonly exists: boolean } | undefined;
   /** Set if a download that is read in order is to be resumable. */
   readonly copy?: DownloadCopy | undefined;

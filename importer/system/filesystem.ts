@@ -1,5 +1,5 @@
 /**
- * The one reading of a filesystem's kind and space. A lint rule keeps other code from calling statfs.
+ * Reads a filesystem's kind and space. A lint rule keeps other code from calling statfs.
  */
 import fs from "node:fs";
 import { osPath } from "./os-path.ts";

@@ -19,7 +19,7 @@ import { requestedBytes } from "./target/claim-size.ts";
 import { requestedScratchSize } from "./upload/scratch-size.ts";
 
 interface Shortage {
-  /** The scratch PVCs that take what the disk lacks. */
+  /** The scratch PVCs that use the quota or space that the disk lacks. */
   readonly holders: readonly Claim[];
   /** The holders that the disk may ask for. */
   readonly available: readonly Claim[];

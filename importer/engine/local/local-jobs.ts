@@ -7,7 +7,7 @@ import type { Span } from "../../io/pieces.ts";
 import { ITEM, ITEM_FIELDS, itemField, PLAIN } from "../jobs/job.ts";
 import { ENCODED_RUN_LENGTH, RUN_LENGTH } from "../jobs/planner.ts";
 
-/** Limits the reads that one job has pending. */
+/** Limits the reads of one job. */
 export const MAX_ROWS = 512;
 
 /** A shorter gap is read through. A whole cluster of the usual size is not, since another job will read it. */

@@ -88,7 +88,7 @@ function inheritedAttributes({ fd, finalPath }: NewFile, kernel: Kernel): InodeA
   return attributesAt(path.dirname(finalPath), O_TMPFILE | fs.constants.O_RDWR, kernel) ?? readAttributes(fd, kernel);
 }
 
-/** Reports what was asked for in vain. A target that is no file has no `fd`. */
+/** Warns of requested attributes that the target did not get. Only a file has an `fd`. */
 export function reportUnmet(
   { name, findings, fd, kernel }: Pick<NewFile, "name" | "findings"> & Partial<NewFile>,
   { extentSizeHint = 0, nocow = false }: FileAttributes,
