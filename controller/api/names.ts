@@ -168,7 +168,7 @@ export const ANNOTATIONS = {
   scratchWantedBy: "decant.dev/scratch-wanted-by",
   /** Passes to the next worker too: whether that disk was finished or deleted at the last try to get the volume back. */
   scratchRetried: "decant.dev/scratch-retried",
-  /** On the PVC that an upload fills: an image was refused for lack of scratch space, so the upload no longer yields. */
+  /** On the PVC that an upload fills: an attempt has failed, so the upload no longer yields its scratch volume. */
   scratchNeeded: "decant.dev/scratch-needed",
   /** On an upload's scratch PVC: other disks cannot have its room at present. */
   scratchInUse: "decant.dev/scratch-in-use",

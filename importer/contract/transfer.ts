@@ -30,9 +30,9 @@ export const STATE_PATH = "/state";
 /**
  * - `busy`: it serves a request, or holds a finished or resumable upload
  * - `idle`: replacing it loses nothing
- * - `needs-scratch`: it is idle, and has refused an image for lack of scratch space
+ * - `failed`: it is idle, and an attempt has failed, so its client is likely to try again
  */
-export const UPLOAD_STATES = ["busy", "idle", "needs-scratch"] as const;
+export const UPLOAD_STATES = ["busy", "idle", "failed"] as const;
 
 export type UploadState = (typeof UPLOAD_STATES)[number];
 

@@ -48,7 +48,7 @@ export class TemporaryFile implements Spill {
   constructor(folder: string, thread = new Thread(), setting: Remedy = OPTION.scratch) {
     const remedy = {
       local: advise`${CHECK_SCRATCH}, or choose another directory with ${setting}.`,
-      upload: `${CHECK_SCRATCH}. For a larger scratch volume, set the annotation decant.dev/scratch-size and delete the upload's pod.`,
+      upload: `${CHECK_SCRATCH}. For a larger scratch volume, set the annotation decant.dev/scratch-size.`,
       pod: `${CHECK_SCRATCH}.`,
     };
     const file = { fd: openUnnamed(folder, remedy), name: `a temporary file in ${folder}`, temporary: { remedy } };

@@ -200,11 +200,23 @@ describe("a POST to the upload worker", options, () => {
           /needs a temporary file.*no scratch volume: a quota.*decant convert/,
         );
         const state = { ...worker.endpoint, ...site.identity(CONTROLLER_IDENTITY), path: STATE_PATH };
-        assert.equal((await send(state)).text, "needs-scratch");
+        assert.equal((await send(state)).text, "failed");
         assert.equal((await send(worker.endpoint, image)).status, 200);
         assertEnding(await worker.ended, UPLOAD_COMPLETE);
         assert.ok(fs.readFileSync(device).subarray(0, patterned.length).equals(patterned));
       });
+    });
+  });
+
+  it("refuses a part of a file, which would pass for a raw disk", async () => {
+    await withTransferSite(async (site) => {
+      const { endpoint } = await site.upload();
+      const statuses = [];
+      for (const range of ["512-1023/1024", "0-511/1024", "0-511/512"])
+        statuses.push(
+          (await send({ ...endpoint, headers: { "content-range": `bytes ${range}` } }, Buffer.alloc(512, 1))).status,
+        );
+      assert.deepEqual(statuses, [400, 400, 200]);
     });
   });
 
@@ -309,7 +321,7 @@ describe("a tus upload", options, () => {
       assert.deepEqual(await ask(), ["busy", 409]);
       form.request.end();
       assert.equal((await form.reply).status, 400);
-      assert.deepEqual(await ask(), ["idle", 204]);
+      assert.deepEqual(await ask(), ["failed", 204]);
     });
   });
 

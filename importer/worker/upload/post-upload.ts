@@ -15,6 +15,7 @@ const FORM_STALL_MS = 30_000;
 
 /** @throws HttpError */
 export async function receivePost(request: IncomingMessage, isForm: boolean, slot: UploadSlot): Promise<void> {
+  refusePart(headerOf(request, "content-range"));
   const form = isForm ? await openForm(request) : undefined;
   const options = Object.fromEntries(UPLOAD_OPTIONS.map((name) => [name, headerOf(request, `x-decant-${name}`)]));
   const declared = isForm ? undefined : headerOf(request, "content-length");
@@ -27,6 +28,16 @@ export async function receivePost(request: IncomingMessage, isForm: boolean, slo
     session.replaceableAt = 0;
   }
   await requireSuccess(session);
+}
+
+/** A part of a file, as `curl -C` sends it, would pass for a raw disk. */
+function refusePart(contentRange = ""): void {
+  const [, first, last, total] = /(\d{1,20})-(\d{1,20})(?:\/(\d{1,20}))?/.exec(contentRange) ?? [];
+  if (Number(first) > 0 || Number(last) + 1 < Number(total))
+    throw new HttpError(
+      400,
+      "Content-Range names only a part of the image: send all of it, or use decant upload, which can resume",
+    );
 }
 
 /** The content of the part named `file`. The stream fails if the form ends inside that part. */

@@ -10,7 +10,7 @@ import type { Worker } from "../worker.ts";
 import type { UploadRequest } from "./convert-upload.ts";
 import { SourceError } from "../../errors.ts";
 import { readConfig } from "../../contract/config.ts";
-import { NoScratchVolume, convertUpload } from "./convert-upload.ts";
+import { convertUpload } from "./convert-upload.ts";
 import { archiveAdvice, sizeToRequest } from "../../contract/failure-text.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
@@ -48,7 +48,6 @@ export class UploadSlot {
   readonly #worker: Worker;
   readonly #completion = Promise.withResolvers<void>();
   #requests = 0;
-  #needsScratch = false;
   #retiredUntil = 0;
 
   constructor(worker: Worker) {
@@ -61,7 +60,7 @@ export class UploadSlot {
 
   get state(): UploadState {
     if (this.#requests > 0 || this.current?.hasFailed === false) return "busy";
-    return this.#needsScratch ? "needs-scratch" : "idle";
+    return this.current === undefined ? "idle" : "failed";
   }
 
   /** Refuses requests from now on, unless it is busy. @returns whether it does */
@@ -107,7 +106,6 @@ export class UploadSlot {
         const fields = CAPACITY_ERRORS.includes(errorCode(error)) ? { summary: TOO_LARGE } : {};
         log.error("the upload failed; waiting for another", error, fields);
         session.hasFailed = true;
-        this.#needsScratch ||= error instanceof NoScratchVolume;
         return failureResponse(error);
       } finally {
         feed.close();

@@ -196,7 +196,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
       const resized = resizedQcow2(user);
       const sendResized = async (): Promise<string> =>
         await post(user, await tokenFor(user, "idle"), fs.readFileSync(resized.file));
-      assert.match(await sendResized(), /the disk third needed.*finish or delete that disk.* 400$/);
+      assert.match(await sendResized(), /the disk third needed.*let that disk finish.* 400$/);
       await cluster.kubectl(["patch", ...quota, "-p", '{"spec":{"hard":{"requests.storage":"2Gi"}}}']);
       await imports.untilClaim("idle-scratch");
       await untilReady(user, "idle");

@@ -164,7 +164,7 @@ describe("an upload that may yield its scratch volume", () => {
   const worker = (cluster) => cluster.find("Pod", TEAM, "cdi-upload-a");
   const status = (cluster) => vm(cluster, "a").status.conditions.find(({ type }) => type === "Running").message ?? "";
   const replacements = ({ writes }) => writes.filter((one) => one === "delete Pod cdi-upload-a").length;
-  const ADVICE = /the disk vm needed its quota or space.*finish or delete that disk/;
+  const ADVICE = /the disk vm needed its quota or space.*let that disk finish/;
 
   async function yielded() {
     const cluster = await withUploads({ a: 1 });
@@ -173,7 +173,7 @@ describe("an upload that may yield its scratch volume", () => {
   }
 
   async function refuseImage(cluster) {
-    cluster.workerStates.set(worker(cluster).metadata.uid, "needs-scratch");
+    cluster.workerStates.set(worker(cluster).metadata.uid, "failed");
     await cluster.settle(10);
   }
 
@@ -233,7 +233,7 @@ describe("an upload that may yield its scratch volume", () => {
     [2, []],
     [3, ["a-scratch"]],
   ] as const) {
-    it(`yields after a failed attempt only if the disk still lacks room: a quota of ${quotaGib} GiB`, async () => {
+    it(`yields after a request that started no upload only if the disk still lacks room: a quota of ${quotaGib} GiB`, async () => {
       const cluster = await withUploads({ a: 1 });
       cluster.isIdle = () => false;
       assert.deepEqual(await addDisk(cluster, 2), ["ErrExceededQuota", "a-scratch"]);
@@ -243,6 +243,15 @@ describe("an upload that may yield its scratch volume", () => {
       assert.deepEqual([stateOf(vm(cluster)), scratchClaims(cluster)], ["ImportInProgress", left]);
     });
   }
+
+  for (const isBusyFirst of [false, true])
+    it(`keeps it for the retry of a failed attempt, if the disk asks ${isBusyFirst ? "during" : "after"} it`, async () => {
+      const cluster = await withUploads({ a: 1 });
+      cluster.workerStates.set(worker(cluster).metadata.uid, isBusyFirst ? "busy" : "failed");
+      await addDisk(cluster, 2);
+      await refuseImage(cluster);
+      assert.deepEqual([replacements(cluster), scratchClaims(cluster)], [0, ["a-scratch"]]);
+    });
 
   it("keeps it while the operator has turned yielding off", async () => {
     const cluster = await withUploads({ a: 1 });
@@ -259,7 +268,7 @@ describe("an upload that may yield its scratch volume", () => {
     const cluster = await withUploads({});
     assert.deepEqual(await addDisk(cluster, 2, UPLOAD), ["UploadReady"]);
     assert.match(messages(cluster), /has no scratch volume.*exceeded quota/);
-    cluster.workerStates.set(cluster.all("Pod")[0].metadata.uid, "needs-scratch");
+    cluster.workerStates.set(cluster.all("Pod")[0].metadata.uid, "failed");
     await setQuota(cluster, 3);
     assert.deepEqual(scratchClaims(cluster), ["vm-scratch"]);
   });

@@ -41,12 +41,12 @@ export function replacementFor(observed: ObservedDataVolume, state: UploadState 
   const { target, worker, cluster } = observed;
   const claim = claimToFill(observed);
   if (state === "busy" || worker === undefined || claim === undefined) return undefined;
-  if (hasOtherSize(observed) || wantedReason(observed) !== undefined) return {};
+  if (hasOtherSize(observed) || reasonToYield(observed, state) !== undefined) return {};
   if (hasScratch(worker)) return undefined;
-  // Nothing tells whether a pool has room, so each refused image and each step of the other disk earns one try.
+  // Nothing tells whether a pool has room, so each failed attempt and each step of the other disk earns one try.
   const stage = stageOfOtherDisk(observed);
   const hasMovedOn = stage !== undefined && stage !== annotationsOf(worker)[ANNOTATIONS.scratchRetried];
-  if (state !== "needs-scratch" && !hasMovedOn) return undefined;
+  if (state !== "failed" && !hasMovedOn) return undefined;
   const options = { isPrime: claim !== target, size: usualScratchSize(observed, claim) };
   return { scratch: scratchClaim(claim, worker, options, cluster) };
 }
@@ -55,9 +55,9 @@ export function replacementFor(observed: ObservedDataVolume, state: UploadState 
 export function replaceIdleWorker(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
   const { observed } = draft;
   const answer = observed.workerAnswer?.uid === worker.metadata.uid ? observed.workerAnswer : undefined;
-  if (answer?.state === "needs-scratch") draft.annotate(claim, { [ANNOTATIONS.scratchNeeded]: "true" });
+  if (answer?.state === "failed") draft.annotate(claim, { [ANNOTATIONS.scratchNeeded]: "true" });
   if (answer?.isRetired === true) {
-    replace(draft, claim, worker);
+    replace(draft, claim, worker, reasonToYield(observed, answer.state));
     return true;
   }
   markScratch(draft, worker, answer?.state);
@@ -66,8 +66,12 @@ export function replaceIdleWorker(draft: DataVolumeDraft, claim: Claim, worker: 
   return false;
 }
 
-function replace(draft: DataVolumeDraft, claim: Claim, worker: Pod): void {
-  const reason = wantedReason(draft.observed);
+/** After a failed attempt the volume stays, because the next attempt may need it and could not get it back. */
+function reasonToYield(observed: ObservedDataVolume, state: UploadState | undefined): string | undefined {
+  return state === "failed" ? undefined : wantedReason(observed);
+}
+
+function replace(draft: DataVolumeDraft, claim: Claim, worker: Pod, reason: string | undefined): void {
   if (reason !== undefined) return giveUpScratch(draft, claim, worker, reason);
   draft.annotate(claim, {
     [ANNOTATIONS.scratchWantedBy]: annotationsOf(worker)[ANNOTATIONS.scratchWantedBy],

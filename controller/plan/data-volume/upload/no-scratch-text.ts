@@ -19,7 +19,7 @@ export function givenUpText(annotations: StringMap): string | undefined {
   const reason = recorded && truncate(recorded, MAX_REASON_BYTES);
   if (disk === undefined) return reason;
   const reasons = new Set([yieldReason(disk), reason].filter(Boolean));
-  return `${[...reasons].join(", and ")} (finish or delete that disk, or add quota or space)`;
+  return `${[...reasons].join(", and ")} (let that disk finish; if the room is still lacking, add quota or space, or set a smaller ${ANNOTATIONS.scratchSize})`;
 }
 
 export function noScratchStatus(worker: Pod | undefined): string | undefined {
