@@ -177,7 +177,14 @@ const TRANSLATIONS: Readonly<Record<string, Translation>> = {
       "Use a filesystem that supports larger files (XFS), or a block device; ext4 with 4 KiB blocks limits files to under 16 TiB.",
   },
   EACCES: { code: "TARGET_DENIED", because: "permission denied", remedy: PERMISSION },
-  EPERM: { code: "TARGET_DENIED", because: "operation not permitted", remedy: PERMISSION },
+  EPERM: {
+    code: "TARGET_DENIED",
+    because: "operation not permitted",
+    remedy: {
+      ...PERMISSION,
+      local: `${PERMISSION.local} On a FUSE mount, allow random writes, as rclone does with --vfs-cache-mode writes.`,
+    },
+  },
   EROFS: { code: "TARGET_DENIED", because: "read-only filesystem or device", remedy: "Mount or attach it read-write." },
   EBUSY: {
     code: "TARGET_BUSY",

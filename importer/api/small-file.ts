@@ -6,6 +6,7 @@ import fs from "node:fs";
 import { toUtf8 } from "../../formats/helpers/text.ts";
 import { UsageError } from "../errors.ts";
 import { osPath } from "../system/os-path.ts";
+import { closeAfterReading } from "../io/read-descriptor.ts";
 
 export interface SmallFile {
   /** The content, converted from UTF-16 to UTF-8 if necessary, and without a byte order mark. */
@@ -26,7 +27,7 @@ export function readSmallFile(file: string, limit: number): SmallFile {
     const stat = fs.fstatSync(fd);
     return { bytes: toUtf8(readUpTo(fd, file, limit)), isOpenToOthers: stat.isFile() && (stat.mode & 0o044) !== 0 };
   } finally {
-    fs.closeSync(fd);
+    closeAfterReading(fd);
   }
 }
 

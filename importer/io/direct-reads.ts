@@ -7,7 +7,7 @@ import type { Warning } from "../../formats/disk-format.ts";
 import { errnoName } from "../errors.ts";
 import { canAlignBuffers } from "../system/direct-io.ts";
 import { isUnsupported, loadKernel } from "../system/kernel.ts";
-import { readSome } from "./read-descriptor.ts";
+import { closeAfterReading, readSome } from "./read-descriptor.ts";
 import type { Descriptor } from "./read-descriptor.ts";
 
 export class DirectReads {
@@ -46,7 +46,10 @@ export function tryDirect(path: string | Buffer, flags: number): Descriptor | un
   if (!canAlignBuffers()) return undefined;
   using opening = new DisposableStack();
   try {
-    const file = { fd: opening.adopt(fs.openSync(path, flags | fs.constants.O_DIRECT), fs.closeSync), direct: true };
+    const file = {
+      fd: opening.adopt(fs.openSync(path, flags | fs.constants.O_DIRECT), closeAfterReading),
+      direct: true,
+    };
     // Some storage accepts the flag, but refuses the reads or needs a larger alignment.
     readSome(file, new Uint8Array(1), 0);
     opening.move();

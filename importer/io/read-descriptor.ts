@@ -71,3 +71,12 @@ class AlignedRead implements Disposable {
     spareBuffers.push(this.buffer);
   }
 }
+
+/** Closes a file that was only read. On a disconnected mount that fails too, which would hide the error of the read. */
+export function closeAfterReading(fd: number): void {
+  try {
+    fs.closeSync(fd);
+  } catch {
+    // Linux has released the descriptor all the same.
+  }
+}

@@ -14,6 +14,7 @@ import type { SourceLocks } from "./source-locks.ts";
 import type { Source } from "./source.ts";
 import type { DirectReads } from "../io/direct-reads.ts";
 import type { Descriptor } from "../io/read-descriptor.ts";
+import { closeAfterReading } from "../io/read-descriptor.ts";
 
 /**
  * Opens `path` for reading only.
@@ -69,7 +70,7 @@ function sourceOf(path: string, opened: Descriptor, locks: SourceLocks | undefin
   try {
     return describe(path, opened, locks);
   } catch (error) {
-    fs.closeSync(opened.fd);
+    closeAfterReading(opened.fd);
     throw error;
   }
 }
@@ -117,7 +118,7 @@ function describe(path: string, opened: Descriptor, locks: SourceLocks | undefin
 function closeOnce(fd: number): () => void {
   let isOpen = true;
   return () => {
-    if (isOpen) fs.closeSync(fd);
+    if (isOpen) closeAfterReading(fd);
     isOpen = false;
   };
 }

@@ -6,6 +6,7 @@ import { DescriptorStream } from "./descriptor-stream.ts";
 import type { SourceLocks } from "./source-locks.ts";
 import type { Source } from "./source.ts";
 import type { DirectReads } from "../io/direct-reads.ts";
+import { closeAfterReading } from "../io/read-descriptor.ts";
 
 const STDIN = 0;
 export const STDIN_PATH = "/proc/self/fd/0";
@@ -15,7 +16,7 @@ export function openStandardInput(locks?: SourceLocks, directReads?: DirectReads
   const name = "standard input";
   using opening = new DisposableStack();
   const fd = locks && reopenRedirected();
-  if (fd !== undefined) locks?.add(opening.adopt(fd, fs.closeSync), name);
+  if (fd !== undefined) locks?.add(opening.adopt(fd, closeAfterReading), name);
   directReads?.dropCache(STDIN, name);
   const held = opening.move();
   const stream = new DescriptorStream(STDIN, name);

@@ -13,13 +13,15 @@ export interface Tuning {
   readonly readsInline?: true;
   /** A flush costs no more than writing what is new. */
   readonly flushesEarly?: true;
+  /** Writing past a file's end allocates space ahead, which then stays in the holes. So the length is set first. */
+  readonly extendsFirst?: true;
 }
 
 const LOCAL_DISK: Tuning = { prefetches: true, readsInline: true, flushesEarly: true };
 
 const TUNING: Partial<Record<FilesystemKind, Tuning>> = {
   ext4: LOCAL_DISK,
-  xfs: LOCAL_DISK,
+  xfs: { ...LOCAL_DISK, extendsFirst: true },
   btrfs: LOCAL_DISK,
   // A container's root, whose upper layer must be a local filesystem.
   overlay: LOCAL_DISK,

@@ -85,6 +85,15 @@ export class StorageCalls extends PositionedWriter {
     this.#afterWrites(doing, (fd) => fs.ftruncateSync(fd, size));
   }
 
+  /** Only saves space, so a refusal, as by a limit on file sizes, is ignored. */
+  extend(size: number): void {
+    try {
+      fs.ftruncateSync(this.#spec.fd, size);
+    } catch {
+      // A write reports any error that matters.
+    }
+  }
+
   flush(): void {
     this.#afterWrites("flush", this.#spec.temporary === undefined ? fs.fsyncSync : fs.fdatasyncSync);
   }

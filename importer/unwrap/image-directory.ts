@@ -15,6 +15,7 @@ import type { ErrorDetails } from "../../formats/errors.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { DirectReads } from "../io/direct-reads.ts";
 import type { Descriptor } from "../io/read-descriptor.ts";
+import { closeAfterReading } from "../io/read-descriptor.ts";
 
 /** Enough for the extent files of a split VMDK of 8 TiB. */
 const MAX_FILES = 4096;
@@ -164,7 +165,7 @@ export class ImageDirectory {
       if (!fs.lstatSync(real).isFile()) throw notAllowed(`${shown} is not a regular file`);
       const flags = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
       const { fd, direct } = this.#directReads?.open(real, flags, shown) ?? { fd: fs.openSync(real, flags) };
-      this.#resources.use({ close: () => fs.closeSync(fd) });
+      this.#resources.use({ close: () => closeAfterReading(fd) });
       // Check the opened file again, in case a symlink was swapped in since the first check.
       const stat = fs.fstatSync(fd, { bigint: true });
       if (!stat.isFile() || !this.#contains(fs.readlinkSync(`/proc/self/fd/${fd}`))) throw outside();

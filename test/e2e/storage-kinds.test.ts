@@ -146,6 +146,13 @@ const ATTRIBUTE_CHECKS = {
 };
 
 const HINT_CHECKS = {
+  async "leaves the holes of a raw stream empty"({ file }, kind) {
+    sh("qemu-img convert sparse raw; gzip -1f raw; touch -d yesterday raw.gz");
+    await convert("-o", "extent_size_hint=0", "raw.gz", file);
+    sh(`qemu-img convert sparse expected; cmp expected ${file}`);
+    assertAtMost(takeLayout(file, kind).space, 63 * MIB, "bytes");
+  },
+
   async "leaves room to repeat a run with --force"({ file, volume }, kind) {
     await convert("sparse", file);
     assert.equal(takeLayout(file, kind).hint, kind.hints[0]);
@@ -176,6 +183,14 @@ describe("storage", { skip }, () => {
     makeImages();
   });
   after(() => fs.rmSync(cwd, { recursive: true }));
+
+  it("that disconnects is an error of the source, although closing its file fails too", () =>
+    STORAGE_KINDS.tmpfs.use(async ({ file }) => {
+      store("used", file);
+      const under = `strace -f -o trace -e inject=pread64,close:error=ENOTCONN -P ${file}`.split(" ");
+      const { status, stderr } = await startDecant(["convert", file, "null:"], { cwd, under }).ended;
+      assert.equal(status, 5, stderr);
+    }));
 
   it("that seeks slowly gets a note that names --file-order, which then reads the data without going back", () =>
     STORAGE_KINDS.tmpfs.use(async ({ file }) => {

@@ -7,7 +7,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { isZero, MIB } from "../../../formats/helpers/bytes.ts";
+import { GIB, isZero, MIB } from "../../../formats/helpers/bytes.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
 import { canUseDirectIo } from "../../system/direct-io.ts";
 import { errnoName, TargetError, targetCall, toCreationError, toTargetError, UsageError } from "../../errors.ts";
@@ -16,6 +16,7 @@ import { isUnsupported, kernelError } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
 import { Thread } from "../../system/threads/thread.ts";
+import { tuningOf } from "../../system/tuning.ts";
 import { CheckpointStore, removeCheckpoint } from "../checkpoint-store.ts";
 import { chooseAttributes, hasOptionalHint, reportUnmet } from "./attributes.ts";
 import type { FileAttributes } from "./attributes.ts";
@@ -139,6 +140,8 @@ class FileTarget implements Target {
   #hidesHoles = false;
   #holeBuffer: Buffer | undefined;
   #reserved = 0;
+  /** The length that `reach` has given the file, which `resize` cuts. */
+  #extendedTo = 0;
   #size: number | undefined;
   #open = true;
   #mayBeOnlyCopy = false;
@@ -195,6 +198,14 @@ class FileTarget implements Target {
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
     // whether the file has to be preallocated by writing zeros.
     await this.#reserve(virtualSize ?? 1);
+  }
+
+  reach(size: number): void {
+    if (size <= this.#extendedTo) return;
+    // The steps are long, because each one waits for the file's writeback.
+    this.#extendedTo = 2 * size + GIB;
+    // A later call repeats any error.
+    if (tuningOf(this.writer).extendsFirst) this.#storage.call("extend", [this.#extendedTo]).catch(() => undefined);
   }
 
   writeAt(bytes: Uint8Array, offset: number): Promise<void> {

@@ -22,7 +22,7 @@ describe("a limit on writes", () => {
     withTemporaryFolder(async (cwd) => {
       fs.writeFileSync(`${cwd}/image`, gzipSync(Buffer.alloc(7 * MIB, 1)));
       const { child, ended } = startDecant(["convert", "-r", "64K", "image", "disk"], { cwd });
-      const written = () => fs.statSync(`${cwd}/.disk.decant-partial`, { throwIfNoEntry: false })?.size;
+      const written = () => fs.statSync(`${cwd}/.disk.decant-partial`, { throwIfNoEntry: false })?.blocks * 512;
       await until(() => written() > 0 || child.exitCode !== null);
       assert.ok(written() < 4 * MIB);
       child.kill("SIGINT");
