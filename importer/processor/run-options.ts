@@ -10,7 +10,7 @@ import type { SpillLocation } from "../engine/stream/spill-file.ts";
 export interface RunOptions extends Budget {
   /**
    * Maps a virtual size to the final disk size, which is never smaller. Called before the first write if the virtual
-   * size is known, and again at the end.
+   * size is known, and again at the end. A file or device also asks for the least size, with 0.
    * @throws UsageError, TargetError TARGET_TOO_SMALL
    */
   readonly finalSize: (virtualSize: number) => number;

@@ -147,10 +147,12 @@ const ATTRIBUTE_CHECKS = {
 
 const HINT_CHECKS = {
   async "leaves the holes of a raw stream empty"({ file }, kind) {
-    sh("qemu-img convert sparse raw; gzip -1f raw; touch -d yesterday raw.gz");
+    // XFS allocates ahead only when a write continues an extent.
+    makeImage("islands", "64M", "64k", 8, 3 * MIB, (n) => n * 8 * MIB);
+    sh("qemu-img convert islands raw; gzip -1f raw; touch -d yesterday raw.gz");
     await convert("-o", "extent_size_hint=0", "raw.gz", file);
-    sh(`qemu-img convert sparse expected; cmp expected ${file}`);
-    assertAtMost(takeLayout(file, kind).space, 63 * MIB, "bytes");
+    sh(`qemu-img convert islands expected; cmp expected ${file}`);
+    assertAtMost(takeLayout(file, kind).space, 25 * MIB, "bytes");
   },
 
   async "leaves room to repeat a run with --force"({ file, volume }, kind) {

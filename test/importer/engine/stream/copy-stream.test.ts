@@ -165,6 +165,16 @@ describe("StreamCopier", () => {
     await assert.rejects(copyStream(qcow2, file), /no place to spill/);
   });
 
+  it("syncs the spill file before it reads a table from it", async () => {
+    const file = numbered(MAX_HELD_BYTES + 8 * MIB);
+    const copier = new StreamCopier(streamOf(file), new Slab(6), () => new MemorySpill());
+    function* lastThenFirst() {
+      yield { offset: file.length - 512, length: 512 };
+      return yield { offset: MIB, length: 512 };
+    }
+    assert.ok(file.subarray(MIB, MIB + 512).equals(await copier.drive(lastThenFirst())));
+  });
+
   it("fails if the stream ends inside its data", async () => {
     const { file } = shuffledQcow2(64, "tables first");
     for (const length of [file.length - 1, file.length - 70_000, 5 * 65_536 + 1]) {
