@@ -5,7 +5,7 @@ import { advise, OPTION, wordRemedy } from "../../formats/remedy.ts";
 import { failureText, NO_SITE } from "../../importer/contract/failure-text.ts";
 import { errorText } from "../../importer/contract/outcome.ts";
 import { requireRoom } from "../../importer/contract/target-size.ts";
-import { describeError, reviveError } from "../../importer/engine/threads/thread-error.ts";
+import { describeError, reviveError } from "../../importer/system/threads/thread-error.ts";
 
 const inCluster = (error) => failureText(error, { ...NO_SITE, leadsWithCause: true });
 const failure = (remedy) => new FormatError("FORMAT_INVALID", "bad", { remedy });
