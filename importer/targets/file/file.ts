@@ -194,7 +194,10 @@ class FileTarget implements Target {
     }
     this.hasOptionalHint = hasOptionalHint(file, this.#options);
     reportUnmet(file, this.#options);
-    if (virtualSize !== undefined) await this.#setLength(virtualSize);
+    // Not on the writer thread, so that the source is already read while that thread starts.
+    if (virtualSize !== undefined)
+      targetCall(creating(virtualSize), this.name, () => fs.ftruncateSync(this.#fd, virtualSize));
+    this.#size = virtualSize;
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
     // whether the file has to be preallocated by writing zeros.
     await this.#reserve(virtualSize ?? 1);
@@ -242,7 +245,8 @@ class FileTarget implements Target {
   }
 
   async resize(size: number): Promise<void> {
-    await this.#setLength(size);
+    await this.#storage.call("setLength", [size, creating(size)]);
+    this.#size = size;
     await this.#reserve(size);
   }
 
@@ -323,11 +327,6 @@ class FileTarget implements Target {
     this.#replacedLock?.[Symbol.dispose]();
   }
 
-  async #setLength(size: number): Promise<void> {
-    await this.#storage.call("setLength", [size, `create a disk of ${size} bytes in`]);
-    this.#size = size;
-  }
-
   /** Preallocates the part by which the disk has grown. */
   async #reserve(size: number): Promise<void> {
     const { preallocate } = this.#options;
@@ -399,6 +398,10 @@ class FileTarget implements Target {
     }
     fs.unlinkSync(osPath(this.#partial));
   }
+}
+
+function creating(size: number): string {
+  return `create a disk of ${size} bytes in`;
 }
 
 export function targetExists(name: string, cause?: unknown): UsageError {
