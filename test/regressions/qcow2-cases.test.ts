@@ -16,6 +16,7 @@ import { assertRefusal, expectDisk, expectRefusal, forceStreaming } from "../sup
 import { allExtents, openImage } from "../support/drivers/parse.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { runDecant } from "../support/process/run-decant.ts";
+import { writeInline } from "../support/system/inline-writes.ts";
 import { bytesReadBy } from "../support/system/io-counters.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -250,7 +251,9 @@ describe("decant convert of a qcow2", { skip }, () => {
 });
 
 describe("a qcow2 that is larger than its device", { skip: skip || requireLoopDevices() }, () => {
-  it("is refused after its header is read, and the device is not written", async () => {
+  it("is refused after its header is read, and the device is not written", async (context) => {
+    // The count covers the whole process, so it would include the scripts that a writer thread loads.
+    writeInline(context);
     const image = changedImage(new Uint8Array(0), (file) => qemuImg("create", "-q", "-f", "qcow2", file, "16T"));
     await withTemporaryFolder(async (folder) => {
       const source = path.join(folder, "image.qcow2");
