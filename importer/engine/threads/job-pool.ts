@@ -13,6 +13,7 @@ import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "../jobs/job.t
 import type { Job, JobResult } from "../jobs/job.ts";
 import { Counters, sumTotals } from "./counters.ts";
 import type { Totals } from "./counters.ts";
+import { mostJobs } from "./plan-threads.ts";
 import type { ThreadPlan } from "./plan-threads.ts";
 
 export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped" | "heartbeat">;
@@ -61,7 +62,7 @@ export class JobPool {
    */
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#prepareFor(job);
-    while (this.#error === undefined && this.#unfinished >= this.threads * this.#plan.queueDepth)
+    while (this.#error === undefined && this.#unfinished >= mostJobs(this.#plan, this.threads))
       await this.#changed.next();
     this.#throwIfFailed();
     const running = this.#run(job, done);

@@ -32,6 +32,13 @@ const WRITERS = { buffered: 1, direct: 2 } as const;
  * need more. A stream's jobs cost no memory, since they point into a fixed set of slots.
  */
 const QUEUE_DEPTH = { local: 2, download: 4, stream: 8, "raw stream": 8 } as const;
+/** A single thread that only copies would run out of jobs whenever the main thread waits for a core. */
+const MIN_JOBS = 4;
+
+/** How many jobs so many threads may have together. */
+export function mostJobs({ queueDepth }: ThreadPlan, threads: number): number {
+  return Math.max(MIN_JOBS, threads * queueDepth);
+}
 
 export function planThreads({ threads, source, fileSize = Infinity, hasSlowWrapper, output }: ThreadFacts): ThreadPlan {
   const queueDepth = QUEUE_DEPTH[source];

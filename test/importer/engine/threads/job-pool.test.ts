@@ -139,6 +139,18 @@ describe("job pool with one thread", () => {
       assert.equal(pool.totals().bytesWritten, 9 * MIB);
     });
   });
+
+  it("queues four jobs, and then waits", async () => {
+    await withPool(disk, 1, async (pool) => {
+      for (let i = 0; i < 9; i++) await pool.submit(copy(0, MIB));
+      await pool.drain();
+      let done = 0;
+      for (let i = 0; i < 4; i++) await pool.submit(copy(0, MIB), () => void done++);
+      assert.equal(done, 0);
+      await pool.submit(copy(0, MIB));
+      assert.ok(done > 0);
+    });
+  });
 });
 
 describe("job pool with workers", () => {
