@@ -1,6 +1,7 @@
 /**
  * Reads a local file on libuv's threads.
  */
+import { loadKernel } from "../system/kernel.ts";
 import { tuningOf } from "../system/tuning.ts";
 import { JoinedFiles, partAt, partsOf } from "./joined-files.ts";
 import { cannotRead, FileSegments, openLocalAccess, truncatedWhileRead } from "./random-access.ts";
@@ -9,11 +10,15 @@ import { readSomeInBackground } from "./read-descriptor.ts";
 
 /** Shorter reads are made synchronously, if the storage suits that. */
 const MIN_BACKGROUND_READ = 64 * 1024;
+/** Up to this length, copying cached bytes takes less time than waking another thread to do it. */
+const MAX_CACHED_READ = 128 * 1024;
 
 export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
   const { segments, size } = spec;
   const parts = partsOf(spec);
-  const shortest = parts.every((part) => tuningOf(part).readsInline) ? MIN_BACKGROUND_READ : 0;
+  const readsInline = parts.every((part) => tuningOf(part).readsInline);
+  const shortest = readsInline ? MIN_BACKGROUND_READ : 0;
+  const kernel = readsInline ? loadKernel() : undefined;
   const name = spec.parts === undefined ? spec.name : `a file of ${spec.name}`;
   const readAt = async (into: Uint8Array, offset: number): Promise<number> => {
     let done = 0;
@@ -22,11 +27,13 @@ export function openBackgroundAccess(spec: ReadSpec): RandomAccess {
       if (part === undefined) break;
       const position = offset + done - part.start;
       const length = Math.min(into.length - done, part.size - position);
-      const bytesRead = await readSomeInBackground(part, into.subarray(done, done + length), position).catch(
-        (error: unknown) => {
-          throw cannotRead(name, position, error);
-        },
-      );
+      const piece = into.subarray(done, done + length);
+      const isCached = length <= MAX_CACHED_READ && kernel?.readCached(part.fd, piece, position) === true;
+      const bytesRead = isCached
+        ? length
+        : await readSomeInBackground(part, piece, position).catch((error: unknown) => {
+            throw cannotRead(name, position, error);
+          });
       if (bytesRead === 0 && part.grows === true) break;
       if (bytesRead === 0) throw truncatedWhileRead(name);
       done += bytesRead;

@@ -53,6 +53,8 @@ export interface Kernel {
   dropCleanPages(fd: number): Errno | undefined;
   /** Starts reading a range into the page cache. It is only advice, so it cannot fail. */
   willNeed(fd: number, offset: number, length: number): void;
+  /** Fills `into` from the page cache, without waiting for the storage. False if any byte is missing, or on any error. */
+  readCached(fd: number, into: Uint8Array, offset: number): boolean;
   /**
    * Seeks to the first data or hole at or after `offset`. Returns ENXIO at the end of the file, or if only a hole
    * follows.
@@ -110,6 +112,10 @@ const SYNC_FILE_RANGE_WRITE = 2;
 // linux/fadvise.h
 const POSIX_FADV_WILLNEED = 3;
 const POSIX_FADV_DONTNEED = 4;
+
+// linux/fs.h, preadv2; struct iovec as on 64-bit systems
+const RWF_NOWAIT = 8;
+const IOVEC = { base: 0, length: 8, size: 16 } as const;
 
 // linux/fs.h, lseek
 const SEEK_DATA = 3;
@@ -212,6 +218,7 @@ function bindCalls(koffi: Koffi): Kernel {
   const ioctl = libc.func("int ioctl(int fd, unsigned long request, _Inout_ uint8_t *argument)");
   const syncFileRange = libc.func("int sync_file_range(int fd, int64_t offset, int64_t length, unsigned int flags)");
   const fadvise = libc.func("int posix_fadvise(int fd, int64_t offset, int64_t length, int advice)");
+  const preadv2 = libc.func("long preadv2(int fd, const uint8_t *vector, int count, int64_t offset, int flags)");
   const lseek = libc.func("int64_t lseek(int fd, int64_t offset, int whence)");
   const _exit = libc.func("void _exit(int status)");
   const flock = libc.func("int flock(int fd, int operation)");
@@ -226,6 +233,7 @@ function bindCalls(koffi: Koffi): Kernel {
   );
   const fsetxattr = libc.func("int fsetxattr(int fd, const char *name, const uint8_t *value, size_t size, int flags)");
   const mkfifo = libc.func("int mkfifo(const uint8_t *path, uint32_t mode)");
+  const iovec = Buffer.alloc(IOVEC.size);
 
   /** Retries on EINTR. Returns the result or the errno name. */
   function retried(call: () => number): number | Errno {
@@ -273,6 +281,11 @@ function bindCalls(koffi: Koffi): Kernel {
       return number === 0 ? undefined : errnoOf(number);
     },
     willNeed: (fd, offset, length) => void fadvise(fd, offset, length, POSIX_FADV_WILLNEED),
+    readCached(fd, into, offset) {
+      iovec.writeBigUInt64LE(koffi.address(into), IOVEC.base);
+      iovec.writeBigUInt64LE(BigInt(into.length), IOVEC.length);
+      return preadv2(fd, iovec, 1, offset, RWF_NOWAIT) === into.length;
+    },
     seek: (fd, what, offset) => retried(() => lseek(fd, offset, what === "data" ? SEEK_DATA : SEEK_HOLE)),
     lock: (fd) => failure(() => flock(fd, LOCK_EX_NB)),
     unlock: (fd) => failure(() => flock(fd, LOCK_UN)),

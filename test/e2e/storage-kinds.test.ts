@@ -213,6 +213,21 @@ describe("storage", { skip }, () => {
       );
     }));
 
+  it("that has only the start of a cluster cached is asked for that cluster alone", () =>
+    STORAGE_KINDS.ext4.use(async ({ file }) => {
+      store("used", file);
+      fs.readFileSync(file);
+      // The tenth read of the page cache returns one page.
+      const tracer = `strace -f -o trace -e trace=pread64,preadv2 -e inject=preadv2:retval=4096:when=10 -P ${file}`;
+      const { status } = await startDecant(["convert", "--force", file, "disk"], { cwd, under: tracer.split(" ") })
+        .ended;
+      assert.equal(status, 0);
+      assertHolds("disk", "used");
+      const trace = linesOf("trace");
+      const otherThreads = trace.filter((line) => parseInt(line) !== parseInt(trace[0]));
+      assert.deepEqual([count(trace, /RWF_NOWAIT/), count(otherThreads, /pread64\(/)], [256, 1]);
+    }));
+
   for (const [name, kind] of Object.entries(STORAGE_KINDS)) {
     const checks = {
       ...CHECKS,
