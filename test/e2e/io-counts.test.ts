@@ -22,7 +22,7 @@ interface Job extends CountedImage {
 /** Counts by system call, on the image and on the disk. */
 type Counts = Readonly<Record<"image" | "disk", Readonly<Record<string, number>>>>;
 
-const CALLS = "pread64,pwrite64,preadv,pwritev,fallocate,ftruncate,fsync,fdatasync";
+const CALLS = "pread64,pwrite64,preadv,preadv2,pwritev,fallocate,ftruncate,fsync,fdatasync";
 
 /** Allows the header and the L1 table in a few reads, but not one read per entry. */
 const MOST_CALLS_WHEN_EMPTY = 16;
@@ -79,7 +79,13 @@ async function countCalls({ make, target }: Job): Promise<Counts> {
     const args = ["convert", "--threads", "1", "--progress", "none", image, target ?? disk];
     const { status, stderr, trace } = await traceDecant(CALLS, args);
     assert.equal(status, 0, stderr);
-    return { image: countOn(trace, image), disk: countOn(trace, path.join(folder, ".disk.raw.decant-partial")) };
+    const { pread64 = 0, preadv2 = 0, ...others } = countOn(trace, image);
+    // Whether a read is served by preadv2 or repeated with pread64 depends on the filesystem, so both count as one.
+    const repeated = trace.filter((line) => /RWF_NOWAIT\) += -1/.test(line)).length;
+    return {
+      image: { pread64: pread64 + preadv2 - repeated, ...others },
+      disk: countOn(trace, path.join(folder, ".disk.raw.decant-partial")),
+    };
   });
 }
 

@@ -227,7 +227,7 @@ describe(
           const source = path.join(folder, "image");
           fs.writeFileSync(source, image);
           const fd = stdin ? fs.openSync(source, "r") : undefined;
-          const calls = "read,pread64,readv,preadv,sendfile,splice,copy_file_range,mmap";
+          const calls = "read,pread64,readv,preadv,preadv2,sendfile,splice,copy_file_range,mmap";
           const args = ["convert", stdin ? "-" : source, path.join(folder, "disk.raw")];
           const { status, stderr, trace } = await traceDecant(calls, args, { stdin: fd ?? "ignore" });
           if (fd !== undefined) fs.closeSync(fd);
