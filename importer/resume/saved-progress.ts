@@ -82,9 +82,11 @@ export class SavedProgress {
   }
 
   /** Called before the disk gets this size. Preallocation then takes the space at once. */
-  beforeGrowing({ kind, writer }: Target, size: number): void {
+  async beforeGrowing({ kind, writer, thread }: Target, size: number): Promise<void> {
     if (this.#options.preallocates !== true || kind !== "file" || writer === undefined) return;
-    this.copy?.makeRoom(Math.max(0, size - fs.fstatSync(writer.fd).blocks * 512));
+    const needed = Math.max(0, size - fs.fstatSync(writer.fd).blocks * 512);
+    // An abort must wait for this, because writes follow it.
+    if (this.copy !== undefined) await thread.pending.track(this.copy.makeRoom(needed));
   }
 
   /** Called after a failed attempt, before the target is aborted. */

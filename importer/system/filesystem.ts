@@ -32,7 +32,15 @@ interface Filesystem {
 /** @throws errors of node:fs */
 export function filesystemAt(name: string): Filesystem {
   // oxlint-disable-next-line no-restricted-properties -- this is the one reading
-  const { type, bsize, frsize, blocks, bavail, files, ffree } = fs.statfsSync(osPath(name));
+  return filesystemOf(fs.statfsSync(osPath(name)));
+}
+
+/** For use during a transfer, since a network share does not answer while it pauses. */
+export async function filesystemInBackground(name: string): Promise<Filesystem> {
+  return filesystemOf(await fs.promises.statfs(osPath(name)));
+}
+
+function filesystemOf({ type, bsize, frsize, blocks, bavail, files, ffree }: fs.StatsFs): Filesystem {
   // Blocks are counted in `frsize`, which early releases of Node.js 24 lack. `bsize` is the preferred size of a write.
   const unit = frsize || bsize;
   const kind = type in KINDS ? KINDS[type as keyof typeof KINDS] : "other";

@@ -315,13 +315,13 @@ describe("a copy is dropped", { skip: requireMounts() }, () => {
 
   it("if space runs out without warning, as under a quota", (context) =>
     onTmpfs(10, async ({ finish }) => {
-      context.mock.method(fs, "statfsSync", () => ({ blocks: 0 }));
+      reportSpace(context, { blocks: 0 });
       assert.match(await finish({}, ["NOT_RESUMABLE"]), /ran out of space|ENOSPC/);
     }));
 
   it("if only the disk's last write finds no space", (context) =>
     onTmpfs(20, async ({ finish }) => {
-      context.mock.method(fs, "statfsSync", () => ({ blocks: 1, bavail: 2 ** 30, bsize: 1 }));
+      reportSpace(context, { blocks: 1, bavail: 2 ** 30, bsize: 1 });
       const options = { size: 18 * MIB, preallocate: "falloc" };
       await finish(options, ["NOT_RESUMABLE", "DISK_GROWN"], Buffer.concat([DISK], options.size));
     }));
@@ -387,3 +387,8 @@ it("names the copy that an interrupt or a failure leaves, unless another import 
     await assert.rejects(run({ onNote }), { code: "SOURCE_NOT_FOUND" });
     assert.deepEqual(notes, [note]);
   }));
+
+function reportSpace({ mock }, space) {
+  mock.method(fs, "statfsSync", () => space);
+  mock.method(fs.promises, "statfs", () => Promise.resolve(space));
+}

@@ -91,11 +91,11 @@ export class DownloadCopy {
       this.#file?.setKey(key);
       if (kept > 0) this.#file?.truncate(kept);
     });
-    this.makeRoom();
+    await this.makeRoom();
     const file = this.#file;
     this.#keptBytes = file?.length ?? 0;
     if (this.#keptBytes > 0) this.#note("RESUMED", `kept ${this.#keptBytes} bytes of the download from an earlier run`);
-    this.#watch = file && setInterval(() => this.makeRoom(), MIN_PAUSE.ms).unref();
+    this.#watch = file && setInterval(() => void this.makeRoom(), MIN_PAUSE.ms).unref();
     return new ReplayStream(
       {
         read: (block, offset) => file === this.#file && this.#replay(block, offset),
@@ -122,13 +122,16 @@ export class DownloadCopy {
   }
 
   /** Drops the copy if the import may need its space. @param needed bytes that are about to be allocated at once */
-  makeRoom(needed = 0): void {
+  async makeRoom(needed = 0): Promise<void> {
+    const file = this.#file;
     // The copy that a draft replaces is about to free its space.
-    if (this.#file?.isDraft === true && this.exists) return;
-    this.#guarded(() => {
-      const shortage = this.#file && this.#room.shortage(this.#file.length, needed);
-      if (shortage !== undefined) this.giveUp(`the import needs its ${shortage}`);
-    });
+    if (file === undefined || (file.isDraft && this.exists)) return;
+    try {
+      const shortage = await this.#room.shortage(file.length, needed);
+      if (shortage !== undefined && file === this.#file) this.giveUp(`the import needs its ${shortage}`);
+    } catch (error) {
+      if (file === this.#file) this.#fail(error);
+    }
   }
 
   /** Drops the copy, and keeps none for the rest of the import. */
@@ -212,7 +215,7 @@ export class DownloadCopy {
     if (file !== this.#file) return;
     // The disk may lie gigabytes into an archive. That progress is worth keeping too, though nothing was written yet.
     if (file.isDraft && (file.length === SYNC_INTERVAL || !this.exists)) this.begin();
-    if (file.length % MIN_PAUSE.bytes === 0) this.makeRoom();
+    if (file.length % MIN_PAUSE.bytes === 0) await this.pending.track(this.makeRoom());
   }
 
   #guarded(action: () => void): void {

@@ -1,10 +1,10 @@
 /**
- * Watches whether a download's copy leaves the import enough space and memory. On a network share each check blocks for
+ * Watches whether a download's copy leaves the import enough space and memory. On a network share each check takes
  * a round trip, so checks are frequent only when room is short.
  */
 import path from "node:path";
 import { MIB } from "../../../formats/helpers/bytes.ts";
-import { filesystemAt } from "../../system/filesystem.ts";
+import { filesystemInBackground } from "../../system/filesystem.ts";
 import { memoryForFiles } from "../../system/machine/machine.ts";
 
 /** More than an import usually writes between two checks. An import that runs out of space anyway starts again. */
@@ -35,10 +35,12 @@ export class Room {
    * @returns what is running short, if a check is due and finds anything
    * @throws errors of node:fs
    */
-  shortage(length: number, needed: number): "space" | "memory" | undefined {
+  async shortage(length: number, needed: number): Promise<"space" | "memory" | undefined> {
     const started = performance.now();
     if (needed === 0 && length < this.#due.length && started < this.#due.ms) return undefined;
-    const { free, total } = filesystemAt(this.#folder);
+    // Timed checks must not pile up while the storage pauses.
+    this.#due = { length: length + MIN_PAUSE.bytes, ms: Infinity };
+    const { free, total } = await filesystemInBackground(this.#folder);
     // Infinity means that the files are not in memory, which cannot change.
     if (this.#memory !== Infinity) this.#memory = memoryForFiles(this.#folder);
     const space = total > 0 ? free - needed - SPARE_SPACE : Infinity;

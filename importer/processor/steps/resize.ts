@@ -16,7 +16,7 @@ export async function resize(context: Context, before: Before<"Resize">): Promis
   // Pads the disk to the device's sector size.
   const end = alignUp(finalSize, target.sectorSize);
   if (end > virtualSize && role.overlay === undefined) zeros.add(virtualSize, end - virtualSize);
-  options.saved?.beforeGrowing(target, finalSize);
+  await options.saved?.beforeGrowing(target, finalSize);
   await meter.timeTarget("zero", async () => {
     await (role.followedBy === "overlay" ? zeros.sync(signal) : zeros.finish(signal));
     if (zeros.startsZeroed) trace("zeros: skipped, since the target is new or is known to read as zeros");

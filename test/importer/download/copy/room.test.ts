@@ -6,22 +6,29 @@ import { Room } from "../../../../importer/download/copy/room.ts";
 
 describe("Room", () => {
   for (const [what, free, callMs, calls] of [
-    ["roomy storage", 100 * GIB, 0, 6],
-    ["tight storage", 100 * MIB, 0, 201],
+    ["roomy storage", 100 * GIB, 0, 5],
+    ["tight storage", 100 * MIB, 0, 200],
     ["a tight network share", 100 * MIB, 50, 10],
   ] as const) {
-    it(`asks ${what} ${calls} times in ten seconds, and before an allocation`, (context) => {
+    it(`asks ${what} ${calls} times in ten seconds, and before an allocation`, async (context) => {
       let now = 0;
       context.mock.method(performance, "now", () => now);
-      const { mock } = context.mock.method(fs, "statfsSync", () => {
+      const { mock } = context.mock.method(fs.promises, "statfs", () => {
         now += callMs;
         return { blocks: 1, bavail: free, bsize: 1 };
       });
       const room = new Room(import.meta.filename);
-      for (; now < 10_000; now += 50) assert.equal(room.shortage(0, 0), undefined);
+      for (; now < 10_000; now += 50) assert.equal(await room.shortage(0, 0), undefined);
       assert.equal(mock.callCount(), calls);
-      room.shortage(0, 0);
-      assert.equal(room.shortage(0, free), "space");
+      await room.shortage(0, 0);
+      assert.equal(await room.shortage(0, free), "space");
     });
   }
+
+  it("asks paused storage only once", (context) => {
+    const { mock } = context.mock.method(fs.promises, "statfs", () => Promise.withResolvers().promise);
+    const room = new Room(import.meta.filename);
+    for (let check = 0; check < 3; check++) void room.shortage(0, 0);
+    assert.equal(mock.callCount(), 1);
+  });
 });
