@@ -29,7 +29,7 @@ export function explainSlowStop(
   signal: AbortSignal,
   onNote: ((note: Warning) => void) | undefined,
 ): Disposable {
-  const message = `a write to ${name} is still pending; decant stops as soon as the storage answers`;
+  const message = `a write to ${name} is still pending; decant stops as soon as the storage answers, and a second signal would skip the cleanup`;
   return thread.pending.onPause(
     () => signal.aborted,
     () => onNote?.({ code: "TARGET_NOTE", message }),

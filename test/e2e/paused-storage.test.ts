@@ -126,6 +126,7 @@ describe("a pause of the target is reported, and outlasted,", { concurrency: tru
     const status = await outlast(run, async () => {
       run.child.kill("SIGINT");
       await until(() => run.log().includes("a write to out is still pending"));
+      assert.match(run.log(), /a second signal would skip the cleanup/);
       assert.deepEqual(outputs(), [".out.decant-partial"]);
     });
     assert.deepEqual([status, outputs()], [130, []]);

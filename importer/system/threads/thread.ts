@@ -1,7 +1,7 @@
 /**
  * A worker thread that runs blocking calls in the order in which they are made.
  *
- * Starting it takes about 0.1 s and 10 MB. So it starts only while it is held and there is enough work, and until then each
+ * Starting it takes about 0.1 s and 20 MB. So it starts only while it is held and there is enough work, and until then each
  * call runs at once on the main thread.
  */
 import { Worker } from "node:worker_threads";
