@@ -26,7 +26,7 @@ import type { Usage } from "./usage.ts";
 import type { AnyTarget, DirectoryTarget } from "../extract/directory-target.ts";
 import { confirmDamaged } from "../sources/changes/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
-import { explainSlowStop, stopWrites } from "../targets/stop-writes.ts";
+import { explainSlowStop, explainStartFailure, stopWrites } from "../targets/stop-writes.ts";
 import { isBlank } from "../sources/blank.ts";
 
 /** After a failure, how long to wait for the running step to notice that its threads and source are closed. */
@@ -94,6 +94,7 @@ export class DataProcessor {
     await using writing = new AsyncDisposableStack();
     writing.use(target.thread.hold());
     using _note = explainSlowStop(target, signal, options.onNote);
+    explainStartFailure(target, options.onNote);
     // The thread starts while the image is opened.
     if (!isBlank(source.file)) target.thread.expect(source.size ?? 0);
     await using inputs = this.#context.inputs;

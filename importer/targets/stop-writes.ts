@@ -11,6 +11,7 @@ export async function stopWrites({
   thread,
   writer,
 }: BaseTarget & Partial<Pick<Target, "writer">>): Promise<void> {
+  await thread.idle();
   await thread.pending.settled();
   if (writer === undefined || !thread.isRunning) return;
   const storage = openStorage(thread, writer);
@@ -34,4 +35,14 @@ export function explainSlowStop(
     () => signal.aborted,
     () => onNote?.({ code: "TARGET_NOTE", message }),
   );
+}
+
+/** Tells the user once why a thread of the target has not started. */
+export function explainStartFailure({ thread }: BaseTarget, onNote: ((note: Warning) => void) | undefined): void {
+  let isNoted = false;
+  thread.onStartFailure = (cause) => {
+    const message = `a thread cannot start, so the import continues without it, and may be slower: ${cause.message}`;
+    if (!isNoted) onNote?.({ code: "THREAD_NOT_STARTED", message });
+    isNoted = true;
+  };
 }

@@ -1,6 +1,7 @@
 /**
- * Preloaded into every Node.js process and thread of a test run (isolation.ts). It blocks connections and DNS queries
+ * Preloaded into every Node.js process of a test run (isolation.ts). It blocks connections and DNS queries
  * that would leave the test hosts, and fails the test file even if the code under test swallows the error.
+ * Threads inherit it, except for decant's own, which take no preload and load no network code.
  *
  * Plain CommonJS, so that processes whose memory is measured do not load the TypeScript parser for it.
  */

@@ -65,8 +65,9 @@ export class JobPool {
     while (this.#error === undefined && this.#unfinished >= mostJobs(this.#plan, this.threads))
       await this.#changed.next();
     this.#throwIfFailed();
-    const running = this.#run(job, done);
-    if (this.#writer.isRunning) return;
+    const executor = this.#executors.reduce((least, one) => (loadOf(one) < loadOf(least) ? one : least));
+    const running = this.#run(executor, job, done);
+    if (executor.thread.isRunning) return;
     await running;
     this.#throwIfFailed();
     await this.#yielder.due();
@@ -96,7 +97,7 @@ export class JobPool {
     Atomics.store(new Int32Array(this.#stopped), 0, 1);
     const threads = this.#executors.map(({ thread }) => thread);
     using _ = setInterval(() => {
-      if (threads.some(({ crash }) => crash !== undefined)) for (const thread of threads) thread.terminate();
+      if (threads.some(({ hasCrashed }) => hasCrashed)) for (const thread of threads) thread.terminate();
     }, CRASH_GRACE_MS);
     await Promise.all(this.#executors.map((executor) => executor.close()));
     await Promise.all(this.#holds.splice(0).map(async (hold) => await hold[Symbol.asyncDispose]()));
@@ -114,7 +115,7 @@ export class JobPool {
 
   #growTo(count: number): void {
     while (this.threads < count && this.#error === undefined) {
-      this.#add(new Thread(this.#writer.pending));
+      this.#add(Object.assign(new Thread(this.#writer.pending), { onStartFailure: this.#writer.onStartFailure }));
       for (const { thread } of this.#executors) thread.expect(Infinity);
     }
   }
@@ -132,8 +133,7 @@ export class JobPool {
     this.#executors.push(new Hosted(thread, "jobs", spec, () => new JobExecutor(spec)));
   }
 
-  async #run(job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {
-    const executor = this.#executors.reduce((least, one) => (one.pending < least.pending ? one : least));
+  async #run(executor: Hosted<JobExecutor>, job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {
     const { buffer } = job.bytes;
     this.#unfinished++;
     try {
@@ -155,4 +155,9 @@ export class JobPool {
   #throwIfFailed(): void {
     if (this.#error !== undefined) throw this.#error;
   }
+}
+
+/** The main thread gets a job only if no other thread is running. */
+function loadOf({ thread, pending }: Hosted<JobExecutor>): number {
+  return thread.isRunning ? pending : Infinity;
 }

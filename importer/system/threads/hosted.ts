@@ -7,7 +7,8 @@
 import { copyBytes, KIB, MIB } from "../../../formats/helpers/bytes.ts";
 import { asError, Interrupted } from "../../errors.ts";
 import { ChangeSignal } from "../change-signal.ts";
-import type { HostedKind, Thread } from "./thread.ts";
+import type { HostedKind } from "./channel.ts";
+import type { Thread } from "./thread.ts";
 
 type Args<F> = F extends (...args: infer A) => unknown ? A : never;
 type Result<F> = F extends (...args: never[]) => infer R ? R : never;
@@ -43,9 +44,9 @@ export class Hosted<T extends object> {
     this.#throwIfFailed();
     this.pending++;
     try {
-      const result: unknown = this.thread.isRunning
-        ? await this.thread.post({ id: this.#id, create: this.#create, method, args, moved })
-        : ((this.#here ??= this.#createHere())[method] as (...args: unknown[]) => unknown)(...args);
+      const result = await this.thread.run({ objectId: this.#id, create: this.#create, method, args, moved }, () =>
+        ((this.#here ??= this.#createHere())[method] as (...args: unknown[]) => unknown)(...args),
+      );
       this.#throwIfFailed();
       return result as Result<T[M]>;
     } catch (error) {
@@ -86,9 +87,9 @@ export class Hosted<T extends object> {
   /** Refuses further calls at once, and resolves when the earlier calls have returned. It never rejects. */
   async close(): Promise<void> {
     this.#failure ??= new Interrupted();
+    await this.thread.run({ objectId: this.#id }, () => undefined).catch(() => undefined);
     (this.#here as Partial<Disposable> | undefined)?.[Symbol.dispose]?.();
     this.#here = undefined;
-    await this.thread.post({ id: this.#id }).catch(() => undefined);
     while (this.pending > 0) await this.#changed.next();
   }
 

@@ -1,4 +1,4 @@
-/** The job pool, inline and with worker threads. Also covers worker-thread.ts. */
+/** The job pool, inline and with worker threads. Also covers decant-thread.ts. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";

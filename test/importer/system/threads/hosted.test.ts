@@ -53,6 +53,7 @@ describe("a hosted object", () => {
   });
 
   test("fails its calls if its thread ends", async (storage) => {
+    await storage.thread.idle();
     storage.thread.terminate();
     await assert.rejects(storage.call("flush", []), /thread has ended/);
     await storage.close();

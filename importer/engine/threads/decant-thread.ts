@@ -1,0 +1,42 @@
+/**
+ * The entry point of a worker thread: hosts objects, and calls their methods as the main thread asks.
+ */
+import { workerData } from "node:worker_threads";
+import type { MessagePort } from "node:worker_threads";
+import { MemberCalls } from "../../extract/member-calls.ts";
+import { loadKernel } from "../../system/kernel.ts";
+import type { HostedKind, Numbered, Reply, Request } from "../../system/threads/channel.ts";
+import { describeError } from "../../system/threads/thread-error.ts";
+import { Qcow2Calls } from "../../targets/qcow2/qcow2-calls.ts";
+import { StorageCalls } from "../../targets/storage-calls.ts";
+import { JobExecutor } from "../jobs/executor.ts";
+
+const CLASSES: Record<HostedKind, new (spec: never) => object> = {
+  jobs: JobExecutor,
+  storage: StorageCalls,
+  qcow2: Qcow2Calls,
+  members: MemberCalls,
+};
+
+const port = workerData as MessagePort;
+const objects = new Map<number, Partial<Disposable>>();
+
+port.on("message", (request: Numbered<Request>) => port.postMessage({ ...reply(request), number: request.number }, []));
+// oxlint-disable-next-line unicorn/no-process-exit -- this ends only the thread, whatever else is on its event loop
+port.on("close", () => process.exit());
+port.postMessage({ result: loadKernel() !== undefined, number: 0 }, []);
+
+function reply({ objectId, create, method, args = [], moved }: Request): Reply {
+  try {
+    if (create !== undefined) objects.set(objectId, new CLASSES[create.kind](create.spec as never));
+    const object = objects.get(objectId) ?? {};
+    if (method !== undefined) return { result: Reflect.apply(Reflect.get(object, method), object, args) };
+    objects.delete(objectId);
+    return { result: object[Symbol.dispose]?.() };
+  } catch (error) {
+    return { error: describeError(error) };
+  } finally {
+    // The garbage collector would free it late.
+    moved?.transfer(0);
+  }
+}

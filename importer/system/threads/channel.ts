@@ -1,0 +1,132 @@
+/**
+ * A running worker thread, and the messages to and from it.
+ *
+ * They pass through a port of their own, because Node.js posts on `parentPort` too (nodejs/node#65044). A request is settled
+ * only by its own reply or by the thread's exit, so a descriptor can be closed once its requests have settled.
+ */
+import { MessageChannel, Worker } from "node:worker_threads";
+import type { MessagePort } from "node:worker_threads";
+import { loadKernel } from "../kernel.ts";
+import { reviveError } from "./thread-error.ts";
+import type { ThreadError } from "./thread-error.ts";
+
+// The heap of a worker holds messages of a few kilobytes; V8's defaults would let each grow by tens of megabytes.
+// V8 would also reserve 512 MB of address space for each worker's code, and aborts if `ulimit -v` forbids that.
+const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, codeRangeSizeMb: 16 } as const;
+
+/** The classes whose objects a thread can host. */
+export type HostedKind = "jobs" | "storage" | "qcow2" | "members";
+
+export interface Request {
+  readonly objectId: number;
+  /** Sent only with an object's first request. */
+  readonly create?: { readonly kind: HostedKind; readonly spec: unknown } | undefined;
+  /** Undefined releases the object. */
+  readonly method?: string;
+  readonly args?: readonly unknown[];
+  /** Memory that the thread takes over, and frees after the call. */
+  readonly moved?: ArrayBuffer | undefined;
+}
+
+export type Reply = { readonly result: unknown } | { readonly error: ThreadError };
+
+/** Requests are numbered from 1. Reply 0 says that the thread has started, and whether it has native calls. */
+export type Numbered<Message> = Message & { readonly number: number };
+
+export class Channel {
+  /** Why the thread takes no more requests. It may have left a shared lock held. */
+  crash: Error | undefined;
+  readonly #port: MessagePort;
+  readonly #worker: Worker;
+  readonly #exited = Promise.withResolvers<void>();
+  readonly #awaited: Numbered<PromiseWithResolvers<unknown>>[] = [];
+  readonly #objectIds = new Set<number>();
+  #nextNumber = 0;
+
+  /** @throws why the thread cannot start */
+  static async open(): Promise<Channel> {
+    const channel = new Channel();
+    const hasKernel = await channel.#nextReply();
+    // All threads share a target's write queue, so they need the same calls.
+    if (hasKernel === true || loadKernel() === undefined) return channel;
+    await channel.close();
+    throw new Error("it cannot load the package koffi");
+  }
+
+  private constructor() {
+    const script = threadScript();
+    const { port1, port2 } = new MessageChannel();
+    this.#port = port1;
+    try {
+      this.#worker = new Worker(script, {
+        // The process's flags and variables would bring its preloads and its watch mode.
+        execArgv: [],
+        // oxlint-disable-next-line node/no-process-env -- a setting of Node.js, not of an import
+        env: { NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] ?? "" },
+        resourceLimits: WORKER_HEAP,
+        workerData: port2,
+        transferList: [port2],
+      });
+    } catch (error) {
+      port1.close();
+      throw error;
+    }
+    port1.on("message", (reply: Numbered<Reply> | undefined) => this.#receive(reply));
+    port1.on("messageerror", (error: Error) => this.#fail(error));
+    this.#worker.on("error", (error: Error) => this.#fail(error));
+    this.#worker.on("exit", () => {
+      this.#fail(new Error("a worker thread has ended"));
+      for (const { reject } of this.#awaited.splice(0)) reject(this.crash);
+      this.#exited.resolve();
+    });
+  }
+
+  async post(request: Request): Promise<unknown> {
+    const { objectId, moved } = request;
+    if (this.crash !== undefined) {
+      await this.#exited.promise;
+      throw this.crash;
+    }
+    const create = this.#objectIds.has(objectId) ? undefined : request.create;
+    this.#port.postMessage({ ...request, create, number: this.#nextNumber }, moved ? [moved] : []);
+    this.#objectIds.add(objectId);
+    return await this.#nextReply();
+  }
+
+  /** The thread exits once it finds its port closed. */
+  close(): Promise<void> {
+    this.#port.close();
+    return this.#exited.promise;
+  }
+
+  /** A last resort: terminating a thread while it loads a native addon can abort the process. */
+  terminate(): void {
+    void this.#worker.terminate();
+  }
+
+  #nextReply(): Promise<unknown> {
+    const reply = { ...Promise.withResolvers(), number: this.#nextNumber++ };
+    this.#awaited.push(reply);
+    return reply.promise;
+  }
+
+  #receive(reply: Numbered<Reply> | undefined): void {
+    const [oldest] = this.#awaited;
+    if (this.crash !== undefined || oldest === undefined || reply?.number !== oldest.number)
+      return this.#fail(new Error("a worker thread's reply does not match its request"));
+    this.#awaited.shift();
+    if ("error" in reply) oldest.reject(reviveError(reply.error));
+    else oldest.resolve(reply.result);
+  }
+
+  #fail(error: Error): void {
+    this.crash ??= error;
+    this.#port.close();
+  }
+}
+
+/** The name is ours alone, because in a bundle it is looked up among another program's files. */
+function threadScript(): URL {
+  const { url } = import.meta;
+  return new URL(url.endsWith(".ts") ? "../../engine/threads/decant-thread.ts" : "./decant-thread.js", url);
+}
