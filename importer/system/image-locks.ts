@@ -9,6 +9,7 @@
 import fs from "node:fs";
 import { deviceNumber } from "./kernel.ts";
 import type { ByteRange, Kernel } from "./kernel.ts";
+import { readOrEmpty } from "./kernel-files.ts";
 
 const USES = 100;
 const DENIES = 200;
@@ -69,14 +70,8 @@ function bytesOf(uses: readonly number[], denies: readonly number[]): number[] {
 function listedLocks(fd: number): ByteRange[] {
   const { dev, ino } = fs.fstatSync(fd, { bigint: true });
   const device = deviceNumber(Number(dev)).replaceAll(/\d+/g, (part) => Number(part).toString(16).padStart(2, "0"));
-  let text: string;
-  try {
-    text = fs.readFileSync("/proc/locks", "latin1");
-  } catch {
-    return []; // /proc is not mounted
-  }
   const lines = new RegExp(`^\\d+: (?:OFDLCK|POSIX) .* ${device}:${ino} (\\d+) (\\d+|EOF)$`, "gm");
-  return Array.from(text.matchAll(lines), ([, first, last]) => ({
+  return Array.from(readOrEmpty("/proc/locks").matchAll(lines), ([, first, last]) => ({
     first: Number(first),
     last: last === "EOF" ? Infinity : Number(last),
   }));

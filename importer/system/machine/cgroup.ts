@@ -3,6 +3,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { readOrEmpty } from "../kernel-files.ts";
 
 export interface Group {
   readonly version: 1 | 2;
@@ -23,19 +24,4 @@ export function groupsOf(controller: "cpu" | "memory", root: string, processId =
     .map((_, up) => path.join(mount, ...names.slice(0, names.length - up)))
     .filter((folder) => fs.existsSync(folder))
     .map((folder) => ({ version: v1 ? 1 : 2, folder }));
-}
-
-/** For files of /proc and /sys, which a sandbox may hide. */
-export function readOrEmpty(folder: string, name: string): string {
-  try {
-    return fs.readFileSync(path.join(folder, name), "utf8");
-  } catch {
-    return "";
-  }
-}
-
-/** The number on the line that starts with `name`. */
-export function fieldOf(text: string, name: string): number | undefined {
-  const digits = new RegExp(`^${name}:?[ \\t]+(\\d+)`, "m").exec(text)?.[1];
-  return digits === undefined ? undefined : Number(digits);
 }

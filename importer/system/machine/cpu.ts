@@ -3,8 +3,8 @@
  * @see Linux Documentation/scheduler/sched-bwc.rst
  */
 import os from "node:os";
-import { fieldOf, readOrEmpty } from "./cgroup.ts";
 import type { Group } from "./cgroup.ts";
+import { fieldOf, readOrEmpty } from "../kernel-files.ts";
 
 export interface Cpu {
   /** The online cores that the process may run on, whatever its quota. */

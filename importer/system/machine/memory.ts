@@ -4,8 +4,8 @@
  */
 import os from "node:os";
 import { KIB } from "../../../formats/helpers/bytes.ts";
-import { fieldOf, readOrEmpty } from "./cgroup.ts";
 import type { Group } from "./cgroup.ts";
+import { fieldOf, readOrEmpty } from "../kernel-files.ts";
 
 export interface Memory {
   readonly totalMemory: number;

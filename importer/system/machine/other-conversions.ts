@@ -3,8 +3,9 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { groupsOf, readOrEmpty } from "./cgroup.ts";
+import { groupsOf } from "./cgroup.ts";
 import type { Group } from "./cgroup.ts";
+import { listOrEmpty, readOrEmpty } from "../kernel-files.ts";
 
 /** Commands that run for long, and decode nothing in their own process. */
 const NOT_CONVERSIONS = new Set(["bench", "controller", "upload-proxy"]);
@@ -20,8 +21,9 @@ export function otherConversions(root: string): Group[][] {
     const script = words.indexOf(process.argv[1] ?? "\0");
     return script > 0 && !NOT_CONVERSIONS.has(words[script + 1] ?? "");
   };
-  const ids = fs.existsSync(proc) ? fs.readdirSync(proc) : [];
-  return ids.filter(isConversion).map((id) => groupsOf("memory", root, id));
+  return listOrEmpty(proc)
+    .filter(isConversion)
+    .map((id) => groupsOf("memory", root, id));
 }
 
 function linkOf(file: string): string | undefined {

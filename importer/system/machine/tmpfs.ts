@@ -6,7 +6,7 @@ import path from "node:path";
 import { filesystemAt } from "../filesystem.ts";
 import { deviceFolder } from "../kernel.ts";
 import { osPath } from "../os-path.ts";
-import { readOrEmpty } from "./cgroup.ts";
+import { readOrEmpty } from "../kernel-files.ts";
 
 /** The most bytes of memory that writing to these paths can take. The paths need not exist yet. */
 export function tmpfsRoom(outputs: readonly string[]): number {

@@ -5,6 +5,7 @@
  */
 import fs from "node:fs";
 import { deviceFolder, deviceNumber } from "../../system/kernel.ts";
+import { listOrEmpty, readOrEmpty } from "../../system/kernel-files.ts";
 
 /**
  * Returns a phrase such as `mounted at /data`, or undefined if no use is found.
@@ -15,13 +16,13 @@ export function deviceUse(rdev: number): string | undefined {
   const numbers = [deviceNumber(rdev), ...partitionsOf(folder)];
   const mounted = mountPointOf(numbers);
   if (mounted !== undefined) return `mounted at ${mounted}`;
-  const holder = listOrNothing(`${folder}/holders`)[0];
+  const holder = listOrEmpty(`${folder}/holders`)[0];
   return holder === undefined ? undefined : `part of ${holder}`;
 }
 
 /** The `major:minor` of each partition that the kernel knows. @param folder the device's directory in sysfs */
 export function partitionsOf(folder: string): string[] {
-  return listOrNothing(folder)
+  return listOrEmpty(folder)
     .filter((name) => fs.existsSync(`${folder}/${name}/partition`))
     .map((name) => fs.readFileSync(`${folder}/${name}/dev`, "latin1").trim());
 }
@@ -38,20 +39,4 @@ function mountPointOf(numbers: readonly string[]): string | undefined {
 /** mountinfo escapes spaces and backslashes in octal, as in `\040`. */
 function unescaped(text: string): string {
   return text.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
-}
-
-function listOrNothing(folder: string): string[] {
-  try {
-    return fs.readdirSync(folder);
-  } catch {
-    return [];
-  }
-}
-
-function readOrEmpty(file: string): string {
-  try {
-    return fs.readFileSync(file, "utf8");
-  } catch {
-    return ""; // /proc is not mounted
-  }
 }

@@ -13,6 +13,7 @@ import { isUnsupported } from "../../system/kernel.ts";
 import type { Kernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
 import { isOwnFile } from "../own-file.ts";
+import { isOpenElsewhere } from "../../system/open-elsewhere.ts";
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
 
@@ -147,37 +148,6 @@ function isLockedHere(fd: number, kernel: Kernel | undefined): boolean {
   if (errno === undefined || isUnsupported(errno) || errno === "ENOLCK") return true;
   if (errno === "EAGAIN" || errno === "EWOULDBLOCK") return false;
   throw new Error(`flock: ${errno}`);
-}
-
-/** Whether any visible process has the file open, other than through `fd`. */
-function isOpenElsewhere(fd: number): boolean {
-  const { dev, ino } = fs.fstatSync(fd);
-  for (const id of listOrNothing("/proc")) {
-    if (!/^\d+$/.test(id)) continue;
-    for (const descriptor of listOrNothing(`/proc/${id}/fd`)) {
-      const name = `/proc/${id}/fd/${descriptor}`;
-      if (Number(id) === process.pid && descriptor === String(fd)) continue;
-      const stat = statOrNothing(name);
-      if (stat?.ino === ino && stat.dev === dev) return true;
-    }
-  }
-  return false;
-}
-
-function listOrNothing(folder: string): string[] {
-  try {
-    return fs.readdirSync(folder);
-  } catch {
-    return []; // another user's process, or one that has just ended
-  }
-}
-
-function statOrNothing(name: string): fs.Stats | undefined {
-  try {
-    return fs.statSync(osPath(name));
-  } catch {
-    return undefined;
-  }
 }
 
 function busy(partial: string): TargetError {

@@ -1,0 +1,49 @@
+/**
+ * Finds other descriptors of a file in /proc.
+ *
+ * `stat` asks a descriptor's filesystem, and waits forever if that has lost its server. So it is called only on descriptors
+ * that fdinfo and mountinfo cannot tell from the file. The kernel answers those two from memory.
+ */
+import fs from "node:fs";
+import { fieldOf, listOrEmpty, readOrEmpty } from "./kernel-files.ts";
+
+/** Whether any visible process has the file open, other than through `fd`. */
+export function isOpenElsewhere(fd: number): boolean {
+  const { dev, ino } = fs.fstatSync(fd);
+  const devices = new Map<number | undefined, string | undefined>();
+  const deviceOf = (id: string, info: string): string | undefined => {
+    const mount = fieldOf(info, "mnt_id");
+    if (!devices.has(mount)) devices.set(mount, mountedDevice("self", mount) ?? mountedDevice(id, mount));
+    return devices.get(mount);
+  };
+  const own = readOrEmpty(`/proc/self/fdinfo/${fd}`);
+  for (const id of listOrEmpty("/proc").filter((name) => /^\d+$/.test(name))) {
+    for (const descriptor of listOrEmpty(`/proc/${id}/fd`)) {
+      if (Number(id) === process.pid && descriptor === String(fd)) continue;
+      const info = readOrEmpty(`/proc/${id}/fdinfo/${descriptor}`);
+      // fdinfo has the inode only since Linux 5.14, and mountinfo lacks the mounts that were detached.
+      if (differ(fieldOf(own, "ino"), fieldOf(info, "ino")) || differ(deviceOf("self", own), deviceOf(id, info)))
+        continue;
+      const stat = statOrNothing(`/proc/${id}/fd/${descriptor}`);
+      if (stat?.ino === ino && stat.dev === dev) return true;
+    }
+  }
+  return false;
+}
+
+function differ<T>(a: T | undefined, b: T | undefined): boolean {
+  return a !== undefined && b !== undefined && a !== b;
+}
+
+/** The `major:minor` of a mount that the process can see. */
+function mountedDevice(id: string, mount: number | undefined): string | undefined {
+  return new RegExp(`^${mount} \\d+ (\\S+)`, "m").exec(readOrEmpty(`/proc/${id}/mountinfo`))?.[1];
+}
+
+function statOrNothing(name: string): fs.Stats | undefined {
+  try {
+    return fs.statSync(name);
+  } catch {
+    return undefined; // closed meanwhile
+  }
+}
