@@ -60,6 +60,14 @@ export function followOr(merge: string, subject = ""): Remedy {
   return { local: follow, job: follow, pod: `First ${merge}` };
 }
 
+/**
+ * Under Jest, the errors of Node.js come from another context, and fail `instanceof`. Those that a thread has thrown are
+ * rebuilt as plain objects, and fail `Error.isError`.
+ */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Error.isError(value);
+}
+
 /** An error that the user can act on. */
 export class CodedError<Code extends string, Context extends ErrorContext = ErrorContext> extends Error {
   readonly code: Code;

@@ -6,7 +6,7 @@
  * invariant is a plain `Error`. No message contains credentials or a query string.
  */
 import os from "node:os";
-import { CodedError } from "../formats/errors.ts";
+import { CodedError, isError } from "../formats/errors.ts";
 import type { ErrorDetails, ErrorContext, FormatErrorContext } from "../formats/errors.ts";
 import { wordRemedy } from "../formats/remedy.ts";
 import type { Remedy } from "../formats/remedy.ts";
@@ -130,12 +130,12 @@ export class Interrupted extends Error {
 
 /** Converts any thrown value to an Error. */
 export function asError(caught: unknown): Error {
-  return caught instanceof Error ? caught : new Error(String(caught));
+  return isError(caught) ? caught : new Error(String(caught));
 }
 
 /** The errno name, such as `ENOSPC`; undefined if this is not a system error. */
 export function errnoName(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string") return undefined;
+  if (!isError(error) || !("code" in error) || typeof error.code !== "string") return undefined;
   if (/^E[A-Z0-9]+$/.test(error.code)) return error.code;
   // libuv has no name for some numbers, such as EDQUOT and ESTALE.
   const number = "errno" in error ? error.errno : undefined;

@@ -47,6 +47,12 @@ describe("layout", () => {
     );
   });
 
+  it("the library recognises errors by isError, which works across contexts", () => {
+    const library = sources("{formats,importer}/**/*.ts").filter((file) => !file.startsWith("importer/worker/"));
+    const files = library.filter((file) => /instanceof (?:Range|Type|Syntax)?Error\b/.test(read(file)));
+    assert.deepEqual(files, ["formats/errors.ts"]);
+  });
+
   it("native packages are loaded in their own files only", () => {
     const loaders = Object.entries(NATIVE).flatMap(([name, place]) => {
       const files = sources("{cmd,controller,formats,importer}/**/*.ts").filter((file) =>

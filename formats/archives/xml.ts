@@ -5,7 +5,7 @@
  * Nesting depth is limited, and every library error becomes a FormatError.
  */
 import { createRequire } from "node:module";
-import { FormatError } from "../errors.ts";
+import { FormatError, isError } from "../errors.ts";
 import { decodeText, withoutPadding } from "../helpers/text.ts";
 import { quoted } from "./shown-names.ts";
 
@@ -72,7 +72,7 @@ function loadParser(): typeof import("fast-xml-parser") {
 
 /** Omits the cause, because the library's messages can quote megabytes of the document. */
 function notWellFormed(error: unknown): FormatError {
-  const reason = error instanceof Error ? quoted(error.message) : "unknown";
+  const reason = isError(error) ? quoted(error.message) : "unknown";
   return new FormatError("FORMAT_INVALID", `the OVF descriptor is not well-formed XML: ${reason}`);
 }
 

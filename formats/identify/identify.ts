@@ -130,6 +130,6 @@ function isBrotliStream(head: Uint8Array): boolean {
   try {
     return zlib.brotliDecompressSync(head, options).length > Math.max(head.length, HEAD_LENGTH);
   } catch (error) {
-    return error instanceof RangeError;
+    return (error as Error).name === "RangeError";
   }
 }

@@ -17,6 +17,7 @@ import { COMPARE_RULES } from "./check-options.ts";
 import { openImage } from "./open-image.ts";
 import type { OpenedImage } from "./open-image.ts";
 import type { CompareOptions, Comparison, ImageSource } from "./types.ts";
+import { explainHost } from "./explain-host.ts";
 
 /** Unrelated disks usually differ within this length. It is compared first, since a used image may store it last. */
 const START_LENGTH = 4096;
@@ -32,7 +33,7 @@ export async function compare(a: ImageSource, b: ImageSource, options: CompareOp
   if (options.strict === true && options.ignoreExcess === true) {
     throw new UsageError(advise`${OPTION.strict} and ${OPTION.ignoreExcess} are mutually exclusive`);
   }
-  return await orInterrupted(compareImages(call, first, second, options), call.signal);
+  return await orInterrupted(compareImages(call, first, second, options), call.signal).catch(explainHost);
 }
 
 async function compareImages(

@@ -17,6 +17,7 @@ import type { TrustSettings } from "../http/connection/tls-trust.ts";
 import { findNetrc, netrcAuth } from "./netrc.ts";
 import type { CommonOptions } from "./types.ts";
 import { readClientCertificate } from "./client-certificate.ts";
+import { isError } from "../../formats/errors.ts";
 
 /** @throws UsageError for a certificate path that does not exist */
 export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOptions {
@@ -78,7 +79,7 @@ export function netrcCredentials(
     if (netrc.isOpenToOthers) warnings.push(openToOthers(netrc.file));
     return { kind: "basic", ...auth };
   } catch (error) {
-    const message = `${netrc.file} is not a valid netrc file: ${error instanceof Error ? error.message : String(error)}`;
+    const message = `${netrc.file} is not a valid netrc file: ${isError(error) ? error.message : String(error)}`;
     if (netrcFile !== undefined) throw new UsageError(message);
     warnings.push({ code: "NETRC_DAMAGED", message });
     return undefined;

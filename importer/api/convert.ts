@@ -4,6 +4,7 @@
 import { adoptSource } from "./call.ts";
 import { convertOne } from "./convert-one.ts";
 import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
+import { explainHost } from "./explain-host.ts";
 
 /**
  * Converts an image to a raw disk or a qcow2 file. After a failure or an abort the target holds nothing bootable.
@@ -15,5 +16,5 @@ export async function convert(
   target: string | URL,
   options: ConvertOptions = {},
 ): Promise<ConvertResult> {
-  return await convertOne((resources) => adoptSource(source, resources), target, options);
+  return await convertOne((resources) => adoptSource(source, resources), target, options).catch(explainHost);
 }

@@ -25,6 +25,7 @@ import { IMAGE_RULES } from "./check-options.ts";
 import { bareDescriptor, listsOf } from "./disk-list.ts";
 import { unwrapImage } from "./open-image.ts";
 import type { ImageOptions, ImageSource, Inspection } from "./types.ts";
+import { explainHost } from "./explain-host.ts";
 
 /** Length of the first request: the headers and first tables of most formats. */
 const START_LENGTH = 256 * 1024;
@@ -40,7 +41,7 @@ const SLOTS = 12;
  * @throws SourceError, UsageError, Interrupted
  */
 export async function inspect(source: ImageSource, options: ImageOptions = {}): Promise<Inspection> {
-  return await inspectOr(source, options, () => undefined);
+  return await inspectOr(source, options, () => undefined).catch(explainHost);
 }
 
 /** @param onRefusal called with the error that the result's `refused` will describe; it may throw instead */

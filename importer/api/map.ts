@@ -10,6 +10,7 @@ import { mapRows } from "./map-rows.ts";
 import { interruptible } from "../system/event-loop-yielder.ts";
 import { openImage } from "./open-image.ts";
 import type { DiskMap, ImageOptions, ImageSource, OpenMap } from "./types.ts";
+import { withHostRemedy } from "./explain-host.ts";
 
 /**
  * Returns the allocation map, with the rows of `qemu-img map`.
@@ -46,6 +47,6 @@ export async function openMap(source: ImageSource, options: ImageOptions = {}): 
     };
   } catch (error) {
     await resources.close();
-    throw error;
+    throw withHostRemedy(error);
   }
 }

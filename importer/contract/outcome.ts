@@ -1,7 +1,7 @@
 /**
  * Maps error codes to exit statuses, and says whether a retry can help.
  */
-import { CodedError, FormatError } from "../../formats/errors.ts";
+import { CodedError, FormatError, isError } from "../../formats/errors.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
 import { wordRemedy } from "../../formats/remedy.ts";
 import type { Audience } from "../../formats/remedy.ts";
@@ -92,8 +92,8 @@ const EXPLAINED_BY_KERNEL: readonly ErrorCode[] = ["TARGET_IO", "SOURCE_UNAVAILA
 export function errorText(error: unknown, to: Audience = "command"): string {
   const parts = [messageOf(error)];
   const showsKernel = EXPLAINED_BY_KERNEL.includes(errorCode(error));
-  let cause = error instanceof Error ? error.cause : undefined;
-  for (let depth = 0; cause instanceof Error && depth < 8; depth++) {
+  let cause = isError(error) ? error.cause : undefined;
+  for (let depth = 0; isError(cause) && depth < 8; depth++) {
     const isNews = showsKernel || errnoName(cause) === undefined;
     if (isNews && cause.message !== "" && !parts.includes(cause.message)) parts.push(cause.message);
     cause = cause.cause;
@@ -103,5 +103,5 @@ export function errorText(error: unknown, to: Audience = "command"): string {
 }
 
 function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }

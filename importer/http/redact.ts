@@ -5,6 +5,7 @@
  * Errors of `node-fetch` contain the whole URL and are never passed on unchanged.
  */
 import { parseUrl } from "../../formats/helpers/url.ts";
+import { isError } from "../../formats/errors.ts";
 
 /** Text from a server or library is cut to this length before it appears in a message. */
 const MAX_TEXT_LENGTH = 400;
@@ -44,7 +45,7 @@ export class SocketError extends Error {
 
 /** The system's reason for a failed request, without the URL. */
 export function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return "unknown";
+  if (!isError(error)) return "unknown";
   const start = error.message.indexOf(REASON);
   const code = codeOf(error) ?? "unknown";
   // Keep only node-fetch's reason or a socket error's message. Any other text may contain secrets.
@@ -54,7 +55,7 @@ export function reasonOf(error: unknown): string {
 
 /** The system's or library's error code, such as `ECONNREFUSED` or `CERT_HAS_EXPIRED`. */
 export function codeOf(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !("code" in error)) return undefined;
+  if (!isError(error) || !("code" in error)) return undefined;
   return typeof error.code === "string" ? error.code : undefined;
 }
 

@@ -2,6 +2,7 @@
  * A caller's Node.js stream, web stream or async iterable as a source.
  */
 import { Readable } from "node:stream";
+import { isUint8Array } from "node:util/types";
 import { copyBytes } from "../../formats/helpers/bytes.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { asError, Interrupted, SourceError, UsageError } from "../errors.ts";
@@ -44,7 +45,7 @@ class ReadableBytes implements ByteStream {
       await this.#yielder.due();
       const { done, value } = await this.#next();
       if (done === true) return 0;
-      if (!(value instanceof Uint8Array)) {
+      if (!isUint8Array(value)) {
         throw new UsageError("the input stream must yield bytes", { remedy: "Do not set an encoding on it." });
       }
       this.#rest = value;

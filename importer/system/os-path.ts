@@ -37,7 +37,8 @@ export function nameFromBytes(bytes: Buffer): string {
 
 /** Like fs.realpathSync. */
 export function realPath(name: string): string {
-  return nameFromBytes(fs.realpathSync.native(osPath(name), "buffer"));
+  // Yarn's Plug'n'Play replaces this function by one that always returns a string.
+  return nameFromBytes(Buffer.from(fs.realpathSync.native(osPath(name), "buffer")));
 }
 
 /** Like path.resolve, but `..` after a symbolic link leads to the parent of its target, as it does for the kernel. */

@@ -4,6 +4,7 @@
 import type { Warning } from "../../formats/disk-format.ts";
 import { openStorage } from "./storage-calls.ts";
 import type { BaseTarget, Target } from "./target.ts";
+import { hostRemedy } from "../system/host-remedy.ts";
 
 /** Takes the long waits off `abort`, which runs on the main thread. Nothing may be written afterwards. It never rejects. */
 export async function stopWrites({
@@ -41,7 +42,8 @@ export function explainSlowStop(
 export function explainStartFailure({ thread }: BaseTarget, onNote: ((note: Warning) => void) | undefined): void {
   let isNoted = false;
   thread.onStartFailure = (cause) => {
-    const message = `a thread cannot start, so the import continues without it, and may be slower: ${cause.message}`;
+    const fact = `a thread cannot start (${cause.message.split("\n")[0]}), so the import continues without it, and may be slower`;
+    const message = [fact, hostRemedy(cause) ?? []].flat().join(". ");
     if (!isNoted) onNote?.({ code: "THREAD_NOT_STARTED", message });
     isNoted = true;
   };

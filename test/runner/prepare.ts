@@ -8,6 +8,7 @@ import { requireImageBase } from "../support/process/decant-image.ts";
 import { decantTarball } from "../support/process/decant-tarball.ts";
 import { requireDissect } from "../support/process/python-readers.ts";
 import { goProgram, goProgramsNamedIn, goToolchain } from "../support/servers/go-programs.ts";
+import { hostTools } from "../package/host-tools.ts";
 
 /** The builds and downloads that a test file needs, by name. All are cached. */
 export function fixturesOf(file: string): [name: string, prepare: () => unknown][] {
@@ -19,6 +20,7 @@ export function fixturesOf(file: string): [name: string, prepare: () => unknown]
   if (source.includes("buildImageServer(")) fixtures.push(["Go", goToolchain]);
   if (source.includes("fetchRealImages(")) fixtures.push(["sample images from Debian", fetchRealImages]);
   if (source.includes("requireDissect(")) fixtures.push(["dissect.hypervisor", requireDissect]);
+  if (source.includes("hostTools(")) fixtures.push(["Jest, Yarn, pnpm and the newest Node.js", hostTools]);
   if (source.includes("requireGuest(")) fixtures.push(["the guest's kernel and servers", requireGuest]);
   if (/^test\/(?:image|cluster\/e2e|virtctl)\//.test(file)) {
     fixtures.push(["the container image", async () => (await requireImageBase()) || (await decantTarball())]);

@@ -14,6 +14,7 @@ import type { AllDisksOptions, AllDisksResult, ConvertOptions, ImageSource } fro
 import { unusedOptionNotes } from "../unused-options.ts";
 import { DiskDirectory } from "./disk-directory.ts";
 import { convertMachine } from "./machine.ts";
+import { withHostRemedy } from "../explain-host.ts";
 
 /**
  * Converts every disk to `disk1.raw`, `disk2.raw` and so on, in the VM's order, and each CD to `cdrom1.iso` and so on.
@@ -50,7 +51,7 @@ export async function convertAllDisks(
     const unused = unusedOptionNotes(options, { source: pending, wrappers: ["tar"], target });
     return { ...result, notes: [...result.notes, ...wordWarnings(unused)] };
   } catch (caught) {
-    const error = asError(caught);
+    const error = asError(withHostRemedy(caught));
     throw Object.assign(error, { context: { ...(error as { context?: object }).context, complete: output.complete } });
   }
 }

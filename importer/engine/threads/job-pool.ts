@@ -2,6 +2,7 @@
  * Runs a bounded number of jobs at once, on the target's writer thread and on further threads. The first error stops
  * all of them.
  */
+import { isArrayBuffer } from "node:util/types";
 import { asError, Interrupted } from "../../errors.ts";
 import { ChangeSignal } from "../../system/change-signal.ts";
 import { EventLoopYielder } from "../../system/event-loop-yielder.ts";
@@ -137,7 +138,7 @@ export class JobPool {
     const { buffer } = job.bytes;
     this.#unfinished++;
     try {
-      const result = await executor.call("run", [job], buffer instanceof ArrayBuffer ? buffer : undefined);
+      const result = await executor.call("run", [job], isArrayBuffer(buffer) ? buffer : undefined);
       // After a failure or `close`, the thread may have abandoned the job halfway.
       if (this.#error === undefined) done?.(result);
     } catch (error) {

@@ -9,6 +9,7 @@ import fs from "node:fs";
 import path from "node:path";
 import tls from "node:tls";
 import { decodeText } from "../../../formats/helpers/text.ts";
+import { isError } from "../../../formats/errors.ts";
 
 /** A TLS client certificate and its private key, in PEM. The key is a secret. */
 export interface ClientCertificate {
@@ -177,5 +178,5 @@ function parseCertificates(bytes: Buffer): string[] {
 }
 
 function reason(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }

@@ -14,6 +14,7 @@ import type { AgentSettings } from "../../http/connection/agents.ts";
 import type { Authorizer } from "../../http/request/authorization.ts";
 import { EarlyRenewal } from "../early-renewal.ts";
 import { isOutage } from "../../http/failure.ts";
+import { isError } from "../../../formats/errors.ts";
 
 /** An access token, which is a secret, and what is needed to renew it. */
 export interface GoogleToken {
@@ -63,7 +64,7 @@ export async function findGoogleToken(
     if (typeof token !== "string" || token === "") throw new Error("no token");
     return { token, expiresAtMs: client.credentials.expiry_date ?? undefined, credentialsFile, isOwnFile };
   } catch (error) {
-    if (credentialsFile === undefined && error instanceof Error && NONE_FOUND.test(error.message)) return undefined;
+    if (credentialsFile === undefined && isError(error) && NONE_FOUND.test(error.message)) return undefined;
     throw error instanceof SourceError ? error : unavailable(error, credentialsFile);
   } finally {
     agents.close();
@@ -152,7 +153,7 @@ export class GoogleAuthorizer implements Authorizer {
  * including its credentials.
  */
 function unavailable(error: unknown, credentialsFile: string | undefined): SourceError {
-  const code = error instanceof Error && "code" in error ? String(error.code) : "";
+  const code = isError(error) && "code" in error ? String(error.code) : "";
   const reason = /^\w{1,64}$/.test(code) ? ` (${code})` : "";
   if (isOutage(error, (error as { status?: unknown } | undefined)?.status)) {
     return new SourceError("SOURCE_UNAVAILABLE", `Google's token service is unavailable${reason}`, {

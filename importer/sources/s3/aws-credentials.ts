@@ -10,6 +10,7 @@ import { Agents } from "../../http/connection/agents.ts";
 import type { AgentSettings } from "../../http/connection/agents.ts";
 import { isOutage } from "../../http/failure.ts";
 import { withLowerCaseNames } from "./aws-files.ts";
+import { isError } from "../../../formats/errors.ts";
 
 /** AWS access keys. They are secrets. */
 export interface AwsCredentials {
@@ -83,7 +84,7 @@ export async function queryProviderChain(
       expiresAtMs: found.expiration?.getTime(),
     };
   } catch (error) {
-    if (error instanceof Error && error.message.startsWith(NONE_FOUND)) return undefined;
+    if (isError(error) && error.message.startsWith(NONE_FOUND)) return undefined;
     throw unavailable(error);
   } finally {
     agents.close();
@@ -95,7 +96,7 @@ export async function queryProviderChain(
  * token service or credential program printed.
  */
 function unavailable(error: unknown): SourceError {
-  const reason = error instanceof Error && /^\w{1,64}$/.test(error.name) ? error.name : "unknown";
+  const reason = isError(error) && /^\w{1,64}$/.test(error.name) ? error.name : "unknown";
   if (isOutage(error, (error as { $metadata?: { httpStatusCode?: number } } | undefined)?.$metadata?.httpStatusCode)) {
     return new SourceError("SOURCE_UNAVAILABLE", `the AWS token service is unavailable (${reason})`, {
       context: { reason, transient: true },

@@ -13,6 +13,7 @@ import type { Inventory, VmState } from "./inventory.ts";
 import type { SessionScope } from "./session-scope.ts";
 import { faultType } from "./session.ts";
 import type { Transport } from "./transport.ts";
+import { isError } from "../../../formats/errors.ts";
 
 export interface ChosenDisk {
   readonly scope: SessionScope;
@@ -50,7 +51,7 @@ export async function chooseTransport(chosen: ChosenDisk): Promise<OpenTransport
     scope.lease = undefined;
     const obstacle = obstacleOf(error, chosen);
     if (obstacle === undefined) throw error;
-    const why = error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+    const why = isError(error.cause) ? `${error.message}: ${error.cause.message}` : error.message;
     return await openFromDatastore(chosen, why, obstacle);
   }
 }

@@ -4,6 +4,7 @@
  * They pass through a port of their own, because Node.js posts on `parentPort` too (nodejs/node#65044). A request is settled
  * only by its own reply or by the thread's exit, so a descriptor can be closed once its requests have settled.
  */
+import { createRequire } from "node:module";
 import { MessageChannel, Worker } from "node:worker_threads";
 import type { MessagePort } from "node:worker_threads";
 import { loadKernel } from "../kernel.ts";
@@ -126,7 +127,9 @@ export class Channel {
 }
 
 /** The name is ours alone, because in a bundle it is looked up among another program's files. */
-function threadScript(): URL {
+function threadScript(): string {
   const { url } = import.meta;
-  return new URL(url.endsWith(".ts") ? "../../engine/threads/decant-thread.ts" : "./decant-thread.js", url);
+  return createRequire(url).resolve(
+    url.endsWith(".ts") ? "../../engine/threads/decant-thread.ts" : "./decant-thread.js",
+  );
 }
