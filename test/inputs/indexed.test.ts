@@ -14,6 +14,7 @@ import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { splitVmdk } from "./split-vmdk.ts";
 import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
+import { writeThreaded } from "../support/system/inline-writes.ts";
 
 const DISK = partitionedDisk(2 << 20, 600_000);
 const make = inputBuilder(DISK);
@@ -77,11 +78,13 @@ describe("an archive with an index", { skip }, () => {
 
 describe("a split VMDK in an archive", { skip }, () => {
   for (const type of ["Sparse", "Flat"] as const) {
-    it(`${type} extents are joined in a tar, and verified by two threads`, async () => {
+    it(`${type} extents are joined in a tar, and verified by two threads`, async (context) => {
+      const started = writeThreaded(context);
       const converted = await convertImage(build(`${splitVmdk(type)}; tar -cSf out vm`), {
         threads: 2,
         args: ["--verify"],
       });
+      assert.ok(started() > 0);
       assertDisk(converted, DISK);
       assert.equal(converted.result?.format, "vmdk");
     });

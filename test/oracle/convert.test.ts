@@ -1,7 +1,7 @@
 /**
  * `decant convert` against `qemu-img convert`: the same disk, byte for byte, for the combinations of pairs.json.
  *
- * Most rows run in this process; every tenth runs as a process of its own, with standard input through a pipe.
+ * Most rows run in this process; some run as a process of their own, with standard input through a pipe.
  */
 import assert from "node:assert/strict";
 import { readFileSync, rmSync } from "node:fs";
@@ -16,11 +16,12 @@ import { describeChoice, FORMATS, imageChoice } from "./dimensions.ts";
 import type { Choice } from "./dimensions.ts";
 import { ImageFolder } from "./make-image.ts";
 import { readPairs } from "./make-pairs.ts";
+import { writeThreaded } from "../support/system/inline-writes.ts";
 
 const skip = requireTools("qemu-img", "qemu-io", "gzip", "zstd", "xz");
 
-/** Every nth row runs in a child process. */
-const PROCESS_EVERY = 10;
+/** Every nth row runs in a child process, unless it needs threads, which such small images get only in this process. */
+const PROCESS_EVERY = 5;
 
 let images: ImageFolder;
 let made: { key: string; image: string; content: Buffer } | undefined;
@@ -37,8 +38,7 @@ function imageFor(format: string, choice: Choice): { image: string; content: Buf
 
 async function convertRow(choice: Choice, file: string, target: string, asProcess: boolean): Promise<ConvertJson> {
   const fromInput = choice["source"] === "standard input";
-  const threads = choice["threads"] === "1" ? ["--threads", "1"] : [];
-  const args = ["--json", ...threads, fromInput ? "-" : file, target];
+  const args = ["--json", "--threads", choice["threads"] === "1" ? "1" : "2", fromInput ? "-" : file, target];
   const env = { DECANT_DECODERS: choice["decoders"] ?? "" };
   const result = asProcess
     ? await runDecant(["convert", ...args], { env, ...(fromInput ? { input: readFileSync(file) } : {}) })
@@ -57,8 +57,10 @@ describe("decant convert writes the same disk as qemu-img convert", { skip }, ()
   for (const format of Object.keys(FORMATS)) {
     describe(format, () => {
       for (const choice of readPairs()[format] ?? []) {
-        const asProcess = rows++ % PROCESS_EVERY === 0;
-        it(`${describeChoice(choice)}${asProcess ? " (process)" : ""}`, async () => {
+        const isThreaded = choice["threads"] === "all";
+        const asProcess = rows++ % PROCESS_EVERY === 0 && !isThreaded;
+        it(`${describeChoice(choice)}${asProcess ? " (process)" : ""}`, async (context) => {
+          const started = isThreaded ? writeThreaded(context) : undefined;
           const { image, content } = imageFor(format, choice);
           const wrapper = choice["wrapper"] ?? "none";
           const target = path.join(images.path, "target.raw");
@@ -69,6 +71,8 @@ describe("decant convert writes the same disk as qemu-img convert", { skip }, ()
           assert.deepEqual(result.wrappers, wrapper === "none" ? [] : [wrapper]);
           assert.equal(result.virtualSize, content.length);
           assert.equal(result.spilled, false);
+          const needsDecoding = /zlib|zstd/.test(choice["compression"]) || choice["subformat"] === "streamOptimized";
+          if (isThreaded) assert.ok(started() >= (needsDecoding ? 2 : 1), `${started()} threads have started`);
         });
       }
     });

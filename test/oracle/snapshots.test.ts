@@ -14,6 +14,7 @@ import { readChainWith, requireDissect } from "../support/process/python-readers
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLibraries, requireTools } from "../support/tools.ts";
 import { seeds } from "../support/seeds.ts";
+import { inlineLimit } from "../support/system/inline-writes.ts";
 
 const MIB = 1024 * 1024;
 
@@ -51,6 +52,7 @@ describe("a random snapshot chain", { skip }, () => {
       forSeeds(async (folder, raw, seed) => {
         const adjust = program === "libvhdi" ? avoidLibvhdiFaults : undefined;
         const { files, top, disk } = writeChain(folder, kind, sizes, seed, adjust);
+        using _ = inlineLimit(seed % 2 === 0 ? Infinity : 0);
         await convert(top, raw, { follow: true, strict: true, threads: 1 + (seed % 2) });
         const result = fs.readFileSync(raw);
         assert.ok(result.equals(disk), `differs from what was written; FUZZ_SEED=${seed}`);

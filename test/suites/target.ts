@@ -26,7 +26,22 @@ export interface PlaceOptions {
 /** Creates a file or device for at least DISK_SIZE bytes, opens it as a target, runs `body` and cleans up. */
 export type WithPlace = (options: PlaceOptions, body: (place: OpenedPlace) => void | Promise<void>) => Promise<void>;
 
+/** Runs every case with the calls on the main thread, and again on the writer thread. */
 export function describeTarget(kind: string, skip: false | string, withPlace: WithPlace): void {
+  describeCases(`${kind}, inline`, skip, withPlace);
+  describeCases(`${kind}, threaded`, skip, (options, body) =>
+    withPlace(options, async (place) => {
+      const { thread } = place.target;
+      await using _ = thread.hold();
+      thread.expect(Infinity);
+      await thread.idle();
+      assert.ok(thread.isRunning);
+      await body(place);
+    }),
+  );
+}
+
+function describeCases(kind: string, skip: false | string, withPlace: WithPlace): void {
   describe(`target: ${kind}`, { skip }, () => {
     for (const options of [{}, { kernelCalls: false }, { direct: true }] as readonly PlaceOptions[]) {
       const variant = `with ${JSON.stringify(options)}`;
@@ -61,7 +76,6 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
         });
       });
 
-      if (options.kernelCalls === false) continue; // writer threads make no kernel calls
       it(`accepts interleaved sub-sector writes from two threads, ${variant}`, async () => {
         await withPlace(options, async ({ target, read }) => {
           await target.begin(DISK_SIZE);
@@ -71,6 +85,7 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
           const work = { spec: must(target.writer), offset, pieces: 8192, pieceLength: 128, step: 2, toCome };
           await Promise.all([runWorker({ ...work, first: 0 }), runWorker({ ...work, first: 1 })]);
           await target.resize(DISK_SIZE);
+          await target.finish?.();
           await target.flush();
           target.commit();
           const expected = Buffer.alloc(work.pieces * work.pieceLength);
@@ -85,6 +100,7 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
         await target.begin(undefined);
         await target.writeAt(Buffer.alloc(DISK_SIZE, 7), 0);
         await target.resize(DISK_SIZE);
+        await target.finish?.();
         await target.flush();
         target.commit();
         target.abort(); // a no-op after commit
@@ -125,6 +141,7 @@ export async function writeDisk(target: Target, commit = true): Promise<Buffer> 
   target.zeros.add(at, DISK_SIZE - at);
   await target.zeros.finish();
   await target.resize(DISK_SIZE);
+  await target.finish?.();
   await target.flush();
   if (commit) target.commit();
   return disk;

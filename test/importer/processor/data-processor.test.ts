@@ -24,6 +24,7 @@ import { plainRun } from "../../support/drivers/run-options.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 import { failingStream, streamOf } from "../../support/fakes/streams.ts";
 import { withFolder } from "../../support/system/loop-device.ts";
+import { writeThreaded } from "../../support/system/inline-writes.ts";
 
 const MIB = 1024 * 1024;
 const image = sampleBytes("qcow2/zlib.qcow2");
@@ -79,9 +80,11 @@ function phasesOf({ phases }: Report): string {
 }
 
 describe("DataProcessor", () => {
-  it("converts an image with random access", async () => {
+  it("converts an image with random access", async (context) => {
     for (const threads of [1, 2]) {
+      const started = threads > 1 ? writeThreaded(context) : undefined;
       const result = await runProcessor(image, { options: { threads } });
+      assert.notEqual(started?.(), 0);
       assert.ok(result.disk.equals(disk));
       assert.equal(phasesOf(result.report), "Info random-access, Convert converted, Resize resized, Complete");
       const { wrappers, format, virtualSize, bytesWritten, bytesZeroed, spilledBytes, warnings } = result.report;

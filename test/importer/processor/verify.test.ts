@@ -16,18 +16,21 @@ import { isolatedEnv } from "../../support/isolation.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices } from "../../support/tools.ts";
+import { writeThreaded } from "../../support/system/inline-writes.ts";
 
 const disk = randomBytes(4 * MIB).fill(0, 2 * MIB, 3 * MIB);
 
 describe("verification of a source that is read once", () => {
-  it("succeeds for qcow2, VMDK, VHD and OVA streams, and for a gzip file on two threads", async () => {
+  it("succeeds for qcow2, VMDK, VHD and OVA streams, and for a gzip file on two threads", async (context) => {
     await withFolder(async (folder) => {
       const [image, target] = [path.join(folder, "image"), path.join(folder, "disk")];
       for (const name of ["qcow2/zlib.qcow2", "vmdk/stream-optimized.vmdk", "vpc/fixed.vhd", "ova/sample.ova"]) {
         await convert(Readable.from(sampleBytes(name)), target, { verify: true, force: true, threads: 1 });
       }
       fs.writeFileSync(image, gzipSync(disk, { level: 1 }));
+      const started = writeThreaded(context);
       await convert(image, target, { verify: true, force: true, threads: 2, size: 5 * MIB });
+      assert.equal(started(), 1);
       assert.ok(fs.readFileSync(target).equals(Buffer.concat([disk], 5 * MIB)));
     });
   });

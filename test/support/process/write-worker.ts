@@ -1,9 +1,9 @@
 /**
- * A worker thread that writes every other piece of a range through a PositionedWriter, for tests of threads that share
+ * A worker thread that writes every other piece of a range through a DiskWriter, for tests of threads that share
  * sectors.
  */
 import { workerData } from "node:worker_threads";
-import { PositionedWriter } from "../../../importer/targets/positioned-writer.ts";
+import { openDiskWriter } from "../../../importer/targets/disk-writer.ts";
 import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
 
 export interface WriteWork {
@@ -22,7 +22,7 @@ const { spec, offset, pieces, pieceLength, first, step, toCome } = workerData as
 const barrier = new Int32Array(toCome);
 if (Atomics.sub(barrier, 0, 1) === 1) Atomics.notify(barrier, 0);
 for (let left = Atomics.load(barrier, 0); left > 0; left = Atomics.load(barrier, 0)) Atomics.wait(barrier, 0, left);
-const writer = new PositionedWriter(spec);
+const writer = openDiskWriter(spec);
 for (let i = first; i < pieces; i += step) {
   writer.write(new Uint8Array(pieceLength).fill(i), offset + i * pieceLength);
 }

@@ -1,4 +1,5 @@
 import { THREAD_LIMITS } from "../../../importer/system/threads/thread.ts";
+import { Channel } from "../../../importer/system/threads/channel.ts";
 
 /** Lets a writer thread start after so many bytes, until the result is disposed. */
 export function inlineLimit(bytes: number): Disposable {
@@ -11,4 +12,18 @@ export function inlineLimit(bytes: number): Disposable {
 export function writeInline(context): void {
   const limit = inlineLimit(Infinity);
   context.after(() => limit[Symbol.dispose]());
+}
+
+/** Gives threads to images of any size until the test ends. @returns a function that counts the threads that have started */
+export function writeThreaded(context): () => number {
+  const limit = inlineLimit(0);
+  const open = Channel.open.bind(Channel);
+  let started = 0;
+  context.after(() => limit[Symbol.dispose]());
+  context.mock.method(Channel, "open", async () => {
+    const channel = await open();
+    started++;
+    return channel;
+  });
+  return () => started;
 }
