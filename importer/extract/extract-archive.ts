@@ -22,7 +22,6 @@ import { errnoName, Interrupted, toTargetError } from "../errors.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { StreamWindow } from "../io/stream-window.ts";
 import { refusalOf } from "../targets/file/refused-attributes.ts";
-import { Hosted } from "../system/threads/hosted.ts";
 import { Thread } from "../system/threads/thread.ts";
 import { WRITE_BEHIND_WINDOW } from "../targets/write-behind.ts";
 import { bytesOf, namesOf } from "./entry-path.ts";
@@ -31,7 +30,7 @@ import { openFilesystemSync } from "./filesystem-sync.ts";
 import type { FilesystemSync } from "./filesystem-sync.ts";
 import { FolderWalk, visitFolder } from "./folder-walk.ts";
 import type { HeldFolder } from "./held-folder.ts";
-import { MemberCalls } from "./member-calls.ts";
+import { MemberStorage } from "./member-calls.ts";
 import { isOwnName } from "./own-names.ts";
 import { BufferedStream } from "./buffered-stream.ts";
 
@@ -81,7 +80,7 @@ class Unpacker {
   readonly #options: UnpackOptions;
   readonly #filesystem: FilesystemSync | undefined;
   readonly #walk: FolderWalk;
-  readonly #calls: Hosted<MemberCalls>;
+  readonly #storage: MemberStorage;
   readonly #writer: FileWriter;
   readonly #warnings: Warning[] = [];
   #entries = 0;
@@ -97,8 +96,8 @@ class Unpacker {
     this.#window = window;
     this.#options = options;
     this.#walk = new FolderWalk({ root: options.folder, syncs: filesystem === undefined });
-    this.#calls = new Hosted(options.thread ?? new Thread(), "members", undefined, () => new MemberCalls());
-    this.#writer = new FileWriter(window, this.#calls, options.kernel !== undefined);
+    this.#storage = new MemberStorage(options.thread ?? new Thread());
+    this.#writer = new FileWriter(window, this.#storage, options.kernel !== undefined);
   }
 
   async run(): Promise<Unpacked> {
@@ -195,13 +194,13 @@ class Unpacker {
   /** Syncs periodically, or thousands of small files would fill the page cache. */
   async #settle(fd: number, written: number): Promise<void> {
     if (this.#filesystem === undefined) {
-      await this.#calls.call("syncFile", [fd]);
+      await this.#storage.syncFile(fd);
       return;
     }
     if (written < WRITE_BEHIND_WINDOW) this.#dirty += written;
     if (this.#dirty < WRITE_BEHIND_WINDOW) return;
     this.#dirty = 0;
-    await this.#calls.call("syncFilesystem", [this.#filesystem.fd]);
+    await this.#storage.syncFilesystem(this.#filesystem.fd);
   }
 
   #makeSymbolicLink(entry: TarEntry): void {
@@ -265,7 +264,7 @@ class Unpacker {
     try {
       this.#walk.leaveAll();
       for (const name of this.#walk.keptFolders) this.#warn(keptFolderWarning(name).message);
-      if (this.#filesystem !== undefined) await this.#calls.call("syncFilesystem", [this.#filesystem.fd]);
+      if (this.#filesystem !== undefined) await this.#storage.syncFilesystem(this.#filesystem.fd);
     } catch (error) {
       throw toTargetError(error, "finish", folder);
     }

@@ -5,25 +5,25 @@ import fs from "node:fs";
 import type { Member } from "../../formats/archives/archive.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
-import type { Hosted } from "../system/threads/hosted.ts";
 import { truncated } from "../unwrap/member-content.ts";
 import type { StreamWindow } from "../io/stream-window.ts";
 import { WRITE_BEHIND_WINDOW, writeBehindSpec } from "../targets/write-behind.ts";
 import { MemberCalls } from "./member-calls.ts";
+import type { MemberStorage } from "./member-calls.ts";
 
 const PIECE_LENGTH = MIB;
 
 export class FileWriter {
   /** The total over all files. */
   bytesWritten = 0;
-  readonly #calls: Hosted<MemberCalls>;
+  readonly #storage: MemberStorage;
   readonly #inline = new MemberCalls();
   readonly #window: StreamWindow;
   readonly #kernelCalls: boolean;
   readonly #piece = new Uint8Array(new SharedArrayBuffer(PIECE_LENGTH));
 
-  constructor(window: StreamWindow, calls: Hosted<MemberCalls>, kernelCalls: boolean) {
-    this.#calls = calls;
+  constructor(window: StreamWindow, storage: MemberStorage, kernelCalls: boolean) {
+    this.#storage = storage;
     this.#window = window;
     this.#kernelCalls = kernelCalls;
   }
@@ -36,20 +36,20 @@ export class FileWriter {
   async write(fd: number, member: Member, signal: AbortSignal): Promise<number> {
     const before = this.bytesWritten;
     let end = 0;
-    this.#calls.thread.expect(member.size);
+    this.#storage.thread.expect(member.size);
     // A small file is written where it is created, since handing it over would take longer than the write.
-    const calls = member.size < PIECE_LENGTH ? undefined : this.#calls;
-    await calls?.call("limitDirtyPages", [
+    const storage = member.size < PIECE_LENGTH ? undefined : this.#storage;
+    await storage?.limitDirtyPages(
       member.size >= WRITE_BEHIND_WINDOW ? writeBehindSpec(fd, this.#kernelCalls) : undefined,
-    ]);
+    );
     for (const { offset, length, hostOffset } of member.extents) {
       await this.#window.skipTo(hostOffset);
       for (let at = 0; at < length;) {
         const bytes = await this.#read(Math.min(PIECE_LENGTH, length - at));
         if (bytes.length === 0) throw truncated(member);
         throwIfInterrupted(signal);
-        const written = calls
-          ? await calls.call("write", [fd, bytes, offset + at])
+        const written = storage
+          ? await storage.write(fd, bytes, offset + at)
           : this.#inline.write(fd, bytes, offset + at);
         this.bytesWritten += written.count;
         end = written.end || end;

@@ -7,6 +7,20 @@ import { kernelError, loadKernel } from "../system/kernel.ts";
 import { writeFully } from "../targets/positioned-writer.ts";
 import { WriteBehind } from "../targets/write-behind.ts";
 import type { WriteBehindSpec } from "../targets/write-behind.ts";
+import { Hosted } from "../system/threads/hosted.ts";
+import type { Thread } from "../system/threads/thread.ts";
+
+/** The main thread's handle on `MemberCalls`. */
+export class MemberStorage extends Hosted<MemberCalls> {
+  readonly limitDirtyPages = this.method("limitDirtyPages");
+  readonly write = this.method("write");
+  readonly syncFile = this.method("syncFile");
+  readonly syncFilesystem = this.method("syncFilesystem");
+
+  constructor(thread: Thread) {
+    super(thread, "members", undefined, () => new MemberCalls());
+  }
+}
 
 export class MemberCalls {
   #behind: WriteBehind | undefined;

@@ -45,7 +45,7 @@ export class DataProcessor {
       target,
       options,
       signal,
-      meter: new Meter(source, target.kind === "directory" ? undefined : target.zeros, target.thread.pending),
+      meter: new Meter(source, target.kind === "directory" ? undefined : target.zeros, target.thread.pendingWrites),
       activities: new Resources(),
       inputs: new Resources(),
       async decodeInto(sums, again) {
@@ -92,7 +92,7 @@ export class DataProcessor {
   async run(): Promise<Report> {
     const { source, target, options, signal, role } = this.#context;
     await using writing = new AsyncDisposableStack();
-    writing.use(target.thread.hold());
+    writing.use(target.thread.keepAlive());
     using _note = explainSlowStop(target, signal, options.onNote);
     explainStartFailure(target, options.onNote);
     // The thread starts while the image is opened.
@@ -118,7 +118,7 @@ export class DataProcessor {
       // Close a stream now, since a read from it may never return. A file stays open while a step may still read it.
       if (source.file === undefined) source.close();
       await settled(work, STOP_GRACE_MS);
-      await (role.overlay === undefined ? stopWrites(target) : target.thread.pending.settled());
+      await (role.overlay === undefined ? stopWrites(target) : target.thread.pendingWrites.settled());
       // A step that is still running could queue another write, so the thread ends before the descriptor is closed.
       await writing.disposeAsync();
       options.saved?.settle(error, target);

@@ -35,13 +35,13 @@ export class Meter {
   #pool: JobPool | undefined;
   readonly #targetMs = { zero: 0, flush: 0 };
   readonly #clock = startProcessClock();
-  readonly #pending: PendingWrites;
+  readonly #pendingWrites: PendingWrites;
   /** Those of earlier runs on the same target. */
   readonly #earlierPausesMs: number;
 
-  constructor(source: Source, zeros: ZeroRanges | undefined, pending: PendingWrites) {
-    this.#pending = pending;
-    this.#earlierPausesMs = pending.allPausesMs;
+  constructor(source: Source, zeros: ZeroRanges | undefined, pendingWrites: PendingWrites) {
+    this.#pendingWrites = pendingWrites;
+    this.#earlierPausesMs = pendingWrites.allPausesMs;
     this.#zeros = zeros;
     this.#source = source;
   }
@@ -116,7 +116,7 @@ export class Meter {
     const dataBytes = (this.#pool?.totals().bytesWritten ?? 0) + (this.#disk?.outlet.ledger?.skippedBytes ?? 0);
     // A stream of unknown length has ended by the time that its holes are zeroed.
     const total = copying.total ?? (phase === "Resize" || phase === "Complete" ? copying.done : undefined);
-    const copied = { ...copying, total, ...this.#pending.progress };
+    const copied = { ...copying, total, ...this.#pendingWrites.progress };
     return withChecks(this.#zeros?.addTo(copied, dataBytes) ?? copied, this.checking);
   }
 
@@ -157,8 +157,8 @@ export class Meter {
     const threads = this.#pool?.threads ?? 1;
     const { zero: zeroMs, flush: flushMs } = this.#targetMs;
     // A thread counts a write only once it returns, and no job counts the waits for temporary files and checkpoints.
-    const { pauseMs } = this.#pending;
-    const pausesMs = this.#pending.allPausesMs - this.#earlierPausesMs;
+    const { pauseMs } = this.#pendingWrites;
+    const pausesMs = this.#pendingWrites.allPausesMs - this.#earlierPausesMs;
     const { unwrapMs } = this;
     const { path } = this.#source;
     const isLocal = path !== undefined && path !== STDIN_PATH;

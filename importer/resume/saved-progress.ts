@@ -69,7 +69,7 @@ export class SavedProgress {
     if ((this.#hadCheckpoint || checkpoints?.exists === true) && this.#stage === "writing")
       this.#note("NOT_RESUMED", this.#options.isExplicit || checkpoints ? whyNotRestored(target) : notAsked);
     this.#hadCheckpoint = false;
-    if (this.#copy !== undefined) this.#copy.pending = target.thread.pending;
+    if (this.#copy !== undefined) this.#copy.pendingWrites = target.thread.pendingWrites;
     this.#copy?.begin(this.#options.isExplicit ? OTHER_SOURCE : notAsked);
     if (this.#options.isExplicit && checkpoints?.isInUse === true) this.#checkFolder();
     if (this.notes.some(({ code }) => code === "NOT_RESUMABLE")) return;
@@ -86,7 +86,7 @@ export class SavedProgress {
     if (this.#options.preallocates !== true || kind !== "file" || writer === undefined) return;
     const needed = Math.max(0, size - fs.fstatSync(writer.fd).blocks * 512);
     // An abort must wait for this, because writes follow it.
-    if (this.copy !== undefined) await thread.pending.track(this.copy.makeRoom(needed));
+    if (this.copy !== undefined) await thread.pendingWrites.track(this.copy.makeRoom(needed));
   }
 
   /** Called after a failed attempt, before the target is aborted. */

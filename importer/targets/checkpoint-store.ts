@@ -74,7 +74,7 @@ export interface CheckpointedTarget {
   /** False once another run has taken over the target's path, and with it the checkpoint's. */
   readonly isOwn?: () => boolean;
   readonly findings: Findings;
-  readonly pending: PendingWrites;
+  readonly pendingWrites: PendingWrites;
 }
 
 export class CheckpointStore {
@@ -129,7 +129,7 @@ export class CheckpointStore {
 
   /** Syncs the target, then records the checkpoint. Calls must not overlap. @throws TargetError if the sync fails */
   save(checkpoint: Checkpoint): Promise<void> {
-    return this.#target.pending.track(this.#save(checkpoint));
+    return this.#target.pendingWrites.track(this.#save(checkpoint));
   }
 
   async #save({ jobs, plan, data }: Checkpoint): Promise<void> {

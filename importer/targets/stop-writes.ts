@@ -2,7 +2,7 @@
  * Ends the writes to a target that is about to be aborted. While its storage pauses, that can take any time.
  */
 import type { Warning } from "../../formats/disk-format.ts";
-import { openStorage } from "./storage-calls.ts";
+import { Storage } from "./storage-calls.ts";
 import type { BaseTarget, Target } from "./target.ts";
 import { hostRemedy } from "../system/host-remedy.ts";
 
@@ -13,13 +13,13 @@ export async function stopWrites({
   writer,
 }: BaseTarget & Partial<Pick<Target, "writer">>): Promise<void> {
   await thread.idle();
-  await thread.pending.settled();
+  await thread.pendingWrites.settled();
   if (writer === undefined || !thread.isRunning) return;
-  const storage = openStorage(thread, writer);
+  const storage = new Storage(thread, writer);
   try {
-    await storage.call("close", []);
+    await storage.closeQueue();
     // Aborting a device flushes it, and with that all data that is still in the page cache.
-    if (kind === "block-device") await storage.call("flush", []);
+    if (kind === "block-device") await storage.flush();
   } catch {
     // The import has failed already.
   }
@@ -32,7 +32,7 @@ export function explainSlowStop(
   onNote: ((note: Warning) => void) | undefined,
 ): Disposable {
   const message = `a write to ${name} is still pending; decant stops as soon as the storage answers, and a second signal would skip the cleanup`;
-  return thread.pending.onPause(
+  return thread.pendingWrites.onPause(
     () => signal.aborted,
     () => onNote?.({ code: "TARGET_NOTE", message }),
   );

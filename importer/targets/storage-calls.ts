@@ -23,25 +23,28 @@ interface StorageSpec {
   readonly preallocate: boolean;
 }
 
-export type Storage = Hosted<StorageCalls>;
+/** The main thread's handle on `StorageCalls`. */
+export class Storage extends Hosted<StorageCalls> {
+  readonly write = this.queuedWrite("write");
+  readonly zeroByCommand = this.method("zeroByCommand", ([start, end]) => end - start);
+  readonly allocate = this.method("allocate", (size) => size);
+  readonly setLength = this.method("setLength");
+  readonly extend = this.method("extend");
+  readonly drain = this.method("drain");
+  readonly flush = this.method("flush");
+  readonly closeQueue = this.method("close");
 
-export function openStorage(thread: Thread, writer: WriterSpec, kernel?: Kernel, preallocate = false): Storage {
-  const spec = { writer, kernelCalls: kernel !== undefined, preallocate };
-  return new Hosted(thread, "storage", spec, () => new StorageCalls(spec, kernel));
-}
-
-/** Writes a long range of zeros. */
-export async function* writeZeros(storage: Storage, range: Range): AsyncGenerator<ZeroStep, void> {
-  for (const [start, end] of piecesOf([range], MIB)) {
-    await storage.queue(end - start, "zeroes", [start, end - start]);
-    yield ["written", end - start];
+  constructor(thread: Thread, writer: WriterSpec, kernel?: Kernel, preallocate = false) {
+    const spec = { writer, kernelCalls: kernel !== undefined, preallocate };
+    super(thread, "storage", spec, () => new StorageCalls(spec, kernel));
   }
-}
 
-/** See `ZeroCommands.zero`. */
-export function zeroByCommand(storage: Storage, range: Range, mayAllocate = true): Promise<boolean> {
-  storage.thread.expect(range[1] - range[0]);
-  return storage.call("zeroByCommand", [range, mayAllocate]);
+  async *writeZeros(range: Range): AsyncGenerator<ZeroStep, void> {
+    for (const [start, end] of piecesOf([range], MIB)) {
+      await this.queue("zeroes", [start, end - start], end - start);
+      yield ["written", end - start];
+    }
+  }
 }
 
 /** Every method throws TargetError. */
@@ -64,12 +67,8 @@ export class StorageCalls extends PositionedWriter {
     });
   }
 
-  /** Does nothing, so awaiting it only waits for the thread's earlier calls. */
-  catchUp(): undefined {
-    return undefined;
-  }
-
-  zeroByCommand([start, end]: Range, mayAllocate: boolean): boolean {
+  /** See `ZeroCommands.zero`. */
+  zeroByCommand([start, end]: Range, mayAllocate = true): boolean {
     recheckMark(this.#spec.ownership);
     return targetCall(`zero ${end - start} bytes at ${start} of`, this.#spec.name, () =>
       this.#commands.zero(start, end - start, mayAllocate),

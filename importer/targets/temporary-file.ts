@@ -22,8 +22,7 @@ import { osPath } from "../system/os-path.ts";
 import { Thread } from "../system/threads/thread.ts";
 import { readFully as readAt, writerSpec } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
-import { openStorage } from "./storage-calls.ts";
-import type { Storage } from "./storage-calls.ts";
+import { Storage } from "./storage-calls.ts";
 
 const CHECK_SCRATCH = "Check that this scratch space is writable, and that its filesystem and pool have room";
 
@@ -56,7 +55,7 @@ export class TemporaryFile implements Spill {
       { ...file, sectorSize: 1, capacity: undefined, direct: false, heldHead: undefined },
       loadKernel(),
     );
-    this.#storage = openStorage(thread, this.writer);
+    this.#storage = new Storage(thread, this.writer);
   }
 
   /** Leaves holes for zeros, with which a preallocated or trimmed image would fill the volume. */
@@ -68,7 +67,7 @@ export class TemporaryFile implements Spill {
       while (at < bytes.length && !isZero(bytes.subarray(at, at + block))) at += block;
       const data = bytes.subarray(start, at);
       if (data.length === 0) continue;
-      await this.#storage.queueCopy("write", data, offset + start);
+      await this.#storage.write(data, offset + start);
       this.#storedSize = Math.max(this.#storedSize, offset + start + data.length);
     }
   }
@@ -93,13 +92,13 @@ export class TemporaryFile implements Spill {
   }
 
   async sync(): Promise<void> {
-    await this.#storage.call("flush", []);
+    await this.#storage.flush();
     this.#isDirty = false;
   }
 
   /** Sets the file's length once it is written, and returns access to it. */
   async finish(size: number, name: string): Promise<LocalAccess> {
-    await this.#storage.call("setLength", [size, "resize"]);
+    await this.#storage.setLength(size, "resize");
     await this.sync();
     return openLocalAccess({ fd: this.writer.fd, name, size });
   }
@@ -109,7 +108,7 @@ export class TemporaryFile implements Spill {
     this.#isOpen = false;
     // The descriptor's number may be reused at once, so a queued write could otherwise reach another file.
     const closed = this.#storage.close();
-    if (this.#storage.pending === 0) this.#closeDescriptor();
+    if (this.#storage.pendingCalls === 0) this.#closeDescriptor();
     else void closed.then(() => this.#closeDescriptor());
   }
 

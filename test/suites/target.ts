@@ -32,8 +32,8 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
   describeCases(`${kind}, threaded`, skip, (options, body) =>
     withPlace(options, async (place) => {
       const { thread } = place.target;
-      await using _ = thread.hold();
-      thread.expect(Infinity);
+      await using _ = thread.keepAlive();
+      thread.start();
       await thread.idle();
       assert.ok(thread.isRunning);
       await body(place);

@@ -37,7 +37,7 @@ export interface CopyUse extends Pick<Reading, "isVerified"> {
 
 export class DownloadCopy {
   /** Replaced by the target's, once the import writes to one. */
-  pending = new PendingWrites();
+  pendingWrites = new PendingWrites();
   /** The bytes that this attempt found in the copy, and need not download. */
   #keptBytes = 0;
   readonly #path: string;
@@ -211,11 +211,13 @@ export class DownloadCopy {
   }
 
   async #append(file: CopyFile, block: Uint8Array): Promise<void> {
-    await this.pending.track(file.append(block)).catch((error: unknown) => file === this.#file && this.#fail(error));
+    await this.pendingWrites
+      .track(file.append(block))
+      .catch((error: unknown) => file === this.#file && this.#fail(error));
     if (file !== this.#file) return;
     // The disk may lie gigabytes into an archive. That progress is worth keeping too, though nothing was written yet.
     if (file.isDraft && (file.length === SYNC_INTERVAL || !this.exists)) this.begin();
-    if (file.length % MIN_PAUSE.bytes === 0) await this.pending.track(this.makeRoom());
+    if (file.length % MIN_PAUSE.bytes === 0) await this.pendingWrites.track(this.makeRoom());
   }
 
   #guarded(action: () => void): void {

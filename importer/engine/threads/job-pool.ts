@@ -22,11 +22,29 @@ export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped" | "heartbeat">;
 /** After one thread has crashed, how long the others may take to end by themselves. */
 const CRASH_GRACE_MS = 10_000;
 
+/** The main thread's handle on a `JobExecutor`. */
+class JobRunner extends Hosted<JobExecutor> {
+  constructor(thread: Thread, spec: ExecutorSpec) {
+    super(thread, "jobs", spec, () => new JobExecutor(spec));
+  }
+
+  /** The main thread gets a job only if no other thread is running. */
+  get load(): number {
+    return this.thread.isRunning ? this.pendingCalls : Infinity;
+  }
+
+  run(job: Job): Promise<JobResult> {
+    const { buffer } = job.bytes;
+    const bytes = job.items.reduce((sum, value, at) => (at % ITEM_FIELDS === ITEM.length ? sum + value : sum), 0);
+    return this.call("run", [job], bytes, isArrayBuffer(buffer) ? buffer : undefined);
+  }
+}
+
 export class JobPool {
   /** For the readers on the main thread to count in. `totals` includes them. */
   readonly counters = new Counters();
   readonly #allCounters = [this.counters];
-  readonly #executors: Hosted<JobExecutor>[] = [];
+  readonly #runners: JobRunner[] = [];
   readonly #holds: AsyncDisposable[] = [];
   readonly #changed = new ChangeSignal();
   readonly #yielder = new EventLoopYielder();
@@ -43,13 +61,13 @@ export class JobPool {
     this.#writer = writer;
     this.#add(writer);
     // Under a limit, even a tiny image would block the main thread for long.
-    if (spec.limit !== undefined) writer.expect(Infinity);
+    if (spec.limit !== undefined) writer.start();
     this.#growTo(plan.atStart);
   }
 
   /** How many threads run jobs now. */
   get threads(): number {
-    return this.#executors.length;
+    return this.#runners.length;
   }
 
   /** Starts the threads for decoding before the first such job has been read. */
@@ -66,9 +84,9 @@ export class JobPool {
     while (this.#error === undefined && this.#unfinished >= mostJobs(this.#plan, this.threads))
       await this.#changed.next();
     this.#throwIfFailed();
-    const executor = this.#executors.reduce((least, one) => (loadOf(one) < loadOf(least) ? one : least));
-    const running = this.#run(executor, job, done);
-    if (executor.thread.isRunning) return;
+    const runner = this.#runners.reduce((least, one) => (one.load < least.load ? one : least));
+    const running = this.#run(runner, job, done);
+    if (runner.thread.isRunning) return;
     await running;
     this.#throwIfFailed();
     await this.#yielder.due();
@@ -96,19 +114,18 @@ export class JobPool {
   async close(): Promise<void> {
     this.#fail(new Interrupted());
     Atomics.store(new Int32Array(this.#stopped), 0, 1);
-    const threads = this.#executors.map(({ thread }) => thread);
+    const threads = this.#runners.map(({ thread }) => thread);
     using _ = setInterval(() => {
       if (threads.some(({ hasCrashed }) => hasCrashed)) for (const thread of threads) thread.terminate();
     }, CRASH_GRACE_MS);
-    await Promise.all(this.#executors.map((executor) => executor.close()));
+    await Promise.all(this.#runners.map((runner) => runner.close()));
     await Promise.all(this.#holds.splice(0).map(async (hold) => await hold[Symbol.asyncDispose]()));
   }
 
   #prepareFor({ items }: Job): void {
     const { forCopying, forDecoding } = this.#plan;
-    if (this.#writer.isRunning && this.threads === forDecoding) return;
+    if (this.threads === forDecoding) return;
     for (let row = 0; row < items.length / ITEM_FIELDS; row++) {
-      this.#writer.expect(itemField(items, row, ITEM.length));
       if (itemField(items, row, ITEM.encoding) !== PLAIN)
         this.#growTo(itemEncoding(items, row) === "vhd-block" ? forCopying : forDecoding);
     }
@@ -116,8 +133,8 @@ export class JobPool {
 
   #growTo(count: number): void {
     while (this.threads < count && this.#error === undefined) {
-      this.#add(Object.assign(new Thread(this.#writer.pending), { onStartFailure: this.#writer.onStartFailure }));
-      for (const { thread } of this.#executors) thread.expect(Infinity);
+      this.#add(Object.assign(new Thread(this.#writer.pendingWrites), { onStartFailure: this.#writer.onStartFailure }));
+      for (const { thread } of this.#runners) thread.start();
     }
   }
 
@@ -127,18 +144,17 @@ export class JobPool {
       ...this.#spec,
       counters: counters.shared,
       stopped: this.#stopped,
-      heartbeat: thread.pending.heartbeat,
+      heartbeat: thread.pendingWrites.heartbeat,
     };
     this.#allCounters.push(counters);
-    this.#holds.push(thread.hold());
-    this.#executors.push(new Hosted(thread, "jobs", spec, () => new JobExecutor(spec)));
+    this.#holds.push(thread.keepAlive());
+    this.#runners.push(new JobRunner(thread, spec));
   }
 
-  async #run(executor: Hosted<JobExecutor>, job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {
-    const { buffer } = job.bytes;
+  async #run(runner: JobRunner, job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {
     this.#unfinished++;
     try {
-      const result = await executor.call("run", [job], isArrayBuffer(buffer) ? buffer : undefined);
+      const result = await runner.run(job);
       // After a failure or `close`, the thread may have abandoned the job halfway.
       if (this.#error === undefined) done?.(result);
     } catch (error) {
@@ -156,9 +172,4 @@ export class JobPool {
   #throwIfFailed(): void {
     if (this.#error !== undefined) throw this.#error;
   }
-}
-
-/** The main thread gets a job only if no other thread is running. */
-function loadOf({ thread, pending }: Hosted<JobExecutor>): number {
-  return thread.isRunning ? pending : Infinity;
 }

@@ -84,7 +84,7 @@ class ChainImport implements Import {
   get progress(): Progress {
     const { zeros, thread } = this.#target;
     return withChecks(
-      { ...zeros.addTo(this.#copyProgress()), ...thread.pending.progress },
+      { ...zeros.addTo(this.#copyProgress()), ...thread.pendingWrites.progress },
       this.#attempts?.progress.checking,
     );
   }
@@ -142,7 +142,7 @@ class ChainImport implements Import {
     let report = await this.#importBase(base, warnings);
     this.#weights[0] ??= report.bytesRead;
     // One thread serves all overlays, since starting it may take longer than writing one of them.
-    await using _ = this.#target.thread.hold();
+    await using _ = this.#target.thread.keepAlive();
     for (const [index, overlay] of this.#chain.overlays.entries()) {
       const source = await overlay.open();
       this.#layer = index + 1;

@@ -38,7 +38,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   ];
   checkWarnings(context, warnings);
   await meter.timeTarget("flush", async () => {
-    if (output.earlyFlush !== undefined) await target.thread.pending.track(output.earlyFlush.close());
+    if (output.earlyFlush !== undefined) await target.thread.pendingWrites.track(output.earlyFlush.close());
     throwIfInterrupted(signal);
     if (role.followedBy !== "overlay") await target.flush(options.verify);
   });

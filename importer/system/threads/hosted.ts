@@ -1,6 +1,6 @@
 /**
- * An object whose methods run on a `Thread`. The thread creates it anew from its spec, so any state that must outlast
- * the thread's start lies in shared memory.
+ * The main thread's handle on an object whose methods run on a `Thread`. A subclass lists those methods. The thread creates
+ * the object anew from its spec, so any state that must outlast the thread's start lies in shared memory.
  *
  * The first error fails every later call, since the kernel reports a lost write only once, and nobody awaits a queued call.
  */
@@ -22,8 +22,7 @@ let lastId = 0;
 
 export class Hosted<T extends object> {
   readonly thread: Thread;
-  /** The number of calls that have not returned. */
-  pending = 0;
+  pendingCalls = 0;
   readonly #id = ++lastId;
   readonly #create: { readonly kind: HostedKind; readonly spec: unknown };
   readonly #createHere: () => T;
@@ -39,49 +38,10 @@ export class Hosted<T extends object> {
     this.#createHere = createHere;
   }
 
-  /** Succeeds only if every earlier call has succeeded. @param moved memory among the arguments that the caller gives up */
-  async call<M extends Method<T>>(method: M, args: Args<T[M]>, moved?: ArrayBuffer): Promise<Result<T[M]>> {
-    this.#throwIfFailed();
-    this.pending++;
-    try {
-      const result = await this.thread.run({ objectId: this.#id, create: this.#create, method, args, moved }, () =>
-        ((this.#here ??= this.#createHere())[method] as (...args: unknown[]) => unknown)(...args),
-      );
-      this.#throwIfFailed();
-      return result as Result<T[M]>;
-    } catch (error) {
-      throw (this.#failure ??= asError(error));
-    } finally {
-      this.pending--;
-      this.#changed.notify();
-    }
-  }
-
-  /** Queues a call that works on `length` bytes, and resolves once there is room for another. A later call throws its error. */
-  async queue<M extends Method<T>>(length: number, method: M, args: Args<T[M]>, moved?: ArrayBuffer): Promise<void> {
-    const weight = Math.max(length, MIN_CALL_BYTES);
-    const dequeue = (): void => {
-      this.#queuedBytes -= weight;
-      this.#changed.notify();
-    };
-    this.#queuedBytes += weight;
-    this.thread.expect(length);
-    this.call(method, args, moved).then(dequeue, dequeue);
-    while (this.#queuedBytes > MAX_QUEUED_BYTES) await this.#changed.next();
-    this.#throwIfFailed();
-  }
-
-  /** Queues `method(bytes, offset)` with a copy of the bytes, so that the caller may change them at once. */
-  queueCopy(method: Method<T>, bytes: Uint8Array, offset: number): Promise<void> {
-    const copy = Buffer.allocUnsafeSlow(bytes.length);
-    copyBytes(copy, bytes);
-    return this.queue(copy.length, method, [copy, offset] as Args<T[Method<T>]>, copy.buffer);
-  }
-
-  /** Precedes a commit. @throws unless every call has succeeded */
+  /** @throws unless every call has succeeded */
   requireDone(): void {
     this.#throwIfFailed();
-    if (this.pending > 0) throw new Error("a write is still pending");
+    if (this.pendingCalls > 0) throw new Error("a write is still pending");
   }
 
   /** Refuses further calls at once, and resolves when the earlier calls have returned. It never rejects. */
@@ -90,7 +50,64 @@ export class Hosted<T extends object> {
     await this.thread.run({ objectId: this.#id }, () => undefined).catch(() => undefined);
     (this.#here as Partial<Disposable> | undefined)?.[Symbol.dispose]?.();
     this.#here = undefined;
-    while (this.pending > 0) await this.#changed.next();
+  }
+
+  /** @param bytesOf how many bytes a call works on, which count towards starting the thread */
+  protected method<M extends Method<T>>(
+    name: M,
+    bytesOf?: (...args: Args<T[M]>) => number,
+  ): (...args: Args<T[M]>) => Promise<Result<T[M]>> {
+    return (...args) => this.call(name, args, bytesOf?.(...args));
+  }
+
+  /** Succeeds only if every earlier call has succeeded. @param moved memory among the arguments that the caller gives up */
+  protected async call<M extends Method<T>>(
+    method: M,
+    args: Args<T[M]>,
+    bytes = 0,
+    moved?: ArrayBuffer,
+  ): Promise<Result<T[M]>> {
+    this.#throwIfFailed();
+    this.pendingCalls++;
+    try {
+      this.thread.expect(bytes);
+      const result = await this.thread.run({ objectId: this.#id, create: this.#create, method, args, moved }, () =>
+        ((this.#here ??= this.#createHere())[method] as (...args: unknown[]) => unknown)(...args),
+      );
+      this.#throwIfFailed();
+      return result as Result<T[M]>;
+    } catch (error) {
+      throw (this.#failure ??= asError(error));
+    } finally {
+      this.pendingCalls--;
+    }
+  }
+
+  /** Like `call`, but resolves once there is room for another. A later call throws its error. */
+  protected async queue<M extends Method<T>>(
+    method: M,
+    args: Args<T[M]>,
+    bytes: number,
+    moved?: ArrayBuffer,
+  ): Promise<void> {
+    const weight = Math.max(bytes, MIN_CALL_BYTES);
+    const dequeue = (): void => {
+      this.#queuedBytes -= weight;
+      this.#changed.notify();
+    };
+    this.#queuedBytes += weight;
+    this.call(method, args, bytes, moved).then(dequeue, dequeue);
+    while (this.#queuedBytes > MAX_QUEUED_BYTES) await this.#changed.next();
+    this.#throwIfFailed();
+  }
+
+  /** A method `(bytes, offset)` that is queued with a copy of the bytes, so that the caller may change them at once. */
+  protected queuedWrite(name: Method<T>): (bytes: Uint8Array, offset: number) => Promise<void> {
+    return (bytes, offset) => {
+      const copy = Buffer.allocUnsafeSlow(bytes.length);
+      copyBytes(copy, bytes);
+      return this.queue(name, [copy, offset] as Args<T[Method<T>]>, copy.length, copy.buffer);
+    };
   }
 
   #throwIfFailed(): void {

@@ -14,7 +14,7 @@ import { PendingWrites } from "./pending-writes.ts";
 export const THREAD_LIMITS = { inlineBytes: 8 * MIB };
 
 export class Thread {
-  readonly pending: PendingWrites;
+  readonly pendingWrites: PendingWrites;
   onStartFailure: ((cause: Error) => void) | undefined;
   /** Whether the worker has started or is starting. */
   isRunning = false;
@@ -26,7 +26,7 @@ export class Thread {
   #work = 0;
 
   constructor(pending = new PendingWrites()) {
-    this.pending = pending;
+    this.pendingWrites = pending;
   }
 
   /** It may then have left a shared lock held. */
@@ -35,7 +35,7 @@ export class Thread {
   }
 
   /** Allows the worker to run. Disposing of the last hold waits for all calls, and ends the worker. */
-  hold(): AsyncDisposable {
+  keepAlive(): AsyncDisposable {
     this.#holders++;
     return { [Symbol.asyncDispose]: async () => (--this.#holders === 0 ? await this.#stop() : undefined) };
   }
@@ -43,7 +43,11 @@ export class Thread {
   /** Announces work on so many bytes. */
   expect(bytes: number): void {
     this.#work += bytes;
-    if (this.#holders > 0 && this.#work >= THREAD_LIMITS.inlineBytes) this.#starting ??= this.#open();
+    if (this.#work >= THREAD_LIMITS.inlineBytes) this.start();
+  }
+
+  start(): void {
+    if (this.#holders > 0) this.#starting ??= this.#open();
   }
 
   /**
@@ -53,7 +57,7 @@ export class Thread {
   async run(request: Request, runHere: () => unknown): Promise<unknown> {
     if (this.#starting === undefined) return runHere();
     return await (this.#lastCall = this.#starting.then(() =>
-      this.#channel === undefined ? runHere() : this.pending.track(this.#channel.post(request)),
+      this.#channel === undefined ? runHere() : this.pendingWrites.track(this.#channel.post(request)),
     ));
   }
 

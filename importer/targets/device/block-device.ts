@@ -34,8 +34,7 @@ import { takenOver } from "../taken-over.ts";
 import { BOOT_AREA } from "../target.ts";
 import { pathsOfDevice } from "../progress-paths.ts";
 import type { BaseTarget, Preallocation, Target } from "../target.ts";
-import { openStorage, writeZeros, zeroByCommand } from "../storage-calls.ts";
-import type { Storage } from "../storage-calls.ts";
+import { Storage } from "../storage-calls.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import type { Findings } from "../findings.ts";
@@ -120,7 +119,7 @@ export class BlockDeviceTarget implements Target {
     const ownership = newOwnership(name, fd, sectorSize);
     this.writer = writerSpec({ fd, name, sectorSize, capacity, direct, heldHead, ownership }, kernel);
     this.#writer = new PositionedWriter(this.writer);
-    this.#storage = openStorage(this.thread, this.writer, kernel, preallocate);
+    this.#storage = new Storage(this.thread, this.writer, kernel, preallocate);
     // This writer has its own locks, because a terminated thread may still hold one of the shared locks.
     this.#unheld = new PositionedWriter({
       ...this.writer,
@@ -136,7 +135,7 @@ export class BlockDeviceTarget implements Target {
       startsZeroed: () => options.assumeZero && !preallocate,
       clear: (ranges) => this.#clear(ranges),
       isSlow: () => this.#zeroing.isSlow,
-      drain: () => this.#storage.call("drain", []),
+      drain: () => this.#storage.drain(),
       ahead: () =>
         this.checkpoints?.isRestored !== true && this.#zeroing.canZeroAhead
           ? (range) => this.#zeroAhead(range)
@@ -151,7 +150,7 @@ export class BlockDeviceTarget implements Target {
       length: this.capacity,
       id: () => `${this.#firstMib.diskId} ${options.preallocate}`,
       findings,
-      pending: this.thread.pending,
+      pendingWrites: this.thread.pendingWrites,
     });
   }
 
@@ -180,7 +179,7 @@ export class BlockDeviceTarget implements Target {
   }
 
   writeAt(bytes: Uint8Array, offset: number): Promise<void> {
-    return this.#storage.queueCopy("write", bytes, offset);
+    return this.#storage.write(bytes, offset);
   }
 
   readAt(into: Uint8Array, offset: number): number {
@@ -208,13 +207,13 @@ export class BlockDeviceTarget implements Target {
   }
 
   async resize(size: number): Promise<void> {
-    await this.#storage.call("drain", []);
+    await this.#storage.drain();
     this.#fits(size);
     this.#end = alignUp(size, this.sectorSize);
   }
 
   async flush(verifies = false): Promise<void> {
-    await this.#storage.call("flush", []);
+    await this.#storage.flush();
     this.writer.ownership?.isDirty.fill(0);
     this.#isVerifying ||= verifies;
     if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.findings);
@@ -264,12 +263,12 @@ export class BlockDeviceTarget implements Target {
     const [storage, { unwrittenIsZero }] = [this.#storage, this.#options];
     const find = dataFinder(this.#fd, this.sectorSize);
     async function* findData(ranges: readonly Range[]): AsyncIterable<CheckedPiece> {
-      await storage.call("drain", []);
+      await storage.drain();
       yield* find(ranges);
     }
     return new DeviceZeroing({
-      command: (range, mayAllocate) => zeroByCommand(storage, range, mayAllocate),
-      write: (range) => writeZeros(storage, range),
+      command: (range, mayAllocate) => storage.zeroByCommand(range, mayAllocate),
+      write: (range) => storage.writeZeros(range),
       findData: unwrittenIsZero && !preallocate ? findData : undefined,
     });
   }
@@ -287,7 +286,7 @@ export class BlockDeviceTarget implements Target {
   async *#zeroAhead(range: Range): AsyncGenerator<Range> {
     // The commands are timed, and the wait for the thread's start or its jobs would make the device seem slow.
     this.thread.expect(range[1] - range[0]);
-    await this.#storage.call("catchUp", []);
+    await this.thread.idle();
     yield* this.#zeroing.ahead(range);
   }
 
@@ -295,7 +294,7 @@ export class BlockDeviceTarget implements Target {
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep> {
     try {
       yield* this.#zeroing.clear(ranges);
-      if (ranges.length > 0) await this.#storage.call("catchUp", []);
+      if (ranges.length > 0) await this.#storage.drain();
     } catch (error) {
       if (!(error instanceof TargetError) || error.advice === undefined) throw error;
       throw amended(error, { remedy: [error.advice, this.#thinAdvice()] });

@@ -34,8 +34,7 @@ import { takenOver } from "../taken-over.ts";
 import { lockReplaced } from "../target-locks.ts";
 import { readTarget } from "../target-reader.ts";
 import type { Preallocation, Target } from "../target.ts";
-import { openStorage, writeZeros, zeroByCommand } from "../storage-calls.ts";
-import type { Storage } from "../storage-calls.ts";
+import { Storage } from "../storage-calls.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import { Findings } from "../findings.ts";
@@ -125,7 +124,7 @@ class FileTarget implements Target {
     startsZeroed: () => this.#startsZeroed && this.checkpoints?.isRestored !== true,
     clear: (ranges) => this.#clear(ranges),
     isSlow: () => !this.#startsZeroed || this.#hidesHoles,
-    drain: () => this.#storage.call("drain", []),
+    drain: () => this.#storage.drain(),
   });
   hasOptionalHint = false;
   readonly #finalPath: string;
@@ -159,14 +158,17 @@ class FileTarget implements Target {
     const sectorSize = direct ? DIRECT_BLOCK : 1;
     this.writer = writerSpec({ fd, name, sectorSize, capacity: undefined, direct, heldHead: undefined }, kernel);
     this.#writer = new PositionedWriter(this.writer);
-    this.#storage = openStorage(this.thread, this.writer, kernel);
+    this.#storage = new Storage(this.thread, this.writer, kernel);
     if (options.resume !== true) return;
     const { ino, birthtimeNs, size } = fs.fstatSync(fd, { bigint: true });
     const id = (): string => `${ino} ${birthtimeNs} ${options.preallocate}`;
     const length = Number(size);
     const hidesHoles = (this.#hidesHoles = length > 0 && !(Number(kernel?.seek(fd, "hole", 0)) < length));
     const target = { name, fd, id, length, hidesHoles, findings, isOwn: () => leadsTo(partial, fd) };
-    this.checkpoints = new CheckpointStore(checkpointPath(finalPath), { ...target, pending: this.thread.pending });
+    this.checkpoints = new CheckpointStore(checkpointPath(finalPath), {
+      ...target,
+      pendingWrites: this.thread.pendingWrites,
+    });
   }
 
   /** Locks the existing file that the commit will replace, if any. @throws TargetError TARGET_BUSY */
@@ -208,11 +210,11 @@ class FileTarget implements Target {
     // The steps are long, because each one waits for the file's writeback.
     this.#extendedTo = 2 * size + GIB;
     // A later call repeats any error.
-    if (tuningOf(this.writer).extendsFirst) this.#storage.call("extend", [this.#extendedTo]).catch(() => undefined);
+    if (tuningOf(this.writer).extendsFirst) this.#storage.extend(this.#extendedTo).catch(() => undefined);
   }
 
   writeAt(bytes: Uint8Array, offset: number): Promise<void> {
-    return this.#storage.queueCopy("write", bytes, offset);
+    return this.#storage.write(bytes, offset);
   }
 
   readAt(into: Uint8Array, offset: number): number {
@@ -245,13 +247,13 @@ class FileTarget implements Target {
   }
 
   async resize(size: number): Promise<void> {
-    await this.#storage.call("setLength", [size, creating(size)]);
+    await this.#storage.setLength(size, creating(size));
     this.#size = size;
     await this.#reserve(size);
   }
 
   async flush(verifies = false): Promise<void> {
-    await this.#storage.call("flush", []);
+    await this.#storage.flush();
     if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.findings);
   }
 
@@ -302,14 +304,14 @@ class FileTarget implements Target {
   }
 
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep, void> {
-    for (const range of ranges) yield* this.#startsZeroed ? this.#clearData(range) : writeZeros(this.#storage, range);
+    for (const range of ranges) yield* this.#startsZeroed ? this.#clearData(range) : this.#storage.writeZeros(range);
   }
 
   async *#clearData(range: Range): AsyncGenerator<ZeroStep, void> {
     let [reached] = range;
     const punches = this.#options.preallocate === "off" && this.#options.resume !== true;
     for await (const [start, end] of punches
-      ? this.#pace.run(range, (piece) => zeroByCommand(this.#storage, piece))
+      ? this.#pace.run(range, (piece) => this.#storage.zeroByCommand(piece))
       : []) {
       reached = end;
       yield ["cleared", end - start];
@@ -335,10 +337,7 @@ class FileTarget implements Target {
     const isProbe = this.#reserved === 0;
     this.#reserved = size;
     if (preallocate === "full" || !this.#startsZeroed) return;
-    this.thread.expect(size);
-    const errno = ignoresFallocate(path.dirname(this.#finalPath))
-      ? "ENOSYS"
-      : await this.#storage.call("allocate", [size]);
+    const errno = ignoresFallocate(path.dirname(this.#finalPath)) ? "ENOSYS" : await this.#storage.allocate(size);
     if (errno === undefined) return;
     if (!isProbe || !isUnsupported(errno))
       throw toTargetError(kernelError(errno, "fallocate"), `preallocate ${size} bytes for`, this.name);

@@ -13,7 +13,6 @@ import { CLUSTER_SIZE, dataStart, TABLE_COVERAGE } from "../../../formats/qcow2/
 import type { ImageLayout } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
-import type { Hosted } from "../../system/threads/hosted.ts";
 import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { Findings } from "../findings.ts";
@@ -25,8 +24,7 @@ import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import type { StoredCluster } from "./cluster-map.ts";
 import { storedForm } from "./compressing-writer.ts";
 import { writeMetadata } from "./metadata.ts";
-import { openQcow2Calls } from "./qcow2-calls.ts";
-import type { Qcow2Calls } from "./qcow2-calls.ts";
+import { Qcow2Storage } from "./qcow2-calls.ts";
 import { Qcow2Target } from "./qcow2.ts";
 
 export interface CompressionOptions extends Compression {
@@ -53,7 +51,7 @@ export class CompressedQcow2Target implements Target {
    */
   readonly zeros: ZeroRanges;
   readonly thread: Thread;
-  readonly #calls: Hosted<Qcow2Calls>;
+  readonly #storage: Qcow2Storage;
   readonly #file: Target;
   readonly #temporary: TemporaryFile;
   readonly #staging: Qcow2Target;
@@ -72,7 +70,7 @@ export class CompressedQcow2Target implements Target {
     const { type, level, folder, hasOverlays } = options;
     this.#file = file;
     this.thread = file.thread;
-    this.#calls = openQcow2Calls(file.thread, { ...file.writer, clusters: this.#clusters });
+    this.#storage = new Qcow2Storage(file.thread, { ...file.writer, clusters: this.#clusters });
     this.#options = options;
     this.#temporary = new TemporaryFile(folder, file.thread);
     this.#staging = new Qcow2Target(asTarget(this.#temporary, file.thread));
@@ -139,13 +137,13 @@ export class CompressedQcow2Target implements Target {
         if (isZero(cluster.fill(0, this.#staging.readAt(cluster, offset)))) continue;
         const encoded = await encodeInBackground(this.#options, cluster);
         throwIfInterrupted(signal);
-        await this.#calls.queueCopy("store", storedForm(cluster, encoded), offset);
+        await this.#storage.store(storedForm(cluster, encoded), offset);
         freeEncoded(encoded);
       }
     };
     const results = await Promise.allSettled(Array.from({ length: this.#options.threads }, work));
     for (const result of results) if (result.status === "rejected") throw result.reason;
-    await this.#calls.call("writeTables", []);
+    await this.#storage.writeTables();
     this.#isStaging = false;
     this.#staging.abort();
   }
@@ -165,7 +163,7 @@ export class CompressedQcow2Target implements Target {
 
   abort(): void {
     this.#staging.abort();
-    void this.#calls.close();
+    void this.#storage.close();
     this.#file.abort();
   }
 

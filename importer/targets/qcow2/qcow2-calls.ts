@@ -17,8 +17,18 @@ import { compact } from "./compact.ts";
 
 type Qcow2Spec = WriterSpec & { readonly clusters: ClusterMapSpec };
 
-export function openQcow2Calls(thread: Thread, spec: Qcow2Spec): Hosted<Qcow2Calls> {
-  return new Hosted(thread, "qcow2", spec, () => new Qcow2Calls(spec));
+/** The main thread's handle on `Qcow2Calls`. */
+export class Qcow2Storage extends Hosted<Qcow2Calls> {
+  readonly write = this.queuedWrite("write");
+  readonly store = this.queuedWrite("store");
+  readonly clear = this.method("clear");
+  readonly drain = this.method("drain");
+  readonly writeTables = this.method("writeTables");
+  readonly compact = this.method("compact");
+
+  constructor(thread: Thread, spec: Qcow2Spec) {
+    super(thread, "qcow2", spec, () => new Qcow2Calls(spec));
+  }
 }
 
 /** Offsets are those of the disk. Every method throws TargetError. */

@@ -7,7 +7,6 @@
  */
 import { dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
-import type { Hosted } from "../../system/threads/hosted.ts";
 import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { Findings } from "../findings.ts";
@@ -17,8 +16,7 @@ import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import { writeMetadata } from "./metadata.ts";
-import { openQcow2Calls } from "./qcow2-calls.ts";
-import type { Qcow2Calls } from "./qcow2-calls.ts";
+import { Qcow2Storage } from "./qcow2-calls.ts";
 
 export class Qcow2Target implements Target {
   readonly kind = "file";
@@ -29,7 +27,7 @@ export class Qcow2Target implements Target {
   readonly findings: Findings;
   readonly zeros: ZeroRanges;
   readonly thread: Thread;
-  readonly #calls: Hosted<Qcow2Calls>;
+  readonly #storage: Qcow2Storage;
   readonly #file: Target;
   readonly #clusters = clusterMapSpec();
   readonly #map: ClusterMap;
@@ -42,7 +40,7 @@ export class Qcow2Target implements Target {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     this.#file = file;
     this.thread = file.thread;
-    this.#calls = openQcow2Calls(file.thread, { ...file.writer, clusters: this.#clusters });
+    this.#storage = new Qcow2Storage(file.thread, { ...file.writer, clusters: this.#clusters });
     this.name = file.name;
     this.findings = file.findings;
     this.writer = { ...file.writer, clusters: this.#clusters };
@@ -50,7 +48,7 @@ export class Qcow2Target implements Target {
     this.zeros = new ZeroRanges({
       startsZeroed: () => true,
       clear: (ranges) => this.#clear(ranges),
-      drain: () => this.#calls.call("drain", []),
+      drain: () => this.#storage.drain(),
     });
   }
 
@@ -65,7 +63,7 @@ export class Qcow2Target implements Target {
   }
 
   writeAt(bytes: Uint8Array, offset: number): Promise<void> {
-    return this.#calls.queueCopy("write", bytes, offset);
+    return this.#storage.write(bytes, offset);
   }
 
   readAt(into: Uint8Array, start: number): number {
@@ -83,12 +81,12 @@ export class Qcow2Target implements Target {
   async resize(size: number): Promise<void> {
     this.#needsCompacting ||= dataStart(size) !== dataStart(this.#size);
     this.#setSize(size);
-    await this.#calls.call("writeTables", []);
+    await this.#storage.writeTables();
   }
 
   async flush(verifies = false): Promise<void> {
-    if (this.#needsCompacting) await this.#calls.call("compact", [this.#tables, dataStart(this.#size)]);
-    await this.#calls.call("writeTables", []);
+    if (this.#needsCompacting) await this.#storage.compact(this.#tables, dataStart(this.#size));
+    await this.#storage.writeTables();
     await writeMetadata(this.#file, { virtualSize: this.#size, tables: this.#tables, end: this.#map.end }, verifies);
   }
 
@@ -102,7 +100,7 @@ export class Qcow2Target implements Target {
 
   abort(): void {
     this.zeros.close();
-    void this.#calls.close();
+    void this.#storage.close();
     this.#file.abort();
   }
 
@@ -122,7 +120,7 @@ export class Qcow2Target implements Target {
 
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep> {
     for (const range of ranges) {
-      if (await this.#calls.call("clear", [range])) this.#needsCompacting = true;
+      if (await this.#storage.clear(range)) this.#needsCompacting = true;
       yield ["cleared", range[1] - range[0]];
     }
   }

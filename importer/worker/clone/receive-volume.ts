@@ -39,7 +39,7 @@ export class VolumeReceiver {
 
   get progress(): Omit<Progress, "phase"> {
     const received = { done: this.#streams.reduce((sum, { position }) => sum + position, 0), total: this.#total };
-    return { ...(this.#target?.zeros.addTo(received) ?? received), ...this.#inUse?.thread.pending.progress };
+    return { ...(this.#target?.zeros.addTo(received) ?? received), ...this.#inUse?.thread.pendingWrites.progress };
   }
 
   /** @throws SourceError, TargetError, FormatError, Interrupted */
@@ -88,7 +88,7 @@ export class VolumeReceiver {
   #use(target: BaseTarget, holds: AsyncDisposableStack): void {
     const worker = this.#worker;
     this.#inUse = target;
-    holds.use(target.thread.hold());
+    holds.use(target.thread.keepAlive());
     target.thread.expect(this.#total ?? 0);
     holds.use(explainSlowStop(target, worker.signal, (note) => logFindings({ warnings: [], notes: [note] }, worker)));
   }

@@ -28,7 +28,7 @@ describe("CheckpointStore", () => {
           fd: disk.fd,
           length: VIRTUAL_SIZE,
           id: () => "id",
-          pending: new PendingWrites(),
+          pendingWrites: new PendingWrites(),
         };
         const first = new CheckpointStore(file, target);
         first.restore("source", VIRTUAL_SIZE);

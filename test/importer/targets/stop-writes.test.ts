@@ -7,7 +7,7 @@ import { stopWrites } from "../../../importer/targets/stop-writes.ts";
 it("an abort waits for a pending write on any thread, and for the write that follows it", async () => {
   const thread = new Thread();
   const writes = [Promise.withResolvers(), Promise.withResolvers()];
-  void thread.pending.track(writes[0].promise).then(() => thread.pending.track(writes[1].promise));
+  void thread.pendingWrites.track(writes[0].promise).then(() => thread.pendingWrites.track(writes[1].promise));
   let isStopped = false;
   const stopped = stopWrites({ kind: "file", thread }).then(() => (isStopped = true));
   for (const write of writes) {

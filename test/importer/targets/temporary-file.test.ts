@@ -75,13 +75,13 @@ describe("TemporaryFile", () => {
   it("keeps its descriptor open while a write is queued", () =>
     withFolder(async (folder) => {
       const thread = new Thread();
-      await using _ = thread.hold();
-      thread.expect(Infinity);
+      await using _ = thread.keepAlive();
+      thread.start();
       const file = new TemporaryFile(folder, thread);
       await file.write(Buffer.from("data"), 0);
       file.close();
       assert.equal(fs.fstatSync(file.writer.fd).nlink, 0);
-      await thread.pending.settled();
+      await thread.pendingWrites.settled();
       assert.throws(() => fs.fstatSync(file.writer.fd), { code: "EBADF" });
     }));
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { Thread } from "../../../../importer/system/threads/thread.ts";
-import { openStorage } from "../../../../importer/targets/storage-calls.ts";
+import { Storage } from "../../../../importer/targets/storage-calls.ts";
 import { fileWriter, withStored } from "../../../support/drivers/job-files.ts";
 
 function test(title, body) {
@@ -12,9 +12,9 @@ function test(title, body) {
     withStored(new Uint8Array(0), async ({ spec: { fd } }) => {
       const thread = new Thread();
       await using holding = new AsyncDisposableStack();
-      holding.use(thread.hold());
-      thread.expect(Infinity);
-      const storage = openStorage(thread, { ...fileWriter(fd), capacity: MIB });
+      holding.use(thread.keepAlive());
+      thread.start();
+      const storage = new Storage(thread, { ...fileWriter(fd), capacity: MIB });
       await body(storage, () => fs.readFileSync(`/proc/self/fd/${fd}`, "latin1"), holding);
     }),
   );
@@ -23,7 +23,7 @@ function test(title, body) {
 describe("a hosted object", () => {
   test("writes in order, from copies, and before its thread ends", async (storage, content, holding) => {
     const bytes = Buffer.from(new SharedArrayBuffer(2));
-    for (const [offset, fill] of ["a", "b", "c"].entries()) await storage.queueCopy("write", bytes.fill(fill), offset);
+    for (const [offset, fill] of ["a", "b", "c"].entries()) await storage.write(bytes.fill(fill), offset);
     assert.throws(() => storage.requireDone(), /still pending/);
     await holding.disposeAsync();
     storage.requireDone();
@@ -31,31 +31,31 @@ describe("a hosted object", () => {
   });
 
   test("fails a flush and a commit for a queued write that fails late", async (storage) => {
-    await storage.queueCopy("write", Buffer.from("a"), MIB);
-    await assert.rejects(storage.call("flush", []), { code: "TARGET_TOO_SMALL" });
+    await storage.write(Buffer.from("a"), MIB);
+    await assert.rejects(storage.flush(), { code: "TARGET_TOO_SMALL" });
     assert.throws(() => storage.requireDone(), { code: "TARGET_TOO_SMALL" });
   });
 
   test("queues at most 2 MiB", async (storage) => {
     for (let count = 0; count < 8; count++) {
-      await storage.queueCopy("write", Buffer.alloc(MIB), 0);
-      assert.ok(storage.pending <= 2);
+      await storage.write(Buffer.alloc(MIB), 0);
+      assert.ok(storage.pendingCalls <= 2);
     }
   });
 
   test("finishes earlier writes when it is closed, and refuses later ones", async (storage, content) => {
-    await storage.queueCopy("write", Buffer.from("a"), 0);
+    await storage.write(Buffer.from("a"), 0);
     const closed = storage.close();
-    await assert.rejects(storage.queueCopy("write", Buffer.from("b"), 0), { name: "Interrupted" });
+    await assert.rejects(storage.write(Buffer.from("b"), 0), { name: "Interrupted" });
     await closed;
-    await storage.thread.pending.settled();
+    await storage.thread.pendingWrites.settled();
     assert.equal(content(), "a");
   });
 
   test("fails its calls if its thread ends", async (storage) => {
     await storage.thread.idle();
     storage.thread.terminate();
-    await assert.rejects(storage.call("flush", []), /thread has ended/);
+    await assert.rejects(storage.flush(), /thread has ended/);
     await storage.close();
   });
 });
