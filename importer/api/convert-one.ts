@@ -17,7 +17,7 @@ import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
 import type { TargetOptions } from "../targets/open-target.ts";
 import { progressPaths } from "../targets/progress-paths.ts";
-import type { BaseTarget, Target } from "../targets/target.ts";
+import type { BaseTarget, Owned, Target } from "../targets/target.ts";
 import { Call, nameOf } from "./call.ts";
 import type { PendingSource } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
@@ -37,7 +37,7 @@ export interface ConvertHooks {
   /** The rate limit under which the archive is read. */
   readonly rateLimit?: Call["rateLimit"];
   /** Called with each target that is opened, so that the caller can commit all disks together at the end. */
-  readonly onTarget?: (target: Target) => void;
+  readonly onTarget?: (target: Owned<Target>) => void;
   readonly warningsOf?: (source: Source) => Call["warnings"];
 }
 
@@ -122,7 +122,7 @@ function targetOpener(
   options: ConvertOptions,
   { env, warnings }: Call,
   onTarget: ConvertHooks["onTarget"],
-): (aborted?: BaseTarget) => Target {
+): (aborted?: BaseTarget) => Owned<Target> {
   const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
   const settings = {

@@ -87,10 +87,11 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   const open = (): Promise<Source> => call.open(pending, { ...http, copy: saved.copy });
   const source = await open();
   const checksum = listed?.checksumOf(pending, source.pieces) ?? given;
-  const liveNotes = new Set<Warning>();
+  const liveNotes = new Map<Warning["code"], Warning>();
   const onNote = (note: Warning): void => {
-    if (!liveNotes.has(note)) plan.onNote?.(note);
-    liveNotes.add(note);
+    if (liveNotes.has(note.code)) return;
+    liveNotes.set(note.code, note);
+    plan.onNote?.(note);
   };
   const runOptions = { ...toRunOptions(options, call, plan.policy(source)), checksum, saved, onNote };
   const isPiece = await checkNeighbours(source, options, call);
@@ -112,7 +113,14 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
     checksum,
     report: {
       ...report,
-      notes: [...(listed?.notes ?? []), ...call.notes, ...saved.notes, ...liveNotes, ...report.notes, ...unused],
+      notes: [
+        ...(listed?.notes ?? []),
+        ...call.notes,
+        ...saved.notes,
+        ...liveNotes.values(),
+        ...report.notes,
+        ...unused,
+      ],
     },
   };
 }

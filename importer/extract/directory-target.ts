@@ -10,7 +10,7 @@ import { loadKernel } from "../system/kernel.ts";
 import { Thread } from "../system/threads/thread.ts";
 import { createPartial, leadsTo, partialPath } from "../targets/file/partial-file.ts";
 import { Findings } from "../targets/findings.ts";
-import type { BaseTarget, Target } from "../targets/target.ts";
+import type { BaseTarget, Owned, Target } from "../targets/target.ts";
 import { clearFolder } from "./clear-folder.ts";
 import { ExistingFiles } from "./existing-files.ts";
 import { unpackArchive } from "./extract-archive.ts";
@@ -21,7 +21,7 @@ import { MoveJournal, writeJournal } from "./move-journal.ts";
 import { isOwnName, JOURNAL, OLD_MARKER, STAGING } from "./own-names.ts";
 import { storageFolders } from "./storage-folders.ts";
 
-export type AnyTarget = Target | DirectoryTarget;
+export type AnyTarget = Owned<Target> | Owned<DirectoryTarget>;
 
 export interface DirectoryTarget extends BaseTarget {
   readonly kind: "directory";
@@ -51,7 +51,7 @@ export function openDirectoryTarget(
   directory: string,
   merges: boolean,
   warn?: (message: string) => void,
-): DirectoryTarget {
+): Owned<DirectoryTarget> {
   using opening = new DisposableStack();
   const volume = opening.use(targetCall("open the directory", directory, () => HeldFolder.open(directory)));
   const staging = path.join(directory, STAGING);

@@ -1,7 +1,7 @@
 /**
  * Runs the state machine for one image, from its first byte to a committed disk.
  *
- * There is no error phase. When a step throws, the processor stops everything and aborts the target.
+ * There is no error phase. When a step throws, the processor stops its jobs and reads, and `withTarget` aborts the target.
  */
 import { performance } from "node:perf_hooks";
 import { Interrupted } from "../errors.ts";
@@ -26,7 +26,7 @@ import type { Usage } from "./usage.ts";
 import type { AnyTarget, DirectoryTarget } from "../extract/directory-target.ts";
 import { confirmDamaged } from "../sources/changes/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
-import { explainSlowStop, explainStartFailure, stopWrites } from "../targets/stop-writes.ts";
+import { commit, withTarget } from "../targets/owner.ts";
 import { isBlank } from "../sources/blank.ts";
 
 /** After a failure, how long to wait for the running step to notice that its threads and source are closed. */
@@ -56,6 +56,7 @@ export class DataProcessor {
         });
         return (await reading.run()).virtualSize;
       },
+      commit: () => commit(role.followedBy === undefined ? [target] : [], signal),
       fail: this.#backgroundFailure.reject,
     };
   }
@@ -91,15 +92,31 @@ export class DataProcessor {
    */
   async run(): Promise<Report> {
     const { source, target, options, signal, role } = this.#context;
-    await using writing = new AsyncDisposableStack();
-    writing.use(target.thread.keepAlive());
-    using _note = explainSlowStop(target, signal, options.onNote);
-    explainStartFailure(target, options.onNote);
-    // The thread starts while the image is opened.
-    if (!isBlank(source.file)) target.thread.expect(source.size ?? 0);
     await using inputs = this.#context.inputs;
-    await using activities = this.#context.activities;
     inputs.use(source);
+    const owner = {
+      signal,
+      onNote: options.onNote,
+      expectedBytes: isBlank(source.file) ? 0 : source.size,
+      beforeAbort: (error: unknown) => options.saved?.settle(error, target),
+    };
+    try {
+      // An overlay's target belongs to its chain.
+      return await (role.overlay === undefined
+        ? withTarget(target, owner, () => this.#runPhases())
+        : this.#runPhases());
+    } catch (error) {
+      await source.finish?.(false);
+      // Progress has shown the disk as written, so a user may think that only the check was skipped.
+      if (error instanceof Interrupted && this.#context.meter.checking !== undefined)
+        throw new Interrupted("interrupted during the check; the new disk is not usable, so repeat the import");
+      throw source.explain?.(error) ?? error;
+    }
+  }
+
+  async #runPhases(): Promise<Report> {
+    const { source, target, signal, role } = this.#context;
+    await using activities = this.#context.activities;
     const phases =
       target.kind === "directory"
         ? this.#unpackArchive({ ...this.#context, target })
@@ -113,21 +130,11 @@ export class DataProcessor {
       await source.finish?.(true);
       return reportOf(this.#context, completion, this.#phases);
     } catch (error) {
-      // Stop the threads first, because nothing may be written after the target is aborted.
       await activities.close();
       // Close a stream now, since a read from it may never return. A file stays open while a step may still read it.
       if (source.file === undefined) source.close();
       await settled(work, STOP_GRACE_MS);
-      await (role.overlay === undefined ? stopWrites(target) : target.thread.pendingWrites.settled());
-      // A step that is still running could queue another write, so the thread ends before the descriptor is closed.
-      await writing.disposeAsync();
-      options.saved?.settle(error, target);
-      if (role.overlay === undefined) target.abort();
-      await source.finish?.(false);
-      // Progress has shown the disk as written, so a user may think that only the check was skipped.
-      if (error instanceof Interrupted && this.#context.meter.checking !== undefined)
-        throw new Interrupted("interrupted during the check; the new disk is not usable, so repeat the import");
-      throw source.explain?.(error) ?? error;
+      throw error;
     }
   }
 

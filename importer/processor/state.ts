@@ -35,6 +35,8 @@ export interface Context<T extends BaseTarget = Target> {
    * Returns the source's virtual size.
    */
   readonly decodeInto: (sums: DiskSums, source: Source) => Promise<number>;
+  /** Commits the target, unless the role leaves that to the caller. */
+  readonly commit: () => void;
   /** Fails the import with an error from background work, such as a flush, that no step is awaiting. */
   readonly fail: (error: Error) => void;
 }

@@ -4,12 +4,12 @@
 import { UsageError } from "../errors.ts";
 import { Thread } from "../system/threads/thread.ts";
 import { Findings } from "./findings.ts";
-import type { Target } from "./target.ts";
+import type { Owned, Target } from "./target.ts";
 import { ZeroRanges } from "./zero-ranges.ts";
 
 export const NULL_TARGET = "null:";
 
-export function openNullTarget(): Target {
+export function openNullTarget(): Owned<Target> {
   return {
     kind: "null",
     name: NULL_TARGET,

@@ -18,7 +18,7 @@ import { modeOfNewFiles } from "./file/file-access.ts";
 import { CompressedQcow2Target } from "./qcow2/compressed.ts";
 import type { CompressionOptions } from "./qcow2/compressed.ts";
 import { Qcow2Target } from "./qcow2/qcow2.ts";
-import type { BaseTarget, Preallocation, Target } from "./target.ts";
+import type { BaseTarget, Owned, Preallocation, Target } from "./target.ts";
 
 export interface TargetOptions extends FileAttributes {
   /** Default: raw. qcow2 cannot be combined with `preallocate` or `resume`. */
@@ -57,7 +57,7 @@ const PERMISSION_BITS = 0o777;
  * @throws UsageError if the target exists, is a directory, is in a missing directory or is a missing device;
  *   TargetError TARGET_DENIED, TARGET_BUSY, TARGET_IO
  */
-export function openTarget(name: string, options: TargetOptions = {}): Target {
+export function openTarget(name: string, options: TargetOptions = {}): Owned<Target> {
   if (name === NULL_TARGET) {
     const target = openNullTarget();
     reportUnmet(target, options);
@@ -80,7 +80,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
   }
 }
 
-function openRaw(name: string, options: TargetOptions): Target {
+function openRaw(name: string, options: TargetOptions): Owned<Target> {
   if (name === "-") {
     // Refuse "-". qemu-img would create a file of that name, which is never what the user intends.
     throw new UsageError("cannot write a disk to standard output: the target must be seekable", {

@@ -1,7 +1,7 @@
 /**
  * The interface of a target: a raw or qcow2 file, a block device, or `null:`.
  *
- * A target lives in the main thread. Its asynchronous methods run on its writer thread, and jobs write through a
+ * A target lives in the main thread. It hands writes, zeroing and flushes to its writer thread, and jobs write through a
  * DiskWriter created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize,
  * flush, commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths
  * are in bytes of the disk. The zeroed and written ranges of one image never overlap.
@@ -28,7 +28,7 @@ export interface BaseTarget {
   readonly name: string;
   /** The target's warnings and notes. The list is complete after commit. */
   readonly findings: Findings;
-  /** Runs the calls that wait for the storage. Whoever writes to the target holds it meanwhile. */
+  /** Runs the calls that wait for the storage. It can start only inside `withTarget`. */
   readonly thread: Thread;
   /**
    * Present if resuming was requested. A disk's `begin` keeps earlier data only if a checkpoint was restored, and `abort` keeps
@@ -39,10 +39,16 @@ export interface BaseTarget {
   readonly hasOptionalHint?: boolean | undefined;
   /** Checks that the unfinished result still belongs to this run, as `commit` does. @throws TargetError TARGET_BUSY */
   requireOwn?(): void;
+}
+
+/** A target as its owner sees it (owner.ts). The steps that write to it cannot end it. */
+export type Owned<T extends BaseTarget> = T & Ending;
+
+interface Ending {
   /** Durably puts the result in place, and closes it. @throws TargetError, UsageError */
   commit(): void;
   /**
-   * Leaves nothing bootable, and closes the target. No write may be pending (`stopWrites`). It never throws, and does nothing
+   * Leaves nothing bootable, and closes the target. No write may be pending. It never throws, and does nothing
    * after commit. It leaves alone what another run has taken over.
    */
   abort(): void;

@@ -56,6 +56,8 @@ export class TemporaryFile implements Spill {
       loadKernel(),
     );
     this.#storage = new Storage(thread, this.writer);
+    // Only what is read back matters to the disk, and `readAt` checks that.
+    thread.writers.delete(this.#storage);
   }
 
   /** Leaves holes for zeros, with which a preallocated or trimmed image would fill the volume. */

@@ -63,7 +63,7 @@ export async function importInto(
     },
     onNote(note) {
       logged.add(note);
-      logFindings({ warnings: [], notes: [note] }, settings);
+      logFindings({ notes: [note] }, settings);
     },
     policy(source) {
       logSource(source, settings);
@@ -91,12 +91,8 @@ export function cleansUpAfter(error: unknown, mode: Worker["mode"], request: Wor
   return isFinal && mode.cleansUp === true && request?.options.resume !== true;
 }
 
-export function blankInto(
-  openTarget: () => AnyTarget,
-  size: number,
-  { engine, log }: Worker,
-  signal: AbortSignal,
-): Import {
+export function blankInto(openTarget: () => AnyTarget, size: number, worker: Worker): Import {
+  const { engine, log, signal } = worker;
   const options: RunOptions = {
     ...engine,
     threads: 1,
@@ -109,6 +105,7 @@ export function blankInto(
     finalSize: () => size,
     checksum: undefined,
     spillFolder: undefined,
+    onNote: (note) => logFindings({ notes: [note] }, worker),
     onPhase: (phase) => log.info("phase started", { phase }),
   };
   return importOf({ source: blankSource(size), target: openTarget(), reopenTarget: openTarget }, options, signal);
@@ -148,7 +145,7 @@ function logSource({ transport, download }: Source, { config, log }: ImportSetti
 }
 
 export function logFindings(
-  { warnings, notes }: Pick<Report, "warnings" | "notes">,
+  { warnings = [], notes }: Pick<Report, "notes"> & Partial<Pick<Report, "warnings">>,
   { mode: { audience: to }, log }: Worker,
 ): void {
   for (const { code, message } of wordWarnings(warnings, to)) log.warn("warning", { code, text: message });

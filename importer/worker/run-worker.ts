@@ -206,13 +206,13 @@ class WorkerRun {
   }
 
   async #makeBlank(volume: Volume, request: WorkerRequest): Promise<Ending> {
-    const { mode, signal } = this.#worker;
+    const { mode } = this.#worker;
     this.#stage = "blank";
     // Under a controller a block volume is new, so only preallocation zeroes it.
     const size = blankDiskSize(volume, request.preallocation || !mode.volumePolicy.isNew, request.imageSize);
     if (volume.kind === "block" && size === 0) return blankEnding("block", false);
     if (size === 0) requireRoom(request.imageSize ?? 0, volume);
-    this.#import = blankInto(() => this.#openTarget(volume, request), size, this.#worker, signal);
+    this.#import = blankInto(() => this.#openTarget(volume, request), size, this.#worker);
     using _ = logProgress(this.#import, this.#worker);
     this.#finish(volume, request, await this.#import.run());
     return blankEnding(volume.kind, request.preallocation, diskFit(this.#worker, request, "grown"));

@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 import { Worker } from "node:worker_threads";
 import type { Target } from "../../importer/targets/target.ts";
 import type { WriteWork } from "../support/process/write-worker.ts";
+import { commit, withTarget } from "../../importer/targets/owner.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -32,11 +33,12 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
   describeCases(`${kind}, threaded`, skip, (options, body) =>
     withPlace(options, async (place) => {
       const { thread } = place.target;
-      await using _ = thread.keepAlive();
-      thread.start();
-      await thread.idle();
-      assert.ok(thread.isRunning);
-      await body(place);
+      await withTarget(place.target, { signal: new AbortController().signal }, async () => {
+        thread.start();
+        await thread.idle();
+        assert.ok(thread.isRunning);
+        await body(place);
+      });
     }),
   );
 }
@@ -62,7 +64,7 @@ function describeCases(kind: string, skip: false | string, withPlace: WithPlace)
             assert.equal(target.readAt(piece, at), piece.length);
           }
           assertSame(seen, disk);
-          target.commit();
+          commit([target]);
           assertSame(read(), disk);
         });
       });
@@ -87,7 +89,7 @@ function describeCases(kind: string, skip: false | string, withPlace: WithPlace)
           await target.resize(DISK_SIZE);
           await target.finish?.();
           await target.flush();
-          target.commit();
+          commit([target]);
           const expected = Buffer.alloc(work.pieces * work.pieceLength);
           for (let i = 0; i < work.pieces; i++) expected.fill(i, i * work.pieceLength, (i + 1) * work.pieceLength);
           assertSame(read()?.subarray(offset, offset + expected.length), expected);
@@ -102,9 +104,21 @@ function describeCases(kind: string, skip: false | string, withPlace: WithPlace)
         await target.resize(DISK_SIZE);
         await target.finish?.();
         await target.flush();
-        target.commit();
+        commit([target]);
         target.abort(); // a no-op after commit
         assertSame(read(), Buffer.alloc(DISK_SIZE, 7));
+      });
+    });
+
+    it("is not committed while a write is pending", async () => {
+      await withPlace({}, async ({ target, read }) => {
+        await target.begin(DISK_SIZE);
+        const queued = target.writeAt(Buffer.alloc(KIB, 7), 0);
+        assert.throws(() => commit([target]), /still pending/);
+        await queued;
+        await target.zeros.sync();
+        target.abort();
+        assertUnbootable(read());
       });
     });
 
@@ -120,7 +134,7 @@ function describeCases(kind: string, skip: false | string, withPlace: WithPlace)
 }
 
 /** Writes a disk with data at unaligned offsets, and zeroes the rest. */
-export async function writeDisk(target: Target, commit = true): Promise<Buffer> {
+export async function writeDisk(target: Target, commits = true): Promise<Buffer> {
   const disk = Buffer.alloc(DISK_SIZE);
   const pieces = [
     [0, 1000],
@@ -143,7 +157,7 @@ export async function writeDisk(target: Target, commit = true): Promise<Buffer> 
   await target.resize(DISK_SIZE);
   await target.finish?.();
   await target.flush();
-  if (commit) target.commit();
+  if (commits) commit([target]);
   return disk;
 }
 

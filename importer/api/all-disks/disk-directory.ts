@@ -12,7 +12,7 @@ import { targetExists } from "../../targets/file/file.ts";
 import { leadsTo } from "../../targets/file/partial-file.ts";
 import { NULL_TARGET } from "../../targets/null.ts";
 import { takenOver } from "../../targets/taken-over.ts";
-import type { Target } from "../../targets/target.ts";
+import type { Owned, Target } from "../../targets/target.ts";
 import type { PendingSource } from "../call.ts";
 import { convertOne } from "../convert-one.ts";
 import type { ConvertHooks } from "../convert-one.ts";
@@ -90,7 +90,7 @@ export class DiskDirectory implements Disposable {
     const report = this.#options.onProgress;
     const disk = kind === "disk" && { disk: index + 1 };
     const onProgress = report && ((progress: Progress) => report({ ...progress, ...disk }));
-    const onTarget = (target: Target): void => {
+    const onTarget = (target: Owned<Target>): void => {
       this.#requireSameDirectory(target);
       hooks.onTarget?.(target);
     };
@@ -109,7 +109,7 @@ export class DiskDirectory implements Disposable {
   }
 
   /** Aborts a target that was opened in a recreated directory, which lacks the earlier disks. */
-  #requireSameDirectory(target: Target): void {
+  #requireSameDirectory(target: Owned<Target>): void {
     if (this.#fd === undefined || leadsTo(`${this.#name}/`, this.#fd)) return;
     target.abort();
     throw takenOver(this.#name);

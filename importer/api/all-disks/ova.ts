@@ -6,7 +6,7 @@ import type { OvfDrive } from "../../../formats/archives/ovf-machine.ts";
 import { wordWarnings } from "../../../formats/remedy.ts";
 import { spillInto } from "../../engine/stream/spill-file.ts";
 import { ChecksummedStream, parseChecksum, withAlgorithm } from "../../io/checksum.ts";
-import { checkSource, commit } from "../../processor/steps/complete.ts";
+import { checkSource } from "../../processor/steps/complete.ts";
 import { capacityNotes, checkStrict } from "../../processor/warnings.ts";
 import { BLANK } from "../../sources/blank.ts";
 import { expectChanges } from "../../sources/changes/changes.ts";
@@ -14,7 +14,7 @@ import type { Source } from "../../sources/source.ts";
 import { EventLoopYielder } from "../../system/event-loop-yielder.ts";
 import { orInterrupted, throwIfInterrupted } from "../../system/or-interrupted.ts";
 import { targetStream } from "../../targets/target-reader.ts";
-import type { Target } from "../../targets/target.ts";
+import type { Owned, Target } from "../../targets/target.ts";
 import { OvaReader } from "../../unwrap/ova-reader.ts";
 import type { DiskMember } from "../../unwrap/ova-reader.ts";
 import { nameOf } from "../call.ts";
@@ -23,6 +23,7 @@ import { readChecksumFile } from "../checksum-file.ts";
 import { listEntryOf } from "../disk-list.ts";
 import type { AllDisksOptions, AllDisksResult, ConvertedDisk, ConvertOptions } from "../types.ts";
 import type { DiskDirectory } from "./disk-directory.ts";
+import { commit } from "../../targets/owner.ts";
 
 /** Clears the options that were applied to the archive, and must not be applied again to each disk in it. */
 const OF_ARCHIVE: ConvertOptions = {
@@ -45,7 +46,7 @@ const AS_ISO: ConvertOptions = {
 
 interface Written {
   readonly result: ConvertedDisk;
-  readonly target: Target;
+  readonly target: Owned<Target>;
 }
 
 export async function convertOva(
@@ -70,8 +71,8 @@ export async function convertOva(
   const convert = async (drive: OvfDrive, from: PendingSource, own?: ConvertOptions): Promise<Written> => {
     const { disks, cdroms } = reader.drives;
     const isCd = cdroms.includes(drive);
-    const opened: Target[] = [];
-    const onTarget = (target: Target): void => {
+    const opened: Owned<Target>[] = [];
+    const onTarget = (target: Owned<Target>): void => {
       call.resources.use({ close: () => target.abort() });
       opened.unshift(target);
     };

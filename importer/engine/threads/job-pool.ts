@@ -45,7 +45,7 @@ export class JobPool {
   readonly counters = new Counters();
   readonly #allCounters = [this.counters];
   readonly #runners: JobRunner[] = [];
-  readonly #holds: AsyncDisposable[] = [];
+  readonly #ownThreads: AsyncDisposable[] = [];
   readonly #changed = new ChangeSignal();
   readonly #yielder = new EventLoopYielder();
   readonly #stopped = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
@@ -119,7 +119,7 @@ export class JobPool {
       if (threads.some(({ hasCrashed }) => hasCrashed)) for (const thread of threads) thread.terminate();
     }, CRASH_GRACE_MS);
     await Promise.all(this.#runners.map((runner) => runner.close()));
-    await Promise.all(this.#holds.splice(0).map(async (hold) => await hold[Symbol.asyncDispose]()));
+    await Promise.all(this.#ownThreads.map(async (thread) => await thread[Symbol.asyncDispose]()));
   }
 
   #prepareFor({ items }: Job): void {
@@ -133,7 +133,9 @@ export class JobPool {
 
   #growTo(count: number): void {
     while (this.threads < count && this.#error === undefined) {
-      this.#add(Object.assign(new Thread(this.#writer.pendingWrites), { onStartFailure: this.#writer.onStartFailure }));
+      const further = new Thread(this.#writer);
+      this.#ownThreads.push(further.keepAlive());
+      this.#add(further);
       for (const { thread } of this.#runners) thread.start();
     }
   }
@@ -147,7 +149,6 @@ export class JobPool {
       heartbeat: thread.pendingWrites.heartbeat,
     };
     this.#allCounters.push(counters);
-    this.#holds.push(thread.keepAlive());
     this.#runners.push(new JobRunner(thread, spec));
   }
 

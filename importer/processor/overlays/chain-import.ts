@@ -8,7 +8,7 @@ import type { Warning } from "../../../formats/disk-format.ts";
 import { SourceError } from "../../errors.ts";
 import type { PhaseRecord, Progress } from "../../phases.ts";
 import type { Source } from "../../sources/source.ts";
-import type { Target } from "../../targets/target.ts";
+import type { Owned, Target } from "../../targets/target.ts";
 import { ImportAttempts } from "../attempts.ts";
 import type { ImportEndpoints } from "../attempts.ts";
 import { withChecks } from "../meter.ts";
@@ -23,6 +23,7 @@ import { inOverlay, isRereadable } from "./overlay.ts";
 import type { Overlay } from "./overlay.ts";
 import type { AnyTarget } from "../../extract/directory-target.ts";
 import { allocatedSize } from "../../sources/source-facts.ts";
+import { withTarget } from "../../targets/owner.ts";
 
 /** Restarts of the chain are limited, because each restart downloads the base image again. */
 const MAX_CHAIN_RESTARTS = 4;
@@ -63,7 +64,7 @@ class ChainImport implements Import {
    * which restarts were already tried. Those of other overlays are dropped, to free their buffers.
    */
   readonly #restarted = new Map<Overlay, ImportAttempts>();
-  #target: Target;
+  #target: Owned<Target>;
   #attempts: ImportAttempts | undefined;
   /** The index of the image being imported: 0 for the base, then 1 for the first overlay. */
   #layer = 0;
@@ -139,10 +140,16 @@ class ChainImport implements Import {
   async #runLayers(base: Source, warnings: readonly Warning[]): Promise<Report> {
     this.#layer = 0;
     this.#usageBelow = undefined;
-    let report = await this.#importBase(base, warnings);
+    const report = await this.#importBase(base, warnings);
     this.#weights[0] ??= report.bytesRead;
     // One thread serves all overlays, since starting it may take longer than writing one of them.
-    await using _ = this.#target.thread.keepAlive();
+    const expectedBytes = this.#chain.overlays.reduce((sum, { size = 0 }) => sum + size, 0);
+    const owner = { signal: this.#signal, onNote: this.#options.onNote, expectedBytes };
+    return await withTarget(this.#target, owner, () => this.#applyOverlays(report));
+  }
+
+  async #applyOverlays(base: Report): Promise<Report> {
+    let report = base;
     for (const [index, overlay] of this.#chain.overlays.entries()) {
       const source = await overlay.open();
       this.#layer = index + 1;
@@ -209,13 +216,12 @@ class ChainImport implements Import {
     }
   }
 
-  #renewTarget(): Target {
-    this.#target.abort();
+  #renewTarget(): Owned<Target> {
     return (this.#target = asDisk(this.#endpoints.reopenTarget(this.#target)));
   }
 }
 
-function asDisk(target: AnyTarget): Target {
+function asDisk(target: AnyTarget): Owned<Target> {
   if (target.kind === "directory") throw new Error("overlays need a disk as their target");
   return target;
 }

@@ -1,6 +1,6 @@
 /**
  * The Complete phase: checks the source and the written disk, and then commits the disk. An import of several disks
- * calls this module's `checkSource` and `commit` itself, once for all of them.
+ * calls `checkSource` and commits by itself, once for all of them.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Firmware } from "../../../formats/partitions/firmware.ts";
@@ -51,7 +51,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   // Check again, because flushing and verifying may have added warnings.
   checkWarnings(context, warnings);
   dropCopy(context);
-  await meter.timeTarget("flush", () => commit(role.followedBy === undefined ? [target] : [], signal));
+  await meter.timeTarget("flush", context.commit);
   return {
     wrappers: input.unwrapped.wrappers,
     format: input.image.format,
@@ -86,23 +86,6 @@ export async function checkSource(
   if (checksummed !== undefined) await checksummed.verify(wrappers);
   else if (check !== undefined) await confirmUnchanged(source, check);
   return (await source.confirm?.()) ?? [];
-}
-
-/**
- * Commits the targets. If the import has been interrupted or has lost one of them, it throws and commits none.
- * @throws Interrupted, TargetError
- */
-export function commit(
-  targets: readonly BaseTarget[],
-  signal: AbortSignal,
-  onCommit?: (target: BaseTarget) => void,
-): void {
-  throwIfInterrupted(signal);
-  for (const target of targets) target.requireOwn?.();
-  for (const target of targets) {
-    target.commit();
-    onCommit?.(target);
-  }
 }
 
 /** Precedes the commit, because no later run would remove a copy that a crash has left beside a finished disk. */

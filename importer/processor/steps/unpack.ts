@@ -8,7 +8,7 @@ import { FileStream } from "../../io/file-stream.ts";
 import type { Completion } from "../report.ts";
 import type { Context, Input } from "../state.ts";
 import { checkWarnings } from "../warnings.ts";
-import { changeCheck, checkSource, commit, dropCopy } from "./complete.ts";
+import { changeCheck, checkSource, dropCopy } from "./complete.ts";
 import { openInput } from "./info.ts";
 
 type OpenedState = { readonly outcome: "archive"; readonly input: Input };
@@ -36,7 +36,7 @@ export async function completeArchive(
   const warnings = [...input.unwrapped.warnings, ...ofSource, ...unpacked.warnings];
   checkWarnings(context, warnings);
   dropCopy(context);
-  await context.meter.timeTarget("flush", () => commit([context.target], context.signal));
+  await context.meter.timeTarget("flush", context.commit);
   const { bytesWritten } = unpacked;
   return {
     wrappers: input.unwrapped.wrappers,

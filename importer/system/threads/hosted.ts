@@ -36,6 +36,7 @@ export class Hosted<T extends object> {
     this.thread = thread;
     this.#create = { kind, spec };
     this.#createHere = createHere;
+    thread.writers.add(this);
   }
 
   /** @throws unless every call has succeeded */
@@ -47,6 +48,7 @@ export class Hosted<T extends object> {
   /** Refuses further calls at once, and resolves when the earlier calls have returned. It never rejects. */
   async close(): Promise<void> {
     this.#failure ??= new Interrupted();
+    this.thread.writers.delete(this);
     await this.thread.run({ objectId: this.#id }, () => undefined).catch(() => undefined);
     (this.#here as Partial<Disposable> | undefined)?.[Symbol.dispose]?.();
     this.#here = undefined;

@@ -1,7 +1,7 @@
 /**
  * Runs blocking calls in the order in which they are made, on a worker thread where that is worthwhile and possible.
  *
- * Starting one takes about 0.1 s and 20 MB. So it starts only while it is held and there is enough work. Until then, and if it
+ * Starting one takes about 0.1 s and 20 MB. So it starts only while it is kept alive and there is enough work. Until then, and if it
  * cannot start, the calls run on the main thread.
  */
 import { MIB } from "../../../formats/helpers/bytes.ts";
@@ -15,18 +15,23 @@ export const THREAD_LIMITS = { inlineBytes: 8 * MIB };
 
 export class Thread {
   readonly pendingWrites: PendingWrites;
-  onStartFailure: ((cause: Error) => void) | undefined;
+  /** The open handles whose calls must have succeeded before a commit. */
+  readonly writers: Set<{ requireDone(): void }>;
   /** Whether the worker has started or is starting. */
   isRunning = false;
   /** Resolves when the worker has started or has failed to. */
   #starting: Promise<void> | undefined;
   #channel: Channel | undefined;
   #lastCall: Promise<unknown> | undefined;
-  #holders = 0;
+  #onStartFailure: ((cause: Error) => void) | undefined;
+  #mayStart = false;
   #work = 0;
 
-  constructor(pending = new PendingWrites()) {
-    this.pendingWrites = pending;
+  /** @param first the target's writer thread, if this is a further thread for the same target */
+  constructor(first?: Thread) {
+    this.pendingWrites = first?.pendingWrites ?? new PendingWrites();
+    this.writers = first?.writers ?? new Set();
+    this.#onStartFailure = first && first.#onStartFailure;
   }
 
   /** It may then have left a shared lock held. */
@@ -34,10 +39,11 @@ export class Thread {
     return this.#channel?.crash !== undefined;
   }
 
-  /** Allows the worker to run. Disposing of the last hold waits for all calls, and ends the worker. */
-  keepAlive(): AsyncDisposable {
-    this.#holders++;
-    return { [Symbol.asyncDispose]: async () => (--this.#holders === 0 ? await this.#stop() : undefined) };
+  /** Allows the worker to run. Disposing of the result waits for all calls, and ends the worker. */
+  keepAlive(onStartFailure = this.#onStartFailure): AsyncDisposable {
+    this.#onStartFailure = onStartFailure;
+    this.#mayStart = true;
+    return { [Symbol.asyncDispose]: () => this.#stop() };
   }
 
   /** Announces work on so many bytes. */
@@ -47,7 +53,7 @@ export class Thread {
   }
 
   start(): void {
-    if (this.#holders > 0) this.#starting ??= this.#open();
+    if (this.#mayStart) this.#starting ??= this.#open();
   }
 
   /**
@@ -76,12 +82,13 @@ export class Thread {
       this.#channel = await Channel.open();
     } catch (error) {
       this.isRunning = false;
-      this.onStartFailure?.(asError(error));
+      this.#onStartFailure?.(asError(error));
     }
   }
 
   async #stop(): Promise<void> {
-    let last;
+    this.#mayStart = false;
+    let last: Promise<unknown> | undefined;
     do {
       last = this.#lastCall;
       await this.idle();

@@ -33,7 +33,7 @@ import { allocateLocks } from "../shared-locks.ts";
 import { takenOver } from "../taken-over.ts";
 import { BOOT_AREA } from "../target.ts";
 import { pathsOfDevice } from "../progress-paths.ts";
-import type { BaseTarget, Preallocation, Target } from "../target.ts";
+import type { BaseTarget, Owned, Preallocation, Target } from "../target.ts";
 import { Storage } from "../storage-calls.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
@@ -70,7 +70,7 @@ export interface BlockDeviceOptions {
 /** The ZEROS_WRITTEN note appears only if at least this many bytes of zeros were written. */
 const MANY_ZEROS = 16 * MIB;
 
-export class BlockDeviceTarget implements Target {
+export class BlockDeviceTarget implements Owned<Target> {
   readonly kind = "block-device";
   readonly name: string;
   readonly zeros: ZeroRanges;
@@ -220,7 +220,6 @@ export class BlockDeviceTarget implements Target {
   }
 
   commit(): void {
-    this.#storage.requireDone();
     clearInterval(this.#stallTimer);
     const head = this.#head.subarray(0, this.#end);
     this.#writer.drain();

@@ -10,14 +10,14 @@ import { BlockDeviceTarget } from "./block-device.ts";
 import type { BlockDeviceOptions } from "./block-device.ts";
 import { deviceUse } from "./device-use.ts";
 import { lockTarget } from "../target-locks.ts";
-import type { Target } from "../target.ts";
+import type { Owned, Target } from "../target.ts";
 import { poolZeroesChunks } from "./thin-pool.ts";
 import { Findings } from "../findings.ts";
 
 const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
 
 /** @throws TargetError TARGET_BUSY (mounted, held by another device, or open in QEMU), TARGET_DENIED, TARGET_IO */
-export function openBlockDevice(name: string, options: BlockDeviceOptions): Target {
+export function openBlockDevice(name: string, options: BlockDeviceOptions): Owned<Target> {
   const findings = new Findings();
   const { rdev } = fs.statSync(osPath(name));
   const use = deviceUse(rdev);

@@ -33,7 +33,7 @@ import { syncFolder } from "../sync-folder.ts";
 import { takenOver } from "../taken-over.ts";
 import { lockReplaced } from "../target-locks.ts";
 import { readTarget } from "../target-reader.ts";
-import type { Preallocation, Target } from "../target.ts";
+import type { Owned, Preallocation, Target } from "../target.ts";
 import { Storage } from "../storage-calls.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
@@ -63,7 +63,7 @@ const DIRECT_BLOCK = 4096;
  * @param finalPath the absolute path that the disk gets at commit
  * @throws TargetError TARGET_BUSY, TARGET_DENIED, TARGET_NO_SPACE
  */
-export function openFileTarget(name: string, finalPath: string, options: FileOptions): Target {
+export function openFileTarget(name: string, finalPath: string, options: FileOptions): Owned<Target> {
   const findings = new Findings();
   const partial = partialPath(finalPath);
   const direct = options.direct && canUseDirectIo(findings);
@@ -110,7 +110,7 @@ interface OpenFile {
   readonly fd: number;
 }
 
-class FileTarget implements Target {
+class FileTarget implements Owned<Target> {
   readonly kind = "file";
   readonly name: string;
   readonly sectorSize = 1;
@@ -258,7 +258,6 @@ class FileTarget implements Target {
   }
 
   commit(): void {
-    this.#storage.requireDone();
     this.#writer.drain();
     void this.#storage.close();
     this.#writer.close();

@@ -17,7 +17,7 @@ import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { Findings } from "../findings.ts";
 import { openNullTarget } from "../null.ts";
-import type { Target } from "../target.ts";
+import type { Owned, Target } from "../target.ts";
 import { TemporaryFile } from "../temporary-file.ts";
 import type { ZeroRanges } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
@@ -38,7 +38,7 @@ export interface CompressionOptions extends Compression {
   readonly threads: number;
 }
 
-export class CompressedQcow2Target implements Target {
+export class CompressedQcow2Target implements Owned<Target> {
   readonly kind = "file";
   readonly name: string;
   readonly sectorSize = 1;
@@ -52,7 +52,7 @@ export class CompressedQcow2Target implements Target {
   readonly zeros: ZeroRanges;
   readonly thread: Thread;
   readonly #storage: Qcow2Storage;
-  readonly #file: Target;
+  readonly #file: Owned<Target>;
   readonly #temporary: TemporaryFile;
   readonly #staging: Qcow2Target;
   readonly #options: CompressionOptions;
@@ -65,7 +65,7 @@ export class CompressedQcow2Target implements Target {
   #dataStart = 0;
 
   /** @param file a new, sparse file @throws TargetError */
-  constructor(file: Target, options: CompressionOptions) {
+  constructor(file: Owned<Target>, options: CompressionOptions) {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     const { type, level, folder, hasOverlays } = options;
     this.#file = file;
@@ -206,7 +206,7 @@ export class CompressedQcow2Target implements Target {
   }
 }
 
-function asTarget(file: TemporaryFile, thread: Thread): Target {
+function asTarget(file: TemporaryFile, thread: Thread): Owned<Target> {
   return {
     ...openNullTarget(),
     thread,

@@ -11,14 +11,14 @@ import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { Findings } from "../findings.ts";
 import type { Range } from "../range-set.ts";
-import type { Target } from "../target.ts";
+import type { Owned, Target } from "../target.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import { writeMetadata } from "./metadata.ts";
 import { Qcow2Storage } from "./qcow2-calls.ts";
 
-export class Qcow2Target implements Target {
+export class Qcow2Target implements Owned<Target> {
   readonly kind = "file";
   readonly name: string;
   readonly sectorSize = 1;
@@ -28,7 +28,7 @@ export class Qcow2Target implements Target {
   readonly zeros: ZeroRanges;
   readonly thread: Thread;
   readonly #storage: Qcow2Storage;
-  readonly #file: Target;
+  readonly #file: Owned<Target>;
   readonly #clusters = clusterMapSpec();
   readonly #map: ClusterMap;
   #size = 0;
@@ -36,7 +36,7 @@ export class Qcow2Target implements Target {
   #needsCompacting = false;
 
   /** @param file a new, sparse file */
-  constructor(file: Target) {
+  constructor(file: Owned<Target>) {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     this.#file = file;
     this.thread = file.thread;

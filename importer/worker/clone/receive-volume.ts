@@ -11,8 +11,8 @@ import { openDirectoryTarget } from "../../extract/directory-target.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { Progress } from "../../phases.ts";
-import { explainSlowStop, stopWrites } from "../../targets/stop-writes.ts";
-import type { BaseTarget, Target } from "../../targets/target.ts";
+import { commit, withTarget } from "../../targets/owner.ts";
+import type { BaseTarget, Owned, Target } from "../../targets/target.ts";
 import { logFindings } from "../import-image.ts";
 import { CopyFit } from "../volume/copy-fit.ts";
 import type { Worker } from "../worker.ts";
@@ -56,41 +56,27 @@ export class VolumeReceiver {
     removeLeftovers(paths, { needed: this.#total });
     const fit = new CopyFit();
     const directory = kind === "block" ? undefined : openDirectoryTarget(paths.data, true, (text) => log.warn(text));
-    let target: Target | undefined;
-    await using holds = new AsyncDisposableStack();
-    try {
-      if (diskSize !== undefined) {
-        fit.require(diskSize, probeVolume(kind, paths, this.#config));
-        // A disk that comes with other files is moved into place with them, so that one commit covers both.
-        const data = directory === undefined || filesSize === undefined ? paths.data : directory.staging;
-        target = openWorkerDisk(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
-        this.#target = target;
-        this.#use(target, holds);
-        await target.begin(diskSize, this.#total);
-        await writeDisk(this.#decode(wire), target, diskSize, signal);
-      }
-      if (filesSize !== undefined && directory !== undefined) {
-        this.#use(directory, holds);
-        await directory.unpack(this.#decode(wire), signal);
-      }
-      target?.commit();
-      directory?.commit();
-      this.notes = target?.findings.of("note") ?? [];
-    } catch (error) {
-      if (target !== undefined) await stopWrites(target);
-      target?.abort();
-      directory?.abort();
-      fit.explain(error);
-    }
+    const owner = { signal, onNote: (note: Warning) => logFindings({ notes: [note] }, this.#worker) };
+    const finish = async (...disks: Owned<Target>[]): Promise<void> => {
+      if (filesSize !== undefined) await (this.#inUse = directory)?.unpack(this.#decode(wire), signal);
+      commit(directory === undefined ? disks : [...disks, directory], signal);
+    };
+    const write = async (): Promise<void> => {
+      if (diskSize === undefined) return await finish();
+      fit.require(diskSize, probeVolume(kind, paths, this.#config));
+      // A disk that comes with other files is moved into place with them, so that one commit covers both.
+      const data = directory === undefined || filesSize === undefined ? paths.data : directory.staging;
+      const disk = openWorkerDisk(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
+      this.#target = this.#inUse = disk;
+      await withTarget(disk, { ...owner, expectedBytes: diskSize }, async () => {
+        await disk.begin(diskSize, this.#total);
+        await writeDisk(this.#decode(wire), disk, diskSize, signal);
+        await finish(disk);
+      });
+      this.notes = disk.findings.of("note");
+    };
+    await (directory === undefined ? write() : withTarget(directory, owner, write)).catch(fit.explain);
     return manifest;
-  }
-
-  #use(target: BaseTarget, holds: AsyncDisposableStack): void {
-    const worker = this.#worker;
-    this.#inUse = target;
-    holds.use(target.thread.keepAlive());
-    target.thread.expect(this.#total ?? 0);
-    holds.use(explainSlowStop(target, worker.signal, (note) => logFindings({ warnings: [], notes: [note] }, worker)));
   }
 
   #decode(wire: ByteStream): SparseDecoder {
@@ -130,5 +116,4 @@ async function writeDisk(stream: SparseDecoder, target: Target, size: number, si
   await zeros.finish(signal);
   await target.resize(size);
   await target.flush();
-  throwIfInterrupted(signal);
 }

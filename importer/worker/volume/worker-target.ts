@@ -13,7 +13,7 @@ import { openFileTarget } from "../../targets/file/file.ts";
 import { openBlockDevice } from "../../targets/device/open-device.ts";
 import { pathsBeside } from "../../targets/progress-paths.ts";
 import type { ProgressPaths } from "../../targets/progress-paths.ts";
-import type { BaseTarget, Target } from "../../targets/target.ts";
+import type { BaseTarget, Owned, Target } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
 import type { WorkerPaths } from "../paths.ts";
 import type { Worker } from "../worker.ts";
@@ -57,7 +57,7 @@ export function openWorkerDisk(
   config: WorkerConfig,
   resume = false,
   aborted?: BaseTarget,
-): Target {
+): Owned<Target> {
   const target = diskPath(kind, paths, config);
   const kernel = loadKernel();
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;

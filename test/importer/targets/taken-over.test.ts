@@ -6,7 +6,7 @@ import { bytesStream } from "../../../formats/helpers/byte-stream.ts";
 import { DiskDirectory } from "../../../importer/api/all-disks/disk-directory.ts";
 import { openDirectoryTarget } from "../../../importer/extract/directory-target.ts";
 import { convert } from "../../../importer/index.ts";
-import { commit } from "../../../importer/processor/steps/complete.ts";
+import { commit } from "../../../importer/targets/owner.ts";
 import { copyPath } from "../../../importer/targets/file/partial-file.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { buildTar } from "../../support/builders/tar.ts";

@@ -13,7 +13,7 @@ function makeBlankDisk(target, size, signal) {
     engine: { decoders: "auto", memoryLimit: MIB },
     log: { info: () => undefined },
   };
-  return blankInto(() => target, size, settings, signal).run();
+  return blankInto(() => target, size, { ...settings, signal }).run();
 }
 
 describe("a worker's blank disk", () => {

@@ -91,12 +91,14 @@ export function localJob(image: Uint8Array, ...extents: readonly DataExtent[]): 
   return { bytes, items, positions: Uint32Array.from(extents, ({ stored }) => stored.offset) };
 }
 
+/** A pool whose `close` also ends the writer thread, as a target's owner would. */
 export function openJobPool(spec: PoolSpec, threads: number, plan = {}): JobPool {
-  return new JobPool(
-    spec,
-    { atStart: threads, forCopying: threads, forDecoding: threads, queueDepth: 2, ...plan },
-    new Thread(),
-  );
+  const writer = new Thread();
+  const running = writer.keepAlive();
+  const fixed = { atStart: threads, forCopying: threads, forDecoding: threads, queueDepth: 2 };
+  const pool = new JobPool(spec, { ...fixed, ...plan }, writer);
+  const close = pool.close.bind(pool);
+  return Object.assign(pool, { close: () => close().then(running[Symbol.asyncDispose]) });
 }
 
 export function plain(offset: number, length: number, storedAt: number): DataExtent {
