@@ -1,7 +1,6 @@
 /**
  * Streams an archive member into a new file, and leaves holes for zeros.
  */
-import fs from "node:fs";
 import type { Member } from "../../formats/archives/archive.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
@@ -20,7 +19,7 @@ export class FileWriter {
   readonly #inline = new MemberCalls();
   readonly #window: StreamWindow;
   readonly #kernelCalls: boolean;
-  readonly #piece = new Uint8Array(new SharedArrayBuffer(PIECE_LENGTH));
+  readonly #piece = new Uint8Array(PIECE_LENGTH);
 
   constructor(window: StreamWindow, storage: MemberStorage, kernelCalls: boolean) {
     this.#storage = storage;
@@ -34,30 +33,30 @@ export class FileWriter {
    * @throws FormatError FORMAT_CORRUPT if the archive is truncated; errors of node:fs and the stream
    */
   async write(fd: number, member: Member, signal: AbortSignal): Promise<number> {
-    const before = this.bytesWritten;
-    let end = 0;
-    this.#storage.thread.expect(member.size);
+    const { size, extents } = member;
+    this.#storage.thread.expect(size);
     // A small file is written where it is created, since handing it over would take longer than the write.
-    const storage = member.size < PIECE_LENGTH ? undefined : this.#storage;
-    await storage?.limitDirtyPages(
-      member.size >= WRITE_BEHIND_WINDOW ? writeBehindSpec(fd, this.#kernelCalls) : undefined,
-    );
-    for (const { offset, length, hostOffset } of member.extents) {
-      await this.#window.skipTo(hostOffset);
-      for (let at = 0; at < length;) {
-        const bytes = await this.#read(Math.min(PIECE_LENGTH, length - at));
-        if (bytes.length === 0) throw truncated(member);
-        throwIfInterrupted(signal);
-        const written = storage
-          ? await storage.write(fd, bytes, offset + at)
-          : this.#inline.write(fd, bytes, offset + at);
-        this.bytesWritten += written.count;
-        end = written.end || end;
-        at += bytes.length;
+    const file = size < PIECE_LENGTH ? this.#inline : this.#storage;
+    try {
+      await file.beginFile(fd, size, size >= WRITE_BEHIND_WINDOW ? writeBehindSpec(fd, this.#kernelCalls) : undefined);
+      for (const { offset, length, hostOffset } of extents) {
+        await this.#window.skipTo(hostOffset);
+        for (let at = 0; at < length;) {
+          const bytes = await this.#read(Math.min(PIECE_LENGTH, length - at));
+          if (bytes.length === 0) throw truncated(member);
+          throwIfInterrupted(signal);
+          await file.write(bytes, offset + at);
+          at += bytes.length;
+        }
       }
+      const count = await file.endFile();
+      this.bytesWritten += count;
+      return count;
+    } catch (error) {
+      // The caller closes the file, and a queued write would then reach whichever file gets its number.
+      await this.#storage.close();
+      throw error;
     }
-    if (end < member.size) fs.ftruncateSync(fd, member.size);
-    return this.bytesWritten - before;
   }
 
   /** Reads the full length unless the stream ends, because zeros are detected only in whole blocks. */

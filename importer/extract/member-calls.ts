@@ -12,8 +12,9 @@ import type { Thread } from "../system/threads/thread.ts";
 
 /** The main thread's handle on `MemberCalls`. */
 export class MemberStorage extends Hosted<MemberCalls> {
-  readonly limitDirtyPages = this.method("limitDirtyPages");
-  readonly write = this.method("write");
+  readonly beginFile = this.method("beginFile");
+  readonly write = this.queuedWrite("write");
+  readonly endFile = this.method("endFile");
   readonly syncFile = this.method("syncFile");
   readonly syncFilesystem = this.method("syncFilesystem");
 
@@ -23,24 +24,32 @@ export class MemberStorage extends Hosted<MemberCalls> {
 }
 
 export class MemberCalls {
+  #file = { fd: -1, size: 0, count: 0, end: 0 };
   #behind: WriteBehind | undefined;
 
-  /** Applies to the writes that follow. */
-  limitDirtyPages(spec: WriteBehindSpec | undefined): void {
-    this.#behind = spec && new WriteBehind(spec);
+  /** @param fd a new, empty file, which gets the writes that follow */
+  beginFile(fd: number, size: number, writeBehind: WriteBehindSpec | undefined): void {
+    this.#file = { fd, size, count: 0, end: 0 };
+    this.#behind = writeBehind && new WriteBehind(writeBehind);
   }
 
-  /** Leaves holes for zeros. @returns the bytes written, and the end of the last write or 0 */
-  write(fd: number, bytes: Uint8Array, offset: number): { count: number; end: number } {
-    const written = { count: 0, end: 0 };
+  /** Leaves holes for zeros. */
+  write(bytes: Uint8Array, offset: number): void {
+    const file = this.#file;
     splitZeros(bytes, offset, (start, end, zero) => {
       if (zero) return;
-      writeFully(fd, bytes.subarray(start, end), offset + start);
-      written.count += end - start;
-      written.end = offset + end;
+      writeFully(file.fd, bytes.subarray(start, end), offset + start);
+      file.count += end - start;
+      file.end = offset + end;
       this.#behind?.wrote(offset + start, end - start);
     });
-    return written;
+  }
+
+  /** @returns the bytes written */
+  endFile(): number {
+    const { fd, size, count, end } = this.#file;
+    if (end < size) fs.ftruncateSync(fd, size);
+    return count;
   }
 
   syncFile(fd: number): void {

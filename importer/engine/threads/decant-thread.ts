@@ -5,11 +5,12 @@ import { workerData } from "node:worker_threads";
 import type { MessagePort } from "node:worker_threads";
 import { MemberCalls } from "../../extract/member-calls.ts";
 import { loadKernel } from "../../system/kernel.ts";
-import type { HostedKind, Numbered, Reply, Request } from "../../system/threads/channel.ts";
+import type { HostedKind, Numbered, Reply, Request } from "../../system/threads/request.ts";
 import { describeError } from "../../system/threads/thread-error.ts";
 import { Qcow2Calls } from "../../targets/qcow2/qcow2-calls.ts";
 import { StorageCalls } from "../../targets/storage-calls.ts";
 import { JobExecutor } from "../jobs/executor.ts";
+import { runCalls } from "../../system/threads/request.ts";
 
 const CLASSES: Record<HostedKind, new (spec: never) => object> = {
   jobs: JobExecutor,
@@ -26,11 +27,11 @@ port.on("message", (request: Numbered<Request>) => port.postMessage({ ...reply(r
 port.on("close", () => process.exit());
 port.postMessage({ result: loadKernel() !== undefined, number: 0 }, []);
 
-function reply({ objectId, create, method, args = [], moved }: Request): Reply {
+function reply({ objectId, create, calls, moved }: Request): Reply {
   try {
     if (create !== undefined) objects.set(objectId, new CLASSES[create.kind](create.spec as never));
     const object = objects.get(objectId) ?? {};
-    if (method !== undefined) return { result: Reflect.apply(Reflect.get(object, method), object, args) };
+    if (calls !== undefined) return { result: runCalls(object, calls) };
     objects.delete(objectId);
     return { result: object[Symbol.dispose]?.() };
   } catch (error) {

@@ -9,30 +9,11 @@ import { MessageChannel, Worker } from "node:worker_threads";
 import type { MessagePort } from "node:worker_threads";
 import { loadKernel } from "../kernel.ts";
 import { reviveError } from "./thread-error.ts";
-import type { ThreadError } from "./thread-error.ts";
+import type { Numbered, Reply, Request } from "./request.ts";
 
 // The heap of a worker holds messages of a few kilobytes; V8's defaults would let each grow by tens of megabytes.
 // V8 would also reserve 512 MB of address space for each worker's code, and aborts if `ulimit -v` forbids that.
 const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, codeRangeSizeMb: 16 } as const;
-
-/** The classes whose objects a thread can host. */
-export type HostedKind = "jobs" | "storage" | "qcow2" | "members";
-
-export interface Request {
-  readonly objectId: number;
-  /** Sent only with an object's first request. */
-  readonly create?: { readonly kind: HostedKind; readonly spec: unknown } | undefined;
-  /** Undefined releases the object. */
-  readonly method?: string;
-  readonly args?: readonly unknown[];
-  /** Memory that the thread takes over, and frees after the call. */
-  readonly moved?: ArrayBuffer | undefined;
-}
-
-export type Reply = { readonly result: unknown } | { readonly error: ThreadError };
-
-/** Requests are numbered from 1. Reply 0 says that the thread has started, and whether it has native calls. */
-export type Numbered<Message> = Message & { readonly number: number };
 
 export class Channel {
   /** Why the thread takes no more requests. It may have left a shared lock held. */

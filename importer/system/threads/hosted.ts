@@ -7,7 +7,8 @@
 import { copyBytes, KIB, MIB } from "../../../formats/helpers/bytes.ts";
 import { asError, Interrupted } from "../../errors.ts";
 import { ChangeSignal } from "../change-signal.ts";
-import type { HostedKind } from "./channel.ts";
+import { runCalls } from "./request.ts";
+import type { HostedKind, MethodCall } from "./request.ts";
 import type { Thread } from "./thread.ts";
 
 type Args<F> = F extends (...args: infer A) => unknown ? A : never;
@@ -15,8 +16,17 @@ type Result<F> = F extends (...args: never[]) => infer R ? R : never;
 type Method<T> = keyof T & string;
 
 const MAX_QUEUED_BYTES = 2 * MIB;
-/** A shorter call counts as this much, which bounds the number of messages. */
-const MIN_CALL_BYTES = 16 * KIB;
+/** Waking a thread costs more than a small write, so queued calls are sent together. */
+const BATCH_BYTES = 512 * KIB;
+/** A shorter call counts as this much, which bounds the number of calls in a batch. */
+const MIN_CALL_BYTES = KIB;
+
+interface Batch {
+  readonly calls: MethodCall[];
+  bytes: number;
+  /** Holds the data of its writes. */
+  memory?: Buffer<ArrayBuffer>;
+}
 
 let lastId = 0;
 
@@ -28,6 +38,7 @@ export class Hosted<T extends object> {
   readonly #createHere: () => T;
   readonly #changed = new ChangeSignal();
   #here: T | undefined;
+  #batch: Batch | undefined;
   #queuedBytes = 0;
   #failure: Error | undefined;
 
@@ -42,14 +53,14 @@ export class Hosted<T extends object> {
   /** @throws unless every call has succeeded */
   requireDone(): void {
     this.#throwIfFailed();
-    if (this.pendingCalls > 0) throw new Error("a write is still pending");
+    if (this.pendingCalls > 0 || this.#batch !== undefined) throw new Error("a write is still pending");
   }
 
-  /** Refuses further calls at once, and resolves when the earlier calls have returned. It never rejects. */
+  /** Refuses further calls at once, drops those that are not sent yet, and waits for the others. It never rejects. */
   async close(): Promise<void> {
     this.#failure ??= new Interrupted();
     this.thread.writers.delete(this);
-    await this.thread.run({ objectId: this.#id }, () => undefined).catch(() => undefined);
+    await Promise.allSettled([this.thread.run({ objectId: this.#id }, () => undefined)]);
     (this.#here as Partial<Disposable> | undefined)?.[Symbol.dispose]?.();
     this.#here = undefined;
   }
@@ -63,42 +74,22 @@ export class Hosted<T extends object> {
   }
 
   /** Succeeds only if every earlier call has succeeded. @param moved memory among the arguments that the caller gives up */
-  protected async call<M extends Method<T>>(
+  protected call<M extends Method<T>>(
     method: M,
     args: Args<T[M]>,
     bytes = 0,
     moved?: ArrayBuffer,
   ): Promise<Result<T[M]>> {
-    this.#throwIfFailed();
-    this.pendingCalls++;
-    try {
-      this.thread.expect(bytes);
-      const result = await this.thread.run({ objectId: this.#id, create: this.#create, method, args, moved }, () =>
-        ((this.#here ??= this.#createHere())[method] as (...args: unknown[]) => unknown)(...args),
-      );
-      this.#throwIfFailed();
-      return result as Result<T[M]>;
-    } catch (error) {
-      throw (this.#failure ??= asError(error));
-    } finally {
-      this.pendingCalls--;
-    }
+    this.#sendBatch();
+    return this.#send([[method, ...args]], bytes, moved) as Promise<Result<T[M]>>;
   }
 
-  /** Like `call`, but resolves once there is room for another. A later call throws its error. */
-  protected async queue<M extends Method<T>>(
-    method: M,
-    args: Args<T[M]>,
-    bytes: number,
-    moved?: ArrayBuffer,
-  ): Promise<void> {
-    const weight = Math.max(bytes, MIN_CALL_BYTES);
-    const dequeue = (): void => {
-      this.#queuedBytes -= weight;
-      this.#changed.notify();
-    };
-    this.#queuedBytes += weight;
-    this.call(method, args, bytes, moved).then(dequeue, dequeue);
+  /** Resolves once there is room for another call. The next `call` waits for this one, and throws its error. */
+  protected async queue<M extends Method<T>>(method: M, args: Args<T[M]>, bytes: number): Promise<void> {
+    const batch = this.#batchFor(bytes);
+    batch.calls.push([method, ...args]);
+    batch.bytes += Math.max(bytes, MIN_CALL_BYTES);
+    if (batch.bytes >= this.#batchBytes) this.#sendBatch();
     while (this.#queuedBytes > MAX_QUEUED_BYTES) await this.#changed.next();
     this.#throwIfFailed();
   }
@@ -106,10 +97,52 @@ export class Hosted<T extends object> {
   /** A method `(bytes, offset)` that is queued with a copy of the bytes, so that the caller may change them at once. */
   protected queuedWrite(name: Method<T>): (bytes: Uint8Array, offset: number) => Promise<void> {
     return (bytes, offset) => {
-      const copy = Buffer.allocUnsafeSlow(bytes.length);
+      const batch = this.#batchFor(bytes.length);
+      batch.memory ??= Buffer.allocUnsafeSlow(Math.max(bytes.length, this.#batchBytes));
+      const copy = new Uint8Array(batch.memory.buffer, batch.bytes, bytes.length);
       copyBytes(copy, bytes);
-      return this.queue(name, [copy, offset] as Args<T[Method<T>]>, copy.length, copy.buffer);
+      return this.queue(name, [copy, offset] as Args<T[Method<T>]>, copy.length);
     };
+  }
+
+  /** On the main thread, each call runs at once. */
+  get #batchBytes(): number {
+    return this.thread.isRunning ? BATCH_BYTES : 0;
+  }
+
+  /** A batch that is empty, or has room for so many bytes. */
+  #batchFor(bytes: number): Batch {
+    const filled = this.#batch?.bytes ?? 0;
+    if (filled > 0 && filled + bytes > this.#batchBytes) this.#sendBatch();
+    return (this.#batch ??= { calls: [], bytes: 0 });
+  }
+
+  #sendBatch(): void {
+    if (this.#batch === undefined) return;
+    const { calls, bytes, memory } = this.#batch;
+    const dequeue = (): void => {
+      this.#queuedBytes -= bytes;
+      this.#changed.notify();
+    };
+    this.#batch = undefined;
+    this.#queuedBytes += bytes;
+    this.#send(calls, bytes, memory?.buffer).then(dequeue, dequeue);
+  }
+
+  async #send(calls: readonly MethodCall[], bytes: number, moved: ArrayBuffer | undefined): Promise<unknown> {
+    this.#throwIfFailed();
+    this.pendingCalls++;
+    try {
+      this.thread.expect(bytes);
+      const request = { objectId: this.#id, create: this.#create, calls, moved };
+      const result = await this.thread.run(request, () => runCalls((this.#here ??= this.#createHere()), calls));
+      this.#throwIfFailed();
+      return result;
+    } catch (error) {
+      throw (this.#failure ??= asError(error));
+    } finally {
+      this.pendingCalls--;
+    }
   }
 
   #throwIfFailed(): void {

@@ -7,7 +7,7 @@
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { asError } from "../../errors.ts";
 import { Channel } from "./channel.ts";
-import type { Request } from "./channel.ts";
+import type { Request } from "./request.ts";
 import { PendingWrites } from "./pending-writes.ts";
 
 /** An object, so that tests can choose the thread for images of any size. */
@@ -58,11 +58,11 @@ export class Thread {
 
   /**
    * @param request must not change until the call has returned
-   * @param runHere makes the same call on the main thread
+   * @param runHere makes the same call on the main thread, and may throw at once
    */
-  async run(request: Request, runHere: () => unknown): Promise<unknown> {
-    if (this.#starting === undefined) return runHere();
-    return await (this.#lastCall = this.#starting.then(() =>
+  run(request: Request, runHere: () => unknown): Promise<unknown> {
+    if (this.#starting === undefined) return Promise.resolve(runHere());
+    return (this.#lastCall = this.#starting.then(() =>
       this.#channel === undefined ? runHere() : this.pendingWrites.track(this.#channel.post(request)),
     ));
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { TargetError } from "../../../importer/errors.ts";
 import { Thread } from "../../../importer/system/threads/thread.ts";
 import { copyToTemporary, openUnnamed, TemporaryFile } from "../../../importer/targets/temporary-file.ts";
@@ -78,10 +79,11 @@ describe("TemporaryFile", () => {
       await using _ = thread.keepAlive();
       thread.start();
       const file = new TemporaryFile(folder, thread);
-      await file.write(Buffer.from("data"), 0);
+      await file.write(Buffer.alloc(2 ** 20, "data"), 0);
       file.close();
       assert.equal(fs.fstatSync(file.writer.fd).nlink, 0);
-      await thread.pendingWrites.settled();
+      await thread.idle();
+      await nextTurn();
       assert.throws(() => fs.fstatSync(file.writer.fd), { code: "EBADF" });
     }));
 

@@ -11,7 +11,7 @@ function test(title, body) {
     withStored(new Uint8Array(0), async ({ spec: { fd } }) => {
       const [[worker], channel] = await Promise.all([once(process, "worker"), Channel.open()]);
       const create = { kind: "storage", spec: { writer: fileWriter(fd) } };
-      const write = () => channel.post({ objectId: 1, create, method: "write", args: [Uint8Array.of(1), 0] });
+      const write = () => channel.post({ objectId: 1, create, calls: [["write", Uint8Array.of(1), 0]] });
       await body({ worker, write, fd }, context).finally(() => channel.close());
     }),
   );

@@ -1,7 +1,7 @@
 /** With a real worker thread. Also covers thread.ts. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { describe, it } from "node:test";
+import { describe, it, mock } from "node:test";
 import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { Thread } from "../../../../importer/system/threads/thread.ts";
 import { Storage } from "../../../../importer/targets/storage-calls.ts";
@@ -25,6 +25,7 @@ describe("a hosted object", () => {
     const bytes = Buffer.from(new SharedArrayBuffer(2));
     for (const [offset, fill] of ["a", "b", "c"].entries()) await storage.write(bytes.fill(fill), offset);
     assert.throws(() => storage.requireDone(), /still pending/);
+    void storage.drain();
     await holding.disposeAsync();
     storage.requireDone();
     assert.equal(content(), "abcc");
@@ -36,6 +37,19 @@ describe("a hosted object", () => {
     assert.throws(() => storage.requireDone(), { code: "TARGET_TOO_SMALL" });
   });
 
+  test("sends small writes and zeros of any length in few messages", async (storage, content) => {
+    const { mock: sent } = mock.method(storage.thread, "run");
+    const expected = Buffer.alloc(MIB);
+    for (let n = 0; n < 1000; n++) {
+      const [start, end] = [n * 1000, n * 1000 + 1000 + ((n * 7919) % 4096)];
+      const bytes = expected.subarray(start, end).fill(n % 5);
+      await (n % 5 === 0 ? Array.fromAsync(storage.writeZeros([start, end])) : storage.write(bytes, start));
+    }
+    await storage.setLength(MIB, "resize");
+    assert.ok(content() === expected.toString("latin1"));
+    assert.equal(sent.callCount(), 7);
+  });
+
   test("queues at most 2 MiB", async (storage) => {
     for (let count = 0; count < 8; count++) {
       await storage.write(Buffer.alloc(MIB), 0);
@@ -43,13 +57,13 @@ describe("a hosted object", () => {
     }
   });
 
-  test("finishes earlier writes when it is closed, and refuses later ones", async (storage, content) => {
-    await storage.write(Buffer.from("a"), 0);
+  test("finishes the writes that it has sent when it is closed, and makes no others", async (storage, content) => {
+    await storage.write(Buffer.alloc(MIB, "a"), 0);
+    await storage.write(Buffer.from("c"), 0);
     const closed = storage.close();
     await assert.rejects(storage.write(Buffer.from("b"), 0), { name: "Interrupted" });
     await closed;
-    await storage.thread.pendingWrites.settled();
-    assert.equal(content(), "a");
+    assert.ok(content() === "a".repeat(MIB));
   });
 
   test("fails its calls if its thread ends", async (storage) => {
