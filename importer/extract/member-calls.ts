@@ -4,11 +4,11 @@
 import fs from "node:fs";
 import { splitZeros } from "../io/zero-search.ts";
 import { kernelError, loadKernel } from "../system/kernel.ts";
-import { writeFully } from "../targets/positioned-writer.ts";
 import { WriteBehind } from "../targets/write-behind.ts";
 import type { WriteBehindSpec } from "../targets/write-behind.ts";
 import { Hosted } from "../system/threads/hosted.ts";
 import type { Thread } from "../system/threads/thread.ts";
+import { writeFully } from "../system/positioned-io.ts";
 
 /** The main thread's handle on `MemberCalls`. */
 export class MemberStorage extends Hosted<MemberCalls> {

@@ -18,6 +18,7 @@ import { WriteBehind, writeBehindSpec } from "./write-behind.ts";
 import type { WriteBehindSpec } from "./write-behind.ts";
 import { SLOT_BYTES, WriteQueue } from "./write-queue.ts";
 import type { WriteQueueSpec } from "./write-queue.ts";
+import { readFully, writeFully } from "../system/positioned-io.ts";
 
 /** The settings and shared state of a writer, as plain data that can be sent to a thread. */
 export interface WriterSpec {
@@ -183,22 +184,4 @@ export class PositionedWriter {
   #allocate(length: number): Buffer {
     return this.#spec.direct ? alignedBuffer(length, MEMORY_ALIGNMENT) : Buffer.alloc(length);
   }
-}
-
-/** Writes all of `bytes`, retrying short writes. @throws errors of node:fs */
-export function writeFully(fd: number, bytes: Uint8Array, offset: number): void {
-  for (let done = 0; done < bytes.length;) {
-    done += fs.writeSync(fd, bytes, done, bytes.length - done, offset + done);
-  }
-}
-
-/** Reads until `into` is full or the file ends, and returns the count. @throws errors of node:fs */
-export function readFully(fd: number, into: Uint8Array, offset: number): number {
-  let done = 0;
-  while (done < into.length) {
-    const count = fs.readSync(fd, into, done, into.length - done, offset + done);
-    if (count === 0) break;
-    done += count;
-  }
-  return done;
 }

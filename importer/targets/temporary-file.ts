@@ -20,9 +20,10 @@ import type { Spill } from "../io/spill.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import { Thread } from "../system/threads/thread.ts";
-import { readFully as readAt, writerSpec } from "./positioned-writer.ts";
+import { writerSpec } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { Storage } from "./storage-calls.ts";
+import { readFully as readAt } from "../system/positioned-io.ts";
 
 const CHECK_SCRATCH = "Check that this scratch space is writable, and that its filesystem and pool have room";
 

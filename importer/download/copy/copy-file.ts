@@ -15,7 +15,7 @@ import { osPath } from "../../system/os-path.ts";
 import type { SourceVersion } from "../../targets/checkpoint-store.ts";
 import { leadsTo } from "../../targets/file/partial-file.ts";
 import { isOwnFile } from "../../targets/own-file.ts";
-import { writeFully } from "../../targets/positioned-writer.ts";
+import { writeFully, writeFullyAsync } from "../../system/positioned-io.ts";
 
 export const BLOCK = MIB / 2;
 /** One sync runs while the next interval is written, so at most two intervals are dirty, or lost with the power. */
@@ -31,7 +31,6 @@ const MAX_HEADER_LENGTH = 256;
 
 const { O_NOFOLLOW, O_NONBLOCK, O_RDWR } = fs.constants;
 const fdatasync = promisify(fs.fdatasync);
-const write = promisify(fs.write);
 
 /** Methods that change the file throw the errors of node:fs. */
 export class CopyFile {
@@ -171,14 +170,9 @@ export class CopyFile {
   }
 
   async #writeRecord(block: Uint8Array, offset: number): Promise<void> {
-    if (offset === 0) await this.#write(Buffer.from(this.#header), 0);
-    if (!isZero(block)) await this.#write(block, this.#placeOf(offset));
-    await this.#write(this.#crcOf(block, offset), this.#placeOf(offset) + BLOCK);
-  }
-
-  async #write(bytes: Uint8Array, place: number): Promise<void> {
-    for (let done = 0; done < bytes.length;)
-      done += (await write(this.#fd, bytes, done, bytes.length - done, place + done)).bytesWritten;
+    if (offset === 0) await writeFullyAsync(this.#fd, Buffer.from(this.#header), 0);
+    if (!isZero(block)) await writeFullyAsync(this.#fd, block, this.#placeOf(offset));
+    await writeFullyAsync(this.#fd, this.#crcOf(block, offset), this.#placeOf(offset) + BLOCK);
   }
 
   #placeOf(offset: number): number {

@@ -6,6 +6,7 @@ import { performance } from "node:perf_hooks";
 import { alignUp, KIB } from "../../../formats/helpers/bytes.ts";
 import { beat } from "../../system/threads/pending-writes.ts";
 import { allocateLocks, withLock } from "../../targets/shared-locks.ts";
+import { extendReservation } from "../../http/timing/rate-limit.ts";
 
 /** Plain data that can be sent to a thread. */
 export interface WriteLimit {
@@ -17,7 +18,7 @@ export interface WriteLimit {
   readonly locks: SharedArrayBuffer;
 }
 
-/** The time of one piece, and the most unused time that a burst may make up for. */
+/** The time of one piece. */
 const STEP_MS = 100;
 
 export function writeLimit(bytesPerSecond: number): WriteLimit {
@@ -30,7 +31,7 @@ export function waitToWrite(limit: WriteLimit, length: number, stopped: Int32Arr
   const { bytesPerSecond, usedUntil, locks } = limit;
   const now = (): number => performance.timeOrigin + performance.now();
   const ms = (1000 * length) / bytesPerSecond;
-  const end = withLock(locks, 0, () => (usedUntil[0] = Math.max(usedUntil[0] as number, now() - STEP_MS) + ms));
+  const end = withLock(locks, 0, () => (usedUntil[0] = extendReservation(usedUntil[0] as number, ms, now())));
   // This wait is no pause of the target.
   while (now() < end && Atomics.wait(stopped, 0, 0, Math.min(STEP_MS, end - now())) === "timed-out") beat(heartbeat);
 }

@@ -9,7 +9,7 @@ import type { Clock } from "./clock.ts";
 import { pause } from "./clock.ts";
 
 /**
- * How much unused time a reader may make up for with a burst. Without this, every slightly late timer would lower the
+ * How much unused time a burst may make up for. Without this, every slightly late timer would lower the
  * rate.
  */
 const CREDIT_MS = 100;
@@ -22,6 +22,11 @@ const PIECES_PER_SECOND = 8;
 
 /** A reader that gets this share of the limit is held back by nothing else. */
 const REACHED = 0.9;
+
+/** The end of the reserved time, once `ms` more are reserved. */
+export function extendReservation(untilMs: number, ms: number, nowMs: number): number {
+  return Math.max(untilMs, nowMs - CREDIT_MS) + ms;
+}
 
 export class RateLimit {
   /** Bytes that one read should take at most. */
@@ -67,7 +72,7 @@ export class RateLimit {
     const ms = (bytes * 1000) / this.bytesPerSecond;
     this.#firstMs ??= nowMs;
     this.#totalMs += ms;
-    this.#reservedUntilMs = Math.max(this.#reservedUntilMs, nowMs - CREDIT_MS) + ms;
+    this.#reservedUntilMs = extendReservation(this.#reservedUntilMs, ms, nowMs);
     return Math.max(0, this.#reservedUntilMs - nowMs);
   }
 }

@@ -26,7 +26,7 @@ import type { CheckedPiece } from "./old-content.ts";
 import { readDevice } from "./read-back.ts";
 import type { ReadPiece } from "../../io/range-reader.ts";
 import { dropCache } from "../page-cache.ts";
-import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
+import { PositionedWriter, writerSpec } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import { allocateLocks } from "../shared-locks.ts";
@@ -40,6 +40,7 @@ import type { ZeroStep } from "../zero-ranges.ts";
 import type { Findings } from "../findings.ts";
 import { oldSignatureWarnings } from "./old-signatures.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
+import { readFully } from "../../system/positioned-io.ts";
 
 export interface BlockDeviceOptions {
   readonly preallocate: Preallocation;

@@ -24,7 +24,7 @@ import { keepAccess, setMode } from "./file-access.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
 import { dropCache } from "../page-cache.ts";
 import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
-import { PositionedWriter, readFully, writerSpec } from "../positioned-writer.ts";
+import { PositionedWriter, writerSpec } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
 import { CommandPace } from "../command-pace.ts";
 import type { Range } from "../range-set.ts";
@@ -38,6 +38,7 @@ import { Storage } from "../storage-calls.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import type { ZeroStep } from "../zero-ranges.ts";
 import { Findings } from "../findings.ts";
+import { readFully } from "../../system/positioned-io.ts";
 
 export interface FileOptions extends FileAttributes {
   readonly preallocate: Preallocation;

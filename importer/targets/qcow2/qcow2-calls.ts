@@ -8,12 +8,13 @@ import { Hosted } from "../../system/threads/hosted.ts";
 import type { Thread } from "../../system/threads/thread.ts";
 import { openDiskWriter } from "../disk-writer.ts";
 import type { DiskWriter } from "../disk-writer.ts";
-import { PositionedWriter, readFully } from "../positioned-writer.ts";
+import { PositionedWriter } from "../positioned-writer.ts";
 import type { WriterSpec } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import { ClusterMap } from "./cluster-map.ts";
 import type { ClusterMapSpec } from "./cluster-map.ts";
 import { compact } from "./compact.ts";
+import { readFully } from "../../system/positioned-io.ts";
 
 type Qcow2Spec = WriterSpec & { readonly clusters: ClusterMapSpec };
 

@@ -6,11 +6,11 @@ import { loadKernel } from "../../../importer/system/kernel.ts";
 import type { Kernel } from "../../../importer/system/kernel.ts";
 import { ZeroCommands } from "../../../importer/targets/zero-commands.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { writeFully } from "../../../importer/targets/positioned-writer.ts";
 import { assertSame, DISK_SIZE, writeDisk } from "../../suites/target.ts";
 import { withExt2, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 import { requireKoffi } from "../../support/system/capabilities.ts";
+import { writeFully } from "../../../importer/system/positioned-io.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

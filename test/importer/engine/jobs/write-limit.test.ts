@@ -9,13 +9,19 @@ import { startDecant, until } from "../../../support/process/start-decant.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 
 describe("a limit on writes", () => {
-  it("is shared by all threads, and saves up only a tenth of a second", (context) => {
-    let now = 0;
-    context.mock.method(performance, "now", () => now);
-    context.mock.method(Atomics, "wait", (...args) => (now += Math.max(args[3], 0.01)) && "timed-out");
-    const limit = writeLimit(MIB);
-    for (const copy of [limit, structuredClone(limit), limit]) waitToWrite(copy, MIB);
-    assert.equal(Math.round(now), 2900);
+  it("is shared by all threads, and saves up only a tenth of a second", () => {
+    const [limit, stopped] = [writeLimit(10 * MIB), new Int32Array(new SharedArrayBuffer(4))];
+    const started = performance.now();
+    for (const copy of [limit, structuredClone(limit), limit]) waitToWrite(copy, MIB, stopped);
+    assert.ok(performance.now() - started > 199);
+  });
+
+  it("reserves the time of each write, but does not wait once the jobs are stopped", () => {
+    const [limit, stopped] = [writeLimit(1), new Int32Array(new SharedArrayBuffer(4)).fill(1)];
+    waitToWrite(limit, MIB, stopped);
+    const [before] = limit.usedUntil;
+    waitToWrite(limit, 3, stopped);
+    assert.equal(Math.round(limit.usedUntil[0] - before), 3000);
   });
 
   it("holds back a compressed image under -r, until Ctrl-C", () =>

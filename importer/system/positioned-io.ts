@@ -1,0 +1,28 @@
+/**
+ * Reads and writes at an offset, and continues after short ones. All functions throw the errors of node:fs.
+ */
+import fs from "node:fs";
+import { promisify } from "node:util";
+
+const write = promisify(fs.write);
+
+export function writeFully(fd: number, bytes: Uint8Array, offset: number): void {
+  for (let done = 0; done < bytes.length;) done += fs.writeSync(fd, bytes, done, bytes.length - done, offset + done);
+}
+
+/** Like `writeFully`, on libuv's pool. */
+export async function writeFullyAsync(fd: number, bytes: Uint8Array, offset: number): Promise<void> {
+  for (let done = 0; done < bytes.length;)
+    done += (await write(fd, bytes, done, bytes.length - done, offset + done)).bytesWritten;
+}
+
+/** Reads until `into` is full or the file ends, and returns the count. */
+export function readFully(fd: number, into: Uint8Array, offset: number): number {
+  let done = 0;
+  while (done < into.length) {
+    const count = fs.readSync(fd, into, done, into.length - done, offset + done);
+    if (count === 0) break;
+    done += count;
+  }
+  return done;
+}
