@@ -78,7 +78,7 @@ export async function convertOne(
   }).catch((error: unknown) => {
     throw callbacks.failure ?? error;
   });
-  const { seconds, bottleneck, cpuUse, limitRate } = throughputOf(
+  const { seconds, bottleneck, cpuUse, limitRate, pauseSeconds } = throughputOf(
     report.usage,
     performance.now() - started,
     rateLimit ?? call.rateLimit,
@@ -103,6 +103,7 @@ export async function convertOne(
     stages: stagesOf(report.usage),
     ...(bottleneck !== undefined && { bottleneck }),
     ...(limitRate !== undefined && { limitRate }),
+    ...(pauseSeconds !== undefined && { pauseSeconds }),
     ...(cpuUse !== undefined && { cpuUse }),
     warnings: wordWarnings(report.warnings),
     notes: wordWarnings(report.notes),

@@ -215,6 +215,8 @@ export interface ConvertResult {
   readonly bottleneck?: Bottleneck;
   /** The limit on reads or writes in bytes per second, if that set the speed. */
   readonly limitRate?: number;
+  /** The length of the pause, if the target was the bottleneck because of a single one. */
+  readonly pauseSeconds?: number;
   /** Where the CPU time went, if the CPU or its limit was the bottleneck, or if other programs took the cores. */
   readonly cpuUse?: CpuUse;
   readonly warnings: readonly Warning[];

@@ -19,6 +19,8 @@ export interface Throughput {
   readonly bottleneck?: Bottleneck | undefined;
   /** The limit on reads or writes in bytes per second, if that set the speed. */
   readonly limitRate?: number;
+  /** The length of the pause, if the target was the bottleneck because of a single one. */
+  readonly pauseSeconds?: number;
   readonly cpuUse?: CpuUse | undefined;
 }
 
@@ -50,12 +52,14 @@ export function bottleneckText(bottleneck: Bottleneck, to: Audience, cpuUse: Cpu
 
 /** For example `read 10.0 MB/s, wrote 25.3 MB/s`, followed by the bottleneck if there is one. */
 export function throughputText(
-  { bytesRead, bytesWritten, bytesFilled = 0, seconds, bottleneck, cpuUse, limitRate }: Throughput,
+  { bytesRead, bytesWritten, bytesFilled = 0, seconds, bottleneck, cpuUse, limitRate, pauseSeconds }: Throughput,
   to: Audience,
 ): string {
   const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate((bytesWritten + bytesFilled) / seconds)}`;
   if (limitRate !== undefined)
     return `${rates}; limited by ${wordRemedy(bottleneck === "target" ? OPTION.limitWriteRate : OPTION.limitRate, to) ?? "a rate limit"} to ${showRate(limitRate)}`;
+  if (pauseSeconds !== undefined)
+    return `${rates}; limited by the target, mostly by one wait of ${pauseSeconds} s: check whether the storage paused`;
   return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to, cpuUse)}`;
 }
 
@@ -73,6 +77,7 @@ export function reportableThroughput(value: unknown): Throughput | undefined {
     bytesFilled,
     seconds,
     bottleneck,
+    pauseSeconds,
     cpuUse: given,
   } = (value ?? {}) as Readonly<Record<string, unknown>>;
   if (!isAmount(bytesRead) || !isAmount(bytesWritten) || !isAmount(seconds)) return undefined;
@@ -84,6 +89,7 @@ export function reportableThroughput(value: unknown): Throughput | undefined {
     ...(isAmount(bytesFilled) && { bytesFilled }),
     seconds,
     ...(isBottleneck(bottleneck) && { bottleneck }),
+    ...(isAmount(pauseSeconds) && { pauseSeconds }),
     ...(cpuUse && { cpuUse }),
   };
 }

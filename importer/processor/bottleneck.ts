@@ -6,6 +6,7 @@
 import type { Bottleneck } from "../contract/throughput.ts";
 import type { Machine } from "../system/machine/machine.ts";
 import type { ProcessTimes } from "../system/process-clock.ts";
+import { REPORTED_PAUSE_MS } from "../system/threads/pending-writes.ts";
 
 /** Milliseconds. They overlap, and the fields below are not summed over threads. */
 export interface Times extends Omit<ProcessTimes, "idleMs"> {
@@ -33,6 +34,11 @@ const LEAD = 0.15;
 
 export function isMostOfRun(ms: number, elapsedMs: number): boolean {
   return ms >= MIN_JUDGED_MS && ms >= MAJORITY * elapsedMs;
+}
+
+/** Whether one pause took most of the target's time. On storage that is merely slow, the last flush takes seconds too. */
+export function isOnePause(pauseMs: number, { targetMs, flushMs }: Times): boolean {
+  return pauseMs >= MAJORITY * targetMs && pauseMs > Math.min(Math.ceil(flushMs), REPORTED_PAUSE_MS);
 }
 
 /** @param elapsedMs the whole import, with the connecting and the failed attempts that `times` does not cover */

@@ -171,6 +171,7 @@ export class Meter {
       bytesRead: this.streamedBytes ?? totals.bytesRead,
       bytesWritten: totals.bytesWritten,
       bytesFilled: this.#zeros ? this.#zeros.filledBytes + this.#zeros.writtenBytes : 0,
+      longestPauseMs: this.#pendingWrites.longestPauseMs,
       stages: {
         sourceWaitMs,
         readMs: readMs + streamReadMs,

@@ -5,7 +5,7 @@ import type { Throughput } from "../contract/throughput.ts";
 import type { RateLimit } from "../http/timing/rate-limit.ts";
 import type { Stages } from "../phases.ts";
 import { readMachine } from "../system/machine/machine.ts";
-import { bottleneckOf, isMostOfRun } from "./bottleneck.ts";
+import { bottleneckOf, isMostOfRun, isOnePause } from "./bottleneck.ts";
 import type { Times } from "./bottleneck.ts";
 import { cpuUseOf } from "./cpu-use.ts";
 
@@ -14,6 +14,7 @@ export interface Usage {
   readonly bytesWritten: number;
   /** Zeros that were written to holes and are not part of `bytesWritten`. */
   readonly bytesFilled: number;
+  readonly longestPauseMs: number;
   readonly stages: Required<Stages>;
   readonly times: Times;
   /** What `unwrapMs` was spent on. Known only at the end of a run. */
@@ -26,6 +27,7 @@ export function addUsage(first: Usage, second: Usage): Usage {
     bytesRead: first.bytesRead + second.bytesRead,
     bytesWritten: first.bytesWritten + second.bytesWritten,
     bytesFilled: first.bytesFilled + second.bytesFilled,
+    longestPauseMs: Math.max(first.longestPauseMs, second.longestPauseMs),
     stages: mapValues(first.stages, (ms, key) => ms + second.stages[key]),
     times: mapValues(first.times, (ms, key) => ms + second.times[key]),
     wrappers: first.wrappers && second.wrappers && [...new Set([...first.wrappers, ...second.wrappers])],
@@ -41,7 +43,7 @@ export function stagesOf({ stages }: Pick<Usage, "stages">): Stages {
 
 /** @param elapsedMs see `bottleneckOf` */
 export function throughputOf(usage: Usage, elapsedMs: number, limit?: RateLimit, writeRate = Infinity): Throughput {
-  const { bytesRead, bytesWritten, bytesFilled, times } = usage;
+  const { bytesRead, bytesWritten, bytesFilled, longestPauseMs, times } = usage;
   const machine = readMachine();
   const isLimited = limit !== undefined && isMostOfRun(limit.limitingMs, elapsedMs);
   const limitsWrites = isMostOfRun((1000 * bytesWritten) / writeRate, elapsedMs);
@@ -54,6 +56,8 @@ export function throughputOf(usage: Usage, elapsedMs: number, limit?: RateLimit,
     seconds: Math.ceil(elapsedMs) / 1000,
     bottleneck,
     cpuUse,
+    ...(bottleneck === "target" &&
+      isOnePause(longestPauseMs, times) && { pauseSeconds: Math.round(longestPauseMs / 1000) }),
     ...(limitsWrites && { limitRate: writeRate }),
     ...(isLimited && { limitRate: limit.bytesPerSecond }),
   };

@@ -91,6 +91,8 @@ describe("a pause of the target is reported, and outlasted,", { concurrency: tru
     const [place, args] = [site.place(), ["--standalone", `http://127.0.0.1:${server.port}/disk`]];
     const worker = startWorker(place, { ...pausing("pwrite64", 3), args });
     assert.equal(await outlast(worker, () => until(() => /"bottleneck":"target".*so far/.test(worker.log()))), 0);
+    assert.match(worker.log(), /mostly by one wait of \d+ s/);
+    assert.doesNotMatch(worker.log(), /faster storage/);
     assert.ok(diskIn(place).equals(DISK));
   });
 
@@ -118,6 +120,16 @@ describe("a pause of the target is reported, and outlasted,", { concurrency: tru
     const [place, task] = [site.place(), ["clone", "--source", site.folder, "--content", "disk"]];
     assert.equal(await outlast(site.start(place, task, pausing("pwrite64", 3))), 0);
     assert.ok(diskIn(place).equals(DISK));
+  });
+
+  test("after SIGTERM to the worker of a blank disk", async (site) => {
+    const env = { IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "64Mi", PREALLOCATION: "true" };
+    const worker = startWorker(site.place(), { ...pausing("fallocate"), env });
+    const status = await outlast(worker, async () => {
+      worker.child.kill("SIGTERM");
+      await until(() => worker.log().includes("is still pending"));
+    });
+    assert.equal(status, 143);
   });
 
   test("after Ctrl-C, which removes nothing until the write has returned", async (site) => {

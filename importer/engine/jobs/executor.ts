@@ -70,8 +70,7 @@ export class JobExecutor {
   constructor(spec: ExecutorSpec) {
     this.#spec = spec;
     this.counters = new Counters(spec.counters);
-    this.#writer =
-      spec.writer && openDiskWriter(spec.writer, spec.decoders, (ms) => this.counters.add("compressMs", ms));
+    this.#writer = spec.writer && openDiskWriter(spec.writer, spec.decoders, (ms) => this.#computed("compressMs", ms));
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
     this.#sums = spec.sums && new DiskSums(spec.sums);
     this.#decoder = createBlockDecoder(spec.decoders);
@@ -142,7 +141,7 @@ export class JobExecutor {
     } catch (error) {
       throw decodingFailed(error, offset, itemField(items, row, ITEM.storedAt));
     }
-    this.counters.add("decodeMs", performance.now() - started);
+    this.#computed("decodeMs", performance.now() - started);
     this.counters.add("bytesDecoded", decodedLength);
     if (skip !== 0) {
       this.#put(into.subarray(skip, skip + length), offset);
@@ -151,6 +150,12 @@ export class JobExecutor {
     if (this.#gatheredLength === 0) this.#gatheredOffset = offset;
     this.#gatheredLength += length;
     if (length < decodedLength) this.#flush();
+  }
+
+  /** Time spent on the CPU is no pause of the target, however long the whole job takes. */
+  #computed(counter: "decodeMs" | "compressMs", ms: number): void {
+    this.counters.add(counter, ms);
+    beat(this.#spec.heartbeat);
   }
 
   #flush(): void {

@@ -7,7 +7,7 @@ import { ChangeSignal } from "../change-signal.ts";
 
 /** A shorter time without a finished write is ordinary latency. */
 const MIN_PAUSE_MS = 1000;
-const REPORTED_PAUSE_MS = 30_000;
+export const REPORTED_PAUSE_MS = 30_000;
 const POLL_MS = 100;
 
 /** Shows, from any thread, that a long job is getting on. */
@@ -21,6 +21,7 @@ export class PendingWrites {
   readonly #changed = new ChangeSignal();
   #count = 0;
   #earlierPausesMs = 0;
+  #longestPauseMs = 0;
 
   async track<T>(write: Promise<T>): Promise<T> {
     if (this.#count++ === 0) beat(this.heartbeat);
@@ -28,6 +29,7 @@ export class PendingWrites {
       return await write;
     } finally {
       this.#earlierPausesMs += this.pauseMs;
+      this.#longestPauseMs = this.longestPauseMs;
       beat(this.heartbeat);
       this.#count--;
       this.#changed.notify();
@@ -43,6 +45,10 @@ export class PendingWrites {
 
   get allPausesMs(): number {
     return this.#earlierPausesMs + this.pauseMs;
+  }
+
+  get longestPauseMs(): number {
+    return Math.max(this.#longestPauseMs, this.pauseMs);
   }
 
   /** What a long pause adds to the import's progress. */

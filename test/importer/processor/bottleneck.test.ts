@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { bottleneckOf } from "../../../importer/processor/bottleneck.ts";
+import { bottleneckOf, isOnePause } from "../../../importer/processor/bottleneck.ts";
 
 const KEYS = ["wallMs", "cpuMs", "busiestThreadMs", "unwrapMs", "sourceMs", "targetMs", "flushMs", "throttledMs"];
 const timesOf = (figures) => Object.fromEntries(KEYS.map((key, at) => [key, figures[at] ?? 0]));
@@ -48,3 +48,11 @@ describe("bottleneckOf", () => {
     assert.equal(bottleneckOf(timesOf(RECORDED[0][2]), { cores: 2 }, 30_000), undefined);
   });
 });
+
+for (const [title, pauseMs, flushMs, targetMs, expected] of [
+  ["a write that waited for most of the time is a pause", 9000, 100, 10_000, true],
+  ["many slow writes are no pause", 3000, 100, 60_000, false],
+  ["a last flush of seconds is no pause", 9000, 8999.6, 10_000, false],
+  ["a last flush of minutes is a pause", 120_000, 120_001, 125_000, true],
+])
+  it(title, () => assert.equal(isOnePause(pauseMs, { flushMs, targetMs }), expected));

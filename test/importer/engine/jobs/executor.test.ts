@@ -9,6 +9,8 @@ import type { DataExtent } from "../../../../importer/engine/jobs/planner.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
 import { localJob, plain, withJobFiles } from "../../../support/drivers/job-files.ts";
 import type { JobFiles, JobFilesOptions } from "../../../support/drivers/job-files.ts";
+import { openTarget } from "../../../../importer/targets/open-target.ts";
+import { withFolder } from "../../../support/system/loop-device.ts";
 
 const KIB = 1024;
 const CLUSTER = 64 * KIB;
@@ -212,3 +214,16 @@ describe("JobExecutor", () => {
     });
   });
 });
+
+it("compressing shows its progress for each cluster, so that it does not pass for a pause", () =>
+  withFolder(async (folder) => {
+    const target = openTarget(`${folder}/disk`, { format: "qcow2", compression: { type: "zlib", threads: 1 } });
+    const bytes = Buffer.alloc(16 * 65_536, 1);
+    let beats = 0;
+    const heartbeat = new Proxy([], { set: () => ++beats > 0 });
+    await target.begin(bytes.length);
+    using executor = new JobExecutor({ writer: target.writer, startsZeroed: true, decoders: "portable", heartbeat });
+    executor.run(localJob(bytes, plain(0, bytes.length, 0)));
+    target.abort();
+    assert.equal(beats, 17);
+  }));
