@@ -23,7 +23,7 @@ const port = workerData as MessagePort;
 const objects = new Map<number, Partial<Disposable>>();
 
 port.on("message", (request: Numbered<Request>) => port.postMessage({ ...reply(request), number: request.number }, []));
-// oxlint-disable-next-line unicorn/no-process-exit -- this ends only the thread, whatever else is on its event loop
+// This ends only the thread, whatever else is on its event loop.
 port.on("close", () => process.exit());
 port.postMessage({ result: loadKernel() !== undefined, number: 0 }, []);
 
