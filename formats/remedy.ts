@@ -103,6 +103,11 @@ export const OPTION = {
   verify: shared("--verify", "verify"),
 } as const satisfies Readonly<Record<string, Choice>>;
 
+/** The option that limited the reads. The command's -r sets both limits, and excludes --limit-rate. */
+export function readLimitOption({ limitWriteRate }: { readonly limitWriteRate?: number | undefined }): Remedy {
+  return limitWriteRate === undefined ? OPTION.limitRate : option("-r", "limitRate");
+}
+
 /** Builds a remedy from a template: advise`Raise ${OPTION.stallTimeout}.` */
 export function advise(texts: TemplateStringsArray, ...parts: readonly Remedy[]): Remedy {
   return texts.flatMap((text, at) => [text, parts[at] ?? ""]);

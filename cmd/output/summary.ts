@@ -1,6 +1,7 @@
 /**
  * The summary that convert prints after a run.
  */
+import { readLimitOption } from "../../formats/remedy.ts";
 import { MIN_REPORTED_SECONDS, throughputText } from "../../importer/contract/throughput.ts";
 import type { ConvertedDisk, ConvertOptions, ConvertResult } from "../../importer/index.ts";
 import { showBytes } from "./units.ts";
@@ -11,8 +12,9 @@ export function summaryText(
   result: ConvertResult & Partial<ConvertedDisk>,
   maxRssBytes: number,
   isVerbose = false,
-  { checksum, checksumFile, verify }: ConvertOptions = {},
+  options: ConvertOptions = {},
 ): string {
+  const { checksum, checksumFile, verify } = options;
   const unwrapped = [...result.wrappers, result.format].join(" → ");
   const lines = [
     `${result.target.replace(/:$/, "")}: ${showBytes(result.size)} ${result.compression === undefined ? "" : `${result.compression} `}${result.outputFormat ?? "disk"} from ${result.source} (${unwrapped}) in ${result.seconds.toFixed(2)} s`,
@@ -20,7 +22,8 @@ export function summaryText(
   ];
   const { label, file = "" } = result;
   if (label !== undefined) lines.splice(1, 0, `  ${driveText({ ...result, label, file })}`);
-  if (result.seconds >= MIN_REPORTED_SECONDS) lines.push(`  ${throughputText(result, "command")}`);
+  if (result.seconds >= MIN_REPORTED_SECONDS)
+    lines.push(`  ${throughputText(result, "command", readLimitOption(options))}`);
   if (isVerbose) {
     lines.push(`  ${result.phases.map(({ phase, seconds }) => `${phase} ${seconds.toFixed(2)} s`).join(" · ")}`);
     const stages = stagesText(result.stages);

@@ -3,7 +3,7 @@
  * here always applies, or is refused or reported where it is used.
  */
 import type { Warning } from "../../formats/disk-format.ts";
-import { advise, OPTION, wordRemedy } from "../../formats/remedy.ts";
+import { advise, OPTION, readLimitOption, wordRemedy } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { sourceTypeOf } from "../sources/registry.ts";
 import type { SourceTypeName } from "../sources/registry.ts";
@@ -77,7 +77,7 @@ export function unusedOptionNotes(
     return typeof value === "object" ? Object.keys(value).length > 0 : value !== false && value !== "off";
   };
   return RULES.filter(([, , anyOf]) => !anyOf.some((trait) => traits.has(trait))).flatMap(([keys, needs]) =>
-    keys.filter(isGiven).map((key) => noteOn(OPTION[key], needs)),
+    keys.filter(isGiven).map((key) => noteOn(key === "limitRate" ? readLimitOption(options) : OPTION[key], needs)),
   );
 }
 

@@ -50,14 +50,18 @@ export function bottleneckText(bottleneck: Bottleneck, to: Audience, cpuUse: Cpu
   return remedy === undefined ? fact : `${fact}: ${wordRemedy(remedy, to)}${caveat}`;
 }
 
-/** For example `read 10.0 MB/s, wrote 25.3 MB/s`, followed by the bottleneck if there is one. */
+/**
+ * For example `read 10.0 MB/s, wrote 25.3 MB/s`, followed by the bottleneck if there is one.
+ * @param readLimit the option that limited the reads, if any did
+ */
 export function throughputText(
   { bytesRead, bytesWritten, bytesFilled = 0, seconds, bottleneck, cpuUse, limitRate, pauseSeconds }: Throughput,
   to: Audience,
+  readLimit: Remedy = OPTION.limitRate,
 ): string {
   const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate((bytesWritten + bytesFilled) / seconds)}`;
   if (limitRate !== undefined)
-    return `${rates}; limited by ${wordRemedy(bottleneck === "target" ? OPTION.limitWriteRate : OPTION.limitRate, to) ?? "a rate limit"} to ${showRate(limitRate)}`;
+    return `${rates}; limited by ${wordRemedy(bottleneck === "target" ? OPTION.limitWriteRate : readLimit, to) ?? "a rate limit"} to ${showRate(limitRate)}`;
   if (pauseSeconds !== undefined)
     return `${rates}; limited by the target, mostly by one wait of ${pauseSeconds} s: check whether the storage paused`;
   return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to, cpuUse)}`;

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { summaryText } from "../../../cmd/output/summary.ts";
+import type { ConvertOptions } from "../../../importer/index.ts";
 import type { Report } from "../../../importer/processor/report.ts";
 import { golden } from "../../support/golden.ts";
 
-function summary(report: Partial<Report>, target = "disk.raw"): string {
+function summary(report: Partial<Report>, target = "disk.raw", options: ConvertOptions = {}): string {
   const whole: Report = {
     wrappers: [],
     format: "raw",
@@ -38,10 +39,22 @@ function summary(report: Partial<Report>, target = "disk.raw"): string {
     target,
     seconds: report.seconds ?? 2.004,
   };
-  return summaryText({ ...result, digest: "" }, 99 << 20, true);
+  return summaryText({ ...result, digest: "" }, 99 << 20, true, options);
 }
 
 describe("summaryText", () => {
+  it("names the flag that limited the speed", () => {
+    const limitRate = 5e6;
+    for (const [options, bottleneck, flag] of [
+      [{ limitRate }, "source", "--limit-rate"],
+      [{ limitRate, limitWriteRate: limitRate }, "source", "-r"],
+      [{ limitRate, limitWriteRate: limitRate }, "target", "-r"],
+    ] as const) {
+      const text = summary({ seconds: 4, bottleneck, limitRate }, "disk.raw", options);
+      assert.equal(/limited by (\S+) to 5.0 MB/.exec(text)?.[1], flag);
+    }
+  });
+
   it("matches the golden summaries of a plain and of a spilled, resumed conversion", () => {
     const text = [
       summary({ format: "raw", phases: [{ phase: "Info", outcome: "random-access", seconds: 0.014 }] }),

@@ -67,6 +67,12 @@ it("counts overlays, a list of checksums, archives and devices", () => {
   assert.deepEqual(unusedOptionNotes(options, { source: "a", wrappers: ["zip"], target: "block-device" }), []);
 });
 
+it("names -r if that set the unused limit on reads", async () => {
+  const noteOf = async (options: object) => (await convert("blank:1Mi", "null:", options)).notes[0].message;
+  assert.match(await noteOf({ limitRate: 1e6 }), /^--limit-rate has no effect/);
+  assert.match(await noteOf({ limitRate: 1e6, limitWriteRate: 1e6 }), /^-r has no effect/);
+});
+
 it("gives the note once, which does not fail strict mode", async () => {
   const ova = () =>
     Readable.from([buildOva({ disks: [{ name: "a.img", content: Buffer.alloc(512), capacity: 512 }] })]);
