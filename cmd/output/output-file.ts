@@ -8,6 +8,7 @@ import { isText } from "../../formats/identify/identify.ts";
 import { detectFormat } from "../../formats/registry.ts";
 import { toTargetError, UsageError } from "../../importer/errors.ts";
 import { osPath } from "../../importer/system/os-path.ts";
+import { readAtMost } from "../../importer/system/positioned-io.ts";
 
 /** A report replaces only text: `--json *.qcow2` takes the first image for its file. @throws UsageError, TargetError */
 export function checkOutputFile(file: string): void {
@@ -25,10 +26,9 @@ export function writeOutputFile(file: string, text: string): void {
 function mayBeImage(file: fs.PathLike): boolean {
   const stat = fs.statSync(file);
   if (!stat.isFile() || stat.size === 0) return stat.isBlockDevice();
-  const buffer = new Uint8Array(HEAD_LENGTH);
   const fd = fs.openSync(file, "r");
   try {
-    const head = buffer.subarray(0, fs.readSync(fd, buffer));
+    const head = readAtMost(fd, HEAD_LENGTH);
     // A raw disk may begin with a fill pattern, and the descriptors of VMDK and OVF are text.
     const isBinary = head.length < SECTOR ? head.includes(0) : !isText(head);
     return isBinary || detectFormat(head, undefined).name !== "raw" || /\.ovf$/i.test(String(file));

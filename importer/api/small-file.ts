@@ -6,6 +6,7 @@ import fs from "node:fs";
 import { toUtf8 } from "../../formats/helpers/text.ts";
 import { UsageError } from "../errors.ts";
 import { osPath } from "../system/os-path.ts";
+import { readAtMost } from "../system/positioned-io.ts";
 import { closeAfterReading } from "../io/read-descriptor.ts";
 
 export interface SmallFile {
@@ -32,17 +33,14 @@ export function readSmallFile(file: string, limit: number): SmallFile {
 }
 
 function readUpTo(fd: number, file: string, limit: number): Buffer {
-  const bytes = Buffer.alloc(limit + 1);
-  let length = 0;
+  let bytes: Buffer;
   try {
-    for (let count = -1; count !== 0 && length < bytes.length; length += count) {
-      count = fs.readSync(fd, bytes, length, bytes.length - length, null);
-    }
+    bytes = readAtMost(fd, limit + 1);
   } catch (error) {
     throw unreadable(file, error);
   }
-  if (length > limit) throw new UsageError(`${file} is larger than the limit of ${limit} bytes`);
-  return bytes.subarray(0, length);
+  if (bytes.length > limit) throw new UsageError(`${file} is larger than the limit of ${limit} bytes`);
+  return bytes;
 }
 
 function unreadable(given: string, error: unknown): UsageError {

@@ -10,6 +10,7 @@ import fs from "node:fs";
 import { errnoName, Interrupted, SourceError, toTargetError } from "../../errors.ts";
 import type { TargetError } from "../../errors.ts";
 import type { Clock } from "../../http/timing/clock.ts";
+import { readAtMost } from "../../system/positioned-io.ts";
 
 const POLL_MS = 1000;
 const MAX_POLLS = 60;
@@ -87,8 +88,7 @@ function readStart(path: string): Buffer | undefined {
   }
   try {
     if (!fs.fstatSync(fd).isFile()) throw new SourceError("SOURCE_UNAVAILABLE", `${path} is not a regular file`);
-    const bytes = Buffer.alloc(MAX_NAME_LENGTH + 1);
-    return bytes.subarray(0, fs.readSync(fd, bytes, 0, bytes.length, 0));
+    return readAtMost(fd, MAX_NAME_LENGTH + 1);
   } finally {
     fs.closeSync(fd);
   }

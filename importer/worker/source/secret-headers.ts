@@ -8,6 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { decodeText } from "../../../formats/helpers/text.ts";
 import { errnoName, UsageError } from "../../errors.ts";
+import { readAtMost } from "../../system/positioned-io.ts";
 
 /** Each Secret has its own directory, so a real tree is two levels deep. */
 const MAX_DEPTH = 8;
@@ -60,13 +61,12 @@ function namesIn(folder: string, depth: number): string[] {
 }
 
 function readHeader(file: string): string {
-  const bytes = new Uint8Array(MAX_HEADER_BYTES + 1);
   const fd = fs.openSync(file, "r");
   try {
-    const length = fs.readSync(fd, bytes);
-    if (length > MAX_HEADER_BYTES)
+    const bytes = readAtMost(fd, MAX_HEADER_BYTES + 1);
+    if (bytes.length > MAX_HEADER_BYTES)
       throw new UsageError(`the header file ${file} is larger than the limit of ${MAX_HEADER_BYTES} bytes`);
-    return decodeText(bytes.subarray(0, length));
+    return decodeText(bytes);
   } finally {
     fs.closeSync(fd);
   }
