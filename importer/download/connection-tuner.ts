@@ -1,6 +1,7 @@
 /**
  * Decides how many connections a download uses: one, and more only while they raise the rate.
  */
+import { backoffMs } from "../http/timing/retry-delay.ts";
 
 /** Measurements of a download over one sampling period. */
 export interface RateSample {
@@ -28,20 +29,18 @@ const SAMPLE_MS = 500;
  * The pause before more connections are tried again, after they brought no gain. Trying again is worthwhile because a
  * sample can mislead, limits change, and a server that refused connections can recover.
  */
-const FIRST_BACKOFF_MS = 2000;
-const MAX_BACKOFF_MS = 32_000;
+const BACKOFF = { firstMs: 2000, factor: 4, maxMs: 32_000 };
 
 /** Keeps adjusting `download.connections` until the download is closed, which makes `sample` reject. */
 export async function tuneConnections(download: TunedDownload): Promise<never> {
   // Discard the first sample: buffered data and a server's initial burst say nothing about the rate.
   await download.sample(SAMPLE_MS / 2);
-  for (let backoffMs = FIRST_BACKOFF_MS; ;) {
+  for (let failures = 0; ;) {
     const before = await download.sample(SAMPLE_MS);
     const more = STEPS.find((step) => step > download.connections);
     if (more === undefined || before.starved < MIN_STARVED || before.bytesPerMs === 0) continue;
     if (await tryConnections(download, more, before.bytesPerMs * MIN_GAIN)) continue;
-    await download.sample(backoffMs);
-    backoffMs = Math.min(MAX_BACKOFF_MS, backoffMs * 4);
+    await download.sample(backoffMs(BACKOFF, ++failures));
   }
 }
 

@@ -11,6 +11,7 @@ import { readFully } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { Interrupted, SourceError } from "../errors.ts";
+import { backoffMs } from "../http/timing/retry-delay.ts";
 import { endOf } from "../io/pieces.ts";
 import type { Span } from "../io/pieces.ts";
 import { ChangeSignal } from "../system/change-signal.ts";
@@ -20,12 +21,8 @@ import { ResponseCursor } from "./response-cursor.ts";
 import type { NextRead } from "./response-cursor.ts";
 import { ResumingReader } from "./resuming-reader.ts";
 
-/**
- * How long the connection limit stays lowered after an extra connection has failed. The time doubles whenever the limit
- * has to be lowered again.
- */
-const FIRST_BACKOFF_MS = 4000;
-const MAX_BACKOFF_MS = 64_000;
+/** How long the connection limit stays lowered after an extra connection has failed. */
+const BACKOFF = { firstMs: 4000, factor: 2, maxMs: 64_000 };
 
 /**
  * An idle main connection is replaced with a new request after this time, because servers eventually close a response
@@ -73,7 +70,7 @@ export class Connections {
   #mainUsedMs: number;
   #hasClosedFirstGet = false;
   #refusal: { readonly error: SourceError; readonly limit: number; readonly untilMs: number } | undefined;
-  #backoffMs = FIRST_BACKOFF_MS / 2;
+  #backoffs = 0;
   #isClosed = false;
 
   /**
@@ -206,8 +203,7 @@ export class Connections {
       this.#release(run);
       if (!(error instanceof SourceError)) throw error;
       const isBackingOff = this.#limit !== Infinity;
-      if (!isBackingOff) this.#backoffMs = Math.min(MAX_BACKOFF_MS, 2 * this.#backoffMs);
-      const untilMs = isBackingOff ? (this.#refusal?.untilMs ?? 0) : this.#nowMs + this.#backoffMs;
+      const untilMs = isBackingOff ? (this.#refusal?.untilMs ?? 0) : this.#nowMs + backoffMs(BACKOFF, ++this.#backoffs);
       this.#refusal = { error, limit: Math.min(this.#limit, this.#extras.size), untilMs };
       return false;
     }

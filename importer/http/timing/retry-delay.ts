@@ -12,10 +12,20 @@ export const MAX_ATTEMPTS = 6;
  */
 export const WORTHWHILE_LENGTH = 64 * 1024;
 
-const FIRST_DELAY_MS = 250;
-const MAX_DELAY_MS = 10_000;
+interface Backoff {
+  readonly firstMs: number;
+  readonly factor: number;
+  readonly maxMs: number;
+}
+
+const RETRY_BACKOFF: Backoff = { firstMs: 250, factor: 2, maxMs: 10_000 };
 /** Caps Retry-After, which a hostile server could set to a year. */
 const MAX_RETRY_AFTER_MS = 60_000;
+
+/** Exponential backoff, without jitter. @param failures how many there have been, starting at 1 */
+export function backoffMs({ firstMs, factor, maxMs }: Backoff, failures: number): number {
+  return Math.min(maxMs, firstMs * factor ** (failures - 1));
+}
 
 /**
  * @param attempt the number of attempts so far, starting at 1
@@ -23,7 +33,7 @@ const MAX_RETRY_AFTER_MS = 60_000;
  * @param retryAfterMs the server's Retry-After
  */
 export function retryDelayMs(attempt: number, random: number, retryAfterMs: number | undefined): number {
-  const full = Math.min(MAX_DELAY_MS, FIRST_DELAY_MS * 2 ** (attempt - 1));
+  const full = backoffMs(RETRY_BACKOFF, attempt);
   const ownMs = Math.round(full / 2 + (full / 2) * random);
   return Math.max(ownMs, Math.min(MAX_RETRY_AFTER_MS, retryAfterMs ?? 0));
 }
