@@ -206,7 +206,10 @@ export function checkDigest(
   if (actual === undefined) {
     const message = `the OVA's manifest follows the disk and uses ${algorithm}, which is not computed while streaming`;
     throw new FormatError("FORMAT_UNSUPPORTED", message, {
-      remedy: { local: "Download the OVA and convert the local file.", pod: "Extract the OVA, and import its disk." },
+      remedy: {
+        local: advise`Extract the OVA, and name its .ovf file with ${OPTION.follow}.`,
+        pod: "Extract the OVA, and import its disk.",
+      },
     });
   }
   if (actual !== hex) throw digestDiffers(chosen.name, algorithm);
