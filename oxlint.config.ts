@@ -165,7 +165,7 @@ export default defineConfig({
     "unicorn/consistent-function-scoping": "off",
     // A field that shadows nothing but a function's own name elsewhere in the file is not confusing.
     "eslint/no-shadow": "off",
-    // Files that only export are imported for their effect nowhere, but the worker thread's entry is.
+    // An entry point is imported for its side effects.
     "import/no-unassigned-import": "off",
   },
   overrides: [

@@ -17,7 +17,7 @@ export function addSourceOptions(command: Command): Command {
     )
     .option(
       "--file-order",
-      "read a local image from start to end, for a mount that seeks slowly; may fragment the disk",
+      "read a local image mostly in the order of its file, for a mount that seeks slowly; may fragment the disk",
     )
     .addOption(forceShareOption());
 }

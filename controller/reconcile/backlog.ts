@@ -1,13 +1,11 @@
 /**
  * Counts unscheduled workers per namespace, to hold back new imports. More pods than can be scheduled only slow
  * everything down: kube-controller-manager lists all pods of a namespace for each deleted PVC, and lists, watches and
- * the API server's memory grow with them. For 2,000 imports the limit cut the total from over 400 s to 291 s.
+ * the API server's memory grow with them.
  */
 import type { ClusterCache } from "../kube/cache.ts";
 
-/**
- * The limit of unscheduled workers per namespace. A limit of 32 left the cluster idle at times, and 96 was no faster.
- */
+/** Per namespace. Half as many leave the cluster idle at times, and more are no faster. */
 const MAX_UNSCHEDULED = 64;
 /** A worker that has waited longer is unlikely to be scheduled soon, and no longer counts. */
 const MAX_AGE_MS = 30_000;

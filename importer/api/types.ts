@@ -129,7 +129,7 @@ export type ConvertOptions = ImageOptions &
     direct: boolean;
     /** Reads local files and devices with O_DIRECT, for storage that another host may have written. */
     directSource: boolean;
-    /** Reads a local image from start to end, for storage that seeks slowly. The target may become fragmented. */
+    /** Reads a local image mostly in the order of its file, for storage that seeks slowly. May fragment the target. */
     fileOrder: boolean;
     /** The most bytes of the disk's data to write per second. Zeros do not count. */
     limitWriteRate: number;

@@ -1,6 +1,6 @@
 /**
- * Limits the rate at which local bytes are read. Only the main thread reads, and it waits without blocking, so signals
- * are still handled.
+ * Limits the rate at which local bytes are read. The main thread starts every read, and waits for the limit without
+ * blocking, so signals are still handled.
  */
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import type { Pace, RandomAccess } from "./random-access.ts";

@@ -72,7 +72,7 @@ export interface Target extends BaseTarget {
   warningsFor?(diskSize: number): readonly Warning[];
   /**
    * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's
-   * first and last MiB.
+   * first and last MiB. A file's length is set on the main thread.
    * @param virtualSize the final disk size; undefined if unknown until the stream ends
    * @param mostSpace the most bytes that the import takes with its temporary files, or that the disk takes once it is
    *   full; default: no bound

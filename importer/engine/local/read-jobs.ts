@@ -19,7 +19,7 @@ import { SEEKS_SLOWLY, SlowSeeks } from "./slow-seeks.ts";
 
 export interface ReadOptions {
   readonly signal?: AbortSignal;
-  /** Read the image file from start to end, instead of writing the disk from start to end. */
+  /** Copy each batch of extents in the order of the image file, instead of the disk's order. */
   readonly fileOrder?: boolean | undefined;
   /** May get the same note repeatedly. */
   readonly onNote?: ((note: Warning) => void) | undefined;

@@ -1,5 +1,8 @@
 /**
  * The AWS command line ignores the case of a setting's name in its config and credentials files, but the SDK does not.
+ *
+ * The SDK marks `externalDataInterceptor` as internal, so an upgrade may change it without notice. The test of names in
+ * upper case in aws-credentials.test.ts then fails.
  */
 import fs from "node:fs/promises";
 import path from "node:path";
