@@ -104,6 +104,17 @@ function anchorsOf(page: string) {
   );
 }
 
+describe("CHANGELOG.md", () => {
+  it("links to every advisory", () => {
+    const changelog = read("CHANGELOG.md");
+    const [, ...advisories] = anchorsOf(read("docs/advisories.md"));
+    assert.deepEqual(
+      advisories.filter((anchor) => !changelog.includes(`(docs/advisories.md#${anchor})`)),
+      [],
+    );
+  });
+});
+
 describe("ARCHITECTURE.md", () => {
   it("explains every runtime dependency", () => {
     const page = readFileSync(path.join(ROOT, "ARCHITECTURE.md"), "utf8");
