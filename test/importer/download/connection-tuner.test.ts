@@ -35,6 +35,16 @@ describe("tuneConnections", () => {
     assert.deepEqual(seen.slice(0, 3), [1, 4, 8]);
   });
 
+  it("waits 2, 8 and at most 32 seconds after probes that bring no gain", async () => {
+    const waits: number[] = [];
+    const sample = (ms: number) =>
+      ms > 1000 && waits.push(ms) === 4
+        ? Promise.reject(new Error("closed"))
+        : Promise.resolve({ bytesPerMs: 1, starved: 1 });
+    await assert.rejects(tuneConnections({ connections: 1, probe: () => Promise.resolve(1), sample }), /closed/);
+    assert.deepEqual(waits, [2000, 8000, 32_000, 32_000]);
+  });
+
   it("probes again later if more connections did not help at first", async () => {
     assert.deepEqual(await tuned((connections, ms) => (ms < 10_000 ? 1 : connections)), [1, 4, 8, 16]);
   });
