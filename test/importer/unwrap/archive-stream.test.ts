@@ -201,7 +201,11 @@ describe("openMemberStream on an OVA", () => {
 
   it("rejects a SHA-512 manifest that follows the disk", async () => {
     const late = buildOva({ ...options, order: ["ovf", "disks", "mf"], manifest: "sha512" });
-    await assertRefused(late, "FORMAT_UNSUPPORTED", /sha512.*Extract the OVA, and name its .ovf file with --follow/);
+    await assertRefused(
+      late,
+      "FORMAT_UNSUPPORTED",
+      /sha512.*Extract the OVA, and name its .ovf file with the option follow/,
+    );
     assert.ok((await read(buildOva({ ...options, manifest: "sha512" }))).equals(vmdk));
   });
 
