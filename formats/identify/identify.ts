@@ -2,7 +2,7 @@
  * Decides whether content that no format recognises is a raw disk. It is, unless it has another file type's signature.
  */
 import zlib from "node:zlib";
-import { SECTOR } from "../helpers/bytes.ts";
+import { hasMagic, isZero, SECTOR } from "../helpers/bytes.ts";
 import { HEAD_LENGTH } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
 import { decodeText, toUtf8 } from "../helpers/text.ts";
@@ -10,8 +10,10 @@ import { diskLayout, isCertainlyDisk } from "./disk-layout.ts";
 import { isHtmlPage } from "./html-page.ts";
 import {
   BROTLI_STREAM,
+  EMPTY_TAR,
   HEAD_SIGNATURES,
   PLAIN_TEXT,
+  SAVED_AS_UTF16,
   SHIFTED_IMAGE,
   STRAY_TEXT,
   TAIL_SIGNATURES,
@@ -33,6 +35,9 @@ const MAX_TRIAL_OUTPUT = 1024 * 1024;
 /** Shorter data is too often printable by chance. */
 const MIN_TEXT_LENGTH = 5;
 
+/** A tar without files is all zeros: its end marker, alone or padded to the default record size. */
+const EMPTY_TAR_LENGTHS: ReadonlySet<number> = new Set([2 * SECTOR, 20 * SECTOR]);
+
 /**
  * Returns the file's type if its first bytes show that it is not a raw disk.
  * @param head the first 64 KiB of the file, or all of it
@@ -50,12 +55,18 @@ export function identifyHead(head: Uint8Array): FileType | undefined {
   return match(TEXT_SIGNATURES, text) ?? (isWhole ? PLAIN_TEXT : undefined);
 }
 
+/** Like `identifyHead`, with evidence that is enough to refuse the image, but not to pass over an archive's member. */
+export function identifyStart(head: Uint8Array): FileType | undefined {
+  if (EMPTY_TAR_LENGTHS.has(head.length) && isZero(head)) return EMPTY_TAR;
+  return identifyHead(head) ?? (isSavedAsUtf16(head) ? SAVED_AS_UTF16 : undefined);
+}
+
 /**
  * Returns the file's type if its start, end or length shows that it is not a raw disk.
  * @param tail the last 512 bytes of the file, or all of it
  */
 export function identifyFile(head: Uint8Array, tail: Uint8Array, size: number): FileType | undefined {
-  const found = match(TAIL_SIGNATURES, latin1(tail)) ?? identifyHead(head);
+  const found = match(TAIL_SIGNATURES, latin1(tail)) ?? identifyStart(head);
   // Weaker hints count only if the length is not a whole number of sectors.
   if (found !== undefined || size % SECTOR === 0 || diskLayout(head) !== undefined) return found;
   if (isText(head)) return PLAIN_TEXT;
@@ -102,6 +113,12 @@ function latin1(bytes: Uint8Array): string {
 function isDiskBehindText(head: Uint8Array): boolean {
   const [text = ""] = STRAY_TEXT.exec(latin1(head)) ?? [];
   return [...text.matchAll(/[\n\xbf]/g)].some(({ index }) => isCertainlyDisk(head.subarray(index + 1)));
+}
+
+/** Every code page keeps ASCII, so about half of the characters have a high byte of zero, even for random data. */
+function isSavedAsUtf16(head: Uint8Array): boolean {
+  if (!hasMagic(head, "\xff\xfe") || diskLayout(head) !== undefined || isText(head)) return false;
+  return head.filter((byte, at) => at % 2 === 1 && byte === 0).length > head.length / 8;
 }
 
 /** One byte differs, or the file ends inside the magic. */

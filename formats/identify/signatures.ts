@@ -48,6 +48,9 @@ const other = (
 export const STRAY_TEXT = /^[\t\n\r\x20-\x7e\xef\xbb\xbf]+/;
 const IMAGE_MAGIC =
   /QFI\xfb\0\0\0[\x02\x03]|KDMV[\x01-\x03]\0\0\0|vhdxfile(?:.\0){2}|conectix\0\0\0|<<< [ -~]{1,40} >>>\n\0{1,40}\x7f\x10\xda\xbe/;
+/** A header from its start: the name and numbers, the checksum, the type and link, and the magic. */
+const TAR_HEADER = /.{148}[ 0-7]{6}[\0 0-7]{2}.{101}ustar/s;
+const STRONG_MAGIC = `${IMAGE_MAGIC.source}|${TAR_HEADER.source}`;
 const WRAPPER_MAGIC =
   /\x1f\x8b\x08[\0\x08]|\xfd7zXZ\0|\x28\xb5\x2f\xfd|BZh\d1AY&SY|\x04\x22\x4d\x18|7z\xbc\xaf\x27\x1c|PK\x03\x04/;
 
@@ -62,7 +65,7 @@ const framed = (name: string, pattern: RegExp, remedy: string): Signature => ({
 export const SHIFTED_IMAGE: Signature = framed(
   "an image preceded by extra bytes",
   new RegExp(
-    `^.{1,511}?(?:${IMAGE_MAGIC.source})|${STRAY_TEXT.source}?(?:${IMAGE_MAGIC.source}|${WRAPPER_MAGIC.source})`,
+    `^.{1,511}?(?:${STRONG_MAGIC})|${STRAY_TEXT.source}?(?:${STRONG_MAGIC}|${WRAPPER_MAGIC.source})`,
     "s",
   ),
   "Make a copy without the bytes in front of the image, or correct the server or script that added them.",
@@ -182,7 +185,7 @@ export const TAIL_SIGNATURES: readonly Signature[] = [
 /** Matched against the last 512 bytes, only if the file's length is not a whole number of sectors. */
 export const UNALIGNED_TAIL_SIGNATURES: readonly Signature[] = [
   archive("a split, self-extracting or corrupt zip archive", /PK\x05\x06.\0.\0.{14}/s),
-  other("an xz file without its start", /\0[\0\x01\x04\x0a]YZ$/, "an xz file whose beginning is missing"),
+  other("an xz file without its start", /\0[\0\x01\x04\x0a]YZ$/, "Download it again, or join all of its pieces."),
 ];
 
 /** Matched only if the head is all text, after leading white space is removed. */
@@ -207,6 +210,16 @@ export const TEXT_SIGNATURES: readonly Signature[] = [
 
 export const PLAIN_TEXT: FileType = other("a text file", /^/);
 export const WEB_PAGE: FileType = other("a web page", /^/);
+export const EMPTY_TAR: FileType = other(
+  "a tar archive without files",
+  /^/,
+  "Create it again, and check the names that tar is given.",
+);
+export const SAVED_AS_UTF16: FileType = other(
+  "binary data that was saved as UTF-16 text",
+  /^/,
+  "The > of Windows PowerShell does that, and it cannot be undone. Save the image again, e.g. with curl.exe -o FILE.",
+);
 export const BROTLI_STREAM: FileType = container("Brotli-compressed data", /^/, "brotli -d FILE");
 export const ZLIB_STREAM: FileType = container(
   "zlib-compressed data or an Apple DMG image",

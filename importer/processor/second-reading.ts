@@ -27,7 +27,7 @@ export async function openSecondReading(
   const isRequired = options.digest && target.kind === "null";
   if (!isRequired && !(options.verify && source.file !== undefined && source.file.spec.remote === undefined))
     return undefined;
-  const again = first.file === undefined && source.file !== undefined;
+  const again = first.file === undefined && source.file !== undefined && first.wrappers.every((name) => name === "tar");
   const unwrapped = again ? await unwrapFile(source.file, unwrapping) : first;
   const { file, format } = unwrapped;
   if (file !== undefined) return { image: await driveParser(format.open(file.size), file), file };

@@ -6,7 +6,7 @@ import { alignUp, SECTOR } from "../../formats/helpers/bytes.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { diskLayout } from "../../formats/identify/disk-layout.ts";
 import { isShortHtmlPage } from "../../formats/identify/html-page.ts";
-import { identifyFile, identifyHead, refuseFileType } from "../../formats/identify/identify.ts";
+import { identifyFile, identifyStart, refuseFileType } from "../../formats/identify/identify.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
 import { raw } from "../../formats/raw.ts";
 import { chooseFormat, detectFormat } from "../../formats/registry.ts";
@@ -71,7 +71,7 @@ export function detectInStream(
   const format = chooseFormat(options.format, head, undefined);
   if (format.name !== "raw") return { format, stream };
   const identifies = format === raw && options.unwrap !== false;
-  if (identifies) refuseFileType(identifyHead(head), options.name);
+  if (identifies) refuseFileType(identifyStart(head), options.name);
   const checked = withTailCheck(stream, (tail, size) => {
     if (identifies) refuseFileType(identifyFile(head, tail, size), options.name);
     checkRawSize(head, size, options, remarks);

@@ -42,6 +42,51 @@ describe("an image preceded by stray bytes", () => {
   });
 });
 
+describe("a tar behind text", { skip }, () => {
+  for (const start of ["Starting the export\n", "\x1b[32mready\x1b[0m", "Authorised use only.\n".repeat(100)]) {
+    it(`is refused behind ${start.length} bytes`, async () => {
+      for (const format of ["gnu", "pax"]) {
+        const image = prefixed(start, fs.readFileSync(make(`tar -H ${format} -cf out disk.img`)));
+        for (const wrapped of [image, zlib.gzipSync(image)])
+          await expectRefusal(wrapped, "FORMAT_UNSUPPORTED", [/preceded by extra bytes/]);
+      }
+    });
+  }
+});
+
+describe("a tar without files", { skip }, () => {
+  it("is refused with or without padding and compression", async () => {
+    for (const flags of ["", "-z", "-J", "-b 1"]) {
+      const image = fs.readFileSync(make(`tar ${flags} -cf out mistyped || true`));
+      await expectRefusal(image, "FORMAT_UNRECOGNISED", [/a tar archive without files/]);
+    }
+  });
+
+  it("is not mistaken for a blank disk of another size, or one that is called raw", async () => {
+    for (const size of [512, 4096, 20_480, 1 << 20]) {
+      const blank = Buffer.alloc(size);
+      for (const image of [blank, zlib.gzipSync(blank)]) await expectDisk(image, blank);
+    }
+    await expectDisk(Buffer.alloc(10_240), Buffer.alloc(10_240), { args: ["--format", "raw"] });
+  });
+});
+
+describe("an image that a shell saved as UTF-16", () => {
+  for (const codePage of ["ibm866", "shift_jis", "utf-8"]) {
+    it(`is refused if it was read as ${codePage}`, async () => {
+      for (const image of [QCOW2, DISK, zlib.gzipSync(noise(0, 1 << 17))]) {
+        const text = `\ufeff${new TextDecoder(codePage).decode(image)}\n`.replaceAll(/\r\n?|\n/g, "\r\n");
+        await expectRefusal(Buffer.from(text, "utf16le"), "FORMAT_UNRECOGNISED", [/saved as UTF-16.*PowerShell/]);
+      }
+    });
+  }
+
+  it("is not mistaken for ciphertext that starts like a byte order mark", async () => {
+    const disk = prefixed("\xff\xfe", noise(0, 8190));
+    await expectDisk(disk, disk);
+  });
+});
+
 describe("backup and firmware formats", () => {
   for (const [name, start, code] of [
     ["Rockchip", "RKFW\x66\0", "FORMAT_UNRECOGNISED"],
