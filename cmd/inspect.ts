@@ -85,6 +85,7 @@ function text(inspection: Inspection): string {
       `${id}${label === "" ? "" : `: ${label}`}${isDefault ? " (default)" : ""}`,
     ]),
     ...inspection.warnings.map(({ code, message }): [string, string] => ["warning", `${message} [${code}]`]),
+    ...inspection.notes.map(({ code, message }): [string, string] => ["note", `${message} [${code}]`]),
   ];
   if (inspection.refused !== null) rows.push(["refused", `${inspection.refused.message} [${inspection.refused.code}]`]);
   return rows.map(([name, value]) => `${name.padEnd(14)}${value}\n`).join("");

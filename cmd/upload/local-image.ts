@@ -66,7 +66,7 @@ export class LocalImage implements Disposable {
   }
 
   /** @throws FormatError if the headers already show that the worker would refuse it */
-  async check(signal: AbortSignal): Promise<void> {
+  async check(notify: (text: string) => void, signal: AbortSignal): Promise<void> {
     const { format, member, archive } = this.#flags;
     if (archive) return;
     const found = await inspectOr(this.#path, { format, member, signal }, (error) => {
@@ -74,6 +74,7 @@ export class LocalImage implements Disposable {
       const advice = hasMembers ? " To unpack a tar of files instead, pass --archive." : "";
       throw new FormatError(error.code, errorText(error) + advice);
     });
+    for (const { code, message } of found.notes) notify(`note: ${message} [${code}]`);
     this.#virtualSize = found.virtualSize ?? undefined;
     // A raw disk has no tables to wait for, but a streamed 7z archive is copied whole.
     if (found.format === "raw" && !found.wrappers.includes("7z")) this.maxSpill = 0;

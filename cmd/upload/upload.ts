@@ -166,7 +166,7 @@ async function upload(
   const waiting = { waitMs: flags.wait * 1000, notify, signal };
   const target = new UploadTarget(connection, namespace, name, waiting);
   // Validate everything before creating any object.
-  await image?.check(signal);
+  await image?.check(warn, signal);
   const route = await findProxy(connection, flags, io.env);
   if (image === undefined && !route.isDirect) {
     throw new UsageError("--link requires the upload proxy's URL", {

@@ -3,10 +3,10 @@
  */
 import { copyBytes } from "../helpers/bytes.ts";
 import { readSparse, withRead } from "../helpers/byte-stream.ts";
-import type { ByteStream } from "../helpers/byte-stream.ts";
+import type { ByteStream, SeekableFile } from "../helpers/byte-stream.ts";
 import { corruptData, trailingData, truncatedData } from "../codecs/errors.ts";
 import { InputWindow, WINDOW_LENGTH } from "../codecs/input-window.ts";
-import type { ArchiveContext, ArchiveFile, IndexContext } from "./compressed-archive.ts";
+import type { ArchiveContext, IndexContext } from "./compressed-archive.ts";
 
 export class ArchiveReader {
   position = 0;
@@ -20,7 +20,7 @@ export class ArchiveReader {
   #seek: ((position: number) => void) | undefined;
 
   /** @param name of the format, for errors */
-  constructor(name: string, input: ByteStream, { pause }: IndexContext) {
+  constructor(name: string, input: ByteStream, { pause }: Pick<IndexContext, "pause">) {
     this.#name = name;
     this.#input = input;
     this.#window = new InputWindow(input);
@@ -28,7 +28,7 @@ export class ArchiveReader {
   }
 
   /** A reader that does not read what it skips. */
-  static ofFile(name: string, file: ArchiveFile, context: IndexContext): ArchiveReader {
+  static ofFile(name: string, file: SeekableFile, context: Pick<IndexContext, "pause">): ArchiveReader {
     let next = 0;
     const read = async (into: Uint8Array): Promise<number> => {
       const count = await file.readAt(into, next);

@@ -38,6 +38,8 @@ export interface ChosenMember {
   readonly name: string;
   /** Zero-based position among the members that were considered. */
   readonly index: number;
+  /** A lower bound, because a zip may state it modulo 4 GiB. */
+  readonly size?: number | undefined;
   /** The digest of the member's stored content according to the OVA's manifest. */
   readonly digest: ManifestDigest | undefined;
   readonly warnings: readonly Warning[];
@@ -160,9 +162,9 @@ export class MemberChoice {
   finish(): ChosenMember {
     const { member, warnings: doubts = [], isOuter = false } = this.#rule.decide(this.#count);
     const warnings = [...doubts, ...this.links.check(member)];
-    const { name, index } = member;
+    const { name, index, size } = member;
     this.#isOuter = isOuter;
-    if (isOuter || !this.#sawDescriptor) return { name, index, digest: undefined, warnings };
+    if (isOuter || !this.#sawDescriptor) return { name, index, size, digest: undefined, warnings };
     this.#ova.checkDescriptor(this.#options.hash);
     const chunks = this.#chunks?.name === name ? this.#chunks : undefined;
     const digest = this.#ova.digestOf(name);
@@ -174,8 +176,9 @@ export class MemberChoice {
     return {
       name,
       index,
+      size,
       digest,
-      warnings: [...warnings, ...this.#ova.warningsFor(name, chunks?.size ?? member.size, isListed, declared)],
+      warnings: [...warnings, ...this.#ova.warningsFor(name, chunks?.size ?? size, isListed, declared)],
       capacity: this.#ova.hasDescriptor ? this.#ova.onlyDisk().capacity : undefined,
     };
   }

@@ -1,8 +1,8 @@
 /**
  * Archives whose members are compressed (zip, 7z). Unlike a tar's, a member is a stream and not a range of the file.
  */
-import type { ByteStream } from "../helpers/byte-stream.ts";
-import type { DecodeOptions } from "../codecs/codec.ts";
+import type { ByteStream, SeekableFile } from "../helpers/byte-stream.ts";
+import type { Codec, DecodeOptions } from "../codecs/codec.ts";
 import { FormatError } from "../errors.ts";
 
 /** Files and directories in one archive. */
@@ -21,15 +21,10 @@ export interface ArchiveEntry {
   open(): ByteStream;
 }
 
-export interface ArchiveFile {
-  readonly size: number;
-  readAt(into: Uint8Array, offset: number): number | Promise<number>;
-}
-
 export interface ArchiveContext {
   readonly decoding: DecodeOptions;
   /** The same archive with random access, if its source has it. */
-  readonly randomAccess: () => Promise<ArchiveFile | undefined>;
+  readonly randomAccess: () => Promise<SeekableFile | undefined>;
   /** Awaited in long loops, to share the event loop; throws once the work is cancelled. */
   readonly pause: () => Promise<void>;
 }
@@ -40,6 +35,8 @@ export interface CompressedArchive {
   readonly isSlow?: true;
   /** @param head the first 64 KiB of the file, or all of it */
   probe(head: Uint8Array): boolean;
+  /** Used if the member does not state its size. */
+  readonly statedSize?: Codec["statedSize"];
   /** Whether `entries` will ask for random access. @throws FormatError */
   needsIndex?(head: Uint8Array): boolean;
   /**
@@ -51,7 +48,7 @@ export interface CompressedArchive {
    * Yields the same files from the archive's index, and reads only those that are opened.
    * @throws FormatError, IndexUnusable
    */
-  index(file: ArchiveFile, context: IndexContext): AsyncGenerator<ArchiveEntry>;
+  index(file: SeekableFile, context: IndexContext): AsyncGenerator<ArchiveEntry>;
 }
 
 export type IndexContext = Omit<ArchiveContext, "randomAccess">;

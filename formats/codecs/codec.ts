@@ -4,7 +4,7 @@
  * The output ends (`read` returns 0) only after the trailer has been verified and nothing but permitted padding
  * follows. Truncation, a wrong checksum and trailing data are FORMAT_CORRUPT.
  */
-import type { ByteStream } from "../helpers/byte-stream.ts";
+import type { ByteStream, SeekableFile } from "../helpers/byte-stream.ts";
 import type { Warning } from "../disk-format.ts";
 import type { Budget } from "./budget.ts";
 
@@ -34,6 +34,11 @@ export interface Codec {
   readonly isSlow?: true;
   /** @param head the first 64 KiB of the stream, or all of it */
   probe(head: Uint8Array): boolean;
+  /**
+   * The decoded size that the data states. It is a lower bound, because further frames or streams may follow.
+   * @param file the same bytes, if they can be read without a request
+   */
+  statedSize?(head: Uint8Array, file: SeekableFile | undefined): number | undefined | Promise<number | undefined>;
   /**
    * @param input the compressed stream from its first byte; the returned stream owns and closes it
    * @throws FormatError from `read`: FORMAT_CORRUPT, FORMAT_OUT_OF_BOUNDS (memory limit), FORMAT_UNSUPPORTED (named)

@@ -2,7 +2,7 @@
  * lz4: frames, skippable frames and legacy frames (`lz4 -l`), concatenated in any order.
  * @see lz4_Frame_format.md
  */
-import { hasMagic, MIB, viewOf } from "../helpers/bytes.ts";
+import { hasMagic, MIB, u64le, viewOf } from "../helpers/bytes.ts";
 import type { Codec } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import { corruptData, missingLibrary } from "./errors.ts";
@@ -16,8 +16,10 @@ const LEGACY_MAGIC = "\x02\x21\x4c\x18";
 /** The low four bits are free. zstd uses the same numbers. */
 const SKIPPABLE_MAGIC = 0x184d_2a50;
 
-/** A bit of the byte after the magic. */
+/** Bits of the byte after the magic. */
 const CONTENT_CHECKSUM = 0x04;
+const CONTENT_SIZE = 0x08;
+const CONTENT_SIZE_AT = 6;
 
 const LEGACY_BLOCK = 8 * MIB;
 /** LZ4_COMPRESSBOUND; a larger length field is the magic of the next frame. */
@@ -31,6 +33,12 @@ export const lz4: Codec = {
     while (at + 8 <= head.length && (view.getUint32(at, true) & ~15) === SKIPPABLE_MAGIC)
       at += 8 + view.getUint32(at + 4, true);
     return hasMagic(head, FRAME_MAGIC, at) || hasMagic(head, LEGACY_MAGIC, at);
+  },
+  statedSize(head) {
+    const hasSize = hasMagic(head, FRAME_MAGIC) && ((head[4] ?? 0) & CONTENT_SIZE) !== 0;
+    return hasSize && head.length >= CONTENT_SIZE_AT + 8
+      ? u64le(viewOf(head), CONTENT_SIZE_AT, "the lz4 size")
+      : undefined;
   },
   decode(input, { decoders }) {
     const library = decoders === "auto" ? openLiblz4() : undefined;

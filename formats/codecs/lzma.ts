@@ -38,6 +38,7 @@ export const lzma: Codec = {
       (low % 512 === 0 && head.length > 64 && !Buffer.from(head.subarray(HEADER_LENGTH, 64)).includes("\0\0\0\0"));
     return high < MAX_SIZE_HIGH_HALF && high + low > 0 && isPlausibleDictionary(dictionary) && isLikely;
   },
+  statedSize,
   decode(input, options) {
     // Without an end marker, the zeros of an unfinished download could decode to the declared size.
     let hasEndMarker = false;
@@ -46,8 +47,7 @@ export const lzma: Codec = {
       (window) => {
         if (window.length < HEADER_LENGTH) return undefined;
         const header = window.bytes();
-        const size =
-          viewOf(header).getBigInt64(5, true) === -1n ? undefined : u64le(viewOf(header), 5, "the lzma size");
+        const size = statedSize(header);
         hasEndMarker = size === undefined;
         window.consume(HEADER_LENGTH);
         return openRawLzma([{ name: "lzma", properties: header.subarray(0, 5) }], size, options);
@@ -57,6 +57,11 @@ export const lzma: Codec = {
     return new DecodingStream(input, decoder);
   },
 };
+
+function statedSize(header: Uint8Array): number | undefined {
+  const view = viewOf(header);
+  return view.getBigInt64(5, true) === -1n ? undefined : u64le(view, 5, "the lzma size");
+}
 
 /** XZ Utils writes 2^n or 1.5 * 2^n; the LZMA SDK also writes any whole number of MiB. */
 function isPlausibleDictionary(size: number): boolean {

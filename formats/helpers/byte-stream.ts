@@ -77,3 +77,8 @@ function written(count: number, into: Uint8Array): number {
   if (count < 0) fillZeros(into, 0, -count);
   return Math.abs(count);
 }
+
+export interface SeekableFile {
+  readonly size: number;
+  readAt(into: Uint8Array, offset: number): number | Promise<number>;
+}

@@ -64,10 +64,7 @@ const framed = (name: string, pattern: RegExp, remedy: string): Signature => ({
 /** The magic numbers of wrappers are short, so they count only after text. */
 export const SHIFTED_IMAGE: Signature = framed(
   "an image preceded by extra bytes",
-  new RegExp(
-    `^.{1,511}?(?:${STRONG_MAGIC})|${STRAY_TEXT.source}?(?:${STRONG_MAGIC}|${WRAPPER_MAGIC.source})`,
-    "s",
-  ),
+  new RegExp(`^.{1,511}?(?:${STRONG_MAGIC})|${STRAY_TEXT.source}?(?:${STRONG_MAGIC}|${WRAPPER_MAGIC.source})`, "s"),
   "Make a copy without the bytes in front of the image, or correct the server or script that added them.",
 );
 

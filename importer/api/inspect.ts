@@ -18,6 +18,7 @@ import { driveParser } from "../io/drive-parser.ts";
 import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
+import { unrecognisedNotes } from "../unwrap/detect-image.ts";
 import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import { adoptSource, Call } from "./call.ts";
@@ -143,6 +144,7 @@ function describeMachine(
     features: [],
     disks,
     warnings: wordWarnings([...connectionWarnings, ...warnings]),
+    notes: [],
     refused: null,
   };
 }
@@ -164,6 +166,7 @@ function describe(
     features: image?.features ?? [],
     ...(unwrapped?.chain && { chain: unwrapped.chain }),
     warnings: wordWarnings([...connectionWarnings, ...(source.warnings?.() ?? []), ...(image?.warnings ?? [])]),
+    notes: wordWarnings(unwrapped && image ? unrecognisedNotes(unwrapped, image) : []),
     refused,
   };
 }

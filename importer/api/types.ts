@@ -270,6 +270,8 @@ export interface Inspection {
   /** An OVF's deployment options. Each ID is a value for `configuration`. */
   readonly configurations?: readonly { readonly id: string; readonly label: string; readonly isDefault: boolean }[];
   readonly warnings: readonly Warning[];
+  /** Has `RAW_UNRECOGNISED` if nothing shows that the image is a disk. */
+  readonly notes: readonly Warning[];
   /** Why `convert` would refuse the image, judging by its headers. */
   readonly refused: { readonly code: FormatErrorCode; readonly message: string } | null;
 }

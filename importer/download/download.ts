@@ -240,10 +240,10 @@ export class Download {
    * @throws SourceError
    */
   async openRandomAccess(
-    need: "required" | "preferred" | "optional",
+    need: "required" | "preferred" | "optional" | "free",
     isOneStream = false,
   ): Promise<RandomAccess | undefined> {
-    if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
+    if (need === "free" || this.#size === 0 || this.file.representation.ranges === "none") return undefined;
     if (need === "optional" && !this.hasRanges) return undefined;
     // Unless `need` is `optional`, ETags and dates are ignored, because servers behind a load balancer may disagree on
     // them. That is safe because these reads fetch only an archive's index: if it belongs to another version of the

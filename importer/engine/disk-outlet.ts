@@ -63,10 +63,14 @@ export function routeExtent(extent: Extent, outlet: CopyOutlet): DataExtent | un
   return undefined;
 }
 
-/** @throws TargetError TARGET_TOO_SMALL */
-export function checkFits({ capacity, name }: Target, end: number): void {
+/**
+ * @param size what the source states as the disk's size
+ * @throws TargetError TARGET_TOO_SMALL
+ */
+export function checkFits({ capacity, name }: Target, end: number, size?: number): void {
   if (capacity === undefined || end <= capacity) return;
   throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${name} (${capacity} bytes)`, {
+    ...(size !== undefined && { remedy: `Choose a larger device: the disk needs at least ${size} bytes.` }),
     context: { capacity, end },
   });
 }

@@ -51,8 +51,9 @@ export interface RunOptions extends Budget {
   readonly spillFolder: SpillLocation;
   /**
    * Called with a lower bound of the disk size, for a stream whose size is unknown until its end.
-   * @param known `"so far"` if `leastSize` is the number of bytes read so far; absent if the source announced it
+   * @param known `"so far"` if `leastSize` is the number of bytes read so far, `"at least"` if a wrapper states it, and
+   *   absent if it follows from the source's size
    * @throws TargetError TARGET_TOO_SMALL as soon as the disk cannot fit
    */
-  readonly checkRoom?: (leastSize: number, known?: "so far") => void;
+  readonly checkRoom?: (leastSize: number, known?: "so far" | "at least") => void;
 }

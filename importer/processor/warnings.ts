@@ -5,6 +5,7 @@ import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
 import type { Totals } from "../engine/threads/counters.ts";
 import type { Finding } from "../targets/findings.ts";
+import { unrecognisedNotes } from "../unwrap/detect-image.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
 import { isEndUnconfirmed } from "../sources/source-facts.ts";
@@ -92,7 +93,7 @@ export function notesOf(
       message: `the disk was grown from ${virtualSize} to ${finalSize} bytes; its partitions are unchanged`,
     });
   }
-  return notes;
+  return [...notes, ...unrecognisedNotes(unwrapped, image)];
 }
 
 export function capacityNotes(capacities: readonly number[], virtualSize: number): Warning[] {

@@ -29,7 +29,15 @@ export function openBlank(name: string): Source {
 export function blankSource(size: number, name = `${BLANK}${size}`): Source {
   // An empty `segments` list makes the whole file a hole, so no read ever uses the invalid file descriptor.
   const file = openLocalAccess({ fd: -1, name, size, segments: packExtents([]) });
-  return { name, path: undefined, size, file, stream: () => new FileStream(file), close: () => undefined };
+  return {
+    name,
+    path: undefined,
+    size,
+    file,
+    guestDisk: "plain",
+    stream: () => new FileStream(file),
+    close: () => undefined,
+  };
 }
 
 export function isBlank(file: RandomAccess | undefined): boolean {

@@ -7,7 +7,7 @@
  */
 import type { Archive } from "../../formats/archives/archive.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
-import type { ArchiveContext, CompressedArchive } from "../../formats/archives/compressed-archive.ts";
+import type { ArchiveContext, ArchiveEntry, CompressedArchive } from "../../formats/archives/compressed-archive.ts";
 import { MAX_KEPT_MEMBER } from "../../formats/archives/member-rule.ts";
 import { bytesStream, readSparse, withRead } from "../../formats/helpers/byte-stream.ts";
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
@@ -31,8 +31,8 @@ export interface MemberStreamOptions
    * also has a member of that name, that member is chosen.
    */
   readonly usedMember?: string | undefined;
-  /** Called with the name of the member whose content is returned. */
-  readonly onTaken?: (name: string) => void;
+  /** Called with the member whose content is returned. */
+  readonly onTaken?: (member: ArchiveEntry["member"]) => void;
   /**
    * Called at the end of the archive, once the choice of member is certain. `chosen` includes the archive's warnings.
    */
@@ -55,7 +55,7 @@ export async function openMemberStream(
   };
   try {
     const taken = await untilTaken(walker, vmdks, options.isRaw === true);
-    options.onTaken?.(taken.name);
+    options.onTaken?.(taken.member);
     const { content, check } = await withManifestCheck(
       taken.content,
       archive.name,
@@ -100,7 +100,7 @@ function refusedDocument(start: Uint8Array): ByteStream {
 }
 
 interface Taken {
-  readonly name: string;
+  readonly member: ArchiveEntry["member"];
   readonly index: number;
   readonly content: ByteStream;
 }
@@ -129,14 +129,14 @@ async function untilTaken(walker: MemberWalker, vmdks: StreamedVmdks, isRaw: boo
     const { verdict, content, head: start } = await walker.consider(entry);
     await vmdks.add(entry.member, content, start);
     if (verdict !== "take" && verdict !== "maybe") continue;
-    const { index } = entry;
-    const { name, size = MAX_KEPT_MEMBER } = entry.member;
+    const { index, member } = entry;
+    const { size = MAX_KEPT_MEMBER } = member;
     const mayBeRaw = isRaw || content.isCertain !== true;
-    if (verdict === "take" || (size > MAX_KEPT_MEMBER && mayBeRaw)) return { name, index, content: entry.open() };
+    if (verdict === "take" || (size > MAX_KEPT_MEMBER && mayBeRaw)) return { member, index, content: entry.open() };
     const length = Math.min(size, MAX_KEPT_MEMBER);
     const { head, stream } = await PeekedStream.peek(entry.open(), length + 1);
-    if (head.length > length && mayBeRaw) return { name, index, content: stream };
-    kept = { name, index, content: head.length > length ? refusedDocument(head) : bytesStream(head) };
+    if (head.length > length && mayBeRaw) return { member, index, content: stream };
+    kept = { member, index, content: head.length > length ? refusedDocument(head) : bytesStream(head) };
   }
   const chosen = walker.choice.finish();
   if (kept?.index !== chosen.index) throw walker.choice.tooLate({ ...chosen, name: vmdks.memberFor(chosen.name) });

@@ -3,7 +3,7 @@
  */
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { alignUp, SECTOR } from "../../formats/helpers/bytes.ts";
-import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
+import type { DiskFormat, DiskImage, Warning } from "../../formats/disk-format.ts";
 import { diskLayout } from "../../formats/identify/disk-layout.ts";
 import { isShortHtmlPage } from "../../formats/identify/html-page.ts";
 import { identifyFile, identifyStart, refuseFileType } from "../../formats/identify/identify.ts";
@@ -35,8 +35,8 @@ interface DetectionReport {
   readonly notes: Warning[];
 }
 
-export async function readHead(file: RandomAccess): Promise<Uint8Array> {
-  const head = new Uint8Array(Math.min(HEAD_LENGTH, file.size));
+export async function readHead(file: RandomAccess, length = HEAD_LENGTH): Promise<Uint8Array> {
+  const head = new Uint8Array(Math.min(length, file.size));
   await file.readAt(head, 0);
   return head;
 }
@@ -78,6 +78,22 @@ export function detectInStream(
     remarks.notes.push(...unconvertedNotes(head, tail, options));
   });
   return { format, stream: checked };
+}
+
+/**
+ * Signatures will never cover every file that is no disk. It is only a note, since blank and encrypted disks are valid.
+ * @param image its format may have changed at the end of a stream, to a fixed VHD
+ */
+export function unrecognisedNotes(
+  { format, isKnownVolume }: { readonly format: DiskFormat; readonly isKnownVolume?: boolean },
+  image: DiskImage,
+): Warning[] {
+  if (format !== raw || image.format !== "raw" || isKnownVolume !== false) return [];
+  const message =
+    "the source is taken as a raw disk, but shows no image format, partition table, ISO or known volume; unless it is blank or encrypted, it may be the wrong file";
+  const silence = advise`. To silence this note, set ${OPTION.format} to raw`;
+  const advice = { command: ". --format raw silences this note", library: silence, pod: silence, underCdi: "" };
+  return [{ code: "RAW_UNRECOGNISED", message, advice }];
 }
 
 /** The source's format is easily mistaken for the output's. It is only a note, since a guest may write any header. */

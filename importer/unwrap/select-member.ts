@@ -47,7 +47,7 @@ export async function selectMember(list: ListEntries, options: SelectOptions): P
     const chosen = await walk(list, options, (walker) => choose(walker, options, splitDisks));
     if (chosen === undefined) return undefined;
     const disk = splitDisks.get(chosen.index);
-    if (disk === undefined) return { chosen, members: [chosen] };
+    if (disk === undefined) return { chosen, members: [{ index: chosen.index, name: chosen.name }] };
     const members = await walk(list, options, (walker) => findMembers(walker, new Set(disk.names)));
     const warnings = chosen.digest === undefined ? chosen.warnings : [...chosen.warnings, EXTENTS_UNCHECKED];
     return {

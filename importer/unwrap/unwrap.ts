@@ -17,6 +17,7 @@ import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
+import { isKnownVolume, VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
 import { detectWrapper } from "../../formats/wrappers.ts";
 import type { Wrapper } from "../../formats/wrappers.ts";
 import { SourceError } from "../errors.ts";
@@ -61,8 +62,9 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions
 /**
  * Gives random access to a streamed source, to read an archive's index. Returns undefined if that is not possible. If
  * `need` is `required`, the running download may be closed to make way for range requests; otherwise it stays open.
+ * With `free`, no request is made.
  */
-export type OpenIndex = (need: "required" | "preferred" | "optional") => Promise<RandomAccess | undefined>;
+export type OpenIndex = (need: "required" | "preferred" | "optional" | "free") => Promise<RandomAccess | undefined>;
 
 /** One image of a backing or snapshot chain. */
 export interface ChainLayer {
@@ -86,6 +88,8 @@ interface Findings {
   readonly wrappers: string[];
   /** Set if any of the wrappers has a slow decoder. */
   isSlow?: true;
+  /** The least size of the content, if the innermost wrapper states one. */
+  statedSize?: number | undefined;
   /** The size of the archives that were copied to a spill file. */
   spilledBytes?: number;
   readonly warnings: Warning[];
@@ -98,6 +102,8 @@ interface Detected extends Findings {
   readonly format: DiskFormat;
   /** The first bytes of the image itself. */
   readonly head: Uint8Array;
+  /** Whether those bytes would start a partitioned disk or a volume, if the image were raw. */
+  readonly isKnownVolume?: boolean;
 }
 
 /**
@@ -113,11 +119,12 @@ export async function unwrapFile(
   let file = outer;
   let options = given;
   for (;;) {
-    const head = await readHead(file);
+    const start = await readHead(file, VOLUME_PROBE_LENGTH);
+    const head = start.subarray(0, HEAD_LENGTH);
     const wrapper = wrapperOf(head, options);
     if (wrapper === undefined) {
       const format = await detectInFile(file, head, innermost(options, found), found);
-      return { ...found, format, head, file, stream: undefined };
+      return { ...found, format, head, isKnownVolume: isKnownVolume(start), file, stream: undefined };
     }
     const member =
       wrapper.name === "tar" ? await openMember(wrapper, file, options.member, selecting(options)) : undefined;
@@ -125,6 +132,7 @@ export async function unwrapFile(
       return await unwrapStream(counted(new FileStream(file), file.size), options, () => Promise.resolve(file), found);
     addWrapper(found, wrapper);
     addMember(found, member);
+    found.statedSize = member.file.size;
     options = within(member.name, options);
     if (member.split !== undefined) return { ...found, ...member.split, file: member.file, stream: undefined };
     if (member.checkedStream !== undefined)
@@ -148,13 +156,15 @@ export async function unwrapStream(
   let bytes = outer;
   try {
     for (;;) {
-      const { head, stream } = await PeekedStream.peek(bytes, HEAD_LENGTH);
+      const { head: start, stream } = await PeekedStream.peek(bytes, VOLUME_PROBE_LENGTH);
+      const head = start.subarray(0, HEAD_LENGTH);
       const wrapper = wrapperOf(head, options);
       if (wrapper === undefined) {
         return {
           ...found,
           ...detectInStream(stream, head, innermost(options, found), found),
           head,
+          isKnownVolume: isKnownVolume(start),
           file: undefined,
         };
       }
@@ -169,6 +179,8 @@ export async function unwrapStream(
         return await unwrapStream(new FileStream(file), options, () => Promise.resolve(file), found);
       }
       addWrapper(found, wrapper);
+      found.statedSize =
+        "statedSize" in wrapper ? await wrapper.statedSize?.(head, await openIndex?.("free")) : undefined;
       if ("decode" in wrapper) {
         bytes = wrapper.decode(stream, decoding);
         if (options.verbatimOnceDecoded === true) options = { ...options, verbatim: true };
@@ -184,12 +196,16 @@ export async function unwrapStream(
           configuration: options.configuration,
           onDescriptor: options.onDescriptor,
           onLateManifest: options.onLateManifest,
-          onTaken: (name) => (options = within(name, options)),
+          onTaken({ name, size }) {
+            options = within(name, options);
+            found.statedSize = size ?? found.statedSize;
+          },
           onChosen: (chosen) => addMember(found, chosen),
         });
         continue;
       }
       addMember(found, selection.chosen);
+      found.statedSize = selection.chosen.size;
       bytes = selectedStream(wrapper.name, stream, streamWalker(wrapper, stream, options.member, reading), selection);
       options = within(selection.chosen.name, options);
       if (selection.split !== undefined) return { ...found, ...selection.split, file: undefined, stream: bytes };

@@ -105,6 +105,17 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
+  it("notes a file that shows no sign of a disk, as the worker's log does", async () => {
+    await withUploadCluster(async (cluster) => {
+      const disk = noise(0, MIB);
+      const { status, stderr } = await cluster.decant("upload", fileOf(cluster, disk), NAME).ended;
+      assert.equal(status, 0, stderr);
+      assert.match(stderr, /^note: .*--format raw silences this note \[RAW_UNRECOGNISED\]$/m);
+      await assertUploaded(cluster.worker, disk);
+      assert.match((await cluster.worker.ended).log, /RAW_UNRECOGNISED/);
+    });
+  });
+
   it("goes through the API server if there is no URL, and sizes a compressed raw disk", async () => {
     await withUploadCluster(async (cluster) => {
       const disk = Buffer.concat([noise(0, MIB)], 5 * MIB + 512);

@@ -82,7 +82,7 @@ describe("an image that a shell saved as UTF-16", () => {
   }
 
   it("is not mistaken for ciphertext that starts like a byte order mark", async () => {
-    const disk = prefixed("\xff\xfe", noise(0, 8190));
+    const disk = prefixed("\xff\xfe", noise(0, (1 << 17) - 2));
     await expectDisk(disk, disk);
   });
 });
@@ -114,6 +114,15 @@ describe("GNU tar volumes", { skip }, () => {
       }
     });
   }
+});
+
+describe("a 7z inside a zip that is too large to hold in memory", { skip }, () => {
+  it("converts with --verify", async () => {
+    const large = noise(0, 9 << 20);
+    const image = fs.readFileSync(make("7zz a -mx0 a.7z large; infozip -0 a.7z", { large }));
+    const { disk, message } = await convertImage(image, { args: ["--verify"] });
+    assert.ok(disk?.equals(large), message);
+  });
 });
 
 describe("a fixed VHD", () => {

@@ -12,6 +12,7 @@ export const NEEDS_PACKAGES = "needs packages: apt-get install ";
 /** Debian's package for every tool that a test starts. */
 const PACKAGES: Readonly<Record<string, string>> = {
   "7zz": "7zip",
+  blkid: "util-linux",
   buildah: "buildah",
   busybox: "busybox-static",
   bzip2: "bzip2",
@@ -36,8 +37,11 @@ const PACKAGES: Readonly<Record<string, string>> = {
   iptables: "iptables",
   mke2fs: "e2fsprogs",
   "mkfs.btrfs": "btrfs-progs",
+  "mkfs.erofs": "erofs-utils",
   "mkfs.exfat": "exfatprogs",
+  "mkfs.fat": "dosfstools",
   "mkfs.xfs": "xfsprogs",
+  mksquashfs: "squashfs-tools",
   mount: "mount",
   "mount.exfat-fuse": "exfat-fuse",
   nbdcopy: "libnbd-bin",

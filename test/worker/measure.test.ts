@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { gzipSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { freeSpace } from "../../importer/worker/volume/free-space.ts";
@@ -53,6 +53,11 @@ describe("measuring an image", { concurrency: 2, skip: requireTools("qemu-img", 
         assert.equal((await measure(settings)).size, DISK.length);
     });
   }
+
+  it("does not take the first zstd frame's size for the disk's", async () => {
+    const frame = zstdCompressSync(DISK, { pledgedSrcSize: DISK.length });
+    assert.equal((await measure({ bytes: Buffer.concat([frame, frame]) })).size, 2 * DISK.length);
+  });
 
   it("takes the size of the newest overlay", async () => {
     const fault = (_, { url }) => (url === "/monday" ? { bytes: overlay } : undefined);

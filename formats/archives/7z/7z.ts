@@ -5,13 +5,13 @@
  */
 import { crc32 } from "node:zlib";
 import { bytesStream, readFully } from "../../helpers/byte-stream.ts";
-import type { ByteStream } from "../../helpers/byte-stream.ts";
+import type { ByteStream, SeekableFile } from "../../helpers/byte-stream.ts";
 import { hasMagic, MIB, u64le, viewOf } from "../../helpers/bytes.ts";
 import { corruptData, truncatedData } from "../../codecs/errors.ts";
 import { FormatError } from "../../errors.ts";
 import { ArchiveReader } from "../archive-reader.ts";
 import { extractFirst, IndexUnusable } from "../compressed-archive.ts";
-import type { ArchiveEntry, CompressedArchive, ArchiveFile, IndexContext } from "../compressed-archive.ts";
+import type { ArchiveEntry, CompressedArchive, IndexContext } from "../compressed-archive.ts";
 import { crcChecked } from "../crc-stream.ts";
 import type { MemberCheck } from "../crc-stream.ts";
 import { decodeFolder, usesProgramFilter } from "./coders.ts";
@@ -111,7 +111,7 @@ function endsBeforeHeader(): FormatError {
   });
 }
 
-async function fetchRange(start: number, end: number, file: ArchiveFile | undefined): Promise<Buffer> {
+async function fetchRange(start: number, end: number, file: SeekableFile | undefined): Promise<Buffer> {
   if (file === undefined) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",

@@ -2,10 +2,12 @@
  * Finds and reads the central directory of a zip archive with random access.
  * @see PKWARE APPNOTE 4.3.12 to 4.3.16
  */
+import type { SeekableFile } from "../../helpers/byte-stream.ts";
 import { hasMagic } from "../../helpers/bytes.ts";
+import { FormatError } from "../../errors.ts";
 import { ArchiveReader } from "../archive-reader.ts";
 import { checkEntryCount, IndexUnusable } from "../compressed-archive.ts";
-import type { ArchiveFile, IndexContext } from "../compressed-archive.ts";
+import type { IndexContext } from "../compressed-archive.ts";
 import {
   CENTRAL_HEADER,
   END_OF_DIRECTORY,
@@ -22,7 +24,7 @@ const ZIP64_END_LENGTH = 56;
 const ZIP64_LENGTH = ZIP64_END_LENGTH + ZIP64_LOCATOR_LENGTH;
 
 /** Yields the members in archive order. @throws FormatError, IndexUnusable */
-export async function* readDirectory(file: ArchiveFile, context: IndexContext): AsyncGenerator<ZipMember> {
+export async function* readDirectory(file: SeekableFile, context: IndexContext): AsyncGenerator<ZipMember> {
   const { start, end, count } = await locateDirectory(file);
   if (checkEntryCount("zip", count) < 2) throw new IndexUnusable();
   const reader = ArchiveReader.ofFile("zip", file, context);
@@ -38,7 +40,22 @@ export async function* readDirectory(file: ArchiveFile, context: IndexContext): 
   if (reader.position !== end) throw new IndexUnusable();
 }
 
-async function locateDirectory(file: ArchiveFile): Promise<{ start: number; end: number; count: number }> {
+/** The size of an archive's only member. A writer that cannot seek leaves it out of the local header. */
+export async function sizeOfOnlyMember(file: SeekableFile): Promise<number | undefined> {
+  try {
+    const { start, count } = await locateDirectory(file);
+    if (count !== 1) return undefined;
+    const reader = ArchiveReader.ofFile("zip", file, { pause: () => Promise.resolve() });
+    await reader.skipTo(start);
+    return (await readCentralHeader(reader)).size;
+  } catch (error) {
+    // Reading the archive reports any damage.
+    if (error instanceof IndexUnusable || error instanceof FormatError) return undefined;
+    throw error;
+  }
+}
+
+async function locateDirectory(file: SeekableFile): Promise<{ start: number; end: number; count: number }> {
   const tail = Buffer.alloc(Math.min(file.size, ZIP64_LENGTH + END_OF_DIRECTORY_LENGTH + MAX_COMMENT_LENGTH));
   const tailStart = file.size - tail.length;
   await file.readAt(tail, tailStart);

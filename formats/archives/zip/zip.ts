@@ -21,7 +21,7 @@ import { checkEntryCount, extractFirst, IndexUnusable } from "../compressed-arch
 import type { CompressedArchive, IndexContext } from "../compressed-archive.ts";
 import { crcChecked } from "../crc-stream.ts";
 import { quoted } from "../shown-names.ts";
-import { readDirectory } from "./directory.ts";
+import { readDirectory, sizeOfOnlyMember } from "./directory.ts";
 import { isZip } from "./probe.ts";
 import {
   CENTRAL_HEADER,
@@ -59,6 +59,7 @@ const OTHER_METHODS: Readonly<Record<number, string>> = { 1: "Shrink", 6: "Implo
 export const zip: CompressedArchive = {
   name: "zip",
   probe: isZip,
+  statedSize: (_, file) => file && sizeOfOnlyMember(file),
   async *entries(input, context) {
     const reader = new ArchiveReader("zip", input, context);
     if (await comesNext(reader, DESCRIPTOR)) {

@@ -12,12 +12,14 @@ import { DecodingStream } from "../decoding-stream.ts";
 import { openLiblzma } from "../system/liblzma.ts";
 import { XZ_MAGIC } from "./framing.ts";
 import { PortableXz } from "./portable-xz.ts";
+import { sizeFromIndex } from "./stated-size.ts";
 import { skipZeroBlocks } from "./zero-blocks.ts";
 
 export const xz: Codec = {
   name: "xz",
   isSlow: true,
   probe: (head) => hasMagic(head, XZ_MAGIC),
+  statedSize: (_, file) => file && sizeFromIndex(file),
   decode(input: ByteStream, options: DecodeOptions): ByteStream {
     const native = options.decoders === "auto" ? openLiblzma()?.streamDecoder(options) : undefined;
     return skipZeroBlocks(input, (kept) => new DecodingStream(kept, native ?? new PortableXz(options.memoryLimit)));

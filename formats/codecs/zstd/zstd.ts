@@ -23,6 +23,10 @@ import { NodeZstd } from "./node-zstd.ts";
 export const zstd: Codec = {
   name: "zstd",
   probe: isZstdMagic,
+  statedSize(head) {
+    const frame = readFrameHeader(head);
+    return frame?.kind === "frame" ? frame.contentSize : undefined;
+  },
   decode(input: ByteStream, options: DecodeOptions): ByteStream {
     return new DecodingStream(input, new ZstdDecoder(options));
   },

@@ -10,7 +10,7 @@ const types = Object.values(signatures)
 describe("the message for a file type", () => {
   it("has a name that continues a sentence", () => {
     assert.ok(types.length > 80);
-    for (const { name } of types) assert.match(name, /^(?:an? \S.*[^.]|\S.* data\b.*)$/);
+    for (const { name } of types) assert.match(name, /^(?:an? \S.*[^.]|.*\bdata\b.*)$/);
   });
 
   it("has a remedy in whole sentences for every audience", () => {

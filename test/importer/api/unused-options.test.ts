@@ -4,6 +4,7 @@ import { it } from "node:test";
 import { CONVERT_RULES } from "../../../importer/api/check-options.ts";
 import { unusedOptionNotes } from "../../../importer/api/unused-options.ts";
 import { convert, convertAllDisks } from "../../../importer/index.ts";
+import { partitionedDisk } from "../../inputs/input-builder.ts";
 import { buildOva } from "../../support/builders/ova.ts";
 
 /** None of them is opened. */
@@ -75,7 +76,7 @@ it("names -r if that set the unused limit on reads", async () => {
 
 it("gives the note once, which does not fail strict mode", async () => {
   const ova = () =>
-    Readable.from([buildOva({ disks: [{ name: "a.img", content: Buffer.alloc(512), capacity: 512 }] })]);
+    Readable.from([buildOva({ disks: [{ name: "a.img", content: partitionedDisk(4096), capacity: 4096 }] })]);
   const options = { region: "a", insecure: false, headers: [], strict: true };
   const notes = [{ code: "OPTION_UNUSED", message: "--region has no effect: it needs an S3 source" }];
   assert.deepEqual((await convert(ova(), "null:", options)).notes, notes);

@@ -14,7 +14,7 @@ import { requireLoopDevices, requireTools } from "../../../support/tools.ts";
 const SIZE = 12 * MIB;
 
 async function codesOf(disk: Buffer, device: string, options: ConvertOptions = {}): Promise<string[]> {
-  const { warnings, notes } = await convert(Readable.from(disk), device, { threads: 1, ...options });
+  const { warnings, notes } = await convert(Readable.from(disk), device, { threads: 1, format: "raw", ...options });
   return [...warnings, ...notes].map(({ code }) => code);
 }
 
