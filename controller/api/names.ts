@@ -162,17 +162,12 @@ export const ANNOTATIONS = {
   scratchLimit: "decant.dev/scratch-limit",
   /** `decant upload` sets this to the same value. It only raises the default size. */
   scratchEstimate: "decant.dev/scratch-estimate",
-  /** On the PVC that an upload fills: its last worker did not get the estimated size, so the next asks for the default. */
+  /** The record of an upload's scratch PVC, which plan/data-volume/upload/scratch-record.ts explains. */
   scratchReduced: "decant.dev/scratch-reduced",
-  /** On an upload's scratch PVC: the name of a disk that lacks quota or space. It passes to the next worker, like `noScratch`. */
   scratchWantedBy: "decant.dev/scratch-wanted-by",
-  /** Passes to the next worker too: whether that disk was finished or deleted at the last try to get the volume back. */
   scratchRetried: "decant.dev/scratch-retried",
-  /** On the PVC that an upload fills: an attempt has failed, so the upload no longer yields its scratch volume. */
   scratchNeeded: "decant.dev/scratch-needed",
-  /** On an upload's scratch PVC: other disks cannot have its room at present. */
   scratchInUse: "decant.dev/scratch-in-use",
-  /** On the PVC that an upload fills: why its last worker got no scratch volume. It moves to the next worker's pod. */
   noScratch: "decant.dev/no-scratch-reason",
   /** On a DataVolume: the webhook's signed permission to clone from another namespace. */
   cloneGrant: "decant.dev/clone-grant",

@@ -18,8 +18,10 @@ import { ApiError } from "../kube/api-error.ts";
 import { readText, sendRequest } from "../kube/http-exchange.ts";
 import { issueCertificate } from "../pki/certificates.ts";
 import type { Keyring } from "../pki/keyring.ts";
+import { claimToFill } from "../plan/data-volume/claim-to-fill.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
-import { replacementFor, workerToAsk } from "../plan/data-volume/upload/idle-worker.ts";
+import { isQuestionDue, scratchToRegain } from "../plan/data-volume/upload/idle-worker.ts";
+import { scratchStateOf, stepFor } from "../plan/data-volume/upload/scratch-state.ts";
 
 const TIMEOUT_MS = 5000;
 const MAX_ANSWER_LENGTH = 256;
@@ -41,23 +43,24 @@ export async function askWorker(
   observed: ObservedDataVolume,
   options: AskOptions,
 ): Promise<ObservedDataVolume["workerAnswer"]> {
-  const pod = workerToAsk(observed);
-  if (pod === undefined) return undefined;
+  const { worker: pod } = observed;
+  const claim = claimToFill(observed);
+  if (pod === undefined || claim === undefined || !isQuestionDue(observed)) return undefined;
   const { uid } = pod.metadata;
   const worker = { host: pod.status?.podIP ?? "", targetUid: observed.target?.metadata.uid ?? "" };
   const { text } = await options.callWorker({ ...worker, path: STATE_PATH }, options.keyring);
-  const state = UPLOAD_STATES.find((known) => known === text);
-  const replacement = replacementFor(observed, state);
-  if (replacement === undefined || !(await isAdmitted(replacement.scratch, options.client)))
-    return { uid, state, isRetired: false };
+  const state = UPLOAD_STATES.find((known) => known === text) ?? "unknown";
+  const step = stepFor(scratchStateOf(observed), state);
+  const isRefused = step === "regain" && !(await isAdmitted(scratchToRegain(observed, claim, pod), options.client));
+  if (step === "stay" || step === "release" || isRefused) return { uid, state, isRetired: false };
   const { status } = await options.callWorker({ ...worker, path: RETIRE_PATH }, options.keyring);
   return status === 204 ? { uid, state, isRetired: true } : { uid, state: "busy", isRetired: false };
 }
 
 /** A dry run checks the quotas without taking anything from them. */
-async function isAdmitted(claim: Claim | undefined, client: ApiClient): Promise<boolean> {
+async function isAdmitted(claim: Claim, client: ApiClient): Promise<boolean> {
   try {
-    if (claim !== undefined) await client.dryRun(claim);
+    await client.dryRun(claim);
     return true;
   } catch (error) {
     if (error instanceof ApiError && error.status < 500) return false;

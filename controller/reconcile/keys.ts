@@ -15,6 +15,7 @@ import { mountedClaims, writtenClaims, hasPodRole } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import { nameKey } from "../kube/store.ts";
 import { fillPath } from "../plan/data-volume/claim-to-fill.ts";
+import { recordOf } from "../plan/data-volume/upload/scratch-record.ts";
 
 export type ParsedKey =
   /** The DataVolume, or the claim, of this name. */
@@ -136,7 +137,7 @@ function cloneObjectKeys(object: KubeObject, cache: ClusterCache): readonly stri
 
 /** The key of the disk that waits for a scratch PVC's quota or space. */
 function wantingKeys(claim: KubeObject): readonly string[] {
-  const name = annotationsOf(claim)[ANNOTATIONS.scratchWantedBy];
+  const name = recordOf(claim).wantedBy;
   // With a slash, a second key would stand for the same disk, and two of its plans could run at once.
   return name === undefined || name.includes("/") ? [] : [importKey(claim.metadata.namespace, name)];
 }

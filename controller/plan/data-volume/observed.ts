@@ -65,7 +65,7 @@ export interface ObservedDataVolume {
   readonly lostNodes?: ReadonlyMap<string, NodeLoss>;
   /** The answer of the upload worker with this UID, if it has just been asked. */
   readonly workerAnswer?:
-    | { readonly uid: string | undefined; readonly state: UploadState | undefined; readonly isRetired: boolean }
+    | { readonly uid: string | undefined; readonly state: UploadState; readonly isRetired: boolean }
     | undefined;
   /** The last progress scraped from the worker, such as `45.31%`. */
   readonly progress: string | undefined;

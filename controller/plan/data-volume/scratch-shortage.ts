@@ -16,6 +16,7 @@ import { claimToFill, primeRef, requestedOperation } from "./claim-to-fill.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { requestedBytes } from "./target/claim-size.ts";
+import { changeRecord, recordOf } from "./upload/scratch-record.ts";
 import { requestedScratchSize } from "./upload/scratch-size.ts";
 
 interface Shortage {
@@ -45,15 +46,13 @@ export function requestScratchVolumes(draft: DataVolumeDraft): void {
   const shortage = shortageOf(draft.observed);
   if (shortage === undefined) return;
   const { available } = shortage;
-  const chosen = available.filter(
-    (claim) => isTerminating(claim) || ANNOTATIONS.scratchWantedBy in annotationsOf(claim),
-  );
+  const chosen = available.filter((claim) => isTerminating(claim) || recordOf(claim).wantedBy !== undefined);
   const others = available.filter((claim) => !chosen.includes(claim)).sort((a, b) => bytesOf([b]) - bytesOf([a]));
   if (!shortage.isEndedBy(available)) return;
   for (const claim of others) {
     if (shortage.isEndedBy(chosen)) return;
     chosen.push(claim);
-    draft.annotate(claim, { [ANNOTATIONS.scratchWantedBy]: name });
+    changeRecord(draft, claim, { wantedBy: name });
   }
 }
 
@@ -72,7 +71,7 @@ export function mayGainSpace(observed: ObservedDataVolume): boolean {
 }
 
 function mayBeIdle(claim: Claim): boolean {
-  return !(ANNOTATIONS.scratchInUse in annotationsOf(claim));
+  return recordOf(claim).isInUse !== true;
 }
 
 function shortageOf(observed: ObservedDataVolume): Shortage | undefined {

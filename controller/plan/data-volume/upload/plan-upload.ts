@@ -28,6 +28,7 @@ import {
 import { isWorkerOf } from "../worker/worker-removal.ts";
 import { replaceIdleWorker } from "./idle-worker.ts";
 import { givenUpText } from "./no-scratch-text.ts";
+import { recordAnnotations, recordOf } from "./scratch-record.ts";
 import { requestedScratchSize } from "./scratch-size.ts";
 import { noScratchReason, planUploadScratch } from "./upload-scratch.ts";
 
@@ -62,13 +63,12 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   if (noScratch === undefined && rejectedCreate(draft.observed, claim.kind, scratchName(claim.metadata.name))) return;
   const request = currentRequest(draft.observed, claim);
   const metadata = workerMetadata(claim, target);
-  const givenUp = annotationsOf(claim)[ANNOTATIONS.noScratch] ? annotationsOf(claim) : {};
-  const recorded = defined({
-    [ANNOTATIONS.noScratch]: givenUp[ANNOTATIONS.noScratch] && noScratch,
-    [ANNOTATIONS.scratchRetried]: givenUp[ANNOTATIONS.scratchRetried],
-    [ANNOTATIONS.scratchWantedBy]: givenUp[ANNOTATIONS.scratchWantedBy],
-    [ANNOTATIONS.scratchSize]: requestedScratchSize(draft.observed)?.toString(),
-  });
+  const { reason, wantedBy, retried } = recordOf(claim);
+  const givenUp = reason === undefined ? {} : { reason, wantedBy, retried };
+  const recorded = {
+    ...recordAnnotations(givenUp),
+    ...defined({ [ANNOTATIONS.scratchSize]: requestedScratchSize(draft.observed)?.toString() }),
+  };
   startReceiver(draft, claim, {
     metadata: { ...metadata, annotations: { ...metadata.annotations, ...OPEN_PORT_ANNOTATION, ...recorded } },
     args: taskArgs("upload", draft.observed, `--uid=${target.metadata.uid}`),
@@ -79,7 +79,7 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
       env: [
         { name: "IMPORTER_SOURCE", value: "upload" },
         ...targetEnvironment(claim, request, cluster),
-        ...(noScratch === undefined ? [] : [envVar("DECANT_NO_SCRATCH_REASON", givenUpText(recorded) ?? noScratch)]),
+        ...(noScratch === undefined ? [] : [envVar("DECANT_NO_SCRATCH_REASON", givenUpText(givenUp) ?? noScratch)]),
       ],
       ports: [{ name: "upload", containerPort: TRANSFER_PORT, protocol: "TCP" }],
       readinessProbe: readinessProbe("https"),

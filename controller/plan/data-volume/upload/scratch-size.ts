@@ -6,11 +6,12 @@ import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { largestDisk } from "../worker/scratch-claim.ts";
+import { recordOf } from "./scratch-record.ts";
 
 /** The client's estimate raises only a size that nobody has chosen, and only until the cluster has refused it. */
 export function scratchSize(observed: ObservedDataVolume, claim: Claim): number {
   const usual = usualScratchSize(observed, claim);
-  if (requestedScratchSize(observed) !== undefined || ANNOTATIONS.scratchReduced in annotationsOf(claim)) return usual;
+  if (requestedScratchSize(observed) !== undefined || recordOf(claim).isReduced === true) return usual;
   const estimate = annotationsOf(observed.dataVolume ?? observed.target)[ANNOTATIONS.scratchEstimate];
   return Math.max(usual, quantityInBytes(estimate ?? "") ?? 0);
 }
@@ -29,4 +30,9 @@ export function usualScratchSize(observed: ObservedDataVolume, claim: Claim): nu
 export function requestedScratchSize({ dataVolume, target, cluster }: ObservedDataVolume): number | undefined {
   const size = annotationsOf(dataVolume ?? target)[ANNOTATIONS.scratchSize];
   return size === undefined ? cluster.settings.uploadScratchSize : (quantityInBytes(size) ?? 0);
+}
+
+/** Whether the chosen size has changed since the worker was created. */
+export function hasOtherSize(observed: ObservedDataVolume): boolean {
+  return annotationsOf(observed.worker)[ANNOTATIONS.scratchSize] !== requestedScratchSize(observed)?.toString();
 }

@@ -8,7 +8,6 @@ import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, NO_PROVISIONER } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
 import { ageMs, sinceMs } from "../../../api/time.ts";
-import { truncate } from "../../../api/truncate.ts";
 import { claimBlocker } from "../../common/helper-objects.ts";
 import { stateWithWarning } from "../../common/pod/pod-warning.ts";
 import { VOLUME_AFFINITY, schedulerMessage } from "../../common/pod/running-state.ts";
@@ -24,19 +23,12 @@ import { isScratchOf, planScratch } from "../worker/plan-scratch.ts";
 import { SCRATCH_MODES } from "../worker/scratch-claim.ts";
 import { topologyOf } from "../worker/worker-placement.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
-import { MAX_REASON_BYTES, yieldReason } from "./no-scratch-text.ts";
+import { yieldReason } from "./no-scratch-text.ts";
+import { changeRecord, recordOf, shortReason } from "./scratch-record.ts";
 import { scratchSize, usualScratchSize } from "./scratch-size.ts";
 
 /** The longest wait for a scratch volume that has not failed. virtctl waits five minutes for the worker. */
 const MAX_WAIT_MS = 60_000;
-
-/** What the PVC carries from one worker to the next. */
-const HANDED_ON = [
-  ANNOTATIONS.noScratch,
-  ANNOTATIONS.scratchWantedBy,
-  ANNOTATIONS.scratchRetried,
-  ANNOTATIONS.scratchReduced,
-];
 
 /** Matches what the scheduler and the kubelet say about a pod that waits for a volume. */
 const ABOUT_VOLUMES = /volume|free storage/i;
@@ -47,9 +39,9 @@ const CONFLICT_TEXT = "the object has been modified";
 /** Why the next worker of `claim` gets no scratch volume; undefined if it gets one. */
 export function noScratchReason(observed: ObservedDataVolume, claim: Claim): string | undefined {
   const { scratch, now } = observed;
-  const { [ANNOTATIONS.noScratch]: recorded, [ANNOTATIONS.contentType]: contentType } = annotationsOf(claim);
-  if (recorded) return truncate(recorded, MAX_REASON_BYTES);
-  if (contentType === "archive") return "an archive gets none";
+  const { reason } = recordOf(claim);
+  if (reason !== undefined) return reason;
+  if (annotationsOf(claim)[ANNOTATIONS.contentType] === "archive") return "an archive gets none";
   if (usualScratchSize(observed, claim) <= 0)
     return `the annotation ${ANNOTATIONS.scratchSize} is not set to a size such as 10Gi (decant upload sets 0 for a raw disk)`;
   if (scratch !== undefined) {
@@ -71,7 +63,7 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
   const isPending = (worker.status?.phase ?? "Pending") === "Pending";
   // Once it is settled what this worker gets, the next worker tries afresh.
   if (!hasScratch(worker) || !isPending)
-    draft.annotate(claim, Object.fromEntries(HANDED_ON.map((name) => [name, undefined])));
+    changeRecord(draft, claim, { reason: undefined, wantedBy: undefined, retried: undefined, isReduced: false });
   if (!hasScratch(worker)) return true;
   // The disk's volume comes first where it can, since the scratch volume has to go to the same node.
   const bindsAlone = !waitsForFirstConsumer(findClass(observed.cluster, claim.spec.storageClassName));
@@ -89,7 +81,7 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
   }
   if (scratchSize(observed, claim) > usualScratchSize(observed, claim)) {
     // The estimate is an upper bound, so a smaller volume may do.
-    draft.annotate(claim, { [ANNOTATIONS.scratchReduced]: "true" });
+    changeRecord(draft, claim, { isReduced: true });
     removeWorker(draft, worker);
   } else giveUpScratch(draft, claim, worker, reason);
   return false;
@@ -98,10 +90,9 @@ export function planUploadScratch(draft: DataVolumeDraft, claim: Claim, worker: 
 /** Replaces the worker with a worker that has no scratch volume. */
 export function giveUpScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod, reason: string): void {
   const { dataVolume, target, scratch } = draft.observed;
-  const { noScratch, scratchWantedBy, scratchRetried } = ANNOTATIONS;
-  const text = truncate(reason, MAX_REASON_BYTES);
-  const disk = wantedReason(draft.observed) && annotationsOf(scratch)[scratchWantedBy];
-  draft.annotate(claim, { [noScratch]: text, ...(disk && { [scratchWantedBy]: disk, [scratchRetried]: undefined }) });
+  const text = shortReason(reason);
+  const wantedBy = wantedReason(draft.observed) && recordOf(scratch).wantedBy;
+  changeRecord(draft, claim, { reason: text, ...(wantedBy && { wantedBy, retried: undefined }) });
   removeWorker(draft, worker);
   const message = `The upload goes on without a scratch volume, which some images need: ${text}`;
   draft.event(dataVolume ?? target ?? claim, "Warning", "NoScratchSpace", message);
@@ -111,14 +102,14 @@ export function giveUpScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod,
 export function wantedReason(observed: ObservedDataVolume): string | undefined {
   const { scratch, worker } = observed;
   if (scratch === undefined || worker === undefined || !isControlledBy(scratch, worker)) return undefined;
-  const { [ANNOTATIONS.scratchWantedBy]: disk, [ANNOTATIONS.scratchInUse]: inUse } = annotationsOf(scratch);
-  return disk === undefined || inUse !== undefined || neverYields(observed) ? undefined : yieldReason(disk);
+  const { wantedBy, isInUse } = recordOf(scratch);
+  return wantedBy === undefined || isInUse === true || neverYields(observed) ? undefined : yieldReason(wantedBy);
 }
 
 /** Whether the upload keeps its scratch volume even while it is idle. */
 export function neverYields(observed: ObservedDataVolume): boolean {
   const { keepsUploadScratch = false } = observed.cluster.settings;
-  return keepsUploadScratch || ANNOTATIONS.scratchNeeded in annotationsOf(claimToFill(observed));
+  return keepsUploadScratch || recordOf(claimToFill(observed)).isNeeded === true;
 }
 
 /**
