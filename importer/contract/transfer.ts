@@ -30,9 +30,10 @@ export const STATE_PATH = "/state";
 /**
  * - `busy`: it serves a request, or holds a finished or resumable upload
  * - `idle`: replacing it loses nothing
- * - `failed`: it is idle, and an attempt has failed, so its client is likely to try again
+ * - `failed`: it is idle, and an attempt has failed or was cancelled
+ * - `lacking`: it is idle, and has refused an image for lack of scratch space, whatever later attempts did
  */
-export const UPLOAD_STATES = ["busy", "idle", "failed"] as const;
+export const UPLOAD_STATES = ["busy", "idle", "failed", "lacking"] as const;
 
 /** A worker before 0.11.0 cannot tell its state. It still refuses to retire once it has had an attempt. */
 export type UploadState = (typeof UPLOAD_STATES)[number] | "unknown";

@@ -195,12 +195,14 @@ describe("a POST to the upload worker", options, () => {
         const headers = { "x-decant-checksum": "0".repeat(32) };
         assert.equal((await send({ ...worker.endpoint, headers }, raw)).status, 400);
         assert.ok(fs.readFileSync(device).subarray(0, MIB).equals(Buffer.alloc(MIB)));
+        const state = { ...worker.endpoint, ...site.identity(CONTROLLER_IDENTITY), path: STATE_PATH };
+        assert.equal((await send(state)).text, "failed");
         assert.match(
           (await send(worker.endpoint, dataFirst(800))).text,
           /needs a temporary file.*no scratch volume: a quota.*decant convert/,
         );
-        const state = { ...worker.endpoint, ...site.identity(CONTROLLER_IDENTITY), path: STATE_PATH };
-        assert.equal((await send(state)).text, "failed");
+        assert.equal((await send({ ...worker.endpoint, headers }, raw)).status, 400);
+        assert.equal((await send(state)).text, "lacking", "a later attempt does not erase the lack");
         assert.equal((await send(worker.endpoint, image)).status, 200);
         assertEnding(await worker.ended, UPLOAD_COMPLETE);
         assert.ok(fs.readFileSync(device).subarray(0, patterned.length).equals(patterned));

@@ -4,7 +4,7 @@
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import { filesystemFor } from "../../../importer/contract/target-size.ts";
-import type { Claim } from "../../api/kube.ts";
+import type { Claim, Pod } from "../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { controllerOf, isUploadScratch } from "../../api/ownership.ts";
@@ -16,10 +16,12 @@ import { claimToFill, primeRef, requestedOperation } from "./claim-to-fill.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { requestedBytes } from "./target/claim-size.ts";
-import { changeRecord, recordOf } from "./upload/scratch-record.ts";
+import { yieldReason } from "./upload/no-scratch-text.ts";
+import { ON_SPARE_ROOM, changeRecord, recordOf } from "./upload/scratch-record.ts";
 import { requestedScratchSize } from "./upload/scratch-size.ts";
 
 interface Shortage {
+  readonly lack: "quota" | "space";
   /** The scratch PVCs that use the quota or space that the disk lacks. */
   readonly holders: readonly Claim[];
   /** The holders that the disk may ask for. */
@@ -52,7 +54,7 @@ export function requestScratchVolumes(draft: DataVolumeDraft): void {
   for (const claim of others) {
     if (shortage.isEndedBy(chosen)) return;
     chosen.push(claim);
-    changeRecord(draft, claim, { wantedBy: name });
+    changeRecord(draft, claim, { wantedBy: name, reason: yieldReason(name, shortage.lack) });
   }
 }
 
@@ -105,8 +107,9 @@ function quotaShortage(observed: ObservedDataVolume, claims: readonly Claim[]): 
   // A block volume cannot take a used image without scratch space. If the disk then lacked its own, neither could finish.
   const canFinish = fits(idle, (amount, resource) => neededToFinish(observed, amount, resource));
   return {
+    lack: "quota",
     holders,
-    available: idle.filter((claim) => canFinish || !servesBlockVolume(claim, observed)),
+    available: idle.filter((claim) => canFinish || !isReservedForBlockVolume(claim, observed)),
     isEndedBy: fits,
   };
 }
@@ -123,10 +126,20 @@ function neededToFinish(observed: ObservedDataVolume, amount: number, resource: 
   return withPrime + (resource.endsWith(STORAGE) ? (size ?? filesystemFor(amount)) : 1);
 }
 
-function servesBlockVolume(scratch: Claim, { namespace, lookup }: ObservedDataVolume): boolean {
-  const pod = lookup.get("Pod", namespace, controllerOf(scratch)?.name ?? "");
-  const [name = ""] = pod === undefined ? [] : mountedClaims(pod);
-  return lookup.get(scratch.kind, namespace, name)?.spec.volumeMode === "Block";
+/** A PVC that took spare room is not reserved, since the quota may have been raised for the very disk that asks. */
+function isReservedForBlockVolume(scratch: Claim, observed: ObservedDataVolume): boolean {
+  const { worker, filled } = uploadOf(scratch, observed);
+  return filled?.spec.volumeMode === "Block" && recordOf(worker).retried !== ON_SPARE_ROOM;
+}
+
+/** The worker that owns a scratch PVC, and the PVC that it fills. */
+function uploadOf(
+  scratch: Claim,
+  { namespace, lookup }: ObservedDataVolume,
+): { readonly worker: Pod | undefined; readonly filled: Claim | undefined } {
+  const worker = lookup.get("Pod", namespace, controllerOf(scratch)?.name ?? "");
+  const [name = ""] = worker === undefined ? [] : mountedClaims(worker);
+  return { worker, filled: lookup.get(scratch.kind, namespace, name) };
 }
 
 function parseResources(text: string): ReadonlyMap<string, number> {
@@ -157,7 +170,7 @@ function spaceShortage(observed: ObservedDataVolume, claims: readonly Claim[]): 
   const holders = claims.filter(
     ({ spec }) => spec.volumeName && spec.storageClassName === waiting.spec.storageClassName,
   );
-  return { holders, available: holders.filter(mayBeIdle), isEndedBy: (freed) => freed.length > 0 };
+  return { lack: "space", holders, available: holders.filter(mayBeIdle), isEndedBy: (freed) => freed.length > 0 };
 }
 
 function bytesOf(claims: readonly Claim[]): number {

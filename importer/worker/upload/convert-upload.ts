@@ -30,6 +30,9 @@ export interface UploadRequest extends UploadOptions {
   readonly length: number | undefined;
 }
 
+/** The image needs a scratch volume, and the worker has none. */
+export class ScratchLacking extends FormatError {}
+
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
 export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<Report> {
   const { paths, log } = worker;
@@ -60,7 +63,7 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
 function explainScratch(error: unknown, { env }: Worker): never {
   if (!(error instanceof ScratchNeeded)) throw error;
   const cause = noScratchReasonOf(env);
-  throw new FormatError("FORMAT_UNSUPPORTED", `${error.message}. This upload has no scratch volume: ${cause}`, {
+  throw new ScratchLacking("FORMAT_UNSUPPORTED", `${error.message}. This upload has no scratch volume: ${cause}`, {
     remedy:
       "Correct that cause, and send the image again once the upload has a scratch PVC. Or convert the image with decant convert and upload the raw disk.",
   });

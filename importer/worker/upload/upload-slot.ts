@@ -10,7 +10,7 @@ import type { Worker } from "../worker.ts";
 import type { UploadRequest } from "./convert-upload.ts";
 import { SourceError } from "../../errors.ts";
 import { readConfig } from "../../contract/config.ts";
-import { convertUpload } from "./convert-upload.ts";
+import { ScratchLacking, convertUpload } from "./convert-upload.ts";
 import { archiveAdvice, sizeToRequest } from "../../contract/failure-text.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
@@ -49,6 +49,7 @@ export class UploadSlot {
   readonly #completion = Promise.withResolvers<void>();
   #requests = 0;
   #retiredUntil = 0;
+  #hasLackedScratch = false;
 
   constructor(worker: Worker) {
     this.#worker = worker;
@@ -60,6 +61,7 @@ export class UploadSlot {
 
   get state(): UploadState {
     if (this.#requests > 0 || this.current?.hasFailed === false) return "busy";
+    if (this.#hasLackedScratch) return "lacking";
     return this.current === undefined ? "idle" : "failed";
   }
 
@@ -106,6 +108,7 @@ export class UploadSlot {
         const fields = CAPACITY_ERRORS.includes(errorCode(error)) ? { summary: TOO_LARGE } : {};
         log.error("the upload failed; waiting for another", error, fields);
         session.hasFailed = true;
+        this.#hasLackedScratch ||= error instanceof ScratchLacking;
         return failureResponse(error);
       } finally {
         feed.close();

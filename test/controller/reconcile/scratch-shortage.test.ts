@@ -1,10 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { applyPatch } from "../../../controller/api/merge-patch.ts";
+import { ANNOTATIONS, GROUP } from "../../../controller/api/names.ts";
 import { ApiError } from "../../../controller/kube/api-error.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
-import { GOLDEN, PVC, TEAM, dataVolumeIn, fromUrl, stateOf } from "../../support/cluster/simulation/objects.ts";
+import {
+  GOLDEN,
+  PVC,
+  TEAM,
+  cdiObject,
+  claimIn,
+  dataVolumeIn,
+  fromUrl,
+  stateOf,
+} from "../../support/cluster/simulation/objects.ts";
 import { IMMEDIATE, messages, start, vm } from "../../support/cluster/simulation/one-disk.ts";
 import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
 
@@ -17,8 +27,15 @@ const scratchClaims = (cluster) =>
     .filter((name) => name.endsWith("-scratch"));
 
 /** Idle uploads of 1Gi, with scratch volumes of so many GiB. */
-async function withUploads(sizes, className = LOCAL_CLASS, namespace = TEAM, volumeMode = "Filesystem") {
+async function withUploads(
+  sizes,
+  className = LOCAL_CLASS,
+  namespace = TEAM,
+  volumeMode = "Filesystem",
+  quotaGib = Infinity,
+) {
   const cluster = new SimulatedCluster();
+  cluster.api.claimQuotas.set(TEAM, quotaGib * GIB);
   cluster.model.imageFor = () => undefined;
   for (const [name, size] of Object.entries<number>(sizes)) {
     const annotations = { ...IMMEDIATE, [ANNOTATIONS.scratchSize]: `${size}Gi` };
@@ -38,13 +55,15 @@ async function addDisk(cluster, quotaGib, from = fromUrl("os")) {
   return [stateOf(vm(cluster)), ...scratchClaims(cluster)];
 }
 
-function rejectDisk({ api }, isRejected, resource, used) {
+function rejectDisk(cluster, isRejected, resource, used) {
+  const { api } = cluster;
   const create = api.create.bind(api);
+  const client = api.client.bind(api);
   const message = `exceeded quota: q, requested: ${resource}=1, used: ${resource}=${used}, limited: ${resource}=${used}`;
-  api.create = (user, object) =>
-    object.kind === PVC && isRejected()
-      ? Promise.reject(new ApiError(403, "Forbidden", message))
-      : create(user, object);
+  const reject = () => Promise.reject(new ApiError(403, "Forbidden", message));
+  api.create = (user, object) => (object.kind === PVC && isRejected() ? reject() : create(user, object));
+  api.client = (user) => ({ ...client(user), dryRun: reject });
+  cluster.restart();
 }
 
 describe("a disk that lacks quota", () => {
@@ -164,7 +183,7 @@ describe("an upload that may yield its scratch volume", () => {
   const worker = (cluster) => cluster.find("Pod", TEAM, "cdi-upload-a");
   const status = (cluster) => vm(cluster, "a").status.conditions.find(({ type }) => type === "Running").message ?? "";
   const replacements = ({ writes }) => writes.filter((one) => one === "delete Pod cdi-upload-a").length;
-  const ADVICE = /the disk vm needed its quota or space.*let that disk finish/;
+  const ADVICE = /the disk vm needed its quota .*let that disk finish/;
 
   async function yielded() {
     const cluster = await withUploads({ a: 1 });
@@ -172,8 +191,8 @@ describe("an upload that may yield its scratch volume", () => {
     return cluster;
   }
 
-  async function refuseImage(cluster) {
-    cluster.workerStates.set(worker(cluster).metadata.uid, "failed");
+  async function endAttempt(cluster, state) {
+    cluster.workerStates.set(worker(cluster).metadata.uid, state);
     await cluster.settle(10);
   }
 
@@ -188,15 +207,74 @@ describe("an upload that may yield its scratch volume", () => {
     assert.match(JSON.stringify(worker(cluster).spec.containers[0].env), ADVICE);
   });
 
-  it("leaves spare quota to the unfinished disk until an image needs it", async () => {
+  it("gets it back without an attempt once the quota has room for both", async () => {
     const cluster = await yielded();
     await setQuota(cluster, 3);
-    assert.deepEqual(scratchClaims(cluster), []);
+    assert.deepEqual(
+      [replacements(cluster), stateOf(vm(cluster)), scratchClaims(cluster)],
+      [2, "ImportInProgress", ["a-scratch"]],
+    );
+  });
+
+  for (const hasDataVolume of [true, false])
+    it(`leaves the room to ${hasDataVolume ? "a DataVolume" : "a PVC"} that still waits for quota, until an image needs it`, async () => {
+      const cluster = await withUploads({ a: 1 });
+      const isRejected = ({ metadata }) => metadata.name.startsWith("prime-");
+      const create = cluster.api.create.bind(cluster.api);
+      cluster.api.claimQuotas.set(TEAM, 3 * GIB);
+      // The disk gets its first PVC, asks for room for its prime, and then runs into a second quota.
+      cluster.api.create = (user, object) =>
+        isRejected(object) && scratchClaims(cluster).length === 0
+          ? Promise.reject(new ApiError(403, "Forbidden", "exceeded quota: second"))
+          : create(user, object);
+      if (hasDataVolume) await start(cluster, fromUrl("os"));
+      else {
+        await create(ADMIN, cdiObject("VolumeImportSource", TEAM, "os", fromUrl("os")));
+        const dataSourceRef = { apiGroup: GROUP, kind: "VolumeImportSource", name: "os" };
+        await create(ADMIN, applyPatch(claimIn(TEAM, "vm"), { spec: { dataSourceRef } }));
+      }
+      await cluster.settle(10);
+      await endAttempt(cluster, "failed");
+      assert.deepEqual([replacements(cluster), scratchClaims(cluster)], [1, []]);
+      await endAttempt(cluster, "lacking");
+      assert.deepEqual([replacements(cluster), scratchClaims(cluster)], [2, ["a-scratch"]]);
+    });
+
+  for (const [attempt, state] of [
+    ["idle", "ImportInProgress"],
+    ["failed", "ImportInProgress"],
+    ["lacking", "ErrExceededQuota"],
+  ])
+    it(`leaves an import ${state} if the quota was raised while a block upload was ${attempt} without it`, async () => {
+      const cluster = await withUploads({ a: 1.25 }, CSI_CLASS, TEAM, "Block", 2);
+      const [{ metadata }] = cluster.all("Pod");
+      cluster.workerStates.set(metadata.uid, attempt);
+      await setQuota(cluster, 4.5);
+      assert.equal(scratchClaims(cluster).length, 1);
+      await start(cluster, fromUrl("os"));
+      await cluster.settle(10);
+      assert.equal(stateOf(vm(cluster)), state);
+    });
+
+  it("does not try a pool again that it has yielded to a disk", async () => {
+    const cluster = await withUploads({ a: 1 });
+    cluster.model.provisioningError = () => (cluster.model.destroyed.length === 0 ? "no space left" : undefined);
+    await start(cluster, fromUrl("os"), LOCAL_CLASS);
+    await cluster.settle(10);
+    assert.deepEqual([replacements(cluster), stateOf(vm(cluster))], [1, "ImportInProgress"]);
+    assert.match(status(cluster), /the disk vm needed its space/);
+  });
+
+  it("does not take a provisioner's words about a quota for the namespace's quota", async () => {
+    const cluster = await yielded();
+    cluster.model.provisioningError = () => 'persistentvolumeclaims "infra" is forbidden: exceeded quota: host';
+    await setQuota(cluster, 9);
+    assert.equal(replacements(cluster), 3);
   });
 
   it("gets it back after a refusal as soon as the quota has room, and does not yield again", async () => {
     const cluster = await yielded();
-    await refuseImage(cluster);
+    await endAttempt(cluster, "lacking");
     assert.deepEqual([replacements(cluster), scratchClaims(cluster)], [1, []]);
     await setQuota(cluster, 3);
     assert.deepEqual([status(cluster), scratchClaims(cluster)], ["", ["a-scratch"]]);
@@ -205,16 +283,17 @@ describe("an upload that may yield its scratch volume", () => {
     assert.deepEqual([replacements(cluster), stateOf(vm(cluster, "third"))], [2, "ErrExceededQuota"]);
   });
 
-  it("tries a full pool once for each refusal, and when the disk is finished or deleted", async () => {
+  it("tries a full pool once for new quota, for each refusal, and when the disk is finished or deleted", async () => {
     const cluster = await yielded();
     cluster.model.provisioningError = () => "no space left";
     await setQuota(cluster, 9);
-    await refuseImage(cluster);
     assert.equal(replacements(cluster), 3);
+    await endAttempt(cluster, "lacking");
+    assert.equal(replacements(cluster), 5);
     assert.match(status(cluster), /the disk vm needed its quota or space, and /);
     cluster.model.imageFor = ({ metadata }) => (metadata.name.startsWith("importer") ? "image" : undefined);
     await cluster.settle(20);
-    assert.deepEqual([replacements(cluster), stateOf(vm(cluster, "a"))], [5, "UploadReady"]);
+    assert.deepEqual([replacements(cluster), stateOf(vm(cluster, "a"))], [7, "UploadReady"]);
     cluster.model.provisioningError = () => undefined;
     cluster.model.remove(vm(cluster));
     await cluster.settle(10);
@@ -223,9 +302,9 @@ describe("an upload that may yield its scratch volume", () => {
 
   it("keeps a worker that starts to receive just after it has answered", async () => {
     const cluster = await yielded();
-    await setQuota(cluster, 9);
+    cluster.workerStates.set(worker(cluster).metadata.uid, "lacking");
     cluster.isIdle = () => false;
-    await refuseImage(cluster);
+    await setQuota(cluster, 9);
     assert.equal(replacements(cluster), 1);
   });
 
@@ -249,7 +328,7 @@ describe("an upload that may yield its scratch volume", () => {
       const cluster = await withUploads({ a: 1 });
       cluster.workerStates.set(worker(cluster).metadata.uid, isBusyFirst ? "busy" : "failed");
       await addDisk(cluster, 2);
-      await refuseImage(cluster);
+      await endAttempt(cluster, "failed");
       assert.deepEqual([replacements(cluster), scratchClaims(cluster)], [0, ["a-scratch"]]);
     });
 
@@ -264,11 +343,10 @@ describe("an upload that may yield its scratch volume", () => {
     assert.equal(stateOf(vm(cluster)), "ImportInProgress");
   });
 
-  it("gets a first one after a refusal, if the quota had no room at its start", async () => {
+  it("gets a first one once the quota has room", async () => {
     const cluster = await withUploads({});
     assert.deepEqual(await addDisk(cluster, 2, UPLOAD), ["UploadReady"]);
     assert.match(messages(cluster), /has no scratch volume.*exceeded quota/);
-    cluster.workerStates.set(cluster.all("Pod")[0].metadata.uid, "failed");
     await setQuota(cluster, 3);
     assert.deepEqual(scratchClaims(cluster), ["vm-scratch"]);
   });

@@ -50,6 +50,8 @@ async function upgradedFrom(release: string, prepare: (cluster) => unknown = () 
     now: () => Date.parse(now),
   });
   await cluster.keyring.refresh();
+  // Before 0.10.0, an upload's worker has no route for retiring.
+  if (Number(release.split(".")[1]) < 10) cluster.isIdle = () => false;
   cluster.restart();
   await prepare(cluster);
   await cluster.settle();

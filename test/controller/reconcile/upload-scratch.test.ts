@@ -2,12 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { defined } from "../../../controller/api/defined.ts";
 import { ANNOTATIONS, NO_PROVISIONER } from "../../../controller/api/names.ts";
-import { ApiError } from "../../../controller/kube/api-error.ts";
 import { isUnschedulable } from "../../../controller/plan/common/pod/running-state.ts";
 import { hasScratch } from "../../../controller/plan/data-volume/worker/ending.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
-import { PVC, TEAM, claimIn, stateOf } from "../../support/cluster/simulation/objects.ts";
+import { PVC, TEAM, claimIn, configure, stateOf } from "../../support/cluster/simulation/objects.ts";
 import { IMMEDIATE, outcome, start, vm } from "../../support/cluster/simulation/one-disk.ts";
 import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
 
@@ -47,14 +46,8 @@ function addStaticVolume(storage) {
 
 const OBSTACLES = {
   "a quota": [
-    /^exceeded quota/,
-    ({ api }) => {
-      const create = api.create.bind(api);
-      api.create = (user, object) =>
-        object.kind === PVC && isScratch(object)
-          ? Promise.reject(new ApiError(403, "Forbidden", "exceeded quota: storage"))
-          : create(user, object);
-    },
+    /is forbidden: exceeded quota/,
+    ({ api }, className) => api.claimQuotas.set(TEAM, (className === LOCAL_CLASS ? 1 : 2) * 2 ** 30),
   ],
   "a class without filesystem volumes": [/^PVC .* only block/, (cluster) => failScratch(cluster, "only block")],
   "a provisioner that keeps retrying": [
@@ -114,6 +107,13 @@ describe("an upload's scratch volume", () => {
     assert.ok(hasScratch(worker(await waitingUpload(CSI_CLASS, addStaticVolume("100Mi")))));
   });
 
+  it("comes without an attempt once CDIConfig names a class other than that of the static volumes", async () => {
+    const cluster = await waitingUpload(CSI_CLASS, addStaticVolume("2Gi"));
+    await configure(cluster, { scratchSpaceStorageClass: WAITING_CSI_CLASS });
+    await cluster.settle();
+    assert.equal(cluster.all(PVC).find(isScratch).status.phase, "Bound");
+  });
+
   it("follows the annotation while the upload is idle", async () => {
     const cluster = await waitingUpload(LOCAL_CLASS);
     for (const [size, bytes] of [
@@ -137,9 +137,9 @@ describe("an upload's scratch volume", () => {
     [7e6, undefined, "typo", 7e6],
   ]) {
     it(`has ${bytes ?? 0} bytes for the default ${uploadScratchSize}, the size ${size} and the limit ${limit}`, async () => {
-      const configure = (one) => Object.assign(one, { settings: { ...one.settings, uploadScratchSize } }).restart();
+      const prepare = (one) => Object.assign(one, { settings: { ...one.settings, uploadScratchSize } }).restart();
       const annotations = defined({ [ANNOTATIONS.scratchSize]: size, [ANNOTATIONS.scratchLimit]: limit });
-      const cluster = await waitingUpload(CSI_CLASS, configure, annotations);
+      const cluster = await waitingUpload(CSI_CLASS, prepare, annotations);
       assert.equal(cluster.all(PVC).find(isScratch)?.spec.resources.requests.storage, bytes?.toString());
       await assertFinishes(cluster);
     });
@@ -152,7 +152,7 @@ describe("an upload's scratch volume", () => {
     ["none, if the quota allows none", undefined, 3e9, undefined],
   ]) {
     it(`has, for a client's estimate above the default, ${name}`, async () => {
-      const configure = (one) => {
+      const prepare = (one) => {
         Object.assign(one, { settings: { ...one.settings, uploadScratchSize } }).restart();
         one.api.claimQuotas.set(TEAM, quota);
         // The next worker then starts while the rejection of the larger PVC is still remembered.
@@ -160,7 +160,7 @@ describe("an upload's scratch volume", () => {
         one.onStep = () => one.model.now - now < 10_000 && (one.model.now = now);
       };
       const annotations = { [ANNOTATIONS.scratchEstimate]: "5G", [ANNOTATIONS.scratchLimit]: "5G" };
-      const cluster = await waitingUpload(CSI_CLASS, configure, annotations);
+      const cluster = await waitingUpload(CSI_CLASS, prepare, annotations);
       assert.equal(cluster.all(PVC).find(isScratch)?.spec.resources.requests.storage, bytes?.toString());
       await assertFinishes(cluster);
     });

@@ -14,9 +14,10 @@ import { WAIT_POLL_MS } from "../worker/start-worker.ts";
 import { readyAddress } from "../worker/transfer-pod.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { endOfOtherDisk } from "./other-disk.ts";
-import { changeRecord, recordOf } from "./scratch-record.ts";
+import { ON_SPARE_ROOM, changeRecord, recordOf } from "./scratch-record.ts";
 import { usualScratchSize } from "./scratch-size.ts";
-import { dependsOnWorker, scratchStateOf, stepFor } from "./scratch-state.ts";
+import { dependsOnWorker, provesNeed, scratchStateOf, stepFor } from "./scratch-state.ts";
+import type { ScratchStep } from "./scratch-state.ts";
 import { giveUpScratch, neverYields, wantedReason } from "./upload-scratch.ts";
 
 /** A client that is already waiting starts to send within this time, and so keeps the scratch volume. */
@@ -40,10 +41,10 @@ export function replaceIdleWorker(draft: DataVolumeDraft, claim: Claim, worker: 
   const { observed } = draft;
   const answer = observed.workerAnswer?.uid === worker.metadata.uid ? observed.workerAnswer : undefined;
   const step = answer === undefined ? "stay" : stepFor(scratchStateOf(observed), answer.state);
-  if (answer?.state === "failed") changeRecord(draft, claim, { isNeeded: true });
+  if (answer !== undefined && provesNeed(answer.state, worker)) changeRecord(draft, claim, { isNeeded: true });
   if (answer?.isRetired === true) {
     const reason = step === "yield" ? wantedReason(observed) : undefined;
-    if (reason === undefined) startAfresh(draft, claim, worker);
+    if (reason === undefined) startAfresh(draft, claim, worker, step);
     else giveUpScratch(draft, claim, worker, reason);
     return true;
   }
@@ -51,7 +52,8 @@ export function replaceIdleWorker(draft: DataVolumeDraft, claim: Claim, worker: 
   if (scratch !== undefined && isControlledBy(scratch, worker)) {
     if (answer?.state === "busy" || neverYields(draft.observed)) changeRecord(draft, scratch, { isInUse: true });
     // A disk that was refused has to ask again.
-    else if (step === "release") changeRecord(draft, scratch, { isInUse: false, wantedBy: undefined });
+    else if (step === "release")
+      changeRecord(draft, scratch, { isInUse: false, wantedBy: undefined, reason: undefined });
   }
   if (needsAnswer(draft.observed)) {
     const graceMs = graceLeftMs(draft.observed);
@@ -61,8 +63,9 @@ export function replaceIdleWorker(draft: DataVolumeDraft, claim: Claim, worker: 
 }
 
 /** Replaces the worker with one that asks for a scratch PVC. */
-function startAfresh(draft: DataVolumeDraft, claim: Claim, worker: Pod): void {
-  changeRecord(draft, claim, { wantedBy: recordOf(worker).wantedBy, retried: endOfOtherDisk(draft.observed) });
+function startAfresh(draft: DataVolumeDraft, claim: Claim, worker: Pod, step: ScratchStep): void {
+  const retried = endOfOtherDisk(draft.observed) ?? (step === "regain" ? ON_SPARE_ROOM : undefined);
+  changeRecord(draft, claim, { wantedBy: recordOf(worker).wantedBy, retried });
   removeWorker(draft, worker);
 }
 

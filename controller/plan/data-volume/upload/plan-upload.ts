@@ -64,9 +64,9 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   const request = currentRequest(draft.observed, claim);
   const metadata = workerMetadata(claim, target);
   const { reason, wantedBy, retried } = recordOf(claim);
-  const givenUp = reason === undefined ? {} : { reason, wantedBy, retried };
+  const givenUp = reason === undefined ? {} : { reason, wantedBy };
   const recorded = {
-    ...recordAnnotations(givenUp),
+    ...recordAnnotations({ ...givenUp, retried }),
     ...defined({ [ANNOTATIONS.scratchSize]: requestedScratchSize(draft.observed)?.toString() }),
   };
   startReceiver(draft, claim, {

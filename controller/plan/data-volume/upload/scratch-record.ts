@@ -11,13 +11,16 @@ import type { DataVolumeDraft } from "../draft.ts";
 
 const MAX_REASON_BYTES = 1024;
 
+/** The upload took room that became free, which may have been meant for another disk. */
+export const ON_SPARE_ROOM = "spare";
+
 /** `reason`, `wantedBy` and `retried` pass from one worker's pod to the next through the PVC to fill. */
 export interface ScratchRecord {
-  /** Why the upload has lost its scratch PVC, or has failed to get it. */
+  /** Why the upload has lost its scratch PVC, or has failed to get it. On the scratch PVC: why it is to lose it. */
   readonly reason?: string | undefined;
   /** The disk that asks for the room. It writes its name on the scratch PVC. */
   readonly wantedBy?: string | undefined;
-  /** What had become of that disk at the last try to get the PVC back. */
+  /** The occasion of the last try to get the PVC back: how that disk had ended, or else ON_SPARE_ROOM. */
   readonly retried?: string | undefined;
   /** On the PVC to fill: the client's estimate was refused, so the next worker asks for the default size. */
   readonly isReduced?: boolean;

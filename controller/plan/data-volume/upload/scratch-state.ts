@@ -2,11 +2,13 @@
  * The state of a ready upload's scratch PVC, and what each state does once the worker has said what it is doing.
  */
 import type { UploadState } from "../../../../importer/contract/transfer.ts";
+import type { Pod } from "../../../api/kube.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { hasScratch } from "../worker/ending.ts";
-import { endOfOtherDisk } from "./other-disk.ts";
+import { isAboutQuota } from "./no-scratch-text.ts";
+import { endOfOtherDisk, otherDiskLacksQuota } from "./other-disk.ts";
 import { recordOf } from "./scratch-record.ts";
 import { hasOtherSize } from "./scratch-size.ts";
 import { neverYields, noScratchReason, wantedReason } from "./upload-scratch.ts";
@@ -20,28 +22,38 @@ import { neverYields, noScratchReason, wantedReason } from "./upload-scratch.ts"
  */
 export type ScratchStep = "stay" | "release" | "yield" | "resize" | "regain";
 
-/** The columns are the worker's states. A busy worker always stays. */
+/**
+ * The columns are the worker's states, and a busy worker always stays. A row whose columns are all `stay` needs no
+ * question to the worker.
+ */
 const STEPS = {
   /** The upload has its PVC, and either keeps it or has not been asked for it. */
-  held: { idle: "stay", unknown: "stay", failed: "stay" },
+  held: { idle: "stay", unknown: "stay", failed: "stay", lacking: "stay" },
   /** Another disk asks for the room. */
-  wanted: { idle: "yield", unknown: "yield", failed: "stay" },
+  wanted: { idle: "yield", unknown: "yield", failed: "stay", lacking: "stay" },
   /** The worker was busy when a disk asked. */
-  inUse: { idle: "release", unknown: "stay", failed: "stay" },
+  inUse: { idle: "release", unknown: "stay", failed: "stay", lacking: "stay" },
   /** The chosen size is not the one that the worker started with. */
-  resized: { idle: "resize", unknown: "resize", failed: "resize" },
+  resized: { idle: "resize", unknown: "resize", failed: "resize", lacking: "resize" },
   /** A new worker would get no PVC either. */
-  off: { idle: "stay", unknown: "stay", failed: "stay" },
-  /** The upload has no PVC. Nothing tells whether a pool has room, so each failed attempt starts one try. */
-  missing: { idle: "stay", unknown: "stay", failed: "regain" },
-  /** The disk that took the room has finished or was deleted since the last try. */
-  freed: { idle: "regain", unknown: "regain", failed: "regain" },
+  off: { idle: "stay", unknown: "stay", failed: "stay", lacking: "stay" },
+  /** The disk that took the quota still waits for more. */
+  yielded: { idle: "stay", unknown: "stay", failed: "stay", lacking: "regain" },
+  /** The storage had no room. Nothing tells whether it has now, so each failed attempt starts one try. */
+  noStorage: { idle: "stay", unknown: "stay", failed: "regain", lacking: "regain" },
+  /** Only a quota can be in the way, or the disk that took the room has ended since the last try. */
+  due: { idle: "regain", unknown: "regain", failed: "regain", lacking: "regain" },
 } as const satisfies Record<string, Record<Exclude<UploadState, "busy">, ScratchStep>>;
 
 export type ScratchState = keyof typeof STEPS;
 
 export function stepFor(state: ScratchState, worker: UploadState): ScratchStep {
   return worker === "busy" ? "stay" : STEPS[state][worker];
+}
+
+/** Whether the upload keeps its PVC from now on: an attempt began with it, or was refused for lack of it. */
+export function provesNeed(state: UploadState, worker: Pod): boolean {
+  return state === "lacking" || (state === "failed" && hasScratch(worker));
 }
 
 export function dependsOnWorker(state: ScratchState): boolean {
@@ -59,6 +71,10 @@ export function scratchStateOf(observed: ObservedDataVolume): ScratchState {
     return isMarked && !neverYields(observed) ? "inUse" : "held";
   }
   if (noScratchReason(observed, claim) !== undefined) return "off";
+  const { reason, wantedBy, retried } = recordOf(worker);
   const end = endOfOtherDisk(observed);
-  return end !== undefined && end !== recordOf(worker).retried ? "freed" : "missing";
+  if (end !== undefined && end !== retried) return "due";
+  // Earlier releases did not record what the other disk lacked, so it may have been a pool's space.
+  if (reason === undefined ? wantedBy !== undefined : !isAboutQuota(reason)) return "noStorage";
+  return otherDiskLacksQuota(observed) && !recordOf(claim).isNeeded ? "yielded" : "due";
 }

@@ -102,8 +102,9 @@ export function giveUpScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod,
 export function wantedReason(observed: ObservedDataVolume): string | undefined {
   const { scratch, worker } = observed;
   if (scratch === undefined || worker === undefined || !isControlledBy(scratch, worker)) return undefined;
-  const { wantedBy, isInUse } = recordOf(scratch);
-  return wantedBy === undefined || isInUse === true || neverYields(observed) ? undefined : yieldReason(wantedBy);
+  const { wantedBy, reason, isInUse } = recordOf(scratch);
+  if (wantedBy === undefined || isInUse === true || neverYields(observed)) return undefined;
+  return reason ?? yieldReason(wantedBy, "quota or space");
 }
 
 /** Whether the upload keeps its scratch volume even while it is idle. */

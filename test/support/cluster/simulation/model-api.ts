@@ -141,13 +141,14 @@ export class ModelApi {
       throw new ApiError(403, "Forbidden", `pods "${name}" is forbidden: exceeded quota: ${namespace}`);
   }
 
-  #checkClaimQuota({ kind, metadata: { namespace }, spec }): void {
+  #checkClaimQuota({ kind, metadata: { namespace, name: claimName }, spec }): void {
     const claims = this.#model.ofKind<any>(kind).filter(({ metadata }) => metadata.namespace === namespace);
     const used = claims.reduce((sum, claim) => sum + requestedBytes(claim.spec), 0);
     const amounts = { requested: requestedBytes(spec), used, limited: this.claimQuotas.get(namespace) ?? Infinity };
     if (amounts.requested + used <= amounts.limited) return;
     const parts = Object.entries(amounts).map(([name, bytes]) => `${name}: requests.storage=${bytes}`);
-    throw new ApiError(403, "Forbidden", `exceeded quota: storage, ${parts.join(", ")}`);
+    const cause = `exceeded quota: storage, ${parts.join(", ")}`;
+    throw new ApiError(403, "Forbidden", `persistentvolumeclaims "${claimName}" is forbidden: ${cause}`);
   }
 
   #withDefaultClass(object) {
