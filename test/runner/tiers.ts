@@ -30,7 +30,7 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/formats/codecs/{skipped-zeros,xz/zero-blocks}.test.ts", "exhaustive"],
   ["test/{inputs,regressions,oracle,hostile}/**", "exhaustive"],
   ["test/importer/download/random-server.test.ts", "exhaustive"],
-  ["test/controller/{isolation,simulation,crashes,reconcile/storage-classes}.test.ts", "exhaustive"],
+  ["test/controller/{isolation,simulation,upload-simulation,crashes,reconcile/storage-classes}.test.ts", "exhaustive"],
   ["test/controller/plan/data-volume/{crash,clone/crash,hostile-annotations}.test.ts", "exhaustive"],
   ["test/{bench/corpus,cmd/bench/peers}.test.ts", "exhaustive"],
 ];
