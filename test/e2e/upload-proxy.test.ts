@@ -230,12 +230,20 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
-  it("answers the same 503 for an unreachable worker and for another PVC's worker", async () => {
+  it("holds no request for a ready worker that it cannot reach, and answers the same for another PVC's", async () => {
     await withUploadCluster(async (cluster) => {
+      cluster.proxyPort = 0;
+      await cluster.startProxy("--worker-wait=86400");
       cluster.createClaim(READY);
       const upload = async (): Promise<void> => {
         const { status, text } = await send(post(cluster, await cluster.token()), raw);
-        assert.deepEqual([status, text], [503, "the upload worker cannot be reached"]);
+        assert.deepEqual(
+          [status, text],
+          [
+            503,
+            `the upload worker cannot be reached on port ${cluster.workerPort}: check that NetworkPolicies let the upload proxy connect to its pod`,
+          ],
+        );
       };
       await upload();
       await withStubWorker(cluster, "another", (_, response) => response.end(), upload);

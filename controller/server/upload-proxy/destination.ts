@@ -59,7 +59,7 @@ export async function findDestination(
     if (!CONTENT_TYPES.includes(contentType)) throw invalidContentType(name, contentType, route);
     return { host, identity: workerIdentity("receiver", uid), isArchive: contentType === "archive", claim };
   }
-  throw new NoWorker("the PVC is not ready for an upload");
+  throw new NoWorker("starting", "the PVC is not ready for an upload");
 }
 
 /**

@@ -26,6 +26,7 @@ import type { UploadToken } from "../../pki/tokens.ts";
 import { ProxyCredentials } from "./credentials.ts";
 import type { CredentialPaths } from "./credentials.ts";
 import { authenticate, findDestination } from "./destination.ts";
+import type { Destination } from "./destination.ts";
 import { REQUEST_HEADERS, RESPONSE_HEADERS, forward } from "./forward.ts";
 import { holdRequest } from "./hold.ts";
 import { uploadPage } from "./page.ts";
@@ -162,8 +163,8 @@ class UploadProxy {
     const gone = new AbortController();
     if (response.closed) return;
     response.once("close", () => gone.abort());
-    const deliver = async (): Promise<void> => {
-      const destination = await findDestination(api, token, route, gone.signal);
+    const locate = (): Promise<Destination> => findDestination(api, token, route, gone.signal);
+    const deliver = async (destination: Destination): Promise<void> => {
       const isArchive = destination.isArchive && route.kind === "body" && request.method === "POST";
       const path = isArchive ? "/v1beta1/upload-archive" : requestPath(request);
       const upstream = { ...destination, port, path, secureContext: this.#credentials.clientContext };
@@ -174,7 +175,7 @@ class UploadProxy {
       if (event !== undefined) await this.#events.write(event, 0);
     };
     try {
-      await holdRequest(deliver, workerWait * 1000, gone.signal);
+      await holdRequest({ locate, deliver }, workerWait * 1000, gone.signal);
     } catch (error) {
       if (gone.signal.aborted) return log.info("the client disconnected", fields);
       const refusal = error instanceof HttpError ? error : new HttpError(503, "the PVC cannot be read");
