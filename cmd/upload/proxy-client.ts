@@ -11,10 +11,12 @@ import type { ProxyRoute } from "./proxy-route.ts";
 import { Outage, printable } from "./remote-error.ts";
 
 export interface TusRequest {
-  readonly method: "HEAD" | "POST" | "PATCH" | "DELETE";
+  readonly method: "GET" | "HEAD" | "POST" | "PATCH" | "DELETE";
   readonly id: string;
   readonly headers?: http.OutgoingHttpHeaders;
   readonly body?: Uint8Array;
+  /** The time for the whole request. Without it, only a silent connection ends the request. */
+  readonly timeoutMs?: number;
   /** Called with the length of each piece of the body that was written to the socket. */
   readonly onSent?: (length: number) => void;
 }
@@ -68,18 +70,19 @@ export class ProxyClient {
   }
 
   async #exchange(
-    { method, id, headers, body = new Uint8Array(0), onSent }: TusRequest,
+    { method, id, headers, body = new Uint8Array(0), onSent, timeoutMs }: TusRequest,
     token: string,
   ): Promise<TusResponse> {
     const { url } = this.#route;
     let request: http.ClientRequest | undefined;
+    let timer: NodeJS.Timeout | undefined;
     try {
       const access = await this.#route.access();
       const sending = (url.startsWith("https:") ? https : http).request(url + TUS_PATH + id, {
         method,
         agent: access.agent,
         signal: this.#signal,
-        timeout: IDLE_TIMEOUT_MS,
+        timeout: timeoutMs === undefined ? IDLE_TIMEOUT_MS : 0,
         headers: {
           ...access.headers,
           ...headers,
@@ -90,6 +93,10 @@ export class ProxyClient {
       });
       request = sending;
       limitConnectTime(sending);
+      if (timeoutMs !== undefined) {
+        const giveUp = (): void => void sending.destroy(new Outage("the upload proxy has not answered in time"));
+        timer = setTimeout(giveUp, Math.min(timeoutMs, IDLE_TIMEOUT_MS));
+      }
       let sent = 0;
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
         sending.on("response", resolve).on("error", reject);
@@ -111,6 +118,7 @@ export class ProxyClient {
       if (!CERTIFICATE_ERROR.test(String((error as NodeJS.ErrnoException).code))) throw new Outage(message);
       throw new TargetError("TARGET_DENIED", message, { remedy: "Pass its CA with --cacert." });
     } finally {
+      clearTimeout(timer);
       // After an early response, stop sending the body.
       if (request?.writableFinished === false) request.destroy();
     }

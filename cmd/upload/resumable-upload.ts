@@ -22,6 +22,9 @@ const FIRST_DELAY_MS = 100;
 /** Well below the time for which a finished worker keeps responding. */
 const MAX_DELAY_MS = 3000;
 
+/** However short the wait, the proxy gets the time to find that it cannot reach the worker, and to say so. */
+const MIN_ANSWER_MS = 15_000;
+
 /** Gives up on a worker that keeps losing the upload. */
 const MAX_STARTS = 5;
 
@@ -47,16 +50,32 @@ export class ResumableUpload {
   /** Resolves only when the worker has said that the disk is committed. */
   async run(): Promise<{ readonly bytesSent: number; readonly resumes: number }> {
     for (let isComplete = false; !isComplete;) {
+      let askedAt: number | undefined = performance.now();
       try {
+        await this.#requireWorker();
+        askedAt = undefined;
         isComplete = (await this.#synchronise()) || (await this.#sendRest());
       } catch (error) {
         if (!(error instanceof Outage)) throw error;
-        await this.#backOff(error);
+        await this.#backOff(error, askedAt ?? performance.now());
       }
     }
     // Lets the worker exit at once. It does so by itself a little later.
-    await this.#proxy.send({ method: "DELETE", id: this.#image.id }).catch(() => undefined);
+    await this.#proxy.send({ method: "DELETE", id: this.#image.id, timeoutMs: MIN_ANSWER_MS }).catch(() => undefined);
     return { bytesSent: this.#bytesSent, resumes: this.#resumes };
+  }
+
+  /**
+   * Asks for the tus options, which a worker answers at once however slow its volume is. So the wait can limit this
+   * request, and a refusal has a body with its reason, which that of a HEAD request lacks.
+   */
+  async #requireWorker(): Promise<void> {
+    const waitedMs = this.#outage === undefined ? 0 : performance.now() - this.#outage.since;
+    const timeoutMs = Math.max(MIN_ANSWER_MS, this.#settings.waitMs - waitedMs);
+    // The API server's service proxy forbids the method OPTIONS.
+    const headers = { "x-http-method-override": "OPTIONS" };
+    const response = await this.#proxy.send({ method: "GET", id: "", headers, timeoutMs });
+    if (response.status >= 500) throw this.#failure(response);
   }
 
   /** Queries the worker's offset, and creates the upload if needed. @returns whether it is complete */
@@ -142,11 +161,11 @@ export class ResumableUpload {
     );
   }
 
-  async #backOff(error: Outage): Promise<void> {
+  async #backOff(error: Outage, since: number): Promise<void> {
     const { waitMs, notify, signal } = this.#settings;
-    // A slow volume may hold a request up for any time.
+    // The worker has answered just before, and a slow volume may hold a request up for any time.
     if (error instanceof IdleTimeout) this.#outage = undefined;
-    const outage = (this.#outage ??= { since: performance.now(), delayMs: FIRST_DELAY_MS, told: "" });
+    const outage = (this.#outage ??= { since, delayMs: FIRST_DELAY_MS, told: "" });
     if (performance.now() + outage.delayMs - outage.since > waitMs) throw error;
     if (outage.told !== error.message) notify(`Retrying: ${error.message}`);
     outage.told = error.message;

@@ -236,6 +236,22 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
+  it("shows why the proxy cannot reach the worker", async () => {
+    await withUploadCluster(async (cluster) => {
+      cluster.createClaim({ [ANNOTATIONS.podReady]: "true", [ANNOTATIONS.uploadAddress]: "127.0.0.1" });
+      await fails(cluster, ["--wait=0", fileOf(cluster, image)], 1, /cannot be reached on port \d+: .*NetworkPolicies/);
+    });
+  });
+
+  it("gives up after --wait although the proxy holds its request", async () => {
+    await withUploadCluster(async (cluster) => {
+      Object.assign(cluster, { proxyPort: 0, uploadProxyURL: undefined });
+      await cluster.startProxy("--worker-wait=86400");
+      cluster.createClaim({ [ANNOTATIONS.podReady]: "true" });
+      await fails(cluster, ["--wait=5", fileOf(cluster, patterned)], 1, /^decant[^\n]* has not answered in time/);
+    });
+  });
+
   it("reports progress as JSON, and exits 130 on SIGINT", async () => {
     await withUploadCluster(async (cluster) => {
       const worker = await cluster.startWorker();
