@@ -19,7 +19,9 @@ import {
   TEAM_ACCOUNT,
   TENANT,
   cdiObject,
+  dataVolumeIn,
   fromClaim,
+  fromUrl,
   importOf,
   publish,
   recreateCron,
@@ -345,6 +347,45 @@ describe("an upgrade from 0.6.0", () => {
     assert.deepEqual(outcome(cluster, "waiting"), ["Succeeded", BASE]);
     assert.deepEqual(outcome(cluster, "full-pool"), ["Succeeded", `${TEAM} http://images.example.org/os`]);
     assert.doesNotMatch(JSON.stringify(cluster.find(PVC, TEAM, "full-pool")), /the pool is full/);
+  });
+});
+
+describe("an upgrade from 0.11.0", () => {
+  const scratchClaims = (cluster) =>
+    cluster
+      .all(PVC)
+      .flatMap(({ metadata }) => /^(.*)-scratch$/.exec(metadata.name)?.[1] ?? [])
+      .sort();
+  const upgraded = async () =>
+    await upgradedFrom("0.11.0", (cluster) => {
+      cluster.model.imageFor = () => undefined;
+      cluster.api.claimQuotas.set(TEAM, 10 * 2 ** 30);
+      cluster.isIdle = ({ metadata }) => metadata.name !== "cdi-upload-receiving";
+    });
+
+  it("replaces no worker, and lets no disk take the scratch volume of a busy or failed attempt", async () => {
+    const cluster = await upgraded();
+    assert.doesNotMatch(cluster.writes.join(), /Pod|PersistentVolume/);
+    await cluster.api.create(ADMIN, dataVolumeIn(TEAM, "new", fromUrl("os")));
+    await cluster.settle(10);
+    assert.deepEqual(
+      [outcome(cluster, "new")[0], scratchClaims(cluster)],
+      ["ErrExceededQuota", ["receiving", "retrying"]],
+    );
+  });
+
+  it("gives new quota to an upload that had none, and returns a yielded volume when the other disk ends", async () => {
+    const cluster = await upgraded();
+    cluster.api.claimQuotas.clear();
+    await cluster.settle();
+    assert.deepEqual(scratchClaims(cluster), ["over-quota", "receiving", "retrying"]);
+    cluster.model.remove(cluster.find("DataVolume", TEAM, "importing"));
+    await cluster.settle();
+    const names = ["over-quota", "receiving", "retrying", "yielded"];
+    assert.deepEqual(scratchClaims(cluster), names);
+    cluster.model.imageFor = () => "image";
+    await cluster.settle();
+    for (const name of names) assert.deepEqual(outcome(cluster, name), ["Succeeded", "image"]);
   });
 });
 
