@@ -38,7 +38,7 @@ const CLASS_RESOURCE = /^(.+)\.storageclass\.storage\.k8s\.io\//;
 /** CSI's status code for a full pool, and the words of the scheduler and of drivers that use another code. */
 const NO_SPACE = /ResourceExhausted|\bspace\b|capacity|free storage|insufficient (?:storage|free)/i;
 
-const MAX_NAMED_CLAIMS = 5;
+const MAX_NAMED_UPLOADS = 5;
 
 /** Asks for as few scratch volumes as will do, and for none if the disk would still not fit. */
 export function requestScratchVolumes(draft: DataVolumeDraft): void {
@@ -60,10 +60,10 @@ export function requestScratchVolumes(draft: DataVolumeDraft): void {
 
 /** A sentence for the status of a disk that lacks quota or space. */
 export function scratchHoldersText(observed: ObservedDataVolume): string | undefined {
-  const names = (shortageOf(observed)?.holders ?? []).map(({ metadata }) => metadata.name).sort();
+  const names = (shortageOf(observed)?.holders ?? []).flatMap((claim) => uploadName(claim, observed) ?? []).sort();
   if (names.length === 0) return undefined;
-  const list = names.slice(0, MAX_NAMED_CLAIMS).join(", ") + (names.length > MAX_NAMED_CLAIMS ? " and more" : "");
-  return `Uploads hold scratch space in PVC ${list}. If the wait lasts, finish those uploads. Or annotate an upload's DataVolume with ${ANNOTATIONS.scratchSize}=0 and delete its pod, which discards what it has received`;
+  const list = names.slice(0, MAX_NAMED_UPLOADS).join(", ") + (names.length > MAX_NAMED_UPLOADS ? " and more" : "");
+  return `These uploads hold scratch space: ${list}. If the wait lasts, finish them. Or annotate an upload's DataVolume with ${ANNOTATIONS.scratchSize}=0 and delete its pod, which discards what it has received`;
 }
 
 /** Whether a provisioner's lack of space may end, because another upload's scratch volume may go. */
@@ -130,6 +130,13 @@ function neededToFinish(observed: ObservedDataVolume, amount: number, resource: 
 function isReservedForBlockVolume(scratch: Claim, observed: ObservedDataVolume): boolean {
   const { worker, filled } = uploadOf(scratch, observed);
   return filled?.spec.volumeMode === "Block" && recordOf(worker).retried !== ON_SPARE_ROOM;
+}
+
+/** The name of the upload's DataVolume or target PVC; undefined once its worker is gone. */
+function uploadName(scratch: Claim, observed: ObservedDataVolume): string | undefined {
+  const { filled } = uploadOf(scratch, observed);
+  const owner = filled && controllerOf(filled);
+  return owner?.kind === scratch.kind ? owner.name : filled?.metadata.name;
 }
 
 /** The worker that owns a scratch PVC, and the PVC that it fills. */

@@ -161,7 +161,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
     });
   });
 
-  it("go on under a quota without room for scratch space, and name the quota when they refuse an image", async () => {
+  it("go on under a quota without room for scratch space, name the quota when they refuse an image, and take new quota without an attempt", async () => {
     await withUploader(cluster, async (user) => {
       const quota = ["-n", user.imports.namespace, "quota", "two"];
       await cluster.kubectl(["create", ...quota, "--hard=persistentvolumeclaims=2"]);
@@ -172,6 +172,19 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
       assert.match(refusal, /needs a temporary file.*no scratch volume: .*exceeded quota: two.* 400$/);
       await uploadAsVirtctl(user, "disk", image);
       await user.assertHolds("disk", patterned);
+
+      // The finished disk has one PVC, and the next upload needs two besides its scratch PVC.
+      const raise = (count: number): Promise<string> =>
+        cluster.kubectl(["patch", ...quota, "-p", `{"spec":{"hard":{"persistentvolumeclaims":"${count}"}}}`]);
+      await raise(3);
+      await createDataVolume(user, "next", { storage: storageOf(CSI_IMMEDIATE, "Block") });
+      await untilReady(user, "next");
+      await raise(4);
+      await user.imports.untilClaim(`${await user.imports.primeName("next")}-scratch`);
+      await untilReady(user, "next");
+      const resized = resizedQcow2(user);
+      await uploadAsVirtctl(user, "next", fs.readFileSync(resized.file));
+      await user.assertHolds("next", resized.disk);
     });
   });
 
@@ -196,7 +209,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
       const resized = resizedQcow2(user);
       const sendResized = async (): Promise<string> =>
         await post(user, await tokenFor(user, "idle"), fs.readFileSync(resized.file));
-      assert.match(await sendResized(), /the disk third needed.*let that disk finish.* 400$/);
+      assert.match(await sendResized(), /the disk third needed its quota .*let it finish.* 400$/);
       await cluster.kubectl(["patch", ...quota, "-p", '{"spec":{"hard":{"requests.storage":"2Gi"}}}']);
       await imports.untilClaim("idle-scratch");
       await untilReady(user, "idle");

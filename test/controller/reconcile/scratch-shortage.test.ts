@@ -110,7 +110,13 @@ describe("a disk that lacks quota", () => {
   it("takes none if it would still not fit, and names them", async () => {
     const cluster = await withUploads({ a: 1, b: 3 });
     assert.deepEqual(await addDisk(cluster, 2), ["ErrExceededQuota", "a-scratch", "b-scratch"]);
-    assert.match(messages(cluster), /exceeded quota.*scratch space in PVC a-scratch, b-scratch/);
+    assert.match(messages(cluster), /exceeded quota.*These uploads hold scratch space: a, b\./);
+  });
+
+  it("names an upload that fills a prime by its DataVolume", async () => {
+    const cluster = await withUploads({ a: 1 }, CSI_CLASS);
+    await addDisk(cluster, 2);
+    assert.match(messages(cluster), /These uploads hold scratch space: a\./);
   });
 
   it("passes over a worker that has received data", async () => {
@@ -204,7 +210,18 @@ describe("an upload that may yield its scratch volume", () => {
   it("names the disk and the remedy to its worker and in its status", async () => {
     const cluster = await yielded();
     assert.match(status(cluster), ADVICE);
-    assert.match(JSON.stringify(worker(cluster).spec.containers[0].env), ADVICE);
+    assert.match(
+      JSON.stringify(worker(cluster).spec.containers[0].env),
+      /the disk vm needed its quota \(if that disk is unfinished, let it finish/,
+    );
+  });
+
+  it("no longer advises to wait for a disk that has finished", async () => {
+    const cluster = await withUploads({ a: 2 });
+    assert.deepEqual(await addDisk(cluster, 3, { source: { blank: {} } }), ["ImportInProgress"]);
+    cluster.model.imageFor = ({ metadata }) => (metadata.name.startsWith("importer") ? "image" : undefined);
+    await cluster.settle(10);
+    assert.match(status(cluster), /the disk vm needed its quota \(add quota or space/);
   });
 
   it("gets it back without an attempt once the quota has room for both", async () => {
@@ -371,7 +388,7 @@ for (const className of [CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS]) {
     it("takes nothing for another cause, or from another namespace", async () => {
       for (const cluster of [await fail("no such Secret in the namespace"), await fail("no space left", GOLDEN)]) {
         assert.deepEqual(cluster.model.destroyed, []);
-        assert.doesNotMatch(messages(cluster), /Uploads hold/);
+        assert.doesNotMatch(messages(cluster), /uploads hold/);
       }
     });
   });

@@ -19,7 +19,7 @@ import type { StatusView } from "./status-view.ts";
 export function conditionsOf(view: StatusView, phase: DataVolumePhase): readonly Condition[] {
   let bound = boundCondition(view, phase);
   let running = runningCondition(view, phase);
-  const noScratch = noScratchStatus(view.observed.worker);
+  const noScratch = noScratchStatus(view.observed);
   if (noScratch !== undefined) running = withSentence(running, noScratch);
   const holders = scratchHoldersText(view.observed);
   if (holders !== undefined) {

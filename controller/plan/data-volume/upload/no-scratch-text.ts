@@ -1,12 +1,15 @@
 /** Says why an upload has no scratch volume, in its worker's refusals and in its status. */
-import type { Pod } from "../../../api/kube.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { truncate } from "../../../api/truncate.ts";
+import type { ObservedDataVolume } from "../observed.ts";
 import { readyAddress } from "../worker/transfer-pod.ts";
+import { endOfOtherDisk } from "./other-disk.ts";
 import { recordOf } from "./scratch-record.ts";
 import type { ScratchRecord } from "./scratch-record.ts";
 
 const MAX_NAME_BYTES = 253;
+
+const MAKE_ROOM = `add quota or space, or set a smaller ${ANNOTATIONS.scratchSize}`;
 
 /** It is anchored, because a provisioner's error may quote a quota of another cluster, which no dry run checks. */
 const ABOUT_QUOTA = /^persistentvolumeclaims "\S+" is forbidden: exceeded quota:|^the disk \S+ needed its quota$/;
@@ -21,15 +24,23 @@ export function isAboutQuota(reason: string): boolean {
   return ABOUT_QUOTA.test(reason);
 }
 
-/** Takes a worker's record, and returns undefined unless that worker has given up its scratch volume. */
-export function givenUpText({ reason, wantedBy: disk }: ScratchRecord): string | undefined {
-  if (disk === undefined) return reason;
-  const isYield = reason?.startsWith(`the disk ${disk} `) === true;
-  const cause = [isYield ? undefined : yieldReason(disk, "quota or space"), reason].filter(Boolean).join(", and ");
-  return `${cause} (let that disk finish; if the room is still lacking, add quota or space, or set a smaller ${ANNOTATIONS.scratchSize})`;
+/** For the worker's refusals. Its text is fixed when its pod is created, so the remedy holds whatever the other disk does. */
+export function refusalReason(record: ScratchRecord): string | undefined {
+  return givenUpText(record, `if that disk is unfinished, let it finish; otherwise ${MAKE_ROOM}`);
 }
 
-export function noScratchStatus(worker: Pod | undefined): string | undefined {
-  const text = readyAddress(worker) && givenUpText(recordOf(worker));
-  return text ? `The upload has no scratch volume, which some images need: ${text}` : undefined;
+export function noScratchStatus(observed: ObservedDataVolume): string | undefined {
+  const { worker } = observed;
+  if (readyAddress(worker) === undefined) return undefined;
+  const remedy = endOfOtherDisk(observed) === undefined ? `let that disk finish, ${MAKE_ROOM}` : MAKE_ROOM;
+  const text = givenUpText(recordOf(worker), remedy);
+  return text && `The upload has no scratch volume, which some images need: ${text}`;
+}
+
+/** Undefined unless the worker has given up its scratch volume. @param remedy applies if another disk took the room */
+function givenUpText({ reason, wantedBy: disk }: ScratchRecord, remedy: string): string | undefined {
+  if (disk === undefined) return reason;
+  const isYield = reason?.startsWith(`the disk ${disk} `) === true;
+  const causes = [isYield ? undefined : yieldReason(disk, "quota or space"), reason];
+  return `${causes.filter(Boolean).join(", and ")} (${remedy})`;
 }

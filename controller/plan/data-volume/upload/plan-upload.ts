@@ -27,7 +27,7 @@ import {
 } from "../worker/transfer-pod.ts";
 import { isWorkerOf } from "../worker/worker-removal.ts";
 import { replaceIdleWorker } from "./idle-worker.ts";
-import { givenUpText } from "./no-scratch-text.ts";
+import { refusalReason } from "./no-scratch-text.ts";
 import { recordAnnotations, recordOf } from "./scratch-record.ts";
 import { requestedScratchSize } from "./scratch-size.ts";
 import { noScratchReason, planUploadScratch } from "./upload-scratch.ts";
@@ -79,7 +79,7 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
       env: [
         { name: "IMPORTER_SOURCE", value: "upload" },
         ...targetEnvironment(claim, request, cluster),
-        ...(noScratch === undefined ? [] : [envVar("DECANT_NO_SCRATCH_REASON", givenUpText(givenUp) ?? noScratch)]),
+        ...(noScratch === undefined ? [] : [envVar("DECANT_NO_SCRATCH_REASON", refusalReason(givenUp) ?? noScratch)]),
       ],
       ports: [{ name: "upload", containerPort: TRANSFER_PORT, protocol: "TCP" }],
       readinessProbe: readinessProbe("https"),
