@@ -210,6 +210,22 @@ describe("a POST to the upload worker", options, () => {
     });
   });
 
+  it("that fills a volume is told which one", { skip: requireMounts() }, async () => {
+    await withTransferSite(async (site) => {
+      await withTmpfs(MIB, async (small) => {
+        const refusal = async (place: object, body: Buffer): Promise<string> => {
+          const { status, headers, text } = await send((await site.upload(site.place(place))).endpoint, body);
+          return `${status} ${String(headers["x-decant-error"])} ${text}`;
+        };
+        assert.match(
+          await refusal({ scratch: small }, dataFirst(800)),
+          /^400 TARGET_NO_SPACE Saving stream failed: the scratch volume is too small: cannot .*scratch-size/,
+        );
+        assert.match(await refusal({ data: small }, raw), /^400 TARGET_\w+ Saving stream failed: effective image size/);
+      });
+    });
+  });
+
   it("refuses a part of a file, which would pass for a raw disk", async () => {
     await withTransferSite(async (site) => {
       const { endpoint } = await site.upload();

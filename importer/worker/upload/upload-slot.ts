@@ -8,7 +8,7 @@ import type { UploadState } from "../../contract/transfer.ts";
 import type { Report } from "../../processor/report.ts";
 import type { Worker } from "../worker.ts";
 import type { UploadRequest } from "./convert-upload.ts";
-import { SourceError } from "../../errors.ts";
+import { SourceError, TargetError } from "../../errors.ts";
 import { readConfig } from "../../contract/config.ts";
 import { ScratchLacking, convertUpload } from "./convert-upload.ts";
 import { archiveAdvice, sizeToRequest } from "../../contract/failure-text.ts";
@@ -34,7 +34,7 @@ export interface UploadSession {
 /** The error codes that the client can fix, which get status 400. */
 const CLIENT_ERRORS = /^(?:FORMAT_|SOURCE_|USAGE|TARGET_TOO_SMALL|TARGET_NO_SPACE)/;
 const CAPACITY_ERRORS: readonly ErrorCode[] = ["TARGET_TOO_SMALL", "TARGET_NO_SPACE"];
-/** CDI's tests search the response and the log for this. */
+/** CDI's tests search the response and the log for this when the disk's volume is too small. */
 const TOO_LARGE = "effective image size is larger than the reported available storage";
 
 /** A retired worker accepts uploads again after this time, in case the controller has failed to delete its pod. */
@@ -94,7 +94,7 @@ export class UploadSlot {
     const previous = this.current;
     previous?.feed.fail(new SourceError("SOURCE_TRUNCATED", "the upload was replaced by a new one"));
 
-    const { env, log } = this.#worker;
+    const { env, log, paths } = this.#worker;
     const feed = new UploadFeed(readConfig(env).stallMs);
     const convert = async (): Promise<HttpError | undefined> => {
       await previous?.outcome;
@@ -105,11 +105,11 @@ export class UploadSlot {
         this.#completion.resolve();
         return undefined;
       } catch (error) {
-        const fields = CAPACITY_ERRORS.includes(errorCode(error)) ? { summary: TOO_LARGE } : {};
-        log.error("the upload failed; waiting for another", error, fields);
+        const summary = capacitySummary(error, paths.scratch);
+        log.error("the upload failed; waiting for another", error, summary === undefined ? {} : { summary });
         session.hasFailed = true;
         this.#hasLackedScratch ||= error instanceof ScratchLacking;
-        return failureResponse(error);
+        return failureResponse(error, summary);
       } finally {
         feed.close();
       }
@@ -134,12 +134,18 @@ export async function requireSuccess({ outcome }: UploadSession): Promise<void> 
   if (failure !== undefined) throw failure;
 }
 
+/** Says which volume is too small, if one is. */
+function capacitySummary(error: unknown, scratchFolder: string): string | undefined {
+  if (!(error instanceof TargetError) || !CAPACITY_ERRORS.includes(error.code)) return undefined;
+  return error.context.path?.endsWith(scratchFolder) === true ? "the scratch volume is too small" : TOO_LARGE;
+}
+
 /** The response to a failed conversion. Its message begins with the same words as CDI's. */
-function failureResponse(error: unknown): HttpError {
+function failureResponse(error: unknown, summary: string | undefined): HttpError {
   const code = errorCode(error);
   // The pod is being replaced, so the client should retry.
   if (code === "INTERRUPTED") return new HttpError(503, "the upload worker is stopping");
-  const capacity = CAPACITY_ERRORS.includes(code) ? `${TOO_LARGE}: ` : "";
+  const capacity = summary === undefined ? "" : `${summary}: `;
   const size = sizeToRequest(error);
   const advice =
     size === undefined ? "" : `raise the DataVolume's size to at least ${size}, then delete its PVC and upload again: `;
