@@ -14,12 +14,27 @@ export function scratchAnnotations(chosen: number | undefined, maxSpill: number 
   return { [ANNOTATIONS.scratchLimit]: size, [ANNOTATIONS.scratchEstimate]: size };
 }
 
-export function scratchWarning(granted: number | undefined, maxSpill: number): string | undefined {
+/** The scratch space of a ready upload. */
+export interface GrantedScratch {
+  readonly bytes: number;
+  /** The worker's name. */
+  readonly pod: string;
+  /** Why the worker has none, if that is known. */
+  readonly cause: string | undefined;
+}
+
+/** An interrupted upload is not idle, so only deleting its pod applies the remedy. */
+export function scratchWarning(granted: GrantedScratch | undefined, maxSpill: number): string | undefined {
   const wanted = filesystemFor(maxSpill);
-  if (granted === undefined || granted >= wanted) return undefined;
+  if (granted === undefined || granted.bytes >= wanted) return undefined;
+  const { bytes, pod, cause = "its DataVolume's status or annotations may say why" } = granted;
   const size = `${wanted / MIB}Mi`;
+  const [has, remedy] =
+    bytes === 0
+      ? [`none: ${cause}`, "correct that cause"]
+      : [`${Math.floor(bytes / MIB)}Mi`, `make room, annotate the upload with ${ANNOTATIONS.scratchSize}=${size},`];
   return (
-    `Warning: the image may need ${size} of scratch space, but the upload has ${granted === 0 ? "none" : `${Math.floor(granted / MIB)}Mi`}; trying anyway. ` +
-    `A quota, the storage or a setting limits it. If the upload fails, make room and annotate it with ${ANNOTATIONS.scratchSize}=${size}`
+    `Warning: the image may need ${size} of scratch space, but the upload has ${has}. ` +
+    `Trying anyway; to start again with more, ${remedy} and delete the pod ${pod}`
   );
 }

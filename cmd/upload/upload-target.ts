@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { keyOf } from "../../controller/api/action.ts";
 import type { DataVolume } from "../../controller/api/cdi.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
-import type { AccessMode, Claim, VolumeMode } from "../../controller/api/kube.ts";
+import type { AccessMode, Claim, Pod, VolumeMode } from "../../controller/api/kube.ts";
 import { annotationsOf, isTerminating } from "../../controller/api/metadata.ts";
 import { ANNOTATIONS, API_VERSION, GROUP } from "../../controller/api/names.ts";
 import { ApiClient } from "../../controller/kube/api-client.ts";
@@ -13,12 +13,13 @@ import { apiErrorOf } from "../../controller/kube/api-error.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { sendRequest, readText } from "../../controller/kube/http-exchange.ts";
 import { requestedBytes } from "../../controller/plan/data-volume/target/claim-size.ts";
-import { scratchName } from "../../controller/plan/data-volume/worker/object-name.ts";
+import { scratchName, workerName } from "../../controller/plan/data-volume/worker/object-name.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { TargetError, UsageError } from "../../importer/errors.ts";
 import { Outage, clusterError, printable } from "./remote-error.ts";
 import { scratchAnnotations } from "./scratch-space.ts";
+import type { GrantedScratch } from "./scratch-space.ts";
 
 export interface StorageFlags {
   readonly size?: number;
@@ -145,15 +146,20 @@ export class UploadTarget {
     );
   }
 
-  /** The bytes of a ready upload's scratch PVC, or 0 for none. Undefined if it cannot be read, which stops no upload. */
-  async scratchSpace(): Promise<number | undefined> {
+  /** Undefined if it cannot be read, which stops no upload. */
+  async scratchSpace(): Promise<GrantedScratch | undefined> {
     try {
       const { claim } = await this.#read();
-      const name = scratchName(annotationsOf(claim)[ANNOTATIONS.prime] ?? this.#name);
-      const scratch = (await this.#api.find(CACHED_KINDS.PersistentVolumeClaim, name, this.#namespace)) as
-        | Claim
-        | undefined;
-      return scratch === undefined || isTerminating(scratch) ? 0 : requestedBytes(scratch.spec);
+      const filled = annotationsOf(claim)[ANNOTATIONS.prime] ?? this.#name;
+      const pod = workerName(filled, "upload");
+      const scratch = (await this.#api.find(
+        CACHED_KINDS.PersistentVolumeClaim,
+        scratchName(filled),
+        this.#namespace,
+      )) as Claim | undefined;
+      if (scratch === undefined || isTerminating(scratch))
+        return { bytes: 0, pod, cause: await this.#noScratchCause(pod) };
+      return { bytes: requestedBytes(scratch.spec), pod, cause: undefined };
     } catch {
       return undefined;
     }
@@ -188,6 +194,15 @@ export class UploadTarget {
     }
   }
 
+  /** The cause that the worker would give in a refusal. The user may lack the permission to read pods. */
+  async #noScratchCause(name: string): Promise<string | undefined> {
+    const pod = (await this.#api.find(CACHED_KINDS.Pod, name, this.#namespace).catch(() => undefined)) as
+      | Pod
+      | undefined;
+    const cause = pod?.spec.containers[0]?.env?.find((variable) => variable.name === "DECANT_NO_SCRATCH_REASON")?.value;
+    return cause && printable(cause);
+  }
+
   async #until(goal: string, isReached: (objects: Objects) => boolean): Promise<void> {
     const { waitMs, notify, signal } = this.#waiting;
     const deadline = performance.now() + waitMs;
@@ -199,9 +214,9 @@ export class UploadTarget {
       if (!(objects instanceof Error) && isReached(objects)) return;
       const state = objects instanceof Error ? objects.message : describe(objects);
       if (performance.now() > deadline || (!(objects instanceof Error) && hasFailed(objects))) {
-        throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}: ${state}`);
+        throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`);
       }
-      if (state !== told) notify(`Waiting: ${state}`);
+      if (state !== told && state !== "") notify(`Waiting: ${state}`);
       told = state;
     }
   }
@@ -228,8 +243,10 @@ function hasFailed({ dataVolume, claim }: Objects): boolean {
 function describe({ dataVolume, claim }: Objects): string {
   if (dataVolume === undefined) return claim === undefined ? "it was deleted" : printable(`PVC ${claim.status?.phase}`);
   const { phase, conditions = [] } = dataVolume.status ?? {};
-  const reasons = new Set(conditions.flatMap(({ status, message }) => (status !== "True" && message) || []));
-  return printable([phase || "Pending", ...reasons].join("; "));
+  // A running worker's phase and advice are for a user who has yet to upload, and name no cause of a wait.
+  const causes = conditions.filter(({ status, reason }) => status !== "True" && reason !== "TransferRunning");
+  const texts = [phase === "UploadReady" ? "" : phase || "Pending", ...causes.map(({ message }) => message)];
+  return printable([...new Set(texts)].filter(Boolean).join("; "));
 }
 
 /** JSON.parse's own error would quote the token. */

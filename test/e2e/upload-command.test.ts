@@ -142,14 +142,25 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  for (const [size, output] of [
-    ["300Mi", /^Uploaded/],
-    ["100Mi", /^Warning: the image may need 300Mi of scratch space, but the upload has 100Mi.*\nUploaded/],
-    [undefined, /^Warning: .* has none.*scratch-size=300Mi\nUploaded/],
+  for (const [size, cause, output] of [
+    ["300Mi", undefined, /^Uploaded/],
+    [
+      "100Mi",
+      undefined,
+      /^Warning: the image may need 300Mi of scratch space, but the upload has 100Mi.*scratch-size=300Mi, and delete the pod cdi-upload-prime\nUploaded/,
+    ],
+    [
+      undefined,
+      "static volumes",
+      /^Warning: .* has none: static volumes\. .*correct that cause and delete the pod cdi-upload-prime\nUploaded/,
+    ],
+    [undefined, undefined, /^Warning: .* has none: its DataVolume's status.*\nUploaded/],
   ] as const) {
-    it(`warns only of too little scratch space, and still uploads: ${size ?? "none"}`, async () => {
+    it(`warns only of too little scratch space, and still uploads: ${size ?? cause ?? "none"}`, async () => {
       await withUploadCluster(async (cluster) => {
         cluster.createClaim({ [ANNOTATIONS.prime]: "prime" });
+        const containers = [{ env: [{ name: "DECANT_NO_SCRATCH_REASON", value: cause }] }];
+        if (cause !== undefined) cluster.pod = { metadata: { name: "cdi-upload-prime" }, spec: { containers } };
         if (size !== undefined) Object.assign(cluster, { claimSize: size }).createClaim({}, "prime-scratch");
         await cluster.startWorker();
         const { stderr } = await cluster.decant("upload", "--progress=none", fileOf(cluster, image), NAME).ended;
@@ -157,6 +168,22 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       });
     });
   }
+
+  it("gives no advice on the size while it waits for a finished upload to be marked", async () => {
+    await withUploadCluster(async (cluster) => {
+      const conditions = [
+        { type: "Bound", status: "False", reason: "Pending", message: "PVC disk Pending" },
+        { type: "Ready", status: "False", reason: "TransferRunning", message: "raise the size and delete PVC disk" },
+      ];
+      cluster.dataVolume = { spec: { source: { upload: {} } }, status: { phase: "UploadReady", conditions } };
+      await cluster.startWorker();
+      const client = cluster.decant("upload", fileOf(cluster, patterned), NAME);
+      await until(() => client.log().includes("Waiting"));
+      cluster.dataVolume["status"] = { phase: "Succeeded" };
+      const { status, stderr } = await client.ended;
+      assert.deepEqual([status, stderr.match(/^Waiting.*/gm)], [0, ["Waiting: PVC disk Pending"]]);
+    });
+  });
 
   it("does not send holes", async () => {
     await withUploadCluster(async (cluster) => {

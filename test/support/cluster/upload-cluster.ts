@@ -55,6 +55,7 @@ export class UploadCluster {
   env: Record<string, string> = {};
   readonly #claims = new Map<string, StubClaim>();
   dataVolume: Record<string, any> | undefined;
+  pod: Record<string, any> | undefined;
   /** Called when a client has created or patched the DataVolume. */
   onDataVolume: () => Promise<unknown> = () => this.startWorker();
   uploadProxyURL: string | undefined;
@@ -194,6 +195,8 @@ export class UploadCluster {
         });
       case `GET datavolumes/${NAME}`:
         return send(dataVolume && { status: { phase }, ...dataVolume });
+      case `GET pods/${this.pod?.metadata.name}`:
+        return send(this.pod);
       case "POST datavolumes":
         this.dataVolume = (await json(request)) as object;
         send(this.dataVolume, 201);
