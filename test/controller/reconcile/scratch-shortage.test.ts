@@ -282,13 +282,6 @@ describe("an upload that may yield its scratch volume", () => {
     assert.match(status(cluster), /the disk vm needed its space/);
   });
 
-  it("does not take a provisioner's words about a quota for the namespace's quota", async () => {
-    const cluster = await yielded();
-    cluster.model.provisioningError = () => 'persistentvolumeclaims "infra" is forbidden: exceeded quota: host';
-    await setQuota(cluster, 9);
-    assert.equal(replacements(cluster), 3);
-  });
-
   it("gets it back after a refusal as soon as the quota has room, and does not yield again", async () => {
     const cluster = await yielded();
     await endAttempt(cluster, "lacking");

@@ -114,6 +114,13 @@ describe("an upload's scratch volume", () => {
     assert.equal(cluster.all(PVC).find(isScratch).status.phase, "Bound");
   });
 
+  it("is not tried again for a provisioner's error that quotes a quota", async () => {
+    const error = 'persistentvolumeclaims "infra" is forbidden: exceeded quota: host';
+    const cluster = await waitingUpload(CSI_CLASS, (one) => failScratch(one, error));
+    const pods = cluster.model.created.filter((one) => one.startsWith("Pod"));
+    assert.deepEqual([pods.length, reasonOf(cluster).endsWith(error)], [2, true]);
+  });
+
   it("follows the annotation while the upload is idle", async () => {
     const cluster = await waitingUpload(LOCAL_CLASS);
     for (const [size, bytes] of [

@@ -76,5 +76,5 @@ export function scratchStateOf(observed: ObservedDataVolume): ScratchState {
   if (end !== undefined && end !== retried) return "due";
   // Earlier releases did not record what the other disk lacked, so it may have been a pool's space.
   if (reason === undefined ? wantedBy !== undefined : !isAboutQuota(reason)) return "noStorage";
-  return otherDiskLacksQuota(observed) && !recordOf(claim).isNeeded ? "yielded" : "due";
+  return otherDiskLacksQuota(observed) ? "yielded" : "due";
 }
