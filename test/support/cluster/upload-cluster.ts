@@ -55,7 +55,7 @@ export class UploadCluster {
   env: Record<string, string> = {};
   readonly #claims = new Map<string, StubClaim>();
   dataVolume: Record<string, any> | undefined;
-  pod: Record<string, any> | undefined;
+  pod: { readonly metadata: { readonly name: string } } | undefined;
   /** Called when a client has created or patched the DataVolume. */
   onDataVolume: () => Promise<unknown> = () => this.startWorker();
   uploadProxyURL: string | undefined;

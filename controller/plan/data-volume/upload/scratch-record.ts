@@ -2,7 +2,6 @@
  * What the controller records about an upload's scratch PVC. No other planner reads or writes these annotations.
  * Tenants can write them, so they affect nothing outside their namespace.
  */
-import { defined } from "../../../api/defined.ts";
 import type { KubeObject, StringMap } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -58,7 +57,8 @@ export function changeRecord(draft: DataVolumeDraft, object: KubeObject, change:
 
 /** The annotations for a new object. */
 export function recordAnnotations(record: ScratchRecord): StringMap {
-  return defined(asAnnotations(record));
+  const entries = Object.entries(asAnnotations(record));
+  return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
 }
 
 export function shortReason(reason: string): string {
