@@ -8,7 +8,7 @@ const delay = fc.constantFrom(0, 0, 2, 5);
 const setups = fc.record({
   className: fc.constantFrom(LOCAL_CLASS, CSI_CLASS, WAITING_CSI_CLASS),
   volumeModes: fc.array(fc.constantFrom("Filesystem", "Block"), { minLength: 1, maxLength: 3 }),
-  spareGib: fc.nat(3),
+  spareGib: fc.constantFrom(0, 0, 1, 3),
   watchDelays: fc.record({ Pod: delay, PersistentVolumeClaim: delay, DataVolume: delay }),
 });
 const events = fc.array(

@@ -65,11 +65,11 @@ class Uploads {
   }
 
   async start(): Promise<void> {
-    const { className, volumeModes, spareGib, watchDelays } = this.#setup;
+    const { volumeModes, spareGib, watchDelays } = this.#setup;
     this.setQuota(spareGib);
     for (const [at, name] of this.names.entries()) await this.add(name, { source: { upload: {} } }, volumeModes[at]);
     await this.cluster.settle(5);
-    assert.equal(this.cluster.all("Pod").length, this.names.length, className);
+    assert.equal(this.cluster.all("Pod").length, this.names.length);
     this.cluster.watchDelays = watchDelays;
   }
 
@@ -159,6 +159,12 @@ export async function simulateUploads(setup: UploadSetup, events): Promise<void>
   checkAtRest(world);
   await cluster.settle(5);
   assert.equal(podCount(), settled, "pods are still being replaced");
+
+  // A last disk lacks quota, which shows the uploads that keep their scratch PVCs.
+  cluster.api.claimQuotas.set(TEAM, cluster.api.claimQuotas.get(TEAM) - world.freeGib * GIB);
+  await UPLOAD_EVENTS.addBlankDisk(world, 0, "last");
+  await cluster.settle(10);
+  checkAtRest(world);
 }
 
 function checkAtRest(world: Uploads): void {
