@@ -195,15 +195,33 @@ describe("a POST to the upload worker", options, () => {
         const headers = { "x-decant-checksum": "0".repeat(32) };
         assert.equal((await send({ ...worker.endpoint, headers }, raw)).status, 400);
         assert.ok(fs.readFileSync(device).subarray(0, MIB).equals(Buffer.alloc(MIB)));
+        const state = { ...worker.endpoint, ...site.identity(CONTROLLER_IDENTITY), path: STATE_PATH };
+        assert.equal((await send(state)).text, "failed");
         assert.match(
           (await send(worker.endpoint, dataFirst(800))).text,
           /needs a temporary file.*no scratch volume: a quota.*decant convert/,
         );
-        const state = { ...worker.endpoint, ...site.identity(CONTROLLER_IDENTITY), path: STATE_PATH };
-        assert.equal((await send(state)).text, "failed");
+        assert.equal((await send({ ...worker.endpoint, headers }, raw)).status, 400);
+        assert.equal((await send(state)).text, "lacking", "a later attempt does not erase the lack");
         assert.equal((await send(worker.endpoint, image)).status, 200);
         assertEnding(await worker.ended, UPLOAD_COMPLETE);
         assert.ok(fs.readFileSync(device).subarray(0, patterned.length).equals(patterned));
+      });
+    });
+  });
+
+  it("that fills a volume is told which one", { skip: requireMounts() }, async () => {
+    await withTransferSite(async (site) => {
+      await withTmpfs(MIB, async (small) => {
+        const refusal = async (place: object, body: Buffer): Promise<string> => {
+          const { status, headers, text } = await send((await site.upload(site.place(place))).endpoint, body);
+          return `${status} ${String(headers["x-decant-error"])} ${text}`;
+        };
+        assert.match(
+          await refusal({ scratch: small }, dataFirst(800)),
+          /^400 TARGET_NO_SPACE Saving stream failed: the scratch volume is too small: cannot .*scratch-size/,
+        );
+        assert.match(await refusal({ data: small }, raw), /^400 TARGET_\w+ Saving stream failed: effective image size/);
       });
     });
   });

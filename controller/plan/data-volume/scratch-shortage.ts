@@ -4,7 +4,7 @@
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import { filesystemFor } from "../../../importer/contract/target-size.ts";
-import type { Claim } from "../../api/kube.ts";
+import type { Claim, Pod } from "../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { controllerOf, isUploadScratch } from "../../api/ownership.ts";
@@ -16,9 +16,12 @@ import { claimToFill, primeRef, requestedOperation } from "./claim-to-fill.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { requestedBytes } from "./target/claim-size.ts";
+import { yieldReason } from "./upload/no-scratch-text.ts";
+import { ON_SPARE_ROOM, changeRecord, recordOf } from "./upload/scratch-record.ts";
 import { requestedScratchSize } from "./upload/scratch-size.ts";
 
 interface Shortage {
+  readonly lack: "quota" | "space";
   /** The scratch PVCs that use the quota or space that the disk lacks. */
   readonly holders: readonly Claim[];
   /** The holders that the disk may ask for. */
@@ -35,7 +38,7 @@ const CLASS_RESOURCE = /^(.+)\.storageclass\.storage\.k8s\.io\//;
 /** CSI's status code for a full pool, and the words of the scheduler and of drivers that use another code. */
 const NO_SPACE = /ResourceExhausted|\bspace\b|capacity|free storage|insufficient (?:storage|free)/i;
 
-const MAX_NAMED_CLAIMS = 5;
+const MAX_NAMED_UPLOADS = 5;
 
 /** Asks for as few scratch volumes as will do, and for none if the disk would still not fit. */
 export function requestScratchVolumes(draft: DataVolumeDraft): void {
@@ -45,24 +48,22 @@ export function requestScratchVolumes(draft: DataVolumeDraft): void {
   const shortage = shortageOf(draft.observed);
   if (shortage === undefined) return;
   const { available } = shortage;
-  const chosen = available.filter(
-    (claim) => isTerminating(claim) || ANNOTATIONS.scratchWantedBy in annotationsOf(claim),
-  );
+  const chosen = available.filter((claim) => isTerminating(claim) || recordOf(claim).wantedBy !== undefined);
   const others = available.filter((claim) => !chosen.includes(claim)).sort((a, b) => bytesOf([b]) - bytesOf([a]));
   if (!shortage.isEndedBy(available)) return;
   for (const claim of others) {
     if (shortage.isEndedBy(chosen)) return;
     chosen.push(claim);
-    draft.annotate(claim, { [ANNOTATIONS.scratchWantedBy]: name });
+    changeRecord(draft, claim, { wantedBy: name, reason: yieldReason(name, shortage.lack) });
   }
 }
 
 /** A sentence for the status of a disk that lacks quota or space. */
 export function scratchHoldersText(observed: ObservedDataVolume): string | undefined {
-  const names = (shortageOf(observed)?.holders ?? []).map(({ metadata }) => metadata.name).sort();
+  const names = (shortageOf(observed)?.holders ?? []).flatMap((claim) => uploadName(claim, observed) ?? []).sort();
   if (names.length === 0) return undefined;
-  const list = names.slice(0, MAX_NAMED_CLAIMS).join(", ") + (names.length > MAX_NAMED_CLAIMS ? " and more" : "");
-  return `Uploads hold scratch space in PVC ${list}. If the wait lasts, finish those uploads. Or annotate an upload's DataVolume with ${ANNOTATIONS.scratchSize}=0 and delete its pod, which discards what it has received`;
+  const list = names.slice(0, MAX_NAMED_UPLOADS).join(", ") + (names.length > MAX_NAMED_UPLOADS ? " and more" : "");
+  return `These uploads hold scratch space: ${list}. If the wait lasts, finish them. Or annotate an upload's DataVolume with ${ANNOTATIONS.scratchSize}=0 and delete its pod, which discards what it has received`;
 }
 
 /** Whether a provisioner's lack of space may end, because another upload's scratch volume may go. */
@@ -72,7 +73,7 @@ export function mayGainSpace(observed: ObservedDataVolume): boolean {
 }
 
 function mayBeIdle(claim: Claim): boolean {
-  return !(ANNOTATIONS.scratchInUse in annotationsOf(claim));
+  return recordOf(claim).isInUse !== true;
 }
 
 function shortageOf(observed: ObservedDataVolume): Shortage | undefined {
@@ -106,8 +107,9 @@ function quotaShortage(observed: ObservedDataVolume, claims: readonly Claim[]): 
   // A block volume cannot take a used image without scratch space. If the disk then lacked its own, neither could finish.
   const canFinish = fits(idle, (amount, resource) => neededToFinish(observed, amount, resource));
   return {
+    lack: "quota",
     holders,
-    available: idle.filter((claim) => canFinish || !servesBlockVolume(claim, observed)),
+    available: idle.filter((claim) => canFinish || !isReservedForBlockVolume(claim, observed)),
     isEndedBy: fits,
   };
 }
@@ -124,10 +126,27 @@ function neededToFinish(observed: ObservedDataVolume, amount: number, resource: 
   return withPrime + (resource.endsWith(STORAGE) ? (size ?? filesystemFor(amount)) : 1);
 }
 
-function servesBlockVolume(scratch: Claim, { namespace, lookup }: ObservedDataVolume): boolean {
-  const pod = lookup.get("Pod", namespace, controllerOf(scratch)?.name ?? "");
-  const [name = ""] = pod === undefined ? [] : mountedClaims(pod);
-  return lookup.get(scratch.kind, namespace, name)?.spec.volumeMode === "Block";
+/** A PVC that took spare room is not reserved, since the quota may have been raised for the very disk that asks. */
+function isReservedForBlockVolume(scratch: Claim, observed: ObservedDataVolume): boolean {
+  const { worker, filled } = uploadOf(scratch, observed);
+  return filled?.spec.volumeMode === "Block" && recordOf(worker).retried !== ON_SPARE_ROOM;
+}
+
+/** The name of the upload's DataVolume or target PVC; undefined once its worker is gone. */
+function uploadName(scratch: Claim, observed: ObservedDataVolume): string | undefined {
+  const { filled } = uploadOf(scratch, observed);
+  const owner = filled && controllerOf(filled);
+  return owner?.kind === scratch.kind ? owner.name : filled?.metadata.name;
+}
+
+/** The worker that owns a scratch PVC, and the PVC that it fills. */
+function uploadOf(
+  scratch: Claim,
+  { namespace, lookup }: ObservedDataVolume,
+): { readonly worker: Pod | undefined; readonly filled: Claim | undefined } {
+  const worker = lookup.get("Pod", namespace, controllerOf(scratch)?.name ?? "");
+  const [name = ""] = worker === undefined ? [] : mountedClaims(worker);
+  return { worker, filled: lookup.get(scratch.kind, namespace, name) };
 }
 
 function parseResources(text: string): ReadonlyMap<string, number> {
@@ -158,7 +177,7 @@ function spaceShortage(observed: ObservedDataVolume, claims: readonly Claim[]): 
   const holders = claims.filter(
     ({ spec }) => spec.volumeName && spec.storageClassName === waiting.spec.storageClassName,
   );
-  return { holders, available: holders.filter(mayBeIdle), isEndedBy: (freed) => freed.length > 0 };
+  return { lack: "space", holders, available: holders.filter(mayBeIdle), isEndedBy: (freed) => freed.length > 0 };
 }
 
 function bytesOf(claims: readonly Claim[]): number {
