@@ -10,6 +10,11 @@ import { Hosted } from "../system/threads/hosted.ts";
 import type { Thread } from "../system/threads/thread.ts";
 import { writeFully } from "../system/positioned-io.ts";
 
+/** The file that is being written: its descriptor and size, the bytes written, and where the last write ended. */
+type FileState = Record<0 | 1 | 2 | 3, number> & Float64Array;
+const [FD, SIZE, COUNT, END] = [0, 1, 2, 3] as const;
+const FILE_STATE_LENGTH = 4 * Float64Array.BYTES_PER_ELEMENT;
+
 /** The main thread's handle on `MemberCalls`. */
 export class MemberStorage extends Hosted<MemberCalls> {
   readonly beginFile = this.method("beginFile");
@@ -19,17 +24,24 @@ export class MemberStorage extends Hosted<MemberCalls> {
   readonly syncFilesystem = this.method("syncFilesystem");
 
   constructor(thread: Thread) {
-    super(thread, "members", undefined, () => new MemberCalls());
+    const shared = new SharedArrayBuffer(FILE_STATE_LENGTH);
+    super(thread, "members", shared, () => new MemberCalls(shared));
   }
 }
 
 export class MemberCalls {
-  #file = { fd: -1, size: 0, count: 0, end: 0 };
+  readonly #file: FileState;
+  /** Only for a file that is large enough to have started the thread. */
   #behind: WriteBehind | undefined;
+
+  /** @param shared lets the thread start in the middle of a file */
+  constructor(shared = new SharedArrayBuffer(FILE_STATE_LENGTH)) {
+    this.#file = new Float64Array(shared) as FileState;
+  }
 
   /** @param fd a new, empty file, which gets the writes that follow */
   beginFile(fd: number, size: number, writeBehind: WriteBehindSpec | undefined): void {
-    this.#file = { fd, size, count: 0, end: 0 };
+    this.#file.set([fd, size, 0, 0]);
     this.#behind = writeBehind && new WriteBehind(writeBehind);
   }
 
@@ -38,18 +50,18 @@ export class MemberCalls {
     const file = this.#file;
     splitZeros(bytes, offset, (start, end, zero) => {
       if (zero) return;
-      writeFully(file.fd, bytes.subarray(start, end), offset + start);
-      file.count += end - start;
-      file.end = offset + end;
+      writeFully(file[FD], bytes.subarray(start, end), offset + start);
+      file[COUNT] += end - start;
+      file[END] = offset + end;
       this.#behind?.wrote(offset + start, end - start);
     });
   }
 
   /** @returns the bytes written */
   endFile(): number {
-    const { fd, size, count, end } = this.#file;
-    if (end < size) fs.ftruncateSync(fd, size);
-    return count;
+    const file = this.#file;
+    if (file[END] < file[SIZE]) fs.ftruncateSync(file[FD], file[SIZE]);
+    return file[COUNT];
   }
 
   syncFile(fd: number): void {

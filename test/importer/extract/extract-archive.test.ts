@@ -530,3 +530,17 @@ it("a truncated archive's file is closed only after its queued writes", (context
     await assert.rejects(unpackArchive(streamOf(archive), { folder, signal: NEVER, thread }), FormatError);
     assert.equal(mostAtClose, 0);
   }));
+
+for (const mebibytes of [3, 5, 7])
+  it(`files of ${mebibytes} MiB are whole, wherever the thread starts`, () =>
+    withFolder(async (folder) => {
+      const thread = new Thread();
+      await using _ = thread.keepAlive();
+      const files = ["a", "b", "c"].map((name) => ({
+        name,
+        content: Buffer.concat([Buffer.alloc((mebibytes - 1) * MIB, name)], mebibytes * MIB),
+      }));
+      await unpackArchive(streamOf(buildTar(files)), { folder, signal: NEVER, thread });
+      assert.ok(thread.isRunning);
+      for (const { name, content } of files) assert.ok(fs.readFileSync(path.join(folder, name)).equals(content));
+    }));
