@@ -10,26 +10,38 @@ const MIN_PAUSE_MS = 1000;
 export const REPORTED_PAUSE_MS = 30_000;
 const POLL_MS = 100;
 
-/** Shows, from any thread, that a long job is getting on. */
+/** A heartbeat's fields: when a write last finished or the wait for one began, and the pauses that have ended. */
+const [LAST_BEAT, ALL_PAUSES, LONGEST_PAUSE] = [0, 1, 2];
+
+/** Shows, from any thread, that writing is getting on. That ends a pause, so it is recorded here. */
 export function beat(heartbeat: Float64Array | undefined): void {
-  if (heartbeat !== undefined) heartbeat[0] = performance.timeOrigin + performance.now();
+  if (heartbeat === undefined) return;
+  const ms = pauseOf(heartbeat);
+  heartbeat[LAST_BEAT] = now();
+  if (ms === 0) return;
+  heartbeat[ALL_PAUSES] = (heartbeat[ALL_PAUSES] as number) + ms;
+  heartbeat[LONGEST_PAUSE] = Math.max(heartbeat[LONGEST_PAUSE] as number, ms);
+}
+
+function pauseOf(heartbeat: Float64Array): number {
+  const ms = Math.round(now() - (heartbeat[LAST_BEAT] as number));
+  return ms >= MIN_PAUSE_MS ? ms : 0;
+}
+
+function now(): number {
+  return performance.timeOrigin + performance.now();
 }
 
 export class PendingWrites {
-  /** When a write last finished, or the wait for one began. */
-  readonly heartbeat = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
+  readonly heartbeat = new Float64Array(new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT));
   readonly #changed = new ChangeSignal();
   #count = 0;
-  #earlierPausesMs = 0;
-  #longestPauseMs = 0;
 
   async track<T>(write: Promise<T>): Promise<T> {
-    if (this.#count++ === 0) beat(this.heartbeat);
+    if (this.#count++ === 0) this.heartbeat[LAST_BEAT] = now();
     try {
       return await write;
     } finally {
-      this.#earlierPausesMs += this.pauseMs;
-      this.#longestPauseMs = this.longestPauseMs;
       beat(this.heartbeat);
       this.#count--;
       this.#changed.notify();
@@ -38,17 +50,15 @@ export class PendingWrites {
 
   /** The length of the present pause, or 0. */
   get pauseMs(): number {
-    const ms =
-      this.#count === 0 ? 0 : Math.round(performance.timeOrigin + performance.now() - (this.heartbeat[0] as number));
-    return ms < MIN_PAUSE_MS ? 0 : ms;
+    return this.#count === 0 ? 0 : pauseOf(this.heartbeat);
   }
 
   get allPausesMs(): number {
-    return this.#earlierPausesMs + this.pauseMs;
+    return (this.heartbeat[ALL_PAUSES] as number) + this.pauseMs;
   }
 
   get longestPauseMs(): number {
-    return Math.max(this.#longestPauseMs, this.pauseMs);
+    return Math.max(this.heartbeat[LONGEST_PAUSE] as number, this.pauseMs);
   }
 
   /** What a long pause adds to the import's progress. */

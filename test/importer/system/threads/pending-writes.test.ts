@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { performance } from "node:perf_hooks";
 import { it } from "node:test";
-import { PendingWrites } from "../../../../importer/system/threads/pending-writes.ts";
+import { beat, PendingWrites } from "../../../../importer/system/threads/pending-writes.ts";
 
 it("a pause lasts from one finished write to the next, and only while a write is pending", async (context) => {
   let now = 100_000;
@@ -21,4 +21,16 @@ it("a pause lasts from one finished write to the next, and only while a write is
   writes[1].resolve();
   await pending.settled();
   assert.deepEqual(after(60_000), [35_000, undefined]);
+});
+
+it("a pause counts if it ends in the middle of a job", async (context) => {
+  let now = 100_000;
+  context.mock.method(performance, "now", () => now);
+  const [pending, job] = [new PendingWrites(), Promise.withResolvers()];
+  const tracked = pending.track(job.promise);
+  now += 40_000;
+  beat(pending.heartbeat);
+  job.resolve();
+  await tracked;
+  assert.deepEqual([pending.allPausesMs, pending.longestPauseMs], [40_000, 40_000]);
 });
