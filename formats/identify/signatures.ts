@@ -44,8 +44,8 @@ const other = (
 
 /* oxlint-disable no-control-regex -- magic numbers */
 
-/** Leading text, with or without a byte order mark. */
-export const STRAY_TEXT = /^[\t\n\r\x20-\x7e\xef\xbb\xbf]+/;
+/** Leading text in UTF-8, which may have a byte order mark or a terminal's colours. */
+export const STRAY_TEXT = /^(?:[\t\n\r\x1b\x20-\x7e]|[\xc2-\xf4][\x80-\xbf]{1,3})+/;
 const IMAGE_MAGIC =
   /QFI\xfb\0\0\0[\x02\x03]|KDMV[\x01-\x03]\0\0\0|vhdxfile(?:.\0){2}|conectix\0\0\0|<<< [ -~]{1,40} >>>\n\0{1,40}\x7f\x10\xda\xbe/;
 /** A header from its start: the name and numbers, the checksum, the type and link, and the magic. */

@@ -28,6 +28,7 @@ describe("an image preceded by stray bytes", () => {
     ["\n", /extra bytes/],
     ["\xef\xbb\xbf", /extra bytes/],
     ["Warning: headers already sent\n", /extra bytes/],
+    ["\x1b[1mGr\xc3\xbc\xc3\x9fe \xe2\x9c\x93\x1b[0m\n", /extra bytes/],
   ] as const) {
     it(`is refused when it starts with ${JSON.stringify(start.slice(0, 24))}`, async () => {
       for (const image of [QCOW2, DISK, zlib.gzipSync(DISK)])
