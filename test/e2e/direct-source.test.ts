@@ -95,10 +95,7 @@ describe("-T none", { skip: requireLoopDevices() || requireTools("qemu-img", "mk
     withRamfs(async (folder) => {
       fs.writeFileSync(`${folder}/disk`, DISK);
       const { notes } = await convert(`${folder}/disk`, `${folder}/out`, { directSource: true, strict: true });
-      assert.deepEqual(
-        notes.map(({ code }) => code),
-        ["SOURCE_NOT_DIRECT"],
-      );
+      assert.deepEqual(notes.map(({ code }) => code).sort(), ["RAW_UNRECOGNISED", "SOURCE_NOT_DIRECT"]);
       assert.ok(fs.readFileSync(`${folder}/out`).equals(DISK));
     }));
 

@@ -165,7 +165,8 @@ async function run(
   target: readonly string[],
 ): Promise<{ status: number | null; stderr: string }> {
   writeFileSync(path.join(folder, "image"), image);
-  const args = ["convert", ...options, ...target.slice(0, -1), source === "path" ? "image" : "-", ...target.slice(-1)];
+  const paths = [...target.slice(0, -1), source === "path" ? "image" : "-", ...target.slice(-1)];
+  const args = ["convert", "--progress", "none", ...options, ...paths];
   const decant = startDecant(args, { cwd: folder, stdin: source === "path" ? "ignore" : "pipe" });
   decant.child.stdin?.end(image);
   return await decant.ended;

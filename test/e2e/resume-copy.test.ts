@@ -23,7 +23,8 @@ import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-f
 import { requireLoopDevices, requireMounts, requireTools } from "../support/tools.ts";
 
 const DISK = randomBytes(8 * MIB)
-  .fill(0, 0, 512)
+  .fill(0, 0, 510)
+  .fill("55aa", 510, 512, "hex")
   .fill(0, 3 * MIB, 4 * MIB);
 /** Differs only where a resumed download takes no sample. */
 const OTHER = Buffer.from(DISK).fill(7, 2.25 * MIB, 2.375 * MIB);

@@ -51,7 +51,8 @@ for (const [what, query, files] of [
               }
               const options = { resume: true, threads: 1, env: { ...isolatedEnv(), http_proxy: origin } };
               const { notes } = await convert(`http://images.test/disk${query}`, `${folder}/disk`, options);
-              assert.deepEqual([notes.map(({ code }) => code), fs.readdirSync(folder)], [[note], ["disk"]]);
+              const codes = notes.map(({ code }) => code).filter((code) => code !== "RAW_UNRECOGNISED");
+              assert.deepEqual([codes, fs.readdirSync(folder)], [[note], ["disk"]]);
               assert.ok(fs.readFileSync(`${folder}/disk`).equals(DISK));
             },
             memoryFolder(256 * MIB),

@@ -96,7 +96,8 @@ async function interrupt(fixture: Fixture, target: string, options: ConvertOptio
   return path.join(fixture.folder, find() ?? "none");
 }
 
-const codesOf = ({ notes }: { notes: readonly { code: string }[] }) => notes.map(({ code }) => code);
+const codesOf = ({ notes }: { notes: readonly { code: string }[] }) =>
+  notes.map(({ code }) => code).filter((code) => code !== "RAW_UNRECOGNISED");
 
 describe("--resume", () => {
   it("zeroes the holes of a device that the earlier run has only read", { skip: requireLoopDevices() }, () =>

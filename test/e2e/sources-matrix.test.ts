@@ -168,7 +168,12 @@ const OPEN_ENDED: readonly string[] = ["raw", "vhd, fixed"];
 async function expectedOfStream(command: Command, ofFile: unknown, file: string): Promise<unknown> {
   // map copies a stream to a sparse temporary file first.
   if (command === map) return await printed(map, { source: `${file}.gz` });
-  return { ...(ofFile as object), format: "raw", features: [], virtualSize: null };
+  const { notes } = await printed(inspect, { source: `${file}.gz` });
+  assert.deepEqual(
+    notes.map(({ code }) => code),
+    ["RAW_UNRECOGNISED"],
+  );
+  return { ...(ofFile as object), format: "raw", features: [], virtualSize: null, notes };
 }
 
 describe("inspect and map print the same for every source as for a local file", { skip }, () => {
