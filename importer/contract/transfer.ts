@@ -31,7 +31,7 @@ export const STATE_PATH = "/state";
  * - `busy`: it serves a request, or holds a finished or resumable upload
  * - `idle`: replacing it loses nothing
  * - `failed`: it is idle, and an attempt has failed or was cancelled
- * - `lacking`: it is idle, and has refused an image for lack of scratch space, whatever later attempts did
+ * - `lacking`: it has refused an image for lack of scratch space, whatever it has done since. It may be busy with a retry
  */
 export const UPLOAD_STATES = ["busy", "idle", "failed", "lacking"] as const;
 

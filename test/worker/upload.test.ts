@@ -210,6 +210,28 @@ describe("a POST to the upload worker", options, () => {
     });
   });
 
+  it(
+    "that lacks scratch space stops its retries once the controller has asked",
+    { skip: requireLoopDevices() },
+    async () => {
+      await withTransferSite(async (site) => {
+        await withLoopDevice({ size: 64 * MIB }, async (device) => {
+          const { endpoint } = await site.upload(site.place({ device }));
+          const ask = (route: string) => send({ ...endpoint, ...site.identity(CONTROLLER_IDENTITY), path: route });
+          const used = dataFirst(800);
+          assert.equal((await send(endpoint, used)).status, 400);
+          const headers = { expect: "100-continue" };
+          const { request, reply } = openRequest({ ...endpoint, method: "POST", path: "/v1beta1/upload", headers });
+          await once(request, "continue");
+          assert.deepEqual([(await ask(STATE_PATH)).text, (await ask(RETIRE_PATH)).status], ["lacking", 409]);
+          request.end(used);
+          assert.equal((await reply).status, 400);
+          assert.equal((await send(endpoint, raw)).status, 503);
+        });
+      });
+    },
+  );
+
   it("that fills a volume is told which one", { skip: requireMounts() }, async () => {
     await withTransferSite(async (site) => {
       await withTmpfs(MIB, async (small) => {

@@ -40,6 +40,12 @@ const TOO_LARGE = "effective image size is larger than the reported available st
 /** A retired worker accepts uploads again after this time, in case the controller has failed to delete its pod. */
 const RETIREMENT_MS = 120_000;
 
+/**
+ * A client's retries leave no idle moment. So if the controller has asked during an attempt that then lacks scratch space, the
+ * worker takes no further request for this long, within which the controller asks again.
+ */
+const NEXT_QUESTION_MS = 15_000;
+
 export class UploadSlot {
   current: UploadSession | undefined;
   isComplete = false;
@@ -50,6 +56,7 @@ export class UploadSlot {
   #requests = 0;
   #retiredUntil = 0;
   #hasLackedScratch = false;
+  #isAskedToRetire = false;
 
   constructor(worker: Worker) {
     this.#worker = worker;
@@ -60,14 +67,19 @@ export class UploadSlot {
   }
 
   get state(): UploadState {
-    if (this.#requests > 0 || this.current?.hasFailed === false) return "busy";
     if (this.#hasLackedScratch) return "lacking";
+    if (this.#isBusy) return "busy";
     return this.current === undefined ? "idle" : "failed";
+  }
+
+  get #isBusy(): boolean {
+    return this.#requests > 0 || this.current?.hasFailed === false;
   }
 
   /** Refuses requests from now on, unless it is busy. @returns whether it does */
   retire(): boolean {
-    if (this.state === "busy") return false;
+    this.#isAskedToRetire = this.#isBusy;
+    if (this.#isBusy) return false;
     this.#retiredUntil = performance.now() + RETIREMENT_MS;
     return true;
   }
@@ -108,7 +120,11 @@ export class UploadSlot {
         const summary = capacitySummary(error, paths.scratch);
         log.error("the upload failed; waiting for another", error, summary === undefined ? {} : { summary });
         session.hasFailed = true;
-        this.#hasLackedScratch ||= error instanceof ScratchLacking;
+        if (error instanceof ScratchLacking) {
+          this.#hasLackedScratch = true;
+          if (this.#isAskedToRetire) this.#retiredUntil = performance.now() + NEXT_QUESTION_MS;
+        }
+        this.#isAskedToRetire = false;
         return failureResponse(error, summary);
       } finally {
         feed.close();

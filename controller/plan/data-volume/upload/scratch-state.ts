@@ -23,7 +23,7 @@ import { neverYields, noScratchReason, wantedReason } from "./upload-scratch.ts"
 export type ScratchStep = "stay" | "release" | "yield" | "resize" | "regain";
 
 /**
- * The columns are the worker's states, and a busy worker always stays. A row whose columns are all `stay` needs no
+ * The columns are the worker's states, and a busy worker always stays: it refuses to retire. A row whose columns are all `stay` needs no
  * question to the worker.
  */
 const STEPS = {
