@@ -289,11 +289,11 @@ describe("appliances as vendors pack them", () => {
       ];
       const items = drive("disk/disk1") + drive("file/file2").replace("17", "15");
       const ova = packed(withItems(items, files).replace(/<Disk .*"disk2".*/, ""), files);
-      const { notes } = await convert(streamOf(ova), "null:", { strict: true, threads: 1 });
+      const { notes } = await convert(streamOf(ova), "null:", { strict: true, threads: 1, format: "raw" });
       const message = `${start}the appliance's CD was left out: "setup.iso"; convert --all-disks writes it too`;
       assert.deepEqual(notes, [{ code: "OVF_CD_LEFT_OUT", message }]);
       assert.equal((await convertAllDisks(streamOf(ova), "null:", { threads: 1 })).cdroms[0].size, B.length);
-      const cd = await convert(streamOf(ova), "null:", { member: "setup.iso", threads: 1 });
+      const cd = await convert(streamOf(ova), "null:", { member: "setup.iso", threads: 1, format: "raw" });
       assert.deepEqual([cd.size, cd.notes], [B.length, []]);
     }
   });

@@ -8,7 +8,6 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { convert, inspect } from "../../importer/index.ts";
 import { noise } from "../support/builders/noise.ts";
-import { buildQcow2 } from "../support/builders/qcow2.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import { buildFooter } from "../support/builders/vhd.ts";
 import { expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
@@ -35,14 +34,18 @@ describe("the note RAW_UNRECOGNISED", () => {
     }
   });
 
-  it("is not given if the user, a header, a footer or a partition table says what the source is", async () => {
-    const partitioned = partitionedDisk(NOISE.length);
-    await assertNoted(NOISE, NOISE, false, ["--format", "raw"]);
-    await assertNoted(buildQcow2({ content: NOISE, size: NOISE.length }), NOISE, false);
-    await assertNoted(Buffer.concat([NOISE, buildFooter({ type: 2, currentSize: NOISE.length })]), NOISE, false);
-    await assertNoted(partitioned, partitioned, false);
-    assert.equal(isNoted(await convert("blank:1Mi", "null:")), false);
-  });
+  it(
+    "is not given if the user, a header, a footer or a partition table says what the source is",
+    { skip: requireTools("qemu-img") },
+    async () => {
+      const partitioned = partitionedDisk(NOISE.length);
+      await assertNoted(NOISE, NOISE, false, ["--format", "raw"]);
+      await assertNoted(fs.readFileSync(make("image qcow2 out")), NOISE, false);
+      await assertNoted(Buffer.concat([NOISE, buildFooter({ type: 2, currentSize: NOISE.length })]), NOISE, false);
+      await assertNoted(partitioned, partitioned, false);
+      assert.equal(isNoted(await convert("blank:1Mi", "null:")), false);
+    },
+  );
 
   it("does not let a volume's signature overrule a refusal", async () => {
     const archive = Buffer.alloc(NOISE.length);
