@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { isOpenElsewhere } from "../../../importer/system/open-elsewhere.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
-import { requireMounts } from "../../support/tools.ts";
+import { requireNamespaces } from "../../support/tools.ts";
 
 const KERNELS = {
   "as it is": (info) => info,
@@ -34,14 +34,18 @@ for (const [kernel, rewrite] of Object.entries(KERNELS)) {
       assert.deepEqual(await beside(context, "ln file link; exec 9<link"), { isOpen: true, isAsked: true });
     });
 
-    it("finds it on a detached mount of another namespace", { skip: requireMounts() }, async (context) => {
+    it("finds it on a detached mount of another namespace", { skip: requireNamespaces() }, async (context) => {
       const script = "mkdir m; mount --bind . m; exec 9<m/file; umount -l m";
       assert.deepEqual(await beside(context, script, "unshare", "-m"), { isOpen: true, isAsked: true });
     });
 
-    it("does not ask another filesystem about a file of the same name", { skip: requireMounts() }, async (context) => {
-      const script = "mkdir m; mount -t tmpfs none m; exec 9>m/file";
-      assert.deepEqual(await beside(context, script, "unshare", "-m"), { isOpen: false, isAsked: false });
-    });
+    it(
+      "does not ask another filesystem about a file of the same name",
+      { skip: requireNamespaces() },
+      async (context) => {
+        const script = "mkdir m; mount -t tmpfs none m; exec 9>m/file";
+        assert.deepEqual(await beside(context, script, "unshare", "-m"), { isOpen: false, isAsked: false });
+      },
+    );
   });
 }
