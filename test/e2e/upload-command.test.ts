@@ -286,7 +286,12 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       Object.assign(cluster, { proxyPort: 0, uploadProxyURL: undefined });
       await cluster.startProxy("--worker-wait=86400");
       cluster.createClaim({ [ANNOTATIONS.podReady]: "true" });
-      await fails(cluster, ["--wait=5", fileOf(cluster, image)], 1, /^decant[^\n]* has not answered in time/);
+      await fails(
+        cluster,
+        ["--wait=5", "--format=raw", fileOf(cluster, patterned)],
+        1,
+        /^decant[^\n]* has not answered in time/,
+      );
     });
   });
 
