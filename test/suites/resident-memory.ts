@@ -1,7 +1,7 @@
 /**
  * Bounds decant's peak RSS (VmHWM), measured from outside. The bound is 150 MB for up to two threads, 12 MB for each further one, plus the
- * zstd window or xz dictionary. Portable decoders (180 to 213 MB with two threads) and Node.js's HTTP client (146 to 200 MB; used with
- * proxies, rate limits and servers without ranges) get more, since they leave their buffers to the garbage collector.
+ * zstd window or xz dictionary. Portable decoders and Node.js's HTTP client (used with proxies, rate limits and servers without ranges)
+ * get more, since they leave their buffers to the garbage collector.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -17,6 +17,8 @@ import { withNginx } from "../support/servers/nginx.ts";
 import { requireTools } from "../support/tools.ts";
 
 const MB = 1e6;
+/** V8 lets this many bytes of dead buffers gather in each thread before it collects them (kExternalAllocationSoftLimit). */
+const UNCOLLECTED_BYTES = 64 * 2 ** 20;
 
 /** How each image is made from disk.raw, and its window or dictionary size in bytes. */
 const IMAGES = {
@@ -87,8 +89,8 @@ function bound({ image, input, threads, decoders }: Run): number {
   // A stream without compressed clusters starts at most two workers.
   const onlyWrites = image === "raw.gz" || (image === "plain.qcow2" && input !== "path");
   const native = 150 * MB + (onlyWrites ? 0 : Math.max(0, threads - 2)) * 12 * MB + IMAGES[image].declared;
-  if (input === "URL with a limited rate") return native + 60 * MB;
-  return decoders === "auto" ? native : native + threads * 40 * MB;
+  if (input === "URL with a limited rate") return native + UNCOLLECTED_BYTES;
+  return decoders === "auto" ? native : native + threads * UNCOLLECTED_BYTES;
 }
 
 async function peakOf(folder: string, run: Run): Promise<number> {
