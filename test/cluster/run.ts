@@ -6,6 +6,8 @@ import { spawnSync } from "node:child_process";
 import path from "node:path";
 import { testFiles } from "../runner/test-files.ts";
 import { ROOT } from "../support/process/run-decant.ts";
+import { openCluster } from "./cluster.ts";
+import { CONTROLLER_NAMESPACE } from "./e2e/controller.ts";
 import { startCluster, stopCluster } from "./setup/start-cluster.ts";
 
 /**
@@ -37,12 +39,27 @@ async function main(args: readonly string[]): Promise<number> {
   let isOurs = false;
   try {
     isOurs = await startCluster();
-    return runTests(args);
+    const status = runTests(args);
+    if (status !== 0) await showControllers();
+    return status;
   } catch (error) {
     console.error(error instanceof Error ? error.message : String(error));
     return 1;
   } finally {
     if (isOurs) await stopCluster();
+  }
+}
+
+/** A controller that restarts fails whichever test calls the webhook just then, and the evidence goes with the cluster. */
+async function showControllers(): Promise<void> {
+  const cluster = openCluster();
+  const status = ".status.containerStatuses[0]";
+  const columns = `POD:.metadata.name,RESTARTS:${status}.restartCount,LAST END:${status}.lastState.terminated`;
+  const args = ["get", "pods", "-n", CONTROLLER_NAMESPACE, "-o", `custom-columns=${columns}`];
+  try {
+    console.error(await cluster.kubectl(args));
+  } finally {
+    await cluster.close();
   }
 }
 
