@@ -89,7 +89,7 @@ function bound({ image, input, threads, decoders }: Run): number {
   // A stream without compressed clusters starts at most two workers.
   const onlyWrites = image === "raw.gz" || (image === "plain.qcow2" && input !== "path");
   const native = 150 * MB + (onlyWrites ? 0 : Math.max(0, threads - 2)) * 12 * MB + IMAGES[image].declared;
-  if (input === "URL with a limited rate") return native + UNCOLLECTED_BYTES;
+  if (input === "URL with a limited rate") return native + 60 * MB;
   return decoders === "auto" ? native : native + threads * UNCOLLECTED_BYTES;
 }
 
