@@ -10,7 +10,6 @@ import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.t
 import { UsageError } from "../../importer/errors.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
 import type { BenchReport } from "./bench-report.ts";
-import { isInBackground } from "../output/background.ts";
 import { checkOutputFile, writeOutputFile } from "../output/output-file.ts";
 import { benchmark } from "./benchmark.ts";
 import { PEER_NAMES } from "./peers.ts";
@@ -224,11 +223,10 @@ function checkFolder(file: string): void {
   if (!fs.existsSync(path.dirname(file))) throw new UsageError(`the directory of ${file} does not exist`);
 }
 
-/** Prints status: one overwritten line in a terminal's foreground, separate lines in a log. Undefined clears it. */
+/** Prints status: one overwritten line on a terminal, separate lines elsewhere. Undefined clears it. */
 function printStatus(io: CommandIo): (text: string | undefined) => void {
   const { stderr } = io;
   return (text) => {
-    if (stderr.isTTY && isInBackground()) return;
     const line = text?.replaceAll(/\p{Cc}/gu, "?");
     if (stderr.isTTY) stderr.write(`\r\x1b[K${line?.slice(0, stderr.columns - 1) ?? ""}`);
     else if (line !== undefined) stderr.write(`${line}\n`);

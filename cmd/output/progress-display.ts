@@ -1,11 +1,10 @@
 /**
  * Shows progress: a bar on a terminal, a line every five seconds elsewhere, or ten JSON lines per second. In every
- * other style than JSON, SIGUSR1 prints a line. A background job draws no bar.
+ * other style than JSON, SIGUSR1 prints a line.
  */
 import { createRequire } from "node:module";
 import { showRate } from "../../importer/contract/throughput.ts";
 import type { Progress } from "../../importer/phases.ts";
-import { isInBackground } from "./background.ts";
 import { barLine } from "./bar-line.ts";
 import type { ProgressText } from "./bar-line.ts";
 import type { CommandIo } from "./command-io.ts";
@@ -15,9 +14,6 @@ import { Rate, timeLeft } from "../../importer/contract/time-left.ts";
 export type ProgressStyle = "auto" | "bar" | "plain" | "json" | "none";
 
 const LINE_MS = 5000;
-
-/** The escape sequences that show the cursor and turn line wrapping on. */
-const RESTORES_TERMINAL = ["\x1b[?25h", "\x1b[?7h"];
 
 export interface ProgressDisplay {
   readonly update: (progress: Progress) => void;
@@ -57,7 +53,7 @@ function barDisplay({ stderr }: CommandIo): ProgressDisplay {
     hideCursor: true,
     clearOnComplete: true,
     linewrap: false,
-    stream: barStream(),
+    stream: process.stderr,
   });
   const stop = (): void => {
     stderr.clearBar = undefined;
@@ -65,7 +61,6 @@ function barDisplay({ stderr }: CommandIo): ProgressDisplay {
   };
   return {
     update(progress) {
-      if (isInBackground()) return stop();
       const { done, total = 0 } = progress.checking ?? progress;
       const value = total === 0 ? 0 : Math.floor((1000 * done) / total);
       if (stderr.clearBar === stop) bar.update(value, describe(progress, rate));
@@ -74,13 +69,6 @@ function barDisplay({ stderr }: CommandIo): ProgressDisplay {
     },
     stop,
   };
-}
-
-/** After Ctrl-Z and `bg`, the bar's line holds the shell's prompt, so even stopping the bar must not clear it. */
-function barStream(): NodeJS.WritableStream {
-  const write = (text: string): boolean =>
-    (RESTORES_TERMINAL.includes(text) || !isInBackground()) && process.stderr.write(text);
-  return Object.create(process.stderr, { write: { value: write } }) as NodeJS.WritableStream;
 }
 
 function lineDisplay(io: CommandIo): ProgressDisplay {
