@@ -1,6 +1,7 @@
 /**
  * The life of a target. Everything that writes to one runs inside `withTarget`, and ends with `commit`.
  */
+import { addAbortListener } from "node:events";
 import type { Warning } from "../../formats/disk-format.ts";
 import { Interrupted } from "../errors.ts";
 import { hostRemedy } from "../system/host-remedy.ts";
@@ -35,12 +36,15 @@ export async function withTarget<T>(
     () => onNote?.(slowStopNote(name)),
   );
   await using running = thread.keepAlive((cause) => onNote?.(noThreadNote(cause)));
+  const stopWriters = (): void => thread.writers.forEach((writer) => writer.stop());
   try {
+    using __ = addAbortListener(signal, stopWriters);
     thread.expect(expectedBytes);
     return await body();
   } catch (error) {
     failed.add(target);
-    await stopWrites(target);
+    stopWriters();
+    await finishWrites(target);
     await running[Symbol.asyncDispose]();
     beforeAbort?.(error);
     target.abort();
@@ -71,7 +75,7 @@ export function commit(
 }
 
 /** Waits for pending writes, so that `abort` does not block the main thread. It never rejects. */
-async function stopWrites({ kind, thread, writer }: BaseTarget & Partial<Pick<Target, "writer">>): Promise<void> {
+async function finishWrites({ kind, thread, writer }: BaseTarget & Partial<Pick<Target, "writer">>): Promise<void> {
   await thread.idle();
   await thread.pendingWrites.settled();
   if (writer === undefined || !thread.isRunning) return;

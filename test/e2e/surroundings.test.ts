@@ -7,7 +7,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import { threadedImage } from "../support/builders/qemu-images.ts";
-import { ROOT } from "../support/process/run-decant.ts";
+import { ROOT, runDecant } from "../support/process/run-decant.ts";
 import { requireKoffi } from "../support/system/capabilities.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
@@ -93,4 +93,14 @@ describe("a conversion", { skip: requireTools("qemu-img") || requireKoffi() }, (
     const grown = await host(code);
     assert.ok(grown < 70, `${grown} MiB more after 36 threads`);
   });
+});
+
+describe("NODE_DISABLE_COMPILE_CACHE", () => {
+  it("applies to threads too", () =>
+    withTemporaryFolder(async (cwd) => {
+      fs.writeFileSync(`${cwd}/image`, Buffer.alloc(9 * 2 ** 20).fill(1, 4096));
+      const env = { NODE_COMPILE_CACHE: `${cwd}/cache`, NODE_DISABLE_COMPILE_CACHE: "1" };
+      const { status, stderr } = await runDecant(["convert", "image", "disk"], { cwd, env });
+      assert.deepEqual([status, fs.readdirSync(cwd).sort()], [0, ["disk", "image"]], stderr);
+    }));
 });

@@ -5,7 +5,7 @@ import { workerData } from "node:worker_threads";
 import type { MessagePort } from "node:worker_threads";
 import { MemberCalls } from "../../extract/member-calls.ts";
 import { loadKernel } from "../../system/kernel.ts";
-import type { HostedKind, Numbered, Reply, Request } from "../../system/threads/request.ts";
+import type { Control, HostedKind, Numbered, Reply, Request } from "../../system/threads/request.ts";
 import { describeError } from "../../system/threads/thread-error.ts";
 import { Qcow2Calls } from "../../targets/qcow2/qcow2-calls.ts";
 import { StorageCalls } from "../../targets/storage-calls.ts";
@@ -20,7 +20,7 @@ const CLASSES: Record<HostedKind, new (spec: never) => object> = {
 };
 
 const port = workerData as MessagePort;
-const objects = new Map<number, Partial<Disposable>>();
+const objects = new Map<number, { readonly object: Partial<Disposable>; readonly control: Control }>();
 
 port.on("message", (request: Numbered<Request>) => port.postMessage({ ...reply(request), number: request.number }, []));
 // This ends only the thread, whatever else is on its event loop.
@@ -29,11 +29,15 @@ port.postMessage({ result: loadKernel() !== undefined, number: 0 }, []);
 
 function reply({ objectId, create, calls, moved }: Request): Reply {
   try {
-    if (create !== undefined) objects.set(objectId, new CLASSES[create.kind](create.spec as never));
-    const object = objects.get(objectId) ?? {};
-    if (calls !== undefined) return { result: runCalls(object, calls) };
-    objects.delete(objectId);
-    return { result: object[Symbol.dispose]?.() };
+    if (create !== undefined)
+      objects.set(objectId, { object: new CLASSES[create.kind](create.spec as never), control: create.control });
+    const hosted = objects.get(objectId);
+    if (calls === undefined) {
+      objects.delete(objectId);
+      return { result: hosted?.object[Symbol.dispose]?.() };
+    }
+    if (hosted === undefined) throw new Error("a worker thread could not create the object that is called");
+    return { result: runCalls(hosted.object, calls, hosted.control) };
   } catch (error) {
     return { error: describeError(error) };
   } finally {

@@ -43,8 +43,7 @@ export class Channel {
       this.#worker = new Worker(script, {
         // The process's flags and variables would bring its preloads and its watch mode.
         execArgv: [],
-        // oxlint-disable-next-line node/no-process-env -- a setting of Node.js, not of an import
-        env: { NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] ?? "" },
+        env: compileCacheSettings(),
         resourceLimits: WORKER_HEAP,
         workerData: port2,
         transferList: [port2],
@@ -105,6 +104,11 @@ export class Channel {
     this.crash ??= error;
     this.#port.close();
   }
+}
+
+function compileCacheSettings(): NodeJS.ProcessEnv {
+  // oxlint-disable-next-line node/no-process-env -- settings of Node.js, not of an import
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => /^NODE_\w*COMPILE_CACHE/.test(name)));
 }
 
 /** The name is ours alone, because in a bundle it is looked up among another program's files. */

@@ -8,7 +8,7 @@ import { copyBytes, KIB, MIB } from "../../../formats/helpers/bytes.ts";
 import { asError, Interrupted } from "../../errors.ts";
 import { ChangeSignal } from "../change-signal.ts";
 import { runCalls } from "./request.ts";
-import type { HostedKind, MethodCall } from "./request.ts";
+import type { HostedKind, MethodCall, Request } from "./request.ts";
 import type { Thread } from "./thread.ts";
 
 type Args<F> = F extends (...args: infer A) => unknown ? A : never;
@@ -34,7 +34,7 @@ export class Hosted<T extends object> {
   readonly thread: Thread;
   pendingCalls = 0;
   readonly #id = ++lastId;
-  readonly #create: { readonly kind: HostedKind; readonly spec: unknown };
+  readonly #create: NonNullable<Request["create"]>;
   readonly #createHere: () => T;
   readonly #changed = new ChangeSignal();
   #here: T | undefined;
@@ -45,7 +45,8 @@ export class Hosted<T extends object> {
   /** @param createHere creates the object for the calls that run on the main thread */
   constructor(thread: Thread, kind: HostedKind, spec: unknown, createHere: () => T) {
     this.thread = thread;
-    this.#create = { kind, spec };
+    const stopped = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    this.#create = { kind, spec, control: { heartbeat: thread.pendingWrites.heartbeat, stopped } };
     this.#createHere = createHere;
     thread.writers.add(this);
   }
@@ -56,9 +57,15 @@ export class Hosted<T extends object> {
     if (this.pendingCalls > 0 || this.#batch !== undefined) throw new Error("a write is still pending");
   }
 
-  /** Refuses further calls at once, drops those that are not sent yet, and waits for the others. It never rejects. */
-  async close(): Promise<void> {
+  /** Fails every call that has not returned, and every later one. The thread finishes only the call that it is in. */
+  stop(): void {
     this.#failure ??= new Interrupted();
+    Atomics.store(this.#create.control.stopped, 0, 1);
+  }
+
+  /** Stops, and waits for the thread. It never rejects. */
+  async close(): Promise<void> {
+    this.stop();
     this.thread.writers.delete(this);
     await Promise.allSettled([this.thread.run({ objectId: this.#id }, () => undefined)]);
     (this.#here as Partial<Disposable> | undefined)?.[Symbol.dispose]?.();
@@ -135,7 +142,9 @@ export class Hosted<T extends object> {
     try {
       this.thread.expect(bytes);
       const request = { objectId: this.#id, create: this.#create, calls, moved };
-      const result = await this.thread.run(request, () => runCalls((this.#here ??= this.#createHere()), calls));
+      const result = await this.thread.run(request, () =>
+        runCalls((this.#here ??= this.#createHere()), calls, this.#create.control),
+      );
       this.#throwIfFailed();
       return result;
     } catch (error) {

@@ -10,10 +10,10 @@ const MIN_PAUSE_MS = 1000;
 export const REPORTED_PAUSE_MS = 30_000;
 const POLL_MS = 100;
 
-/** A heartbeat's fields: when a write last finished or the wait for one began, and the pauses that have ended. */
-const [LAST_BEAT, ALL_PAUSES, LONGEST_PAUSE] = [0, 1, 2];
+/** A heartbeat's fields: the number of pending writes, when one last finished or the wait for one began, and the pauses that have ended. */
+const [PENDING, LAST_BEAT, ALL_PAUSES, LONGEST_PAUSE] = [0, 1, 2, 3];
 
-/** Shows, from any thread, that writing is getting on. That ends a pause, so it is recorded here. */
+/** Records progress from any thread, which ends the current pause. */
 export function beat(heartbeat: Float64Array | undefined): void {
   if (heartbeat === undefined) return;
   const ms = pauseOf(heartbeat);
@@ -24,6 +24,7 @@ export function beat(heartbeat: Float64Array | undefined): void {
 }
 
 function pauseOf(heartbeat: Float64Array): number {
+  if (heartbeat[PENDING] === 0) return 0;
   const ms = Math.round(now() - (heartbeat[LAST_BEAT] as number));
   return ms >= MIN_PAUSE_MS ? ms : 0;
 }
@@ -33,24 +34,32 @@ function now(): number {
 }
 
 export class PendingWrites {
-  readonly heartbeat = new Float64Array(new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT));
+  readonly heartbeat = new Float64Array(new SharedArrayBuffer(4 * Float64Array.BYTES_PER_ELEMENT));
   readonly #changed = new ChangeSignal();
-  #count = 0;
+  readonly #ending = {
+    [Symbol.dispose]: (): void => {
+      beat(this.heartbeat);
+      this.heartbeat[PENDING] = this.#count - 1;
+      this.#changed.notify();
+    },
+  };
 
   async track<T>(write: Promise<T>): Promise<T> {
-    if (this.#count++ === 0) this.heartbeat[LAST_BEAT] = now();
-    try {
-      return await write;
-    } finally {
-      beat(this.heartbeat);
-      this.#count--;
-      this.#changed.notify();
-    }
+    using _ = this.begin();
+    return await write;
+  }
+
+  /** A write is pending until the result is disposed of. Only the main thread counts them. */
+  begin(): Disposable {
+    const { heartbeat } = this;
+    if (this.#count === 0) heartbeat[LAST_BEAT] = now();
+    heartbeat[PENDING] = this.#count + 1;
+    return this.#ending;
   }
 
   /** The length of the present pause, or 0. */
   get pauseMs(): number {
-    return this.#count === 0 ? 0 : pauseOf(this.heartbeat);
+    return pauseOf(this.heartbeat);
   }
 
   get allPausesMs(): number {
@@ -83,5 +92,9 @@ export class PendingWrites {
       await this.#changed.next();
       await nextTurn();
     }
+  }
+
+  get #count(): number {
+    return this.heartbeat[PENDING] as number;
   }
 }

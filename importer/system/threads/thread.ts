@@ -16,7 +16,7 @@ export const THREAD_LIMITS = { inlineBytes: 8 * MIB };
 export class Thread {
   readonly pendingWrites: PendingWrites;
   /** The open handles whose calls must have succeeded before a commit. */
-  readonly writers: Set<{ requireDone(): void }>;
+  readonly writers: Set<{ requireDone(): void; stop(): void }>;
   /** Whether the worker has started or is starting. */
   isRunning = false;
   /** Resolves when the worker has started or has failed to. */
@@ -61,9 +61,9 @@ export class Thread {
    * @param runHere makes the same call on the main thread, and may throw at once
    */
   run(request: Request, runHere: () => unknown): Promise<unknown> {
-    if (this.#starting === undefined) return Promise.resolve(runHere());
+    if (this.#starting === undefined) return Promise.resolve(this.#runHere(runHere));
     return (this.#lastCall = this.#starting.then(() =>
-      this.#channel === undefined ? runHere() : this.pendingWrites.track(this.#channel.post(request)),
+      this.#channel === undefined ? this.#runHere(runHere) : this.pendingWrites.track(this.#channel.post(request)),
     ));
   }
 
@@ -74,6 +74,11 @@ export class Thread {
 
   terminate(): void {
     this.#channel?.terminate();
+  }
+
+  #runHere(call: () => unknown): unknown {
+    using _ = this.pendingWrites.begin();
+    return call();
   }
 
   async #open(): Promise<void> {

@@ -12,6 +12,7 @@ import { openFile } from "../../../importer/sources/file.ts";
 import type { Source } from "../../../importer/sources/source.ts";
 import { NULL_TARGET } from "../../../importer/targets/null.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
+import { timeCheck } from "../check-times.ts";
 import { streamOf } from "../fakes/streams.ts";
 import { plainRun } from "./run-options.ts";
 
@@ -54,8 +55,10 @@ export async function runEngineOnSource(source: Source, options: EngineOptions):
     { ...plainRun, decoders: options.decoders ?? "auto", spillFolder: options.folder },
     options.signal ?? new AbortController().signal,
   );
+  const checkTimes = timeCheck();
   try {
     const report = await processor.run();
+    checkTimes(JSON.stringify(report.usage));
     const kept = options.keep !== false && report.virtualSize <= MAX_LOADED_BYTES;
     return { code: undefined, error: undefined, report, disk: kept ? fs.readFileSync(target) : undefined };
   } catch (error) {

@@ -8,6 +8,7 @@ import assert from "node:assert/strict";
 import { closeSync, openSync } from "node:fs";
 import type { CommandIo, TextOutput } from "../../../cmd/output/command-io.ts";
 import { report } from "../../../cmd/output/report-error.ts";
+import { timeCheck } from "../check-times.ts";
 import { isolatedEnv, NO_CLOUD_METADATA } from "../isolation.ts";
 
 // The cloud libraries read the environment of the process, not the command's.
@@ -55,12 +56,14 @@ async function runHere(command: Command, args: readonly string[], options: Comma
       throw new Error(`a command ended the process with ${status}`);
     },
   };
+  const checkTimes = timeCheck();
   let status: number;
   try {
     status = await command.run(args, io);
   } catch (error) {
     status = report(error, io, args.includes("--json"));
   }
+  checkTimes(stdout.text, stderr.text);
   return { status, stdout: stdout.text, stderr: stderr.text };
 }
 

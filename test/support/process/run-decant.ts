@@ -3,6 +3,7 @@
  */
 import { spawn } from "node:child_process";
 import path from "node:path";
+import { timeCheck } from "../check-times.ts";
 import { NO_CLOUD_METADATA } from "../isolation.ts";
 
 export const ROOT = path.join(import.meta.dirname, "..", "..", "..");
@@ -31,13 +32,14 @@ export interface RunResult {
   readonly stderr: string;
 }
 
-export function runDecant(args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
+export async function runDecant(args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const env = {
     ...process.env,
     ...NO_CLOUD_METADATA,
     NODE_COMPILE_CACHE: path.join(ROOT, "node_modules", ".cache", "decant"),
     ...options.env,
   };
+  const checkTimes = timeCheck();
   const child = spawn(process.execPath, [path.join(ROOT, DECANT_ENTRY), ...args], {
     cwd: options.cwd ?? ROOT,
     env,
@@ -50,7 +52,7 @@ export function runDecant(args: readonly string[], options: RunOptions = {}): Pr
   const stderr: Buffer[] = [];
   child.stdout?.on("data", (chunk: Buffer) => stdout.push(chunk));
   child.stderr?.on("data", (chunk: Buffer) => stderr.push(chunk));
-  return new Promise((resolve, reject) => {
+  const result = await new Promise<RunResult>((resolve, reject) => {
     child.on("error", reject);
     child.on("close", (status, signal) => {
       resolve({
@@ -61,4 +63,6 @@ export function runDecant(args: readonly string[], options: RunOptions = {}): Pr
       });
     });
   });
+  checkTimes(result.stdout, result.stderr);
+  return result;
 }

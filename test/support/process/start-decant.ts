@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { timeCheck } from "../check-times.ts";
 import { NO_CLOUD_METADATA } from "../isolation.ts";
 import { withCleanup } from "../system/cleanup.ts";
 import { unmount, withFolder } from "../system/loop-device.ts";
@@ -47,6 +48,7 @@ export function startDecant(args: readonly string[], options: StartOptions = {})
     ? path.join(root, path.relative(ROOT, process.execPath))
     : process.execPath;
   const [program, ...before] = [...(options.under ?? []), node];
+  const checkTimes = timeCheck();
   const child = spawn(program, [...before, path.join(root, DECANT_ENTRY), ...args], {
     cwd: options.cwd ?? root,
     env: {
@@ -68,7 +70,7 @@ export function startDecant(args: readonly string[], options: StartOptions = {})
   const ended = new Promise<RunResult>((resolve, reject) => {
     child.on("error", reject);
     child.on("close", (status, signal) => resolve({ status, signal, ...output }));
-  });
+  }).finally(() => checkTimes(output.stdout, output.stderr));
   const feed = (bytes: Uint8Array): Promise<void> => {
     return new Promise((resolve) => child.stdin?.write(bytes, () => resolve()));
   };

@@ -5,6 +5,7 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { timeCheck } from "../check-times.ts";
 import { isolatedEnv } from "../isolation.ts";
 import { ROOT } from "./run-decant.ts";
 
@@ -69,6 +70,7 @@ export function startWorker(place: WorkerPlace, start: WorkerStart = {}): Starte
   const root = start.root ?? ROOT;
   const [program, ...args] = [...(start.under ?? []), "sh", path.join(root, "bin", "decant")];
   const command = start.task ? ["worker", ...start.task] : ["import", "-alsologtostderr", ...(start.args ?? ["-v=3"])];
+  const checkTimes = timeCheck();
   const child = spawn(program, [...args, ...command], {
     cwd: root,
     env: {
@@ -110,6 +112,9 @@ export function startWorker(place: WorkerPlace, start: WorkerStart = {}): Starte
         lines: textsOf(output.stderr),
       });
     });
+  }).then((result) => {
+    checkTimes(result.log, result.message);
+    return result;
   });
   return { child, ended, log: () => output.stderr };
 }

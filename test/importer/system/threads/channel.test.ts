@@ -10,7 +10,7 @@ function test(title, body) {
   void it(title, (context) =>
     withStored(new Uint8Array(0), async ({ spec: { fd } }) => {
       const [[worker], channel] = await Promise.all([once(process, "worker"), Channel.open()]);
-      const create = { kind: "storage", spec: { writer: fileWriter(fd) } };
+      const create = { kind: "storage", spec: { writer: fileWriter(fd) }, control: { stopped: new Int32Array(1) } };
       const write = () => channel.post({ objectId: 1, create, calls: [["write", Uint8Array.of(1), 0]] });
       await body({ worker, write, fd }, context).finally(() => channel.close());
     }),

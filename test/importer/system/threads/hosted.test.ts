@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it, mock } from "node:test";
 import { MIB } from "../../../../formats/helpers/bytes.ts";
+import { PendingWrites } from "../../../../importer/system/threads/pending-writes.ts";
+import { runCalls } from "../../../../importer/system/threads/request.ts";
 import { Thread } from "../../../../importer/system/threads/thread.ts";
 import { Storage } from "../../../../importer/targets/storage-calls.ts";
 import { fileWriter, withStored } from "../../../support/drivers/job-files.ts";
@@ -57,13 +59,14 @@ describe("a hosted object", () => {
     }
   });
 
-  test("finishes the writes that it has sent when it is closed, and makes no others", async (storage, content) => {
+  test("makes none of the writes that are waiting when it is closed, and no later one", async (storage, content) => {
     await storage.write(Buffer.alloc(MIB, "a"), 0);
     await storage.write(Buffer.from("c"), 0);
     const closed = storage.close();
     await assert.rejects(storage.write(Buffer.from("b"), 0), { name: "Interrupted" });
     await closed;
-    assert.ok(content() === "a".repeat(MIB));
+    assert.throws(() => storage.requireDone(), { name: "Interrupted" });
+    assert.equal(content(), "");
   });
 
   test("fails its calls if its thread ends", async (storage) => {
@@ -71,5 +74,31 @@ describe("a hosted object", () => {
     storage.thread.terminate();
     await assert.rejects(storage.flush(), /thread has ended/);
     await storage.close();
+  });
+});
+
+describe("a batch of calls", () => {
+  it("reports progress after each call, and ends after the one during which it is stopped", (context) => {
+    let now = 0;
+    context.mock.method(performance, "now", () => now);
+    const [pending, stopped] = [new PendingWrites(), new Int32Array(1)];
+    const slow = { write: () => (stopped[0] = Number((now += 500) === 5000)) };
+    using _ = pending.begin();
+    runCalls(
+      slow,
+      Array.from({ length: 100 }, () => ["write"]),
+      { heartbeat: pending.heartbeat, stopped },
+    );
+    assert.deepEqual([now, pending.longestPauseMs], [5000, 0]);
+  });
+
+  it("counts as a pending write on the main thread too", async (context) => {
+    let now = 0;
+    context.mock.method(performance, "now", () => now);
+    const thread = new Thread();
+    await thread.run({ objectId: 0 }, () => (now += 4000));
+    now += 9000;
+    await thread.run({ objectId: 0 }, () => undefined);
+    assert.equal(thread.pendingWrites.allPausesMs, 4000);
   });
 });

@@ -34,3 +34,11 @@ it("a pause counts if it ends in the middle of a job", async (context) => {
   await tracked;
   assert.deepEqual([pending.allPausesMs, pending.longestPauseMs], [40_000, 40_000]);
 });
+
+it("progress without a pending write ends no pause", (context) => {
+  let now = 100_000;
+  context.mock.method(performance, "now", () => now);
+  const pending = new PendingWrites();
+  for (; now < 200_000; now += 40_000) beat(pending.heartbeat);
+  assert.deepEqual([pending.allPausesMs, pending.longestPauseMs], [0, 0]);
+});
