@@ -50,7 +50,6 @@ const IMAGE_MAGIC =
   /QFI\xfb\0\0\0[\x02\x03]|KDMV[\x01-\x03]\0\0\0|vhdxfile(?:.\0){2}|conectix\0\0\0|<<< [ -~]{1,40} >>>\n\0{1,40}\x7f\x10\xda\xbe/;
 /** A header from its start: the name and numbers, the checksum, the type and link, and the magic. */
 const TAR_HEADER = /.{148}[ 0-7]{6}[\0 0-7]{2}.{101}ustar/s;
-const STRONG_MAGIC = `${IMAGE_MAGIC.source}|${TAR_HEADER.source}`;
 const WRAPPER_MAGIC =
   /\x1f\x8b\x08[\0\x08]|\xfd7zXZ\0|\x28\xb5\x2f\xfd|BZh\d1AY&SY|\x04\x22\x4d\x18|7z\xbc\xaf\x27\x1c|PK\x03\x04/;
 
@@ -61,10 +60,13 @@ const framed = (name: string, pattern: RegExp, remedy: string): Signature => ({
   mayHoldDisk: true,
 });
 
-/** The magic numbers of wrappers are short, so they count only after text. */
+/** Wrappers count only after text: their magic numbers are short, and a volume such as a squashfs may hold one near its start. */
 export const SHIFTED_IMAGE: Signature = framed(
   "an image preceded by extra bytes",
-  new RegExp(`^.{1,511}?(?:${STRONG_MAGIC})|${STRAY_TEXT.source}?(?:${STRONG_MAGIC}|${WRAPPER_MAGIC.source})`, "s"),
+  new RegExp(
+    `^.{1,511}?(?:${IMAGE_MAGIC.source})|${STRAY_TEXT.source}?(?:${IMAGE_MAGIC.source}|${TAR_HEADER.source}|${WRAPPER_MAGIC.source})`,
+    "s",
+  ),
   "Make a copy without the bytes in front of the image, or correct the server or script that added them.",
 );
 

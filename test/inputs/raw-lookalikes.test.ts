@@ -13,6 +13,7 @@ import { buildFooter } from "../support/builders/vhd.ts";
 import { convertImage } from "../support/drivers/convert-image.ts";
 import { expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
+import { requireTools } from "../support/tools.ts";
 import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(128 << 10);
@@ -53,6 +54,15 @@ describe("a tar behind text", { skip }, () => {
       }
     });
   }
+});
+
+describe("a squashfs whose first file is a tar", { skip: skip || requireTools("mksquashfs") }, () => {
+  it("is a raw disk", async () => {
+    const line = "head -c 1M /dev/urandom > layer; tar -cf images.tar layer; mksquashfs images.tar out -noD";
+    const image = fs.readFileSync(make(line));
+    assert.ok(image.subarray(0, 512).includes("ustar"));
+    await expectDisk(image, image);
+  });
 });
 
 describe("a tar without files", { skip }, () => {
