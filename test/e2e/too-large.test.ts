@@ -51,7 +51,8 @@ describe("a raw disk that does not fit", { skip: skipTools || requireLoopDevices
 
   it("leaves the device alone if the requested size is too small or too large", async () => {
     const file = make("tar -czf out disk.img");
-    await assertKept(13 * MIB, file, { size: "4Mi" }, { code: "USAGE" });
+    const message = new RegExp(`smaller than the disk \\(${DISK.length} bytes`);
+    await assertKept(13 * MIB, file, { size: "4Mi" }, { code: "USAGE", message });
     await assertKept(13 * MIB, file, { size: "+2Mi" }, { code: "TARGET_TOO_SMALL" });
   });
 
