@@ -20,7 +20,7 @@ const events = fc.array(
   { minLength: 3, maxLength: 12, size: "max" },
 );
 
-describe("uploads among random attempts, quotas, disks and restarts", () => {
+describe("uploads among random attempts, quotas, disks, clones, plain PVCs and restarts", () => {
   it("come to rest, keep every busy worker, and hold scratch space only as the rule says", async (context) => {
     await checkSequences(context, fc.asyncProperty(setups, events, simulateUploads), 100);
   });

@@ -4,11 +4,10 @@
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import { filesystemFor } from "../../../importer/contract/target-size.ts";
-import type { Claim, Pod } from "../../api/kube.ts";
+import type { Claim } from "../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { controllerOf, isUploadScratch } from "../../api/ownership.ts";
-import { mountedClaims } from "../../api/pods.ts";
+import { isUploadScratch } from "../../api/ownership.ts";
 import { diskState, operationOf } from "../common/claim-state.ts";
 import { claimBlocker } from "../common/helper-objects.ts";
 import { schedulerMessage } from "../common/pod/running-state.ts";
@@ -17,6 +16,7 @@ import type { DataVolumeDraft } from "./draft.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { requestedBytes } from "./target/claim-size.ts";
 import { yieldReason } from "./upload/no-scratch-text.ts";
+import { holdersText, uploadOf } from "./upload/scratch-holders.ts";
 import { ON_SPARE_ROOM, changeRecord, recordOf } from "./upload/scratch-record.ts";
 import { requestedScratchSize } from "./upload/scratch-size.ts";
 
@@ -38,8 +38,6 @@ const CLASS_RESOURCE = /^(.+)\.storageclass\.storage\.k8s\.io\//;
 /** CSI's status code for a full pool, and the words of the scheduler and of drivers that use another code. */
 const NO_SPACE = /ResourceExhausted|\bspace\b|capacity|free storage|insufficient (?:storage|free)/i;
 
-const MAX_NAMED_UPLOADS = 5;
-
 /** Asks for as few scratch volumes as will do, and for none if the disk would still not fit. */
 export function requestScratchVolumes(draft: DataVolumeDraft): void {
   const { name, dataVolume, target, rejected } = draft.observed;
@@ -60,10 +58,7 @@ export function requestScratchVolumes(draft: DataVolumeDraft): void {
 
 /** A sentence for the status of a disk that lacks quota or space. */
 export function scratchHoldersText(observed: ObservedDataVolume): string | undefined {
-  const names = (shortageOf(observed)?.holders ?? []).flatMap((claim) => uploadName(claim, observed) ?? []).sort();
-  if (names.length === 0) return undefined;
-  const list = names.slice(0, MAX_NAMED_UPLOADS).join(", ") + (names.length > MAX_NAMED_UPLOADS ? " and more" : "");
-  return `These uploads hold scratch space: ${list}. If the wait lasts, finish them. Or annotate an upload's DataVolume with ${ANNOTATIONS.scratchSize}=0 and delete its pod, which discards what it has received`;
+  return holdersText(shortageOf(observed)?.holders ?? [], observed);
 }
 
 /** Whether a provisioner's lack of space may end, because another upload's scratch volume may go. */
@@ -130,23 +125,6 @@ function neededToFinish(observed: ObservedDataVolume, amount: number, resource: 
 function isReservedForBlockVolume(scratch: Claim, observed: ObservedDataVolume): boolean {
   const { worker, filled } = uploadOf(scratch, observed);
   return filled?.spec.volumeMode === "Block" && recordOf(worker).retried !== ON_SPARE_ROOM;
-}
-
-/** The name of the upload's DataVolume or target PVC; undefined once its worker is gone. */
-function uploadName(scratch: Claim, observed: ObservedDataVolume): string | undefined {
-  const { filled } = uploadOf(scratch, observed);
-  const owner = filled && controllerOf(filled);
-  return owner?.kind === scratch.kind ? owner.name : filled?.metadata.name;
-}
-
-/** The worker that owns a scratch PVC, and the PVC that it fills. */
-function uploadOf(
-  scratch: Claim,
-  { namespace, lookup }: ObservedDataVolume,
-): { readonly worker: Pod | undefined; readonly filled: Claim | undefined } {
-  const worker = lookup.get("Pod", namespace, controllerOf(scratch)?.name ?? "");
-  const [name = ""] = worker === undefined ? [] : mountedClaims(worker);
-  return { worker, filled: lookup.get(scratch.kind, namespace, name) };
 }
 
 function parseResources(text: string): ReadonlyMap<string, number> {

@@ -161,7 +161,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
     });
   });
 
-  it("go on under a quota without room for scratch space, name the quota when they refuse an image, and take new quota without an attempt", async () => {
+  it("go on under a quota without room for scratch space, name the quota when they refuse an image, and take new quota after a refusal", async () => {
     await withUploader(cluster, async (user) => {
       const quota = ["-n", user.imports.namespace, "quota", "two"];
       await cluster.kubectl(["create", ...quota, "--hard=persistentvolumeclaims=2"]);
@@ -180,9 +180,13 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl", "qem
       await createDataVolume(user, "next", { storage: storageOf(CSI_IMMEDIATE, "Block") });
       await untilReady(user, "next");
       await raise(4);
+      const resized = resizedQcow2(user);
+      assert.match(
+        await post(user, await tokenFor(user, "next"), fs.readFileSync(resized.file)),
+        /two attempts.* 400$/,
+      );
       await user.imports.untilClaim(`${await user.imports.primeName("next")}-scratch`);
       await untilReady(user, "next");
-      const resized = resizedQcow2(user);
       await uploadAsVirtctl(user, "next", fs.readFileSync(resized.file));
       await user.assertHolds("next", resized.disk);
     });

@@ -224,9 +224,12 @@ describe("an upload that may yield its scratch volume", () => {
     assert.match(status(cluster), /the disk vm needed its quota \(add quota or space/);
   });
 
-  it("gets it back without an attempt once the quota has room for both", async () => {
+  it("leaves new quota alone, and keeps its worker, until an image needs it", async () => {
     const cluster = await yielded();
     await setQuota(cluster, 3);
+    await endAttempt(cluster, "failed");
+    assert.deepEqual([replacements(cluster), scratchClaims(cluster)], [1, []]);
+    await endAttempt(cluster, "lacking");
     assert.deepEqual(
       [replacements(cluster), stateOf(vm(cluster)), scratchClaims(cluster)],
       [2, "ImportInProgress", ["a-scratch"]],
@@ -267,7 +270,7 @@ describe("an upload that may yield its scratch volume", () => {
       const [{ metadata }] = cluster.all("Pod");
       cluster.workerStates.set(metadata.uid, attempt);
       await setQuota(cluster, 4.5);
-      assert.equal(scratchClaims(cluster).length, 1);
+      assert.equal(scratchClaims(cluster).length, attempt === "lacking" ? 1 : 0);
       await start(cluster, fromUrl("os"));
       await cluster.settle(10);
       assert.equal(stateOf(vm(cluster)), state);
@@ -293,10 +296,11 @@ describe("an upload that may yield its scratch volume", () => {
     assert.deepEqual([replacements(cluster), stateOf(vm(cluster, "third"))], [2, "ErrExceededQuota"]);
   });
 
-  it("tries a full pool once for new quota, for each refusal, and when the disk is finished or deleted", async () => {
+  it("tries a full pool once for each refusal, and when the disk is finished or deleted", async () => {
     const cluster = await yielded();
     cluster.model.provisioningError = () => "no space left";
     await setQuota(cluster, 9);
+    await endAttempt(cluster, "lacking");
     assert.equal(replacements(cluster), 3);
     await endAttempt(cluster, "lacking");
     assert.equal(replacements(cluster), 5);
@@ -353,12 +357,23 @@ describe("an upload that may yield its scratch volume", () => {
     assert.equal(stateOf(vm(cluster)), "ImportInProgress");
   });
 
-  it("gets a first one once the quota has room", async () => {
+  it("gets a first one once the quota has room and an image has needed it", async () => {
     const cluster = await withUploads({});
     assert.deepEqual(await addDisk(cluster, 2, UPLOAD), ["UploadReady"]);
     assert.match(messages(cluster), /has no scratch volume.*exceeded quota/);
     await setQuota(cluster, 3);
+    assert.deepEqual(scratchClaims(cluster), []);
+    cluster.workerStates.set(cluster.all("Pod")[0].metadata.uid, "lacking");
+    await cluster.settle(10);
     assert.deepEqual(scratchClaims(cluster), ["vm-scratch"]);
+  });
+
+  it("is named in the refusals and the status of an upload that lacks its quota", async () => {
+    const cluster = await withUploads({ a: 1 });
+    assert.deepEqual(await addDisk(cluster, 3, UPLOAD), ["UploadReady", "a-scratch"]);
+    const { env } = cluster.find("Pod", TEAM, "cdi-upload-vm").spec.containers[0];
+    for (const text of [JSON.stringify(env), messages(cluster)])
+      assert.match(text, /exceeded quota.*These uploads hold scratch space: a\. /);
   });
 });
 

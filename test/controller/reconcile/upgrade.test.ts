@@ -374,15 +374,15 @@ describe("an upgrade from 0.11.0", () => {
     );
   });
 
-  it("gives new quota to an upload that had none, and returns a yielded volume when the other disk ends", async () => {
+  it("gives no new quota to an idle upload, and returns a yielded volume when the other disk ends", async () => {
     const cluster = await upgraded();
     cluster.api.claimQuotas.clear();
     await cluster.settle();
-    assert.deepEqual(scratchClaims(cluster), ["over-quota", "receiving", "retrying"]);
+    assert.deepEqual(scratchClaims(cluster), ["receiving", "retrying"]);
     cluster.model.remove(cluster.find("DataVolume", TEAM, "importing"));
     await cluster.settle();
     const names = ["over-quota", "receiving", "retrying", "yielded"];
-    assert.deepEqual(scratchClaims(cluster), names);
+    assert.deepEqual(scratchClaims(cluster), names.slice(1));
     cluster.model.imageFor = () => "image";
     await cluster.settle();
     for (const name of names) assert.deepEqual(outcome(cluster, name), ["Succeeded", "image"]);

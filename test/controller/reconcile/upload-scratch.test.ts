@@ -107,9 +107,10 @@ describe("an upload's scratch volume", () => {
     assert.ok(hasScratch(worker(await waitingUpload(CSI_CLASS, addStaticVolume("100Mi")))));
   });
 
-  it("comes without an attempt once CDIConfig names a class other than that of the static volumes", async () => {
+  it("comes after a refusal once CDIConfig names a class other than that of the static volumes", async () => {
     const cluster = await waitingUpload(CSI_CLASS, addStaticVolume("2Gi"));
     await configure(cluster, { scratchSpaceStorageClass: WAITING_CSI_CLASS });
+    cluster.workerStates.set(worker(cluster).metadata.uid, "lacking");
     await cluster.settle();
     assert.equal(cluster.all(PVC).find(isScratch).status.phase, "Bound");
   });

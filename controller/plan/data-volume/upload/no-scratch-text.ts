@@ -4,6 +4,7 @@ import { truncate } from "../../../api/truncate.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { readyAddress } from "../worker/transfer-pod.ts";
 import { endOfOtherDisk } from "./other-disk.ts";
+import { holdersText } from "./scratch-holders.ts";
 import { recordOf } from "./scratch-record.ts";
 import type { ScratchRecord } from "./scratch-record.ts";
 
@@ -25,16 +26,23 @@ export function isAboutQuota(reason: string): boolean {
 }
 
 /** For the worker's refusals. Its text is fixed when its pod is created, so the remedy holds whatever the other disk does. */
-export function refusalReason(record: ScratchRecord): string | undefined {
-  return givenUpText(record, `if that disk is unfinished, let it finish; otherwise ${MAKE_ROOM}`);
+export function refusalReason(record: ScratchRecord, observed: ObservedDataVolume): string | undefined {
+  return explanation(record, observed, `if that disk is unfinished, let it finish; otherwise ${MAKE_ROOM}`);
 }
 
 export function noScratchStatus(observed: ObservedDataVolume): string | undefined {
   const { worker } = observed;
   if (readyAddress(worker) === undefined) return undefined;
   const remedy = endOfOtherDisk(observed) === undefined ? `let that disk finish, ${MAKE_ROOM}` : MAKE_ROOM;
-  const text = givenUpText(recordOf(worker), remedy);
+  const text = explanation(recordOf(worker), observed, remedy);
   return text && `The upload has no scratch volume, which some images need: ${text}`;
+}
+
+function explanation(record: ScratchRecord, observed: ObservedDataVolume, remedy: string): string | undefined {
+  const text = givenUpText(record, remedy);
+  const scratchClaims = isAboutQuota(record.reason ?? "") ? observed.lookup.uploadScratchIn(observed.namespace) : [];
+  const holders = holdersText(scratchClaims, observed);
+  return holders === undefined ? text : `${text}. ${holders}`;
 }
 
 /** Undefined unless the worker has given up its scratch volume. @param remedy applies if another disk took the room */

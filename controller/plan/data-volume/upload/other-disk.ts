@@ -1,10 +1,8 @@
 /** What has become of the disk that an upload's worker has yielded its scratch PVC to. */
 import type { Lookup } from "../../../api/kinds.ts";
 import type { Claim } from "../../../api/kube.ts";
-import { annotationsOf } from "../../../api/metadata.ts";
-import { ANNOTATIONS } from "../../../api/names.ts";
 import { diskState } from "../../common/claim-state.ts";
-import { fillPath, primeRef } from "../claim-to-fill.ts";
+import { primeRef } from "../claim-to-fill.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { recordOf } from "./scratch-record.ts";
 
@@ -15,18 +13,6 @@ export function endOfOtherDisk({ namespace, worker, lookup }: ObservedDataVolume
   const claim = lookup.get("PersistentVolumeClaim", namespace, name);
   if (claim === undefined) return lookup.get("DataVolume", namespace, name) === undefined ? "deleted" : undefined;
   return diskState(claim, lookup) === "finished" && !hasPrime(claim, lookup) ? "finished" : undefined;
-}
-
-export function otherDiskLacksQuota({ namespace, worker, lookup }: ObservedDataVolume): boolean {
-  const name = recordOf(worker).wantedBy;
-  if (name === undefined) return false;
-  const conditions = lookup.get("DataVolume", namespace, name)?.status?.conditions;
-  if (conditions !== undefined) return conditions.some(({ reason }) => reason === "ErrExceededQuota");
-  const claim = lookup.get("PersistentVolumeClaim", namespace, name);
-  if (claim === undefined || diskState(claim, lookup) === "finished") return false;
-  // A PVC's warning about a rejected prime is cleared at each retry, so the missing prime is the better sign.
-  const lacksPrime = fillPath(claim) === "populator" && !hasPrime(claim, lookup);
-  return lacksPrime || annotationsOf(claim)[ANNOTATIONS.runningReason] === "ErrExceededQuota";
 }
 
 function hasPrime(claim: Claim, lookup: Lookup): boolean {

@@ -79,7 +79,9 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
       env: [
         { name: "IMPORTER_SOURCE", value: "upload" },
         ...targetEnvironment(claim, request, cluster),
-        ...(noScratch === undefined ? [] : [envVar("DECANT_NO_SCRATCH_REASON", refusalReason(givenUp) ?? noScratch)]),
+        ...(noScratch === undefined
+          ? []
+          : [envVar("DECANT_NO_SCRATCH_REASON", refusalReason(givenUp, draft.observed) ?? noScratch)]),
       ],
       ports: [{ name: "upload", containerPort: TRANSFER_PORT, protocol: "TCP" }],
       readinessProbe: readinessProbe("https"),

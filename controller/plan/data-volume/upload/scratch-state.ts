@@ -8,7 +8,7 @@ import { claimToFill } from "../claim-to-fill.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { hasScratch } from "../worker/ending.ts";
 import { isAboutQuota } from "./no-scratch-text.ts";
-import { endOfOtherDisk, otherDiskLacksQuota } from "./other-disk.ts";
+import { endOfOtherDisk } from "./other-disk.ts";
 import { recordOf } from "./scratch-record.ts";
 import { hasOtherSize } from "./scratch-size.ts";
 import { neverYields, noScratchReason, wantedReason } from "./upload-scratch.ts";
@@ -37,11 +37,11 @@ const STEPS = {
   resized: { idle: "resize", unknown: "resize", failed: "resize", lacking: "resize" },
   /** A new worker would get no PVC either. */
   off: { idle: "stay", unknown: "stay", failed: "stay", lacking: "stay" },
-  /** The disk that took the quota still waits for more. */
-  yielded: { idle: "stay", unknown: "stay", failed: "stay", lacking: "regain" },
+  /** A quota or a setting was in the way. New quota may be meant for something else, so it takes an image that needs the PVC. */
+  onDemand: { idle: "stay", unknown: "stay", failed: "stay", lacking: "regain" },
   /** The storage had no room. Nothing tells whether it has now, so each failed attempt starts one try. */
   noStorage: { idle: "stay", unknown: "stay", failed: "regain", lacking: "regain" },
-  /** Only a quota can be in the way, or the disk that took the room has ended since the last try. */
+  /** The disk that took the room has ended since the last try. */
   due: { idle: "regain", unknown: "regain", failed: "regain", lacking: "regain" },
 } as const satisfies Record<string, Record<Exclude<UploadState, "busy">, ScratchStep>>;
 
@@ -75,6 +75,5 @@ export function scratchStateOf(observed: ObservedDataVolume): ScratchState {
   const end = endOfOtherDisk(observed);
   if (end !== undefined && end !== retried) return "due";
   // Earlier releases did not record what the other disk lacked, so it may have been a pool's space.
-  if (reason === undefined ? wantedBy !== undefined : !isAboutQuota(reason)) return "noStorage";
-  return otherDiskLacksQuota(observed) ? "yielded" : "due";
+  return (reason === undefined ? wantedBy === undefined : isAboutQuota(reason)) ? "onDemand" : "noStorage";
 }

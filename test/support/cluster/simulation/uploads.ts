@@ -8,13 +8,16 @@ import { isTerminating } from "../../../../controller/api/metadata.ts";
 import { requestedBytes } from "../../../../controller/plan/data-volume/target/claim-size.ts";
 import { hasScratch } from "../../../../controller/plan/data-volume/worker/ending.ts";
 import { readyAddress } from "../../../../controller/plan/data-volume/worker/transfer-pod.ts";
+import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { LOCAL_CLASS } from "../objects.ts";
 import { ADMIN } from "./model-api.ts";
-import { PVC, TEAM, dataVolumeIn, fromUrl, stateOf } from "./objects.ts";
+import { PVC, TEAM, claimIn, dataVolumeIn, fromClaim, fromUrl, stateOf } from "./objects.ts";
 import { IMMEDIATE } from "./one-disk.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 
 const GIB = 2 ** 30;
+/** The finished disk that clones copy. */
+const SOURCE = "source";
 
 /** An event may take the scratch PVC from each upload, and give it back, with one try that fails in between. */
 const MOST_PODS_PER_EVENT = 3;
@@ -59,6 +62,10 @@ class Uploads {
     return this.cluster.all("DataVolume").filter(({ metadata }) => !this.names.includes(metadata.name));
   }
 
+  get workers(): any[] {
+    return this.names.map((name) => [name, this.workerOf(name)]).filter(([, pod]) => pod !== undefined);
+  }
+
   get freeGib(): number {
     const used = this.cluster.all(PVC).reduce((sum, { spec }) => sum + requestedBytes(spec), 0);
     return (this.cluster.api.claimQuotas.get(TEAM) - used) / GIB;
@@ -66,6 +73,7 @@ class Uploads {
 
   async start(): Promise<void> {
     const { volumeModes, spareGib, watchDelays } = this.#setup;
+    await this.addClaim(SOURCE);
     this.setQuota(spareGib);
     for (const [at, name] of this.names.entries()) await this.add(name, { source: { upload: {} } }, volumeModes[at]);
     await this.cluster.settle(5);
@@ -80,13 +88,33 @@ class Uploads {
     await this.cluster.api.create(ADMIN, dataVolume);
   }
 
+  /** @returns whether the quota admits it */
+  async addClaim(name: string): Promise<boolean> {
+    try {
+      await this.cluster.api.create(ADMIN, claimIn(TEAM, name));
+      return true;
+    } catch (error) {
+      if (error instanceof ApiError && error.message.includes("exceeded quota")) return false;
+      throw error;
+    }
+  }
+
+  /** Whether the upload's worker may ask for the scratch PVC that it lacks. */
+  mayAsk(pod): boolean {
+    return this.isLacking(pod) || ANNOTATIONS.scratchWantedBy in pod.metadata.annotations;
+  }
+
+  isLacking({ metadata }): boolean {
+    return this.cluster.workerStates.get(metadata.uid) === "lacking";
+  }
+
   /** A disk counts twice while it has a prime. */
   get gibPerDisk(): number {
     return this.#setup.className === LOCAL_CLASS ? 1 : 2;
   }
 
   setQuota(spareGib: number): void {
-    this.cluster.api.claimQuotas.set(TEAM, (this.names.length * this.gibPerDisk + spareGib) * GIB);
+    this.cluster.api.claimQuotas.set(TEAM, (this.names.length * this.gibPerDisk + 1 + spareGib) * GIB);
   }
 
   workerOf(name: string): any {
@@ -132,6 +160,8 @@ export const UPLOAD_EVENTS: Record<string, (world: Uploads, a: number, name: str
   setQuota: (world, a) => world.setQuota(a),
   addImport: (world, _, name) => world.add(name, fromUrl("os")),
   addBlankDisk: (world, _, name) => world.add(name, { source: { blank: {} } }),
+  addClone: (world, _, name) => world.add(name, fromClaim(SOURCE, TEAM)),
+  addClaim: (world, _, name) => world.addClaim(name),
   finishDisk: (world, a) => world.finish(world.workerOf(world.others[a % world.others.length]?.metadata.name)),
   deleteDisk: ({ cluster, others }, a) => others.length > 0 && cluster.model.remove(others[a % others.length]),
   restart: ({ cluster }, a) => cluster.runWithoutController(a),
@@ -160,6 +190,15 @@ export async function simulateUploads(setup: UploadSetup, events): Promise<void>
   await cluster.settle(5);
   assert.equal(podCount(), settled, "pods are still being replaced");
 
+  // New quota stays free for a plain PVC, unless something has a claim to it.
+  const isAwaited = world.others.some((one) => stateOf(one) !== "Succeeded");
+  if (!isAwaited && !world.workers.some(([, pod]) => !hasScratch(pod) && world.mayAsk(pod))) {
+    cluster.api.claimQuotas.set(TEAM, cluster.api.claimQuotas.get(TEAM) + (1 - world.freeGib) * GIB);
+    await cluster.settle(10);
+    assert.equal(podCount(), settled, "new quota replaces a worker");
+    assert.ok(await world.addClaim("plain"), "an idle upload has taken the quota of a plain PVC");
+  }
+
   // A last disk lacks quota, which shows the uploads that keep their scratch PVCs.
   cluster.api.claimQuotas.set(TEAM, cluster.api.claimQuotas.get(TEAM) - world.freeGib * GIB);
   await UPLOAD_EVENTS.addBlankDisk(world, 0, "last");
@@ -168,20 +207,19 @@ export async function simulateUploads(setup: UploadSetup, events): Promise<void>
 }
 
 function checkAtRest(world: Uploads): void {
-  const { cluster, freeGib } = world;
+  const { cluster, freeGib, workers } = world;
   const waiting = cluster.all("DataVolume").filter((one) => stateOf(one) === "ErrExceededQuota");
-  const workers = world.names.map((name) => [name, world.workerOf(name)]).filter(([, pod]) => pod !== undefined);
   for (const [name, pod] of workers) {
     assert.ok(readyAddress(pod) !== undefined && !isTerminating(pod), `${name} has no ready worker`);
-    if (!hasScratch(pod) && !world.isBusy(pod))
-      assert.ok(freeGib < 1, `${name} is idle without scratch space, although ${freeGib} GiB are free`);
+    if (!hasScratch(pod) && world.isLacking(pod))
+      assert.ok(freeGib < 1, `${name} was refused and has no scratch space, although ${freeGib} GiB are free`);
   }
   const lent = workers.filter(([name, pod]) => hasScratch(pod) && !world.entitled.has(name));
   const isBlock = ([name]) => cluster.find("DataVolume", TEAM, name).spec.pvc.volumeMode === "Block";
   for (const { metadata, spec } of waiting) {
     const hasTarget = cluster.find(PVC, TEAM, metadata.name) !== undefined;
     // The controller counts on a prime for a disk without a PVC, and on scratch space for an import.
-    const gibToFinish = (hasTarget ? 1 : 2) + (spec.source.blank ? 0 : 1.2);
+    const gibToFinish = (hasTarget ? 1 : 2) + (spec.source.http ? 1.2 : 0);
     const fits = freeGib + lent.filter((one) => !isBlock(one)).length >= 1 || freeGib + lent.length >= gibToFinish;
     assert.ok(!fits, `${metadata.name} waits for room that ${lent.map(([name]) => name).join()} could give`);
   }
