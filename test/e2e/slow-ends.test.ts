@@ -19,8 +19,8 @@ describe("a slow source without a length", { concurrency: true }, () => {
   ])
     it(`is not blamed on the target: a disk ${title}`, () =>
       withFolder(async (cwd) => {
-        const { child, ended, feed } = startDecant(["convert", "--json", "-", "disk"], { cwd, stdin: "pipe" });
-        await feed(randomBytes(1.5 * MIB).fill(0, 0, 4096));
+        const { child, ended } = startDecant(["convert", "--json", "-", "disk"], { cwd, stdin: "pipe" });
+        await new Promise((written) => child.stdin.write(randomBytes(1.5 * MIB).fill(0, 0, 4096), written));
         await sleep(3000);
         child.stdin.end(randomBytes((lengthMib - 1.5) * MIB));
         const { bottleneck, pauseSeconds, size } = JSON.parse((await ended).stdout);
