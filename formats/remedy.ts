@@ -90,7 +90,7 @@ export const OPTION = {
     cluster: "the annotation decant.dev/stall-timeout",
     job: "DECANT_STALL_SECONDS",
   }),
-  strict: shared("--strict", "strict"),
+  strict: override("strict"),
   thumbprint: option("--thumbprint", "thumbprint", {
     pod: "the source's field thumbprint",
     job: "IMPORTER_THUMBPRINT",
@@ -106,6 +106,11 @@ export const OPTION = {
 /** The option that limited the reads. The command's -r sets both limits, and excludes --limit-rate. */
 export function readLimitOption({ limitWriteRate }: { readonly limitWriteRate?: number | undefined }): Remedy {
   return limitWriteRate === undefined ? OPTION.limitRate : option("-r", "limitRate");
+}
+
+/** For an uploader, who has to convert the image first: `decant convert --follow`. */
+export function convertWith({ command }: Choice): Remedy {
+  return ["decant convert ", { upload: command ?? "" }];
 }
 
 /** Builds a remedy from a template: advise`Raise ${OPTION.stallTimeout}.` */

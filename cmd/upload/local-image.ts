@@ -5,6 +5,8 @@ import { createHash, randomUUID } from "node:crypto";
 import { FormatError } from "../../formats/errors.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { inspectOr } from "../../importer/api/inspect.ts";
+import { doubtsOf } from "../../importer/contract/doubts.ts";
+import type { Doubt } from "../../importer/contract/doubts.ts";
 import { errorText } from "../../importer/contract/outcome.ts";
 import type { UploadOptions } from "../../importer/contract/upload-http.ts";
 import { SourceError, UsageError } from "../../importer/errors.ts";
@@ -12,6 +14,7 @@ import { convert } from "../../importer/index.ts";
 import type { ImageOptions } from "../../importer/index.ts";
 import { encodeSparse } from "../../importer/io/sparse-stream.ts";
 import type { SparseChunk } from "../../importer/io/sparse-stream.ts";
+import { checkStrict } from "../../importer/processor/warnings.ts";
 import { openFile } from "../../importer/sources/file.ts";
 import { SourceLocks } from "../../importer/sources/source-locks.ts";
 import { absolutePath } from "../../importer/system/os-path.ts";
@@ -22,6 +25,7 @@ import { sparseChunks } from "../../importer/sources/sparse-chunks.ts";
 export interface ImageFlags extends Pick<ImageOptions, "format" | "member" | "forceShare"> {
   readonly checksum?: string;
   readonly archive?: true;
+  readonly strict?: true;
 }
 
 export interface EncodedChunk {
@@ -60,21 +64,33 @@ export class LocalImage implements Disposable {
       if (this.#source.file !== undefined) throw new SourceError("SOURCE_TRUNCATED", `${file} is empty`);
       throw new UsageError(`${file} is not a file or block device`);
     }
-    this.metadata = { checksum, format, member, encoding: "sparse", size: String(this.size) };
+    this.metadata = {
+      checksum,
+      format,
+      member,
+      strict: flags.strict && "true",
+      encoding: "sparse",
+      size: String(this.size),
+    };
     const identity = [fileVersion(this.#source.file?.spec.fd) ?? randomUUID(), this.metadata];
     this.id = createHash("sha256").update(JSON.stringify(identity)).digest("hex");
   }
 
-  /** @throws FormatError if the headers already show that the worker would refuse it */
-  async check(notify: (text: string) => void, signal: AbortSignal): Promise<void> {
-    const { format, member, archive } = this.#flags;
+  /**
+   * Makes the checks of `convert` that need no full read.
+   * @throws FormatError if they show that the worker would refuse it
+   */
+  async check(tell: (doubts: readonly Doubt[]) => void, signal: AbortSignal): Promise<void> {
+    const { format, member, archive, strict = false } = this.#flags;
     if (archive) return;
-    const found = await inspectOr(this.#path, { format, member, signal }, (error) => {
+    const refuse = (error: FormatError): never => {
       const hasMembers = error.code === "FORMAT_UNSUPPORTED" && error.context.members !== undefined;
       const advice = hasMembers ? " To unpack a tar of files instead, pass --archive." : "";
       throw new FormatError(error.code, errorText(error) + advice);
-    });
-    for (const { code, message } of found.notes) notify(`note: ${message} [${code}]`);
+    };
+    const found = await inspectOr(this.#path, { format, member, signal }, refuse, "upload");
+    checkStrict(found.warnings, { strict });
+    tell(doubtsOf(found, "upload"));
     this.#virtualSize = found.virtualSize ?? undefined;
     // A raw disk has no tables to wait for, but a streamed 7z archive is copied whole.
     if (found.format === "raw" && !found.wrappers.includes("7z")) this.maxSpill = 0;

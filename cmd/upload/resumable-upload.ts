@@ -4,8 +4,10 @@
  * tus-js-client would need its file reader, HTTP stack and retry rules replaced for this, which leaves nothing of it.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { knownDoubts } from "../../importer/contract/doubts.ts";
+import type { Doubt } from "../../importer/contract/doubts.ts";
 import { ERROR_CODE_HEADER } from "../../importer/contract/upload-http.ts";
-import { TargetError } from "../../importer/errors.ts";
+import { TargetError, UsageError } from "../../importer/errors.ts";
 import type { Progress } from "../../importer/phases.ts";
 import type { EncodedChunk, LocalImage } from "./local-image.ts";
 import { IdleTimeout } from "./proxy-client.ts";
@@ -15,6 +17,12 @@ import type { WaitOptions } from "./upload-target.ts";
 
 export interface UploadSettings extends WaitOptions {
   readonly onProgress: ((progress: Progress) => void) | undefined;
+}
+
+interface UploadResult {
+  readonly bytesSent: number;
+  readonly resumes: number;
+  readonly doubts: readonly Doubt[];
 }
 
 const FIRST_DELAY_MS = 100;
@@ -48,7 +56,7 @@ export class ResumableUpload {
   }
 
   /** Resolves only when the worker has said that the disk is committed. */
-  async run(): Promise<{ readonly bytesSent: number; readonly resumes: number }> {
+  async run(): Promise<UploadResult> {
     for (let isComplete = false; !isComplete;) {
       let askedAt: number | undefined = performance.now();
       try {
@@ -60,9 +68,13 @@ export class ResumableUpload {
         await this.#backOff(error, askedAt ?? performance.now());
       }
     }
+    // If this fails, the PVC still gets the codes.
+    const doubts = await this.#askForDoubts()
+      .then(({ text }) => knownDoubts(JSON.parse(text)))
+      .catch(() => []);
     // Lets the worker exit at once. It does so by itself a little later.
     await this.#proxy.send({ method: "DELETE", id: this.#image.id, timeoutMs: MIN_ANSWER_MS }).catch(() => undefined);
-    return { bytesSent: this.#bytesSent, resumes: this.#resumes };
+    return { bytesSent: this.#bytesSent, resumes: this.#resumes, doubts };
   }
 
   /**
@@ -76,6 +88,18 @@ export class ResumableUpload {
     const headers = { "x-http-method-override": "OPTIONS" };
     const response = await this.#proxy.send({ method: "GET", id: "", headers, timeoutMs });
     if (response.status >= 500) throw this.#failure(response);
+    if (this.#image.metadata.strict === undefined) return;
+    // A worker that cannot list its warnings would ignore the option.
+    const { status, ...answer } = await this.#askForDoubts();
+    if (status >= 500) throw this.#failure({ status, ...answer });
+    if (status === 405)
+      throw new UsageError("--strict needs an upload worker of decant 0.13.0 or later", {
+        remedy: "Check the image with decant convert --strict IMAGE null:, and upload it without --strict.",
+      });
+  }
+
+  #askForDoubts(): Promise<TusResponse> {
+    return this.#proxy.send({ method: "GET", id: this.#image.id, timeoutMs: MIN_ANSWER_MS });
   }
 
   /** Queries the worker's offset, and creates the upload if needed. @returns whether it is complete */

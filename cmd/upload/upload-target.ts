@@ -12,9 +12,12 @@ import { ApiClient } from "../../controller/kube/api-client.ts";
 import { apiErrorOf } from "../../controller/kube/api-error.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { sendRequest, readText } from "../../controller/kube/http-exchange.ts";
+import { isStrict } from "../../controller/plan/common/pod/environment.ts";
 import { requestedBytes } from "../../controller/plan/data-volume/target/claim-size.ts";
 import { scratchName, workerName } from "../../controller/plan/data-volume/worker/object-name.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
+import { doubtsInList } from "../../importer/contract/doubts.ts";
+import type { Doubt } from "../../importer/contract/doubts.ts";
 import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { TargetError, UsageError } from "../../importer/errors.ts";
 import { Outage, clusterError, printable } from "./remote-error.ts";
@@ -29,6 +32,8 @@ export interface StorageFlags {
   readonly volumeMode?: VolumeMode;
   readonly forceBind: boolean;
   readonly archive?: true;
+  readonly strict?: true;
+  readonly link?: true;
 }
 
 export function defaultSize(virtualSize: number | undefined, { volumeMode }: StorageFlags): number | undefined {
@@ -68,7 +73,7 @@ export class UploadTarget {
   }
 
   /** @throws UsageError if it exists and does not wait for this kind of upload */
-  async exists({ archive, size, scratchSize }: StorageFlags): Promise<boolean> {
+  async exists({ archive, size, scratchSize, strict, link }: StorageFlags): Promise<boolean> {
     const objects = await this.#read().catch((error: unknown) =>
       Promise.reject(clusterError(`read ${this.#name}`, error)),
     );
@@ -89,6 +94,11 @@ export class UploadTarget {
     if (contentType !== undefined && (contentType === "archive") !== (archive === true)) {
       throw refuse(archive ? "expects a disk image" : "expects an archive (--archive)");
     }
+    if (strict && link && !isStrict({ strict: annotationsOf(dataVolume ?? claim)[ANNOTATIONS.strict] })) {
+      throw new UsageError(`${this.#name} exists, so --strict does not apply to its link`, {
+        remedy: `Annotate it with ${ANNOTATIONS.strict}=true.`,
+      });
+    }
     if (size !== undefined)
       this.#waiting.notify(`${this.#name} exists, so --size does not apply; for another size, choose another name`);
     if (scratchSize !== undefined) {
@@ -103,6 +113,8 @@ export class UploadTarget {
     const size = `${Math.max(1, Math.ceil(flags.size / MIB))}Mi`;
     const annotations = {
       ...(forceBind && { [ANNOTATIONS.immediateBind]: "true" }),
+      // The page cannot ask for it, as this command does.
+      ...(flags.strict && flags.link && { [ANNOTATIONS.strict]: "true" }),
       ...scratchAnnotations(flags.scratchSize, maxSpill),
     };
     const storage = {
@@ -165,8 +177,10 @@ export class UploadTarget {
     }
   }
 
-  async untilSucceeded(): Promise<void> {
-    await this.#until("marked as populated", hasSucceeded);
+  /** @returns the warnings that the PVC records, without their texts */
+  async untilSucceeded(): Promise<Doubt[]> {
+    const { claim } = await this.#until("marked as populated", hasSucceeded);
+    return doubtsInList(annotationsOf(claim)[ANNOTATIONS.warnings]);
   }
 
   async newToken(): Promise<string> {
@@ -203,7 +217,7 @@ export class UploadTarget {
     return cause && printable(cause);
   }
 
-  async #until(goal: string, isReached: (objects: Objects) => boolean): Promise<void> {
+  async #until(goal: string, isReached: (objects: Objects) => boolean): Promise<Objects> {
     const { waitMs, notify, signal } = this.#waiting;
     const deadline = performance.now() + waitMs;
     for (let told = ""; ; await sleep(POLL_MS, undefined, { signal })) {
@@ -211,7 +225,7 @@ export class UploadTarget {
         const failure = clusterError(`read ${this.#name}`, error);
         return failure instanceof Outage ? failure : Promise.reject(failure);
       });
-      if (!(objects instanceof Error) && isReached(objects)) return;
+      if (!(objects instanceof Error) && isReached(objects)) return objects;
       const state = objects instanceof Error ? objects.message : describe(objects);
       if (performance.now() > deadline || (!(objects instanceof Error) && hasFailed(objects))) {
         throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`);

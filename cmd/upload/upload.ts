@@ -4,6 +4,8 @@
 import { Option } from "commander";
 import type { Command } from "commander";
 import type { Connection } from "../../controller/kube/cluster.ts";
+import { doubtText, isNote } from "../../importer/contract/doubts.ts";
+import type { Doubt } from "../../importer/contract/doubts.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
 import { Interrupted, UsageError } from "../../importer/errors.ts";
 import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
@@ -37,7 +39,6 @@ interface UploadFlags extends ImageFlags, ProxyFlags, StorageFlags {
   readonly context?: string;
   readonly kubeconfig?: string;
   readonly wait: number;
-  readonly link?: true;
   readonly json?: true;
   readonly progress: ProgressStyle;
 }
@@ -99,6 +100,7 @@ export function define(io: CommandIo): Command {
         "expected checksum of the file",
       ).argParser(checksumArgument),
     )
+    .option("--strict", "treat warnings as errors")
     .addOption(forceShareOption())
     .optionsGroup("Proxy options:")
     .addOption(
@@ -165,8 +167,15 @@ async function upload(
   const notify = flags.progress === "none" ? () => undefined : warn;
   const waiting = { waitMs: flags.wait * 1000, notify, signal };
   const target = new UploadTarget(connection, namespace, name, waiting);
+  const told = new Map<string, Doubt>();
+  const tell = (doubts: readonly Doubt[]): void => {
+    for (const doubt of doubts.filter(({ code }) => !told.has(code))) {
+      told.set(doubt.code, doubt);
+      warn(`${isNote(doubt) ? "note" : "warning"}: ${doubtText(doubt)}`);
+    }
+  };
   // Validate everything before creating any object.
-  await image?.check(warn, signal);
+  await image?.check(tell, signal);
   const route = await findProxy(connection, flags, io.env);
   if (image === undefined && !route.isDirect) {
     throw new UsageError("--link requires the upload proxy's URL", {
@@ -192,10 +201,13 @@ async function upload(
   const display = progressDisplay(flags.json && flags.progress === "auto" ? "none" : flags.progress, io);
   const proxy = new ProxyClient(route, () => target.newToken(), signal);
   const transfer = new ResumableUpload(proxy, image, { ...waiting, onProgress: display?.update });
-  const { bytesSent, resumes } = await orInterrupted(transfer.run(), signal).finally(display?.stop);
-  await target.untilSucceeded();
+  const { bytesSent, resumes, doubts } = await orInterrupted(transfer.run(), signal).finally(display?.stop);
+  tell(doubts);
+  tell(await target.untilSucceeded());
+  const all = [...told.values()];
+  const found = { warnings: all.filter((doubt) => !isNote(doubt)), notes: all.filter(isNote) };
   if (flags.json)
-    io.stdout.write(`${JSON.stringify({ namespace, name, storedSize: image.size, bytesSent, resumes })}\n`);
+    io.stdout.write(`${JSON.stringify({ namespace, name, storedSize: image.size, bytesSent, resumes, ...found })}\n`);
   else io.stderr.write(`Uploaded to ${namespace}/${name}: sent ${showBytes(bytesSent)} of ${showBytes(image.size)}\n`);
 }
 

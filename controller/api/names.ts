@@ -220,6 +220,8 @@ export const ANNOTATIONS = {
   firmware: "decant.dev/firmware",
   /** On a PVC: the bytes, seconds and bottleneck of its import, as JSON. It outlives the pod for the success event. */
   throughput: "decant.dev/throughput",
+  /** On a PVC: the codes of what casts doubt on its disk, separated by commas. */
+  warnings: "decant.dev/warnings",
   /** On a StorageClass or StorageProfile: declares that unwritten ranges of its block volumes read as zeros. */
   unwrittenIsZero: "decant.dev/unwritten-is-zero",
   /**
@@ -235,6 +237,8 @@ export const ANNOTATIONS = {
   /** Users set these two to override the image format and the archive member that the worker would detect. */
   format: "decant.dev/format",
   member: "decant.dev/member",
+  /** Users set this to `true` to have a disk with warnings refused. */
+  strict: "decant.dev/strict",
   /**
    * The import's `source.registry.layer.matchAnnotations` as JSON, which selects a layer of the registry image. It is
    * set on the PVC that the worker writes.

@@ -2,7 +2,7 @@
  * Truncates untrusted text (from workers, provisioners, schedulers) to a field's limit, at a character boundary, and marks the
  * cut.
  */
-import { cutBytes, ELLIPSIS } from "../../importer/contract/termination.ts";
+import { cutBytes, ELLIPSIS } from "../../importer/contract/cut-bytes.ts";
 
 /** @param maxLength in bytes of UTF-8 */
 export function truncate(text: string, maxLength: number): string {

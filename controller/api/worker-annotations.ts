@@ -37,6 +37,13 @@ const ROWS = [
     affectsDisk: true,
     maxLength: PATH_MAX,
   },
+  {
+    key: "strict",
+    variable: "DECANT_STRICT",
+    operations: ["import", "upload"],
+    affectsDisk: true,
+    maxLength: 16,
+  },
   // maxLength is twice the length that the worker accepts, so the worker refuses any list that was cut to maxLength. A
   // cut list lacks its last overlays, and would import an older state of the disk.
   {

@@ -2,10 +2,8 @@
  * Opens, checks and imports one source. The command, the library and the worker all call this, so a check that is
  * added here protects each of them.
  */
-import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
 import { amended, FormatError, isStrictRefusal } from "../../formats/errors.ts";
-import { advise, OPTION } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import { importOf } from "../processor/overlays/chain-import.ts";
@@ -13,26 +11,22 @@ import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import type { Role } from "../processor/role.ts";
 import type { RunOptions } from "../processor/run-options.ts";
-import { piecesAround } from "../sources/pieces-around.ts";
 import type { Source } from "../sources/source.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import type { AnyTarget } from "../extract/directory-target.ts";
-import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
-import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import { nameOf } from "./call.ts";
 import type { Call, PendingSource } from "./call.ts";
 import { readChecksumFile } from "./checksum-file.ts";
 import { checkExclusive } from "./exclusive-options.ts";
+import { checkNeighbours, JOIN_PIECES } from "./neighbours.ts";
 import { probeOverlays } from "./overlays.ts";
 import { SavedProgress } from "../resume/saved-progress.ts";
 import type { SaveOptions } from "../resume/saved-progress.ts";
 import type { ConvertOptions } from "./types.ts";
 import { unusedOptionNotes } from "./unused-options.ts";
 
-const JOIN_PIECES = advise`If the numbered files beside it are its other pieces, use ${OPTION.join}, else ${OPTION.noJoin}.`;
-
 /** The options of a run that depend on the front end. */
-export type Policy = Pick<RunOptions, "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar">;
+export type Policy = Pick<RunOptions, "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar" | "audience">;
 
 export interface ImportPlan {
   readonly source: PendingSource;
@@ -123,28 +117,6 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
       ],
     },
   };
-}
-
-/**
- * Refuses or warns of what the files beside a local source reveal about it.
- * @returns whether it may be one piece of a split file
- */
-async function checkNeighbours({ name, path: file }: Source, options: ConvertOptions, call: Call): Promise<boolean> {
-  if (file === undefined) return false;
-  if (options.format === undefined) await refuseEncryptedExtent(file);
-  const isPiece = !call.follows && options.join === undefined && (await mayBePiece(file));
-  if (isPiece)
-    call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${name} was read. `, advice: JOIN_PIECES });
-  call.warnings.push(...(await newerSnapshotWarnings(file, (options.overlays ?? []).length > 0)));
-  return isPiece;
-}
-
-async function mayBePiece(file: string): Promise<boolean> {
-  const found = piecesAround(file);
-  if (found === undefined) return false;
-  const { judgePieces } = await import("../sources/piece-evidence.ts");
-  const verdict = await judgePieces(path.dirname(file), found);
-  return verdict !== "whole" && (verdict !== "may-be-whole" || found.style === "split");
 }
 
 function refuseOwnInput(source: Source, targetName: string, options: ConvertOptions): void {

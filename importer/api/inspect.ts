@@ -5,6 +5,7 @@ import { withoutSecrets } from "../contract/without-secrets.ts";
 import { SERIAL } from "../../formats/codecs/budget.ts";
 import { leftOutWarnings, listedMachines } from "../../formats/archives/ovf-machine.ts";
 import { wordWarnings } from "../../formats/remedy.ts";
+import type { Audience } from "../../formats/remedy.ts";
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { Firmware } from "../../formats/partitions/firmware.ts";
@@ -19,11 +20,11 @@ import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
 import { unrecognisedNotes } from "../unwrap/detect-image.ts";
-import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import { adoptSource, Call } from "./call.ts";
 import { IMAGE_RULES } from "./check-options.ts";
 import { bareDescriptor, listsOf } from "./disk-list.ts";
+import { checkNeighbours } from "./neighbours.ts";
 import { unwrapImage } from "./open-image.ts";
 import type { ImageOptions, ImageSource, Inspection } from "./types.ts";
 import { explainHost } from "./explain-host.ts";
@@ -50,6 +51,7 @@ export async function inspectOr(
   source: ImageSource,
   options: ImageOptions,
   onRefusal: (error: FormatError) => void,
+  to: Audience = "command",
 ): Promise<Inspection> {
   await using resources = new Resources();
   const pending = adoptSource(source, resources);
@@ -62,14 +64,13 @@ export async function inspectOr(
     { firstLength: START_LENGTH, allDisks: call.follows && options.member === undefined },
     "share",
   );
-  if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path)));
   let descriptor = await bareDescriptor(opened);
   let count = 0;
   // If an archive has several descriptors, none is used, because no single one describes the whole archive.
   const onDescriptor = (xml: Uint8Array): void => void (descriptor = ++count === 1 ? xml : undefined);
-  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal), call.signal);
+  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal, to), call.signal);
   const machines = listedMachines(descriptor, options.configuration);
-  const leftOut = wordWarnings(leftOutWarnings(machines, [...machines.disks, ...machines.cdroms]));
+  const leftOut = wordWarnings(leftOutWarnings(machines, [...machines.disks, ...machines.cdroms]), to);
   return {
     ...inspection,
     warnings: [...inspection.warnings, ...leftOut],
@@ -82,17 +83,19 @@ async function inspectSource(
   source: Source,
   onDescriptor: (xml: Uint8Array) => void,
   onRefusal: (error: FormatError) => void,
+  to: Audience,
 ): Promise<Inspection> {
   let unwrapped: Unwrapped | undefined;
   try {
+    await checkNeighbours(source, call.options, call);
     unwrapped = await unwrapImage(call, source, { ...call.decoding, ...SERIAL }, onDescriptor);
-    return describe(source, unwrapped, await readHeaders(unwrapped, call, source), null, call.warnings);
+    return describe(source, unwrapped, await readHeaders(unwrapped, call, source), null, call.warnings, to);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
     onRefusal(error);
     const refused = { code: error.code, message: withoutSecrets(errorText(error)) };
     const virtualSize = unwrapped === undefined ? null : await linkedSize(unwrapped);
-    return { ...describe(source, unwrapped, {}, refused, call.warnings), virtualSize };
+    return { ...describe(source, unwrapped, {}, refused, call.warnings, to), virtualSize };
   }
 }
 
@@ -155,7 +158,9 @@ function describe(
   { image, firmware = "unknown" }: Partial<Headers>,
   refused: Inspection["refused"],
   connectionWarnings: readonly Warning[],
+  to: Audience,
 ): Inspection {
+  const ofImage = [...(unwrapped?.warnings ?? []), ...(image?.warnings ?? [])];
   return {
     source: source.name,
     wrappers: unwrapped?.wrappers ?? [],
@@ -165,8 +170,8 @@ function describe(
     firmware,
     features: image?.features ?? [],
     ...(unwrapped?.chain && { chain: unwrapped.chain }),
-    warnings: wordWarnings([...connectionWarnings, ...(source.warnings?.() ?? []), ...(image?.warnings ?? [])]),
-    notes: wordWarnings(unwrapped && image ? unrecognisedNotes(unwrapped, image) : []),
+    warnings: wordWarnings([...connectionWarnings, ...(source.warnings?.() ?? []), ...ofImage], to),
+    notes: wordWarnings(unwrapped && image ? unrecognisedNotes(unwrapped, image) : [], to),
     refused,
   };
 }

@@ -8,6 +8,7 @@
 import { parseUrl } from "../../formats/helpers/url.ts";
 import { decodePercents } from "../../formats/helpers/text.ts";
 import { UsageError } from "../errors.ts";
+import { STRICT_SUFFIX } from "./doubts.ts";
 import { LAYER_SUFFIX } from "./layer-selector.ts";
 import { OVERLAYS_SUFFIX } from "./overlay-list.ts";
 import { quantityInBytes } from "./quantity.ts";
@@ -138,7 +139,8 @@ export function readConfig(
   const given = (name: SettingName): string | undefined => (text(name) === "" ? undefined : text(name));
   const overlays = given("DECANT_OVERLAYS");
   const layer = given("DECANT_LAYER");
-  const spelt = parsed.source ?? text("IMPORTER_SOURCE");
+  const kind = parsed.source ?? text("IMPORTER_SOURCE");
+  const spelt = given("DECANT_STRICT") && kind.endsWith(STRICT_SUFFIX) ? kind.slice(0, -STRICT_SUFFIX.length) : kind;
   const selectsLayer = layer !== undefined && spelt === `registry${LAYER_SUFFIX}`;
   const named = selectsLayer ? "registry" : spelt;
   const source =

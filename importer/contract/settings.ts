@@ -83,6 +83,7 @@ export const settings = {
   DECANT_SECRET_DIR: { meaning: "a mounted Secret with the credentials", default: "none" },
   DECANT_FORMAT: { meaning: "the disk format, named as for --format", default: "detected" },
   DECANT_MEMBER: { meaning: "the archive member or container image file that holds the disk", default: "detected" },
+  DECANT_STRICT: { meaning: "true: refuse a disk with warnings, as --strict does", default: "false" },
   DECANT_OVERLAYS: { meaning: "paths of qcow2 overlays, relative to the endpoint, oldest first", default: "none" },
   DECANT_LAYER: { meaning: "registry: the annotations of a VM artifact's layer, as a JSON object", default: "none" },
   DECANT_STALL_SECONDS: {

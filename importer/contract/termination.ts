@@ -8,6 +8,9 @@
  */
 import type { Firmware } from "../../formats/partitions/firmware.ts";
 import { FIRMWARES } from "../../formats/partitions/firmware.ts";
+import { cutBytes } from "./cut-bytes.ts";
+import { codeList, shortenDoubts } from "./doubts.ts";
+import type { Doubt } from "./doubts.ts";
 import { archiveAdvice, failureText } from "./failure-text.ts";
 import type { FailureSite } from "./failure-text.ts";
 import { consequences, errorCode, errorText, EXIT_OK, workerExit } from "./outcome.ts";
@@ -51,6 +54,8 @@ export interface TerminationMessage extends DiskFit {
   readonly vddkInfo?: { readonly Version: string; readonly Host: string } | undefined;
   readonly firmware?: Firmware | undefined;
   readonly throughput?: Throughput | undefined;
+  /** What casts doubt on the disk. It gets the room that everything else leaves. */
+  readonly warnings?: readonly Doubt[] | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly message?: string | undefined;
   readonly code?: ErrorCode | undefined;
@@ -64,6 +69,7 @@ export interface ImportResult extends DiskFit {
   readonly labels?: Readonly<Record<string, string>>;
   readonly firmware?: Firmware | undefined;
   readonly throughput?: Throughput | undefined;
+  readonly warnings?: readonly Doubt[];
   readonly vddkInfo?: TerminationMessage["vddkInfo"];
 }
 
@@ -72,7 +78,8 @@ export const MAX_MESSAGE_LENGTH = 4096;
 
 const COMPLETE = "Import Complete";
 
-export const ELLIPSIS = "…";
+/** The texts of warnings extend a message to this length at most, because a pod of many containers has a lower limit. */
+const ROOM_FOR_TEXTS = 2048;
 
 export function knownFirmware(value: unknown): Firmware | undefined {
   return FIRMWARES.find((known) => known === value);
@@ -80,6 +87,18 @@ export function knownFirmware(value: unknown): Firmware | undefined {
 
 export function successEnding(result: ImportResult): Ending {
   return jsonEnding({ scratchSpaceRequired: false, ...result, message: COMPLETE });
+}
+
+/**
+ * CDI's controller shows only `message`, so that names the doubts. It also searches that text for phrases, which an
+ * image must not be able to supply, so the codes stand alone.
+ */
+export function successEndingForCdi({ warnings = [], ...result }: ImportResult): Ending {
+  const plain = successEnding(result);
+  if (warnings.length === 0) return plain;
+  const message = `${COMPLETE}, with warnings: ${codeList(warnings)}`;
+  const warned = jsonEnding({ scratchSpaceRequired: false, ...result, message });
+  return warned.droppedLabels.length > plain.droppedLabels.length ? plain : warned;
 }
 
 export function keptEnding(): Ending {
@@ -151,13 +170,22 @@ export function encodeMessage(
   fields: TerminationMessage,
   suffix = "",
 ): { readonly message: string; readonly droppedLabels: readonly string[] } {
-  const bare = { ...fields, labels: undefined };
+  const bare = { ...fields, labels: undefined, warnings: undefined };
   const lengthWith = (message: string): number => Buffer.byteLength(serialise(bare, message));
   const message = fit(oneLine(fields.message ?? ""), suffix, lengthWith);
   const entries = Object.entries(fields.labels ?? {});
   const kept = countLabels(entries, MAX_MESSAGE_LENGTH - lengthWith(message));
   const labels = kept === 0 ? undefined : Object.fromEntries(entries.slice(0, kept));
-  return { message: serialise({ ...fields, labels }, message), droppedLabels: entries.slice(kept).map(([key]) => key) };
+  const droppedLabels = entries.slice(kept).map(([key]) => key);
+  return { message: withWarnings({ ...bare, labels }, message, fields.warnings), droppedLabels };
+}
+
+function withWarnings(fields: TerminationMessage, message: string, doubts: readonly Doubt[] = []): string {
+  const without = serialise(fields, message);
+  if (doubts.length === 0) return without;
+  const warnings = shortenDoubts(doubts, ROOM_FOR_TEXTS - Buffer.byteLength(`${without}"warnings":,`));
+  const whole = serialise({ ...fields, warnings }, message);
+  return Buffer.byteLength(whole) <= MAX_MESSAGE_LENGTH ? whole : without;
 }
 
 function jsonEnding(fields: TerminationMessage, suffix?: string): Ending {
@@ -178,6 +206,7 @@ function serialise(fields: TerminationMessage, message: string): string {
     zerosWritten: fields.zerosWritten,
     firmware: fields.firmware,
     throughput: fields.throughput,
+    warnings: fields.warnings,
     labels,
     message: message === "" ? undefined : message,
     code,
@@ -210,17 +239,6 @@ function fit(text: string, suffix: string, lengthWith: (whole: string) => number
     else tooLong = middle;
   }
   return cutBytes(bytes, fits) + suffix;
-}
-
-/**
- * Truncates a text and appends an ellipsis.
- * @param length the bytes to keep; a partial character is dropped
- */
-export function cutBytes(bytes: Buffer, length: number): string {
-  let end = length;
-  // A byte 10xxxxxx continues a character.
-  while (end > 0 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
-  return bytes.toString("utf8", 0, end) + ELLIPSIS;
 }
 
 function oneLine(text: string): string {

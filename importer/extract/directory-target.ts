@@ -91,7 +91,7 @@ export function openDirectoryTarget(
         removeStaging(directory, volume);
         // The archive may make the volume's root read-only, so the lock file goes first.
         lock.release();
-        findings.add("warning", ...(existing?.setAttributes() ?? []));
+        findings.add("unmet-option", ...(existing?.setAttributes() ?? []));
         held.dispose();
       }),
     abort() {

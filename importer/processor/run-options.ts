@@ -2,6 +2,7 @@
 import type { Budget } from "../../formats/codecs/budget.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
+import type { Audience } from "../../formats/remedy.ts";
 import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
 import type { SavedProgress } from "../resume/saved-progress.ts";
@@ -47,6 +48,8 @@ export interface RunOptions extends Budget {
   readonly warnings?: readonly Warning[];
   /** Treat warnings as errors. */
   readonly strict: boolean;
+  /** Who reads the advice of a warning that strict mode refuses. */
+  readonly audience?: Audience;
   /** Where a stream's spill file goes, if it needs one. */
   readonly spillFolder: SpillLocation;
   /**

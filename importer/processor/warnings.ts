@@ -3,6 +3,8 @@ import { blankDiskNotes, cdromNotes, listedMachines } from "../../formats/archiv
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
+import { castsDoubt } from "../contract/doubts.ts";
+import type { Doubt } from "../contract/doubts.ts";
 import type { Totals } from "../engine/threads/counters.ts";
 import type { Finding } from "../targets/findings.ts";
 import { unrecognisedNotes } from "../unwrap/detect-image.ts";
@@ -10,18 +12,6 @@ import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
 import { isEndUnconfirmed } from "../sources/source-facts.ts";
 import type { BaseTarget } from "../targets/target.ts";
-
-/** These warnings concern the options and cast no doubt on the disk, so they do not fail strict mode. */
-const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
-  "SIZE_IS_DECIMAL",
-  "TARGET_IS_LOCAL",
-  "TARGET_IS_RAW",
-  "NO_CHECKPOINT",
-  "NETRC_OPEN",
-  "NETRC_DAMAGED",
-  "CERTIFICATES_LEFT_OUT",
-  "CREDENTIALS_UNAVAILABLE",
-]);
 
 /**
  * Every warning so far. The report and strict mode both use this list, so that neither can miss one.
@@ -37,18 +27,17 @@ export function checkWarnings(context: Context<BaseTarget>, found: readonly Warn
   checkStrict(allWarnings(context, found), context.options);
 }
 
-/** @throws FormatError FORMAT_INVALID in strict mode, if any warning concerns more than the options */
-export function checkStrict(warnings: readonly Warning[], { strict }: Pick<RunOptions, "strict">): void {
-  const [first] = wordWarnings(warnings.filter((warning) => !isAboutOptions(warning)));
+/** @throws FormatError FORMAT_INVALID in strict mode, if any warning casts doubt on the disk */
+export function checkStrict(
+  warnings: readonly (Doubt & Pick<Warning, "advice">)[],
+  { strict, audience }: Pick<RunOptions, "strict" | "audience">,
+): void {
+  const [first] = wordWarnings(warnings.filter(castsDoubt), audience);
   if (first === undefined || !strict) return;
   throw new FormatError("FORMAT_INVALID", `${first.message} [${first.code}]`, {
     remedy: advise`Without ${OPTION.strict} this is a warning.`,
     context: { warnings: warnings.map((warning) => warning.code) },
   });
-}
-
-function isAboutOptions({ code, severity }: Warning & Partial<Finding>): boolean {
-  return severity === "unmet-option" || ABOUT_OPTIONS.has(code);
 }
 
 export function imageWarnings({ unwrapped, image }: ImageInput): Warning[] {

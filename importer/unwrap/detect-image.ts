@@ -134,6 +134,9 @@ function checkRawSize(
   if (options.unwrap !== false && isShortHtmlPage(head, size))
     warnings.push({ code: "RAW_IS_WEB_PAGE", message: "the image is a web page; the server may want you to sign in" });
   if (size % SECTOR !== 0) {
-    notes.push({ code: "RAW_PADDED", message: `the image's ${size} bytes were padded with zeros to a whole sector` });
+    const cause =
+      "if it should be a whole disk, bytes may have been added or lost on the way, as through ssh -t or docker run -t; compare its checksum with the original's";
+    const message = `the image's ${size} bytes were padded with zeros to a whole sector; ${cause}`;
+    notes.push({ code: "RAW_PADDED", message });
   }
 }

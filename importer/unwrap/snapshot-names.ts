@@ -3,7 +3,7 @@
  * such a header too, but unlike a snapshot it does not mean that the disk is out of date.
  */
 import path from "node:path";
-import { advise, OPTION } from "../../formats/remedy.ts";
+import { advise, convertWith, OPTION } from "../../formats/remedy.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { diskFormats } from "../../formats/registry.ts";
@@ -49,6 +49,8 @@ function hasOtherExtension(name: string, disk: string): boolean {
 export function snapshotWarning(snapshot: string, isInArchive = false): Warning {
   const step = isInArchive ? "extract the archive and convert" : "convert";
   const message = `${quoted(snapshot)} is a snapshot of this disk and was not read`;
-  const advice = advise`; for the VM's current state, ${step} its newest snapshot with ${OPTION.follow}`;
+  const follow = advise`; for the VM's current state, ${step} its newest snapshot with ${OPTION.follow}`;
+  const upload = advise`; for the VM's current state, run ${convertWith(OPTION.follow)} on its newest snapshot, and upload the result`;
+  const advice = { local: follow, pod: follow, upload };
   return { code: "SOURCE_HAS_SNAPSHOT", message, advice };
 }

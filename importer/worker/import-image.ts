@@ -120,6 +120,7 @@ function policyOf(
   let diskSize = Infinity;
   return {
     keepsTar: mode.keepsTar === true,
+    audience: mode.audience,
     finalSize(virtualSize) {
       requireFit(virtualSize, volume);
       diskSize = finalDiskSize(virtualSize, volume);

@@ -1,8 +1,9 @@
 /**
  * What a worker is asked to do: its variables, its Secret and its arguments, as one typed object.
  */
+import { quoted } from "../../formats/archives/shown-names.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
-import { unpacksArchive } from "../contract/config.ts";
+import { readTruth, unpacksArchive } from "../contract/config.ts";
 import { requireSource, SOURCE_KINDS } from "../contract/validate-config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
@@ -20,7 +21,17 @@ export function readRequest(worker: Worker): WorkerRequest {
   const env = mode.withDefaults?.(worker.env, args?.settings) ?? worker.env;
   // A tenant gets no option that reads local files, such as `follow`, and no login from a netrc file in the container.
   const options = mode.trustsInput ? { ...args?.options } : { env: { ...env, NETRC: "" } };
-  return { ...readSourceConfig({ ...worker, env }), options };
+  const strictness = isStrict(env["DECANT_STRICT"]) && { strict: true };
+  return { ...readSourceConfig({ ...worker, env }), options: { ...options, ...strictness } };
+}
+
+/** A mistyped value is refused, since it would otherwise let a doubtful disk pass. @throws UsageError */
+export function isStrict(text = ""): boolean {
+  const value = text === "" ? false : readTruth(text);
+  if (value !== undefined) return value;
+  throw new UsageError(`strict mode must be true or false, not ${quoted(text)}`, {
+    remedy: advise`Correct ${OPTION.strict}.`,
+  });
 }
 
 /** Only a trusted request may name the sources that a DataVolume lacks, such as a path. @throws UsageError */

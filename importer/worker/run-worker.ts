@@ -5,6 +5,7 @@
  * The order of the steps follows CDI. This module never exits the process, and accesses it only through its parameters.
  */
 import { secretsOf, tlsProfileOf, unpacksArchive } from "../contract/config.ts";
+import { doubtsOf } from "../contract/doubts.ts";
 import { refuseContentType, refuseUnknownSelectors } from "../contract/validate-config.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
 import type { FailureSite, WorkerStep } from "../contract/failure-text.ts";
@@ -146,11 +147,10 @@ class WorkerRun {
       log.info("scratch space is required, but none is mounted", { reason: error.message });
       return scratchEnding();
     }
-    const secrets = [...(this.#worker.args?.secrets ?? []), ...(this.#request ? secretsOf(this.#request) : [])];
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
     if (this.#stage !== "start-up" && cleansUpAfter(error, mode, this.#request)) this.#removePartialDisk();
-    return mode.failure(error, this.#site(), secrets);
+    return mode.failure(error, this.#site(), this.#secrets);
   }
 
   /** Writes the done file and the termination message. @returns the exit status */
@@ -190,9 +190,9 @@ class WorkerRun {
       log.info("removed a leftover of an earlier attempt", { path });
   }
 
-  /** For a setting that cannot be honoured. @throws UsageError in strict mode */
+  /** For a setting that cannot be honoured. @throws UsageError in strict mode, if the user and not a controller chose it */
   #warn(message: string): void {
-    if (this.#request?.options.strict === true)
+    if (this.#request?.options.strict === true && this.#worker.mode.warnsOfUnusedSettings === true)
       throw new UsageError(message, { remedy: advise`Without ${OPTION.strict} this is a warning.` });
     this.#worker.log.warn(message);
   }
@@ -256,7 +256,8 @@ class WorkerRun {
       ...diskFit(this.#worker, request, "grown", report.notes),
       firmware: diskFirmware(this.#worker, request),
     };
-    return successEnding({
+    return (mode.success ?? successEnding)({
+      warnings: doubtsOf(report, mode.audience, this.#secrets),
       preallocationApplied: request.preallocation && !unpacksArchive(request),
       labels,
       ...disk,
@@ -292,6 +293,10 @@ class WorkerRun {
     if (advice !== undefined) log.warn(advice, { size });
     if (kind === "block" && mode.volumePolicy.acceptsExisting && dataOn(paths.device) === undefined)
       log.warn("the disk's first MiB is all zeros; until a VM writes there, every start overwrites the volume");
+  }
+
+  get #secrets(): readonly string[] {
+    return [...(this.#worker.args?.secrets ?? []), ...(this.#request ? secretsOf(this.#request) : [])];
   }
 
   #site(): FailureSite {

@@ -77,7 +77,11 @@ describe("the upload page", { skip: requireTools("openssl", "chromium") }, () =>
             await expectStatus(page, /link has expired/, "4-expired");
             await restart;
             await openLink(await cluster.token());
-            await expectStatus(page, /Upload complete/, "5-complete");
+            await expectStatus(
+              page,
+              /^Upload complete, but .*may be the wrong file.* \[RAW_UNRECOGNISED\]$/,
+              "5-complete",
+            );
             const origins =
               "[...new Set(performance.getEntriesByType('resource').map(({ name }) => new URL(name).origin))]";
             assert.deepEqual(await page.evaluate(origins), [url]);

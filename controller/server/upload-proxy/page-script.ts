@@ -2,6 +2,7 @@
  * The upload page's script. The page embeds the function's source, so it may use only its argument and web globals.
  */
 import type { DetailedError, Upload } from "tus-js-client";
+import type { Doubt } from "../../../importer/contract/doubts.ts";
 
 // The parts of the DOM that the script uses. They are declared here because TypeScript's own DOM library would apply to
 // the whole project.
@@ -39,11 +40,12 @@ export function pageScript(window: PageWindow): void {
   let chosen: File | undefined;
   let isBusy = false;
 
-  function show(state: "ready" | "busy" | "failed" | "done", text: string): void {
+  function show(state: "ready" | "busy" | "failed" | "done" | "warned", text: string): void {
     isBusy = state === "busy";
     element("status").dataset.state = state;
     element("status").textContent = text;
-    element("file").disabled = element("checksum").disabled = isBusy || state === "done" || token === "";
+    element("file").disabled = element("checksum").disabled =
+      isBusy || state === "done" || state === "warned" || token === "";
     element("progress").hidden = state === "ready" || state === "failed";
     element("resume").hidden = state !== "failed" || chosen === undefined;
   }
@@ -89,7 +91,10 @@ export function pageScript(window: PageWindow): void {
     element("file").value = "";
     show("busy", "Connecting…");
     send(file).then(
-      () => show("done", "Upload complete."),
+      (warnings) =>
+        warnings === ""
+          ? show("done", "Upload complete.")
+          : show("warned", `Upload complete, but the disk may be wrong: ${warnings}`),
       (error: unknown) => show("failed", explain(error as DetailedError)),
     );
   }
@@ -100,7 +105,8 @@ export function pageScript(window: PageWindow): void {
     return request ? "The server cannot be reached, or the file cannot be read." : message;
   }
 
-  async function send(file: File): Promise<void> {
+  /** @returns the worker's warnings */
+  async function send(file: File): Promise<string> {
     const checksum = element("checksum").value.trim();
     const id = await uploadId(file, checksum);
     const size = (bytes: number): string => `${(bytes / mib).toFixed(1)} MiB`;
@@ -152,8 +158,13 @@ export function pageScript(window: PageWindow): void {
       });
       upload.start();
     });
+    // An older worker has no such list. If the request fails, the DataVolume still has the warnings.
+    const warnings = (await call("GET", id)
+      .then((response) => response.json())
+      .catch(() => [])) as readonly Doubt[];
     // The DELETE lets the worker exit at once. If it fails, the worker exits by itself a little later.
     call("DELETE", id).catch(() => undefined);
+    return warnings.map(({ code, message }) => `${message} [${code}]`).join("; ");
   }
 
   async function call(method: string, id: string): Promise<Response> {

@@ -21,6 +21,7 @@ label { display: block; margin: 1rem 0; }
 #checksum, button { font: inherit; padding: 0.25rem 0.75rem; }
 progress { height: 1.5rem; }
 #status[data-state="failed"] { color: light-dark(#b3261e, #ff9c94); }
+#status[data-state="warned"] { color: light-dark(#8a5300, #ffc56e); font-weight: 600; }
 #status[data-state="done"] { color: light-dark(#17692f, #7fd896); font-weight: 600; }
 `;
 

@@ -5,7 +5,7 @@ import type { Audience } from "../../../formats/remedy.ts";
 import type { Environment, ParsedSettings } from "../../contract/config.ts";
 import type { FailureSite } from "../../contract/failure-text.ts";
 import type { Volume } from "../../contract/target-size.ts";
-import type { Ending } from "../../contract/termination.ts";
+import type { Ending, ImportResult } from "../../contract/termination.ts";
 import type { VolumePolicy } from "./volume-policy.ts";
 
 export interface Mode {
@@ -37,6 +37,8 @@ export interface Mode {
   readonly cleansUp?: boolean;
   /** Whether a success reports the disk's fit, firmware and throughput. */
   readonly reportsDetails?: boolean;
+  /** Replaces `successEnding`. */
+  readonly success?: (result: ImportResult) => Ending;
   failure(error: unknown, site: FailureSite, secrets: readonly string[]): Ending;
   /** Turns a request for scratch space into a refusal, if nobody would grant it. */
   refuseScratch?(request: Error, directory: string): Error;

@@ -4,7 +4,7 @@
 import type { Environment } from "../../contract/config.ts";
 import { WORKER_FAILED } from "../../contract/outcome.ts";
 import type { SettingName } from "../../contract/settings.ts";
-import { failureEnding } from "../../contract/termination.ts";
+import { failureEnding, successEndingForCdi } from "../../contract/termination.ts";
 import type { Mode } from "./mode.ts";
 import { VOLUME_POLICIES } from "./volume-policy.ts";
 
@@ -24,6 +24,7 @@ export function underCdi(env: Environment): Mode {
     volumePolicy: VOLUME_POLICIES.new,
     // CDI may expect an empty volume after a failure.
     resumesOn: [],
+    success: successEndingForCdi,
     failure: (error, site, secrets) =>
       failureEnding(error, site, { exitsZeroIfTerminal: false, knowsChecksums, secrets }),
     exitWithoutMessage: WORKER_FAILED,

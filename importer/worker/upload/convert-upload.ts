@@ -23,7 +23,7 @@ import { FormatError } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { asRead, readSparse } from "../../../formats/helpers/byte-stream.ts";
-import { readRequest } from "../request.ts";
+import { isStrict, readRequest } from "../request.ts";
 
 export interface UploadRequest extends UploadOptions {
   /** The body's length, if known. */
@@ -38,7 +38,14 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   const { paths, log } = worker;
   const base = readRequest(worker);
   const { checksum, format = base.format, member = base.member } = request;
-  const config = { ...base, format, member, checksum: checksum && withAlgorithm(checksum) };
+  const strict = base.options.strict === true || isStrict(request.strict);
+  const config = {
+    ...base,
+    options: { ...base.options, strict },
+    format,
+    member,
+    checksum: checksum && withAlgorithm(checksum),
+  };
   const kind = volumeKind(paths);
   const options = importOptions(worker, config);
   await using resources = new Resources();

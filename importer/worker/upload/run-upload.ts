@@ -32,7 +32,10 @@ const CLOSE_TIMEOUT_MS = 5000;
 const LINGER_MS = 10_000;
 
 export async function runUpload(pod: Worker, options: TaskOptions): Promise<TerminationMessage> {
-  const worker = { ...pod, env: { ...pod.env, IMPORTER_SOURCE: "upload" } };
+  const worker = {
+    ...pod,
+    env: { ...(options.strict && { DECANT_STRICT: "true" }), ...pod.env, IMPORTER_SOURCE: "upload" },
+  };
   const { env, log, signal } = worker;
   const config = readConfig(env);
   const slot = new UploadSlot(worker);
@@ -71,6 +74,7 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
   const disk = {
     ...diskFit(worker, config, "grown", slot.report?.notes),
     firmware: diskFirmware(worker, config),
+    warnings: slot.doubts,
   };
   return { ...disk, preallocationApplied: config.preallocation && !unpacksArchive(config), message: "Upload Complete" };
 }

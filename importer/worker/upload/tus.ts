@@ -2,7 +2,8 @@
  * Resumable uploads: tus 1.0 with the creation, creation-defer-length and termination extensions.
  *
  * Requests feed the running conversion, so an upload lives only as long as this process. A client takes "offset equals
- * length" for success, so no response says that before the disk is committed.
+ * length" for success, so no response says that before the disk is committed. Our own addition is GET, which
+ * lists the committed disk's warnings as JSON.
  */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { requireSuccess } from "./upload-slot.ts";
@@ -18,10 +19,14 @@ import {
 import { randomUUID } from "node:crypto";
 import type { UploadSession, UploadSlot } from "./upload-slot.ts";
 import { SourceError } from "../../errors.ts";
+import { shortenDoubts } from "../../contract/doubts.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
 const VERSION = "1.0.0";
 const EXTENSIONS = "creation,creation-defer-length,termination";
+
+/** Clients show no longer response. */
+const MAX_WARNINGS_LENGTH = 2000;
 
 /** How long an upload stays reserved for its client between two requests. After that, a new upload may replace it. */
 const BETWEEN_REQUESTS_MS = 5000;
@@ -44,11 +49,12 @@ export async function serveTus(response: ServerResponse, id: string | undefined,
     throw new HttpError(412, `Tus-Resumable must be ${VERSION}`, { "tus-version": VERSION });
   }
   if (method === "POST" && id === undefined) return reply(response, 201, "", { location: create(request, slot) });
-  if (method !== "HEAD" && method !== "PATCH" && method !== "DELETE") throw new HttpError(405, "method not allowed");
+  if (!["HEAD", "GET", "PATCH", "DELETE"].includes(method ?? "")) throw new HttpError(405, "method not allowed");
 
   const session = slot.current;
   if (id === undefined || session?.id !== id) throw unknownUpload();
   if (method === "HEAD") return reply(response, 200, "", await stateOf(session));
+  if (method === "GET") return reply(response, 200, JSON.stringify(shortenDoubts(slot.doubts, MAX_WARNINGS_LENGTH)));
   if (method === "DELETE") {
     // Cancels an unfinished upload; a committed disk stays.
     session.feed.fail(new SourceError("SOURCE_TRUNCATED", "the client cancelled the upload"));

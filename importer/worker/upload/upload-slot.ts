@@ -3,6 +3,8 @@
  */
 import { UploadFeed } from "./upload-feed.ts";
 import { ERROR_CODE_HEADER, HttpError } from "../../contract/upload-http.ts";
+import { doubtsOf } from "../../contract/doubts.ts";
+import type { Doubt } from "../../contract/doubts.ts";
 import type { ErrorCode } from "../../contract/outcome.ts";
 import type { UploadState } from "../../contract/transfer.ts";
 import type { Report } from "../../processor/report.ts";
@@ -64,6 +66,11 @@ export class UploadSlot {
 
   get completion(): Promise<void> {
     return this.#completion.promise;
+  }
+
+  /** What casts doubt on the committed disk. */
+  get doubts(): Doubt[] {
+    return this.report === undefined ? [] : doubtsOf(this.report, "upload");
   }
 
   get state(): UploadState {

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createHash } from "node:crypto";
+import { partitionedDisk } from "../../inputs/input-builder.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { sampleBytes } from "../../support/builders/sample-images.ts";
 import { requireTools } from "../../support/tools.ts";
@@ -81,6 +82,22 @@ describe("an import with a terminal error", { skip, concurrency: true }, () => {
       const disk = baseDisk(4 * MIB);
       served.write("disk", disk);
       await assertRetrySucceeds(served.imports, "disk", disk);
+    });
+  });
+
+  it("refuses half a disk in strict mode, and imports it with a lasting warning once the annotation is removed", async () => {
+    await withServedImages(cluster, async ({ imports, urlOf, write }) => {
+      write("disk", partitionedDisk(4 * MIB).subarray(0, 2 * MIB));
+      await imports.start("disk", { http: { url: urlOf("disk") } }, { annotations: { "decant.dev/strict": "true" } });
+      await imports.untilStopped("disk", "Error", /RAW_SHORTER_THAN_LAYOUT.*decant.dev\/strict.*\[FORMAT_INVALID\]$/);
+      await imports.patch("datavolumes", "disk", { metadata: { annotations: { "decant.dev/strict": null } } });
+      await imports.untilSucceeded("disk");
+      await imports.untilEvent("disk", "Warning DiskHasWarnings: ", /may be truncated \[RAW_SHORTER_THAN_LAYOUT\]/);
+      for (const kind of ["datavolume", "pvc"])
+        assert.match(
+          await cluster.kubectl(["describe", "-n", imports.namespace, kind, "disk", "--show-events=false"]),
+          /warnings: RAW_SHORTER_THAN_LAYOUT/,
+        );
     });
   });
 

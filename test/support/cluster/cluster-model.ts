@@ -79,6 +79,8 @@ export class ClusterModel {
   minVolumeSize = 0;
   /** The provisioner's error for a PVC. It then asks the scheduler for another node, as for a full pool. */
   provisioningError: (claim: Claim) => string | undefined = () => undefined;
+  /** Replaces the termination message of a worker that ends. */
+  endingOf: (pod: Pod) => { readonly message: string } | undefined = () => undefined;
   /** The kubelet's reason and message for a pod that it cannot start. Only the reason of a failed pull is in the pod's status. */
   kubeletError: (pod: Pod) => readonly [reason: string, message: string] | undefined = () => undefined;
   /** The node or zone that a new volume is tied to, by the label `topology`. */
@@ -461,7 +463,7 @@ export class ClusterModel {
         if (sender?.spec.containers[0].command?.includes("--once") && !hasEnded(sender)) {
           return this.#patch(sender, { status: { phase: "Succeeded" } });
         }
-        const terminated = { ...result, finishedAt: this.now.toISOString() };
+        const terminated = { ...result, ...this.endingOf(pod), finishedAt: this.now.toISOString() };
         return this.#patch(pod, { status: { containerStatuses: [container({ terminated })] } });
       }
     }

@@ -3,6 +3,8 @@
  * mounted file.
  * Kubernetes expands `$(NAME)` from other variables, including secrets, so each `$` in a user's value is escaped as `$$`.
  */
+import { readTruth } from "../../../../importer/contract/config.ts";
+import { STRICT_SUFFIX } from "../../../../importer/contract/doubts.ts";
 import { LAYER_SUFFIX } from "../../../../importer/contract/layer-selector.ts";
 import { OVERLAYS_SUFFIX } from "../../../../importer/contract/overlay-list.ts";
 import type { Claim, EnvironmentVariable, Pod } from "../../../api/kube.ts";
@@ -72,9 +74,14 @@ export function hasOverrides({ spec }: Pod, overrides: Overrides, rows = WORKER_
   );
 }
 
+/** A malformed value counts too, so that no worker ignores it. */
+export function isStrict({ strict }: Overrides): boolean {
+  return strict !== undefined && readTruth(strict) !== false;
+}
+
 export function sourceEnvironment(request: WorkerRequest, facts: ClusterFacts): readonly EnvironmentVariable[] {
   const { nodePull, checkpoint, overlays, layer } = request;
-  const suffix = (layer === undefined ? "" : LAYER_SUFFIX) + (overlays === undefined ? "" : OVERLAYS_SUFFIX);
+  const suffix = [layer && LAYER_SUFFIX, overlays && OVERLAYS_SUFFIX, isStrict(request) ? STRICT_SUFFIX : ""].join("");
   const proxy = facts.config?.status?.importProxy ?? {};
   return [
     envVar("IMPORTER_SOURCE", (nodePull ? "http" : request.source) + suffix),

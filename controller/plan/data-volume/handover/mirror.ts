@@ -35,6 +35,7 @@ const MIRRORED = [
   ANNOTATIONS.importFatalError,
   ANNOTATIONS.terminal,
   ANNOTATIONS.throughput,
+  ANNOTATIONS.warnings,
 ];
 
 const DONE = "100.0%";

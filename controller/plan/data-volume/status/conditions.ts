@@ -1,6 +1,7 @@
 /**
  * The three conditions of a DataVolume: Bound, Ready and Running.
  */
+import type { Claim } from "../../../api/kube.ts";
 import type { Condition } from "../../../api/cdi.ts";
 import { conditionsWith, newCondition } from "../../common/condition-times.ts";
 import type { ConditionState } from "../../common/condition-times.ts";
@@ -12,6 +13,7 @@ import { noScratchStatus } from "../upload/no-scratch-text.ts";
 import { unappliedOverrides } from "../worker/current-request.ts";
 import { boundCondition } from "./bound-condition.ts";
 import { consumerText } from "./condition-texts.ts";
+import { doubtsStatus } from "../worker/report-doubts.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import { runningCondition } from "./running-condition.ts";
 import type { StatusView } from "./status-view.ts";
@@ -40,10 +42,8 @@ function readyCondition(
   const { claim } = view;
   // A DataVolume without its PVC is not ready.
   if (phase === "Succeeded" && claim !== undefined) {
-    const names = unappliedOverrides(view.dataVolume, claim);
-    if (names.length === 0) return readyWithSize(view);
-    const cause = `The PVC was finished with another value of ${names.join(" and ")}, and is not filled again`;
-    return newCondition("Ready", "True", "ChangeIgnored", `${cause}. Create another DataVolume to apply it`);
+    const [ready, doubts] = [finishedCondition(view, claim), doubtsStatus(claim)];
+    return doubts === undefined ? ready : withSentence(ready, doubts);
   }
   if (phase === "Unknown") return newCondition("Ready", "Unknown");
   const isRunning = running.status === "True";
@@ -53,6 +53,13 @@ function readyCondition(
   return claim === undefined
     ? { ...bound, type: "Ready" }
     : newCondition("Ready", "False", "", sentences(consumerText(view, phase), sizeText));
+}
+
+function finishedCondition(view: StatusView, claim: Claim): ConditionState {
+  const names = unappliedOverrides(view.dataVolume, claim);
+  if (names.length === 0) return readyWithSize(view);
+  const cause = `The PVC was finished with another value of ${names.join(" and ")}, and is not filled again`;
+  return newCondition("Ready", "True", "ChangeIgnored", `${cause}. Create another DataVolume to apply it`);
 }
 
 function withSentence({ type, status, reason, message }: ConditionState, text: string): ConditionState {

@@ -33,6 +33,7 @@ import { podNameAnnotation } from "./object-name.ts";
 import { replaceFailedPod } from "./pod-lifecycle.ts";
 import { recordState } from "./record-state.ts";
 import { reportDiskFit } from "./report-disk-fit.ts";
+import { reportDoubts } from "./report-doubts.ts";
 import { removeEndedWorker, removeWorker } from "./worker-removal.ts";
 
 /** A pod that has not started within this time is reported in the PVC's annotations. */
@@ -172,6 +173,7 @@ function reportSuccess(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
   });
   const newLabels = filterKeys(result?.labels, (name) => claim.metadata.labels?.[name] === undefined);
   draft.label(claim, newLabels);
+  reportDoubts(draft, claim, result?.warnings ?? []);
   emitSuccessEvent(draft, claim);
   reportDiskFit(draft, claim, result ?? {});
   removeEndedWorker(draft, pod);
@@ -207,7 +209,8 @@ function hasCrashed(pod: Pod): boolean {
   return terminated !== undefined && terminated.exitCode !== 0;
 }
 
-/** Detects preallocation for a worker whose termination message is plain text rather than JSON. */
+/** Detects preallocation for a worker whose termination message is plain text rather than JSON. A warning may quote any text. */
 function reportsPreallocation(pod: Pod): boolean {
-  return workerStatus(pod)?.state?.terminated?.message?.includes(PREALLOCATED_TEXT) === true;
+  const { message = "" } = workerStatus(pod)?.state?.terminated ?? {};
+  return message.includes(PREALLOCATED_TEXT) && parseTermination(message)?.warnings === undefined;
 }

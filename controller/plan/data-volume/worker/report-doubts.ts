@@ -1,0 +1,27 @@
+/**
+ * Shows what casts doubt on a finished disk, since the worker's log goes with its pod. An event has the texts, and the
+ * PVC keeps the codes.
+ */
+import { codeList, doubtText, doubtsInList, shortenDoubts } from "../../../../importer/contract/doubts.ts";
+import type { Doubt } from "../../../../importer/contract/doubts.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+
+/** Leaves room for the first words within an event's 1024 bytes. */
+const MAX_TEXT_BYTES = 980;
+
+export function reportDoubts(draft: DataVolumeDraft, claim: Claim, doubts: readonly Doubt[]): void {
+  draft.annotate(claim, { [ANNOTATIONS.warnings]: codeList(doubts) || undefined });
+  if (doubts.length === 0) return;
+  const { dataVolume, target } = draft.observed;
+  const text = shortenDoubts(doubts, MAX_TEXT_BYTES).map(doubtText).join("; ");
+  draft.event(dataVolume ?? target ?? claim, "Warning", "DiskHasWarnings", `The disk may be wrong: ${text}`);
+}
+
+/** A sentence for the Ready condition. The annotation is checked again, because the PVC's owner can write it. */
+export function doubtsStatus(claim: Claim): string | undefined {
+  const codes = codeList(doubtsInList(annotationsOf(claim)[ANNOTATIONS.warnings]));
+  return codes === "" ? undefined : `The disk was written with warnings: ${codes}`;
+}

@@ -1,0 +1,48 @@
+/**
+ * What the files beside a local source reveal about it.
+ */
+import path from "node:path";
+import { advise, convertWith, OPTION } from "../../formats/remedy.ts";
+import type { Remedy } from "../../formats/remedy.ts";
+import { piecesAround } from "../sources/pieces-around.ts";
+import type { Source } from "../sources/source.ts";
+import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
+import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
+import type { Call } from "./call.ts";
+import type { ConvertOptions } from "./types.ts";
+
+const OTHER_PIECES = "If the numbered files beside it are its other pieces,";
+const CHOOSE = advise`${OTHER_PIECES} use ${OPTION.join}, else ${OPTION.noJoin}.`;
+
+export const JOIN_PIECES: Remedy = {
+  local: CHOOSE,
+  job: CHOOSE,
+  upload: advise`${OTHER_PIECES} join them with ${convertWith(OPTION.join)}, and upload the result.`,
+};
+
+/**
+ * Adds its warnings to the call's.
+ * @returns whether the source may be one piece of a split file
+ * @throws FormatError for an extent of an encrypted VMDK
+ */
+export async function checkNeighbours(
+  { name, path: file }: Source,
+  options: Pick<ConvertOptions, "format" | "join" | "overlays">,
+  call: Call,
+): Promise<boolean> {
+  if (file === undefined) return false;
+  if (options.format === undefined) await refuseEncryptedExtent(file);
+  const isPiece = !call.follows && options.join === undefined && (await mayBePiece(file));
+  if (isPiece)
+    call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${name} was read. `, advice: JOIN_PIECES });
+  call.warnings.push(...(await newerSnapshotWarnings(file, (options.overlays ?? []).length > 0)));
+  return isPiece;
+}
+
+async function mayBePiece(file: string): Promise<boolean> {
+  const found = piecesAround(file);
+  if (found === undefined) return false;
+  const { judgePieces } = await import("../sources/piece-evidence.ts");
+  const verdict = await judgePieces(path.dirname(file), found);
+  return verdict !== "whole" && (verdict !== "may-be-whole" || found.style === "split");
+}

@@ -1,0 +1,179 @@
+/**
+ * What the user of each front end sees of a doubtful disk. A DataVolume is a real worker, with the environment that the
+ * controller gives it, in the cluster model.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../controller/api/names.ts";
+import { convert } from "../../importer/index.ts";
+import { inputBuilder, partitionedDisk, skip as skipTools } from "../inputs/input-builder.ts";
+import { noise } from "../support/builders/noise.ts";
+import { CSI_CLASS } from "../support/cluster/objects.ts";
+import { stateOf } from "../support/cluster/simulation/objects.ts";
+import { messages, start, target, vm } from "../support/cluster/simulation/one-disk.ts";
+import { SimulatedCluster } from "../support/cluster/simulation/simulated-cluster.ts";
+import { NAME, withUploadCluster } from "../support/cluster/upload-cluster.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { runWorker, volumeFiles, workerPlace } from "../support/process/worker.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { requireTools } from "../support/tools.ts";
+
+const skip = skipTools || requireTools("openssl");
+const make = inputBuilder(partitionedDisk(4 << 20, 2 << 20));
+const MARK_CORRUPT = String.raw`printf '\2' | dd of=out bs=1 seek=79 conv=notrunc`;
+const SNAPSHOT = "image vmdk web.vmdk; qemu-img create -f vmdk -b web.vmdk -F vmdk web-000001.vmdk";
+const SPLIT = "split -b 2M -a3 --numeric-suffixes=1 noise disk.raw.";
+
+/** `found`: by the headers, only at the end of the data, or by the files beside it, which a pod does not see. */
+const DOUBTFUL = [
+  { code: "RAW_SHORTER_THAN_LAYOUT", found: "early", line: "head -c 2M disk.img > out" },
+  { code: "RAW_SHORTER_THAN_LAYOUT", found: "late", line: "head -c 2M disk.img | gzip > out" },
+  { code: "QCOW2_CORRUPT", found: "early", line: `image qcow2 out; ${MARK_CORRUPT}` },
+  { code: "RAW_UNRECOGNISED", found: "early", line: "cp noise out", isNote: true },
+  { code: "SOURCE_HAS_SNAPSHOT", found: "beside", line: SNAPSHOT, name: "web.vmdk" },
+  { code: "SOURCE_MAY_BE_PIECE", found: "beside", line: SPLIT, name: "disk.raw.001", also: ["RAW_UNRECOGNISED"] },
+];
+
+const codesIn = (text) => [...text.matchAll(/\[([A-Z0-9_]+)]/g)].map(([, code]) => code);
+const codesOf = ({ warnings = [], notes = [] }) =>
+  [...warnings, ...notes.filter(({ code }) => code === "RAW_UNRECOGNISED")].map(({ code }) => code);
+
+function made(line, name = "out") {
+  return path.join(path.dirname(make(`${line}; touch -d yesterday *`, { noise: noise(0, 4 << 20) })), name);
+}
+
+function inPod(start) {
+  return withTemporaryFolder(async (folder) => {
+    const place = workerPlace(folder);
+    return { ...(await runWorker(place, start)), files: volumeFiles(place) };
+  });
+}
+
+function served(file, use) {
+  return withServer({ bytes: fs.readFileSync(file) }, ({ origin }) => use(`${origin}/image`));
+}
+
+async function asDataVolume(url, annotations = {}) {
+  const cluster = new SimulatedCluster();
+  const runPod = async () => {
+    cluster.model.imageFor = () => undefined;
+    await cluster.settle();
+    const variables = cluster.all("Pod")[0].spec.containers[0].env.map(({ name, value }) => [name, value]);
+    const ended = await inPod({ env: { ...Object.fromEntries(variables), IMPORTER_IMAGE_SIZE: "16Mi" } });
+    cluster.model.endingOf = () => ({ message: ended.message });
+    cluster.model.imageFor = () => "image";
+    await cluster.settle(10);
+    return ended;
+  };
+  await start(cluster, { source: { http: { url } } }, CSI_CLASS, { annotations });
+  const { files } = await runPod();
+  const warnings = () => cluster.events.filter((event) => event.startsWith("Warning"));
+  return { cluster, files, runPod, warnings };
+}
+
+for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
+  describe(`${code}, found ${found}`, { skip }, () => {
+    const codes = [code, ...also];
+
+    it("is shown by the command, the library and a Job, which refuse a warning in strict mode", async () => {
+      const file = made(line, name);
+      assert.deepEqual(new Set(codesIn((await runDecant(["convert", file, "null:"])).stderr)), new Set(codes));
+      assert.deepEqual(codesOf(await convert(file, "null:")), codes);
+      const job = await inPod({ args: ["--standalone", file] });
+      assert.deepEqual(codesOf(JSON.parse(job.message)), codes);
+      assert.match(job.log, new RegExp(`"code":"${code}"`));
+
+      assert.equal((await runDecant(["convert", "--strict", file, "null:"])).status, isNote ? 0 : 3);
+      const strict = await inPod({
+        args: ["--standalone", file],
+        env: { DECANT_STRICT: "true", FILESYSTEM_OVERHEAD: "0" },
+      });
+      assert.deepEqual([strict.status, strict.files], isNote ? [0, ["disk.img"]] : [3, []]);
+    });
+
+    it("is shown once by decant upload, which refuses a warning in strict mode", () =>
+      withUploadCluster(async (cluster) => {
+        const upload = (...args) => cluster.decant("upload", "--size=1Gi", ...args, made(line, name), NAME).ended;
+        if (!isNote) {
+          const refused = await upload("--strict");
+          assert.deepEqual([refused.status, cluster.dataVolume !== undefined], [3, found === "late"], refused.stderr);
+          assert.match(refused.stderr, new RegExp(`${code}.*Without .*--strict`));
+        }
+        const { status, stdout, stderr } = await upload("--json", ...(isNote ? ["--strict"] : []));
+        assert.deepEqual([status, codesIn(stderr), codesOf(JSON.parse(stdout))], [0, codes, codes], stderr);
+        if (found !== "late") assert.ok(stderr.indexOf(code) < stderr.indexOf("Created the DataVolume"), stderr);
+        const { warnings } = JSON.parse((await cluster.worker.ended).message);
+        assert.deepEqual(codesOf({ warnings }), found === "beside" ? also : codes);
+      }));
+
+    if (found === "beside") return;
+
+    it("is in a DataVolume's event, status and PVC, and in the message that CDI shows", () =>
+      served(made(line), async (url) => {
+        const { cluster, warnings } = await asDataVolume(url);
+        assert.equal(stateOf(vm(cluster)), "Succeeded");
+        assert.match(
+          warnings().join("\n"),
+          new RegExp(String.raw`^Warning DiskHasWarnings DataVolume: .{50,} \[${code}]$`),
+        );
+        assert.match(messages(cluster), new RegExp(`written with warnings: ${code}`));
+        assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.warnings], code);
+
+        const { message } = await inPod({ env: { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: url } });
+        const keys = { scratchSpaceRequired: false, preallocationApplied: false };
+        assert.deepEqual(JSON.parse(message), { ...keys, message: `Import Complete, with warnings: ${code}` });
+      }));
+
+    if (isNote) return;
+
+    it("stops a strict DataVolume until the annotation is removed", () =>
+      served(made(line), async (url) => {
+        const { cluster, files, runPod } = await asDataVolume(url, { [ANNOTATIONS.strict]: "true" });
+        assert.deepEqual([stateOf(vm(cluster)), cluster.all("Pod"), files.includes("disk.img")], ["Error", [], false]);
+        assert.match(messages(cluster), new RegExp(`${code}.*Without the annotation decant.dev/strict`));
+        await cluster.annotate(vm(cluster), { [ANNOTATIONS.strict]: null });
+        await runPod();
+        assert.equal(stateOf(vm(cluster)), "Succeeded");
+      }));
+  });
+}
+
+describe("a sound image", { skip }, () => {
+  for (const format of ["raw", "qcow2", "vmdk", "vpc -o force_size", "vhdx", "vdi"]) {
+    it(`passes a strict DataVolume without a word: ${format}`, () =>
+      served(made(`image ${format} out`), async (url) => {
+        const { cluster, warnings } = await asDataVolume(url, { [ANNOTATIONS.strict]: "true" });
+        assert.deepEqual([stateOf(vm(cluster)), warnings()], ["Succeeded", []]);
+        assert.doesNotMatch(JSON.stringify([vm(cluster), target(cluster)]), /warning/i);
+      }));
+  }
+
+  it("is not imported if the annotation's value is mistyped", () =>
+    served(made("cp disk.img out"), async (url) => {
+      const { cluster } = await asDataVolume(url, { [ANNOTATIONS.strict]: "yes" });
+      assert.match(messages(cluster), /must be true or false, not .yes.*decant.dev\/strict/);
+    }));
+});
+
+describe("a strict upload", { skip }, () => {
+  it("cannot be made lenient by its client", () =>
+    withUploadCluster(async (cluster) => {
+      await cluster.startWorker({ DECANT_STRICT: "true" });
+      const { status, stderr } = await cluster.decant("upload", made(DOUBTFUL[0].line), NAME).ended;
+      assert.equal(status, 3, stderr);
+      assert.match(stderr, /Without .*the annotation decant.dev\/strict/);
+    }));
+
+  it("gives a link only for a DataVolume that is strict itself", () =>
+    withUploadCluster(async (cluster) => {
+      const link = () => cluster.decant("upload", "--link", "--strict", "--size=1Gi", NAME).ended;
+      assert.equal((await link()).status, 0);
+      assert.equal(cluster.dataVolume.metadata.annotations[ANNOTATIONS.strict], "true");
+      assert.equal((await link()).status, 0);
+      cluster.dataVolume.metadata.annotations = {};
+      assert.match((await link()).stderr, /Annotate it with decant.dev\/strict=true/);
+    }));
+});
