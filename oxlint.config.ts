@@ -15,7 +15,7 @@ interface Ban {
 const IMPORTER_LAYERS = [
   ["errors.ts", "phases.ts"],
   ["system"],
-  ["io"],
+  ["io", "network"],
   ["contract", "unwrap", "http", "targets"],
   ["download"],
   ["sources", "extract"],
@@ -79,12 +79,13 @@ const IMPORTER: Ban[] = [
     message: "Get disk formats from formats/registry.ts.",
   },
 ];
+const CONTROLLER_IMPORTS = "controller/ imports only importer/contract and importer/network.";
 const CONTROLLER: Ban[] = [
   NATIVE,
   TERMINAL,
   KUBERNETES,
-  folders("cmd|formats|images|test|bench", "controller/ imports only importer/contract."),
-  { group: ["**/importer/**", "!**/importer/contract/*"], message: "controller/ imports only importer/contract." },
+  folders("cmd|formats|images|test|bench", CONTROLLER_IMPORTS),
+  { group: ["**/importer/**", "!**/importer/contract/*", "!**/importer/network/*"], message: CONTROLLER_IMPORTS },
 ];
 const CMD: Ban[] = [NATIVE, KUBERNETES, folders("images|test", "Commands do not import tests.")];
 

@@ -9,8 +9,8 @@ import { listDecoders, listParallelFormats } from "../formats/codecs/system/inve
 import { budgetOf, decoderChoice, outputsOf } from "../importer/api/defaults.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { UsageError } from "../importer/errors.ts";
-import { parseProxy, proxySettings } from "../importer/http/connection/proxies.ts";
-import { systemBundle } from "../importer/http/connection/tls-trust.ts";
+import { parseProxy, proxySettings } from "../importer/network/proxies.ts";
+import { systemBundle } from "../importer/network/tls-trust.ts";
 import { openUnnamed } from "../importer/targets/temporary-file.ts";
 import { canAlignBuffers } from "../importer/system/direct-io.ts";
 import { filesystemAt } from "../importer/system/filesystem.ts";

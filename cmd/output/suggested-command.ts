@@ -3,7 +3,7 @@
  */
 import { FormatError } from "../../formats/errors.ts";
 import { SourceError } from "../../importer/errors.ts";
-import { redactUrl } from "../../importer/http/redact.ts";
+import { redactUrl } from "../../importer/network/redact.ts";
 
 /** @returns an indented line, or nothing */
 export function suggestedCommand(error: unknown, [subcommand = "", ...rest]: readonly string[]): string {

@@ -6,7 +6,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
-import type { ClientCertificate } from "../http/connection/tls-trust.ts";
+import type { ClientCertificate } from "../network/tls-trust.ts";
 import { readSmallFile } from "./small-file.ts";
 import type { CommonOptions } from "./types.ts";
 

@@ -11,9 +11,9 @@ import type { Credentials } from "../http/request/authorization.ts";
 import { defaultHttpOptions } from "../http/http-options.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { outagePolicy } from "../http/timing/outage.ts";
-import { proxySettings } from "../http/connection/proxies.ts";
+import { proxySettings } from "../network/proxies.ts";
 import { RateLimit } from "../http/timing/rate-limit.ts";
-import type { TrustSettings } from "../http/connection/tls-trust.ts";
+import type { TrustSettings } from "../network/tls-trust.ts";
 import { findNetrc, netrcAuth } from "./netrc.ts";
 import type { CommonOptions } from "./types.ts";
 import { readClientCertificate } from "./client-certificate.ts";
@@ -37,7 +37,7 @@ export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOpt
 /** @throws UsageError if a given file or directory contains no certificate */
 export async function checkCertificates({ files = [], folders, insecure }: TrustSettings): Promise<void> {
   if (insecure || files.length + folders.length === 0) return;
-  const { readOwnCertificates } = await import("../http/connection/tls-trust.ts");
+  const { readOwnCertificates } = await import("../network/tls-trust.ts");
   for (const entry of [...files, ...folders]) {
     const { certificates, warnings } = readOwnCertificates(
       files.includes(entry) ? { files: [entry], folders: [] } : { folders: [entry] },

@@ -3,7 +3,7 @@ import { isDescriptor } from "../../formats/archives/member-names.ts";
 import { MAX_OVF_LENGTH } from "../../formats/archives/ova.ts";
 import { listedConfigurations, listedMachines } from "../../formats/archives/ovf-machine.ts";
 import type { OvfDrive } from "../../formats/archives/ovf-machine.ts";
-import { plainText } from "../http/redact.ts";
+import { plainText } from "../network/redact.ts";
 import type { Source } from "../sources/source.ts";
 import type { Inspection, ListedDisk } from "./types.ts";
 

@@ -6,7 +6,7 @@
  * comment, except after `login` and `password`. Messages never quote the file.
  */
 import path from "node:path";
-import type { BasicAuth } from "../http/request/basic-auth.ts";
+import type { BasicAuth } from "../network/basic-auth.ts";
 import { readSmallFile } from "./small-file.ts";
 
 /** Generous for a hand-written file. */

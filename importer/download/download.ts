@@ -10,7 +10,7 @@
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { SourceError } from "../errors.ts";
-import { proxyFor } from "../http/connection/proxies.ts";
+import { proxyFor } from "../network/proxies.ts";
 import { mayPass } from "../http/failure.ts";
 import { versionOf } from "../http/response/representation.ts";
 import { MAX_ATTEMPTS } from "../http/timing/retry-delay.ts";

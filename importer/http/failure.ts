@@ -8,10 +8,11 @@ import type { Remedy } from "../../formats/remedy.ts";
 import { SourceError } from "../errors.ts";
 import type { SourceErrorCode, SourceErrorContext } from "../errors.ts";
 import type { SourceLocation } from "./request/source-location.ts";
-import { codeOf, reasonOf } from "./redact.ts";
+import { codeOf, reasonOf } from "../network/redact.ts";
 import { parseRetryAfter } from "./timing/retry-delay.ts";
 import type { ResponseHeaders } from "./response/representation.ts";
-import { UNKNOWN_THUMBPRINT } from "./connection/thumbprint.ts";
+import { PROXY_REASON, PROXY_STATUS, unsupportedScheme } from "../network/tunnel-failure.ts";
+import { UNKNOWN_THUMBPRINT } from "../network/thumbprint.ts";
 
 export interface Failure {
   readonly error: SourceError;
@@ -42,27 +43,6 @@ const TRANSIENT_CODES = new Set([
   "EAI_AGAIN",
   "ERR_STREAM_PREMATURE_CLOSE",
 ]);
-
-/** The prefix of this client's own error code for a refused CONNECT. */
-const PROXY_STATUS = "PROXY_STATUS_";
-
-/** An error code such as PROXY_STATUS_502, or PROXY_STATUS_407_NTLM for an unsupported authentication scheme. */
-export function refusedTunnelCode(status: number | undefined, challenge: string | undefined): string {
-  const scheme = unsupportedScheme(challenge);
-  return `${PROXY_STATUS}${status}${scheme === undefined ? "" : `_${scheme}`}`;
-}
-
-/** A known scheme in a Proxy-Authenticate header that does not offer Basic. The header's own text is untrusted. */
-function unsupportedScheme(challenge: string | null | undefined): string | undefined {
-  const offers = (scheme: string): boolean => new RegExp(`(?:^|,)\\s*${scheme}\\b`, "i").test(challenge ?? "");
-  return offers("Basic") ? undefined : ["NTLM", "Negotiate", "Kerberos", "Digest", "Bearer"].find(offers);
-}
-
-/**
- * The message prefix of a failure to open a proxy tunnel. It marks such a failure in the text, because node-fetch
- * passes on only an error's code and message.
- */
-export const PROXY_REASON = "cannot open a tunnel: ";
 
 /**
  * Describes a request that got no response, or a truncated body.

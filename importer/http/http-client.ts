@@ -7,7 +7,7 @@
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { generatedStream } from "../../formats/codecs/generated-stream.ts";
 import { Interrupted, SourceError, UsageError } from "../errors.ts";
-import { Agents } from "./connection/agents.ts";
+import { Agents } from "../network/agents.ts";
 import { authorizerFor } from "./request/authorization.ts";
 import type { Authorizer, Method } from "./request/authorization.ts";
 import { BodyReader } from "./response/body-reader.ts";
@@ -20,7 +20,7 @@ import { markWaiting } from "./timing/outage.ts";
 import { pause, systemClock } from "./timing/clock.ts";
 import type { Clock } from "./timing/clock.ts";
 import type { SourceLocation } from "./request/source-location.ts";
-import { proxyFor } from "./connection/proxies.ts";
+import { proxyFor } from "../network/proxies.ts";
 import { isRedirect, nextHop } from "./request/redirects.ts";
 import type { Hop } from "./request/redirects.ts";
 import type { ResponseHeaders } from "./response/representation.ts";
@@ -29,7 +29,7 @@ import { forgetSpelling, hasOwnSpelling } from "./request/request-target.ts";
 import { MAX_ATTEMPTS, retryDelayMs } from "./timing/retry-delay.ts";
 import { StallWatch } from "./timing/stall.ts";
 import { trace } from "../system/trace.ts";
-import { reasonOf, redactRedirect } from "./redact.ts";
+import { reasonOf, redactRedirect } from "../network/redact.ts";
 import { traceRequest, traceResponse } from "./trace-exchange.ts";
 
 export interface GetRequest {

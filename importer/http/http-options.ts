@@ -2,12 +2,12 @@
  * Options of the HTTP client. They have their own module so that they can be imported without the client, which is
  * loaded only if the source is a URL.
  */
-import type { AgentSettings } from "./connection/agents.ts";
+import type { AgentSettings } from "../network/agents.ts";
 import type { Credentials } from "./request/authorization.ts";
 import type { OutagePolicy } from "./timing/outage.ts";
-import { noProxies } from "./connection/proxies.ts";
+import { noProxies } from "../network/proxies.ts";
 import type { RateLimit } from "./timing/rate-limit.ts";
-import type { ClientCertificate } from "./connection/tls-trust.ts";
+import type { ClientCertificate } from "../network/tls-trust.ts";
 
 /** These options contain secrets, so they must not be logged. */
 export interface HttpOptions extends AgentSettings {

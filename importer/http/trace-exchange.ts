@@ -2,7 +2,7 @@
  * Logs requests and responses for --verbose. Any header may hold a secret, so only `SHOWN_HEADERS` are logged.
  */
 import { trace } from "../system/trace.ts";
-import { plainText, redactRedirect, redactUrl } from "./redact.ts";
+import { plainText, redactRedirect, redactUrl } from "../network/redact.ts";
 import type { SourceLocation } from "./request/source-location.ts";
 import type { ResponseHeaders } from "./response/representation.ts";
 

@@ -1,7 +1,7 @@
 /**
  * Credentials of S3 and GCS, and the Authorizer that renews them.
  */
-import type { AgentSettings } from "../http/connection/agents.ts";
+import type { AgentSettings } from "../network/agents.ts";
 import type { Authorizer } from "../http/request/authorization.ts";
 import type { GoogleToken } from "./gcs/google-token.ts";
 import type { AwsSigning } from "./s3/aws-authorizer.ts";

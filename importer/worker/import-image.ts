@@ -10,7 +10,7 @@ import type { PendingSource } from "../api/call.ts";
 import { importSource } from "../api/import-source.ts";
 import type { Imported, Policy } from "../api/import-source.ts";
 import type { Throughput } from "../contract/throughput.ts";
-import { plainText } from "../http/redact.ts";
+import { plainText } from "../network/redact.ts";
 import { importOf } from "../processor/overlays/chain-import.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";

@@ -8,7 +8,7 @@ import type net from "node:net";
 import { copyBytes } from "../../../formats/helpers/bytes.ts";
 import type { ByteStream } from "../../../formats/helpers/byte-stream.ts";
 import { watchCloseNotify } from "./close-notify.ts";
-import { codeOf, SocketError } from "../redact.ts";
+import { codeOf, SocketError } from "../../network/redact.ts";
 
 /** The socket is paused while at least this many bytes are unread. */
 const HIGH_WATER = 256 * 1024;

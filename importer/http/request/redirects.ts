@@ -6,9 +6,9 @@
  */
 import { orUnderCdi } from "../../../formats/remedy.ts";
 import { SourceError } from "../../errors.ts";
-import { authOf } from "./basic-auth.ts";
-import type { BasicAuth } from "./basic-auth.ts";
-import { redactRedirect } from "../redact.ts";
+import { authOf } from "../../network/basic-auth.ts";
+import type { BasicAuth } from "../../network/basic-auth.ts";
+import { redactRedirect } from "../../network/redact.ts";
 import { requestTarget, spelledAs } from "./request-target.ts";
 
 export interface Hop {

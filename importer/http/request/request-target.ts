@@ -2,7 +2,7 @@
  * Remembers how a URL's path and query were spelled. The URL parser escapes characters such as `'` and `{`, which
  * breaks a signature over the original text.
  */
-import { withoutAuth } from "./basic-auth.ts";
+import { withoutAuth } from "../../network/basic-auth.ts";
 
 const spellings = new WeakMap<URL, string>();
 

@@ -2,7 +2,7 @@
  * Reads the head of an HTTP/1.x response (RFC 9112, sections 4 and 5).
  */
 import type { BufferedSocket } from "../connection/buffered-socket.ts";
-import { SocketError } from "../redact.ts";
+import { SocketError } from "../../network/redact.ts";
 import type { ResponseHeaders } from "./representation.ts";
 
 /** The length limit for a response's head, together with any interim (1xx) responses before it. */

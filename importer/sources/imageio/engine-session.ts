@@ -8,7 +8,7 @@ import { readDocument } from "../../http/document.ts";
 import type { Document } from "../../http/document.ts";
 import type { HttpClient } from "../../http/http-client.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
-import { plainText } from "../../http/redact.ts";
+import { plainText } from "../../network/redact.ts";
 
 const TOKEN_PATH = "/ovirt-engine/sso/oauth/token";
 const LOGOUT_PATH = "/ovirt-engine/services/sso-logout";

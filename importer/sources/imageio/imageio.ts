@@ -13,7 +13,7 @@ import type { HttpOptions } from "../../http/http-options.ts";
 import { pause, systemClock } from "../../http/timing/clock.ts";
 import type { Clock } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
-import { plainText } from "../../http/redact.ts";
+import { plainText } from "../../network/redact.ts";
 import { OvirtEngine } from "./engine-api.ts";
 import { openServedDisk } from "./image-server.ts";
 import type { ServedDisk } from "./image-server.ts";

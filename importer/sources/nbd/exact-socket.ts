@@ -4,7 +4,7 @@
  */
 import type net from "node:net";
 import { prematureClose } from "../../http/connection/buffered-socket.ts";
-import { codeOf, SocketError } from "../../http/redact.ts";
+import { codeOf, SocketError } from "../../network/redact.ts";
 
 /**
  * The size of a spare buffer that receives data while no read is waiting. It is needed because Node.js asks for the

@@ -4,7 +4,7 @@
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError } from "../../errors.ts";
-import { plainText } from "../../http/redact.ts";
+import { plainText } from "../../network/redact.ts";
 import * as nbd from "./protocol.ts";
 import type { Wire } from "./wire.ts";
 

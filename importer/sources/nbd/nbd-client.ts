@@ -3,7 +3,7 @@
  */
 import { getSystemErrorMap } from "node:util";
 import { asError, Interrupted, SourceError } from "../../errors.ts";
-import { plainText } from "../../http/redact.ts";
+import { plainText } from "../../network/redact.ts";
 import { handshake } from "./handshake.ts";
 import type { Export } from "./handshake.ts";
 import {

@@ -3,7 +3,7 @@
  * <https://github.com/NetworkBlockDevice/nbd/blob/master/doc/uri.md>
  */
 import { UsageError } from "../../errors.ts";
-import { plainText } from "../../http/redact.ts";
+import { plainText } from "../../network/redact.ts";
 
 export type NbdServer = { readonly path: string } | { readonly host: string; readonly port: number };
 

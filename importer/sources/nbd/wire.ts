@@ -5,8 +5,8 @@ import { once } from "node:events";
 import net from "node:net";
 import { Interrupted, SourceError } from "../../errors.ts";
 import type { Throttle } from "../../http/response/body-reader.ts";
-import { CONNECT_OPTIONS } from "../../http/connection/local-lookup.ts";
-import { codeOf, plainText } from "../../http/redact.ts";
+import { CONNECT_OPTIONS } from "../../network/local-lookup.ts";
+import { codeOf, plainText } from "../../network/redact.ts";
 import { ExactSocket } from "./exact-socket.ts";
 import type { NbdServer } from "./uri.ts";
 

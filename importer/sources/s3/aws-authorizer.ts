@@ -6,7 +6,7 @@
  */
 import { SignatureV4 } from "@smithy/signature-v4";
 import { SourceError } from "../../errors.ts";
-import type { AgentSettings } from "../../http/connection/agents.ts";
+import type { AgentSettings } from "../../network/agents.ts";
 import type { Authorizer, UnsignedRequest } from "../../http/request/authorization.ts";
 import { EarlyRenewal } from "../early-renewal.ts";
 import { queryProviderChain } from "./aws-credentials.ts";

@@ -6,8 +6,8 @@
  * but uses the import's proxies and CA certificates.
  */
 import { UsageError, SourceError } from "../../errors.ts";
-import { Agents } from "../../http/connection/agents.ts";
-import type { AgentSettings } from "../../http/connection/agents.ts";
+import { Agents } from "../../network/agents.ts";
+import type { AgentSettings } from "../../network/agents.ts";
 import { isOutage } from "../../http/failure.ts";
 import { withLowerCaseNames } from "./aws-files.ts";
 import { isError } from "../../../formats/errors.ts";

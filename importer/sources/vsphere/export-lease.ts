@@ -12,7 +12,7 @@ import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError } from "../../errors.ts";
 import { pause } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
-import { parseThumbprint } from "../../http/connection/thumbprint.ts";
+import { parseThumbprint } from "../../network/thumbprint.ts";
 import type { VirtualDisk } from "./disks.ts";
 import { ExportStream } from "./export-stream.ts";
 import type { VmState } from "./inventory.ts";

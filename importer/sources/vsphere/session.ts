@@ -11,14 +11,14 @@ import { MIB } from "../../../formats/helpers/bytes.ts";
 import { withoutSecrets } from "../../contract/without-secrets.ts";
 import { SourceError } from "../../errors.ts";
 import type { Authorizer } from "../../http/request/authorization.ts";
-import type { BasicAuth } from "../../http/request/basic-auth.ts";
+import type { BasicAuth } from "../../network/basic-auth.ts";
 import { CookieJar } from "../../http/request/cookies.ts";
 import { readDocument } from "../../http/document.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import type { Clock } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
-import { plainText } from "../../http/redact.ts";
+import { plainText } from "../../network/redact.ts";
 import { child, envelope, localizedFault, parseResponse, referenceOf, referenceTo } from "./soap.ts";
 import type { Arguments, Fault, Reference } from "./soap.ts";
 

@@ -5,7 +5,7 @@
 import { parseUrl } from "../../../formats/helpers/url.ts";
 import { JOB_CREDENTIALS, orInJob } from "../../../formats/remedy.ts";
 import { UsageError } from "../../errors.ts";
-import { plainText } from "../../http/redact.ts";
+import { plainText } from "../../network/redact.ts";
 import { NbdClient } from "../nbd/nbd-client.ts";
 import { nbdSource } from "../nbd/nbd.ts";
 import type { Source } from "../source.ts";

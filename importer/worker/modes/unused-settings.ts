@@ -9,7 +9,7 @@ import { SERVICE_LINK } from "../../contract/validate-config.ts";
 import { settings } from "../../contract/settings.ts";
 import type { SettingName } from "../../contract/settings.ts";
 import type { Volume } from "../../contract/target-size.ts";
-import { readOwnCertificates } from "../../http/connection/tls-trust.ts";
+import { readOwnCertificates } from "../../network/tls-trust.ts";
 import { ownCertificates } from "../source/connection.ts";
 import type { WorkerRequest } from "../request.ts";
 import type { Worker } from "../worker.ts";

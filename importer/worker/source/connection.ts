@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { UsageError } from "../../errors.ts";
-import type { TrustSettings } from "../../http/connection/tls-trust.ts";
+import type { TrustSettings } from "../../network/tls-trust.ts";
 import type { Credentials } from "../../http/request/authorization.ts";
 import { defaultHttpOptions } from "../../http/http-options.ts";
 import type { HttpOptions } from "../../http/http-options.ts";

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import type { HttpClient } from "../../../../importer/http/http-client.ts";
 import { SourceLocation } from "../../../../importer/http/request/source-location.ts";
-import { proxySettings } from "../../../../importer/http/connection/proxies.ts";
+import { proxySettings } from "../../../../importer/network/proxies.ts";
 import { readAll, withClient } from "../../../support/fakes/http-client.ts";
 import { makeAuthority } from "../../../support/servers/certificates.ts";
 import { withProxy } from "../../../support/servers/http-proxy.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SourceError } from "../../../../importer/errors.ts";
-import { basicHeader } from "../../../../importer/http/request/basic-auth.ts";
+import { basicHeader } from "../../../../importer/network/basic-auth.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
 import { TokenAuth } from "../../../../importer/sources/oci/token-auth.ts";
 import type { RegistryAccess } from "../../../../importer/sources/oci/token-auth.ts";

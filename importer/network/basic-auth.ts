@@ -1,7 +1,7 @@
 /**
  * Basic authentication (RFC 7617, UTF-8), from a URL's user info to an Authorization header.
  */
-import { decodePercents } from "../../../formats/helpers/text.ts";
+import { decodePercents } from "../../formats/helpers/text.ts";
 
 export interface BasicAuth {
   readonly user: string;

@@ -4,16 +4,16 @@ import { once } from "node:events";
 import https from "node:https";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
-import { readDocument } from "../../../../importer/http/document.ts";
-import { HttpClient } from "../../../../importer/http/http-client.ts";
-import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
-import { SourceLocation } from "../../../../importer/http/request/source-location.ts";
-import { proxySettings } from "../../../../importer/http/connection/proxies.ts";
-import { parseThumbprint, requireThumbprint } from "../../../../importer/http/connection/thumbprint.ts";
-import { makeAuthority } from "../../../support/servers/certificates.ts";
-import { withProxy } from "../../../support/servers/http-proxy.ts";
-import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
-import { requireTools } from "../../../support/tools.ts";
+import { readDocument } from "../../../importer/http/document.ts";
+import { HttpClient } from "../../../importer/http/http-client.ts";
+import { defaultHttpOptions } from "../../../importer/http/http-options.ts";
+import { SourceLocation } from "../../../importer/http/request/source-location.ts";
+import { proxySettings } from "../../../importer/network/proxies.ts";
+import { parseThumbprint, requireThumbprint } from "../../../importer/network/thumbprint.ts";
+import { makeAuthority } from "../../support/servers/certificates.ts";
+import { withProxy } from "../../support/servers/http-proxy.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
+import { requireTools } from "../../support/tools.ts";
 
 describe("parseThumbprint", () => {
   it("rejects other lengths and characters", () => {

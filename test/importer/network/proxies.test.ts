@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { UsageError } from "../../../../importer/errors.ts";
-import { noProxies, proxyFor, proxySettings } from "../../../../importer/http/connection/proxies.ts";
+import { UsageError } from "../../../importer/errors.ts";
+import { noProxies, proxyFor, proxySettings } from "../../../importer/network/proxies.ts";
 
 const PROXY = "http://proxy:3128";
 

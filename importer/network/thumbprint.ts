@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import tls from "node:tls";
-import { UsageError } from "../../errors.ts";
+import { UsageError } from "../errors.ts";
 
 /** This client's own error code for a certificate that neither a CA nor a thumbprint vouches for. */
 export const UNKNOWN_THUMBPRINT = "ERR_TLS_UNKNOWN_THUMBPRINT";

@@ -8,8 +8,8 @@ import { X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import tls from "node:tls";
-import { decodeText } from "../../../formats/helpers/text.ts";
-import { isError } from "../../../formats/errors.ts";
+import { decodeText } from "../../formats/helpers/text.ts";
+import { isError } from "../../formats/errors.ts";
 
 /** A TLS client certificate and its private key, in PEM. The key is a secret. */
 export interface ClientCertificate {

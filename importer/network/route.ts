@@ -5,9 +5,9 @@ import http from "node:http";
 import https from "node:https";
 import net from "node:net";
 import tls from "node:tls";
-import { PROXY_REASON, refusedTunnelCode } from "../failure.ts";
+import { PROXY_REASON, refusedTunnelCode } from "./tunnel-failure.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
-import { codeOf, SocketError } from "../redact.ts";
+import { codeOf, SocketError } from "./redact.ts";
 import { connectPinned } from "./thumbprint.ts";
 
 /**

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { plainText, reasonOf, redactUrl } from "../../../importer/http/redact.ts";
+import { plainText, reasonOf, redactUrl } from "../../../importer/network/redact.ts";
 
 describe("redactUrl", () => {
   it("removes user info, query and fragment", () => {

@@ -8,7 +8,7 @@ import https from "node:https";
 import net from "node:net";
 import type tls from "node:tls";
 import { HttpProxyAgent } from "http-proxy-agent";
-import { authOf, basicHeader, withoutAuth } from "../request/basic-auth.ts";
+import { authOf, basicHeader, withoutAuth } from "./basic-auth.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { proxyFor } from "./proxies.ts";
 import type { ProxySettings } from "./proxies.ts";

@@ -6,8 +6,8 @@
  * the image from a server on localhost.
  */
 import { BlockList, isIP } from "node:net";
-import { parseUrl } from "../../../formats/helpers/url.ts";
-import { UsageError } from "../../errors.ts";
+import { parseUrl } from "../../formats/helpers/url.ts";
+import { UsageError } from "../errors.ts";
 
 /** The values of the proxy variables. The URLs may contain a password. */
 export interface ProxySettings {

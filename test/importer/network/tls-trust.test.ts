@@ -3,10 +3,10 @@ import { X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { readOwnCertificates, tlsOptions } from "../../../../importer/http/connection/tls-trust.ts";
-import { makeAuthority } from "../../../support/servers/certificates.ts";
-import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
-import { requireTools } from "../../../support/tools.ts";
+import { readOwnCertificates, tlsOptions } from "../../../importer/network/tls-trust.ts";
+import { makeAuthority } from "../../support/servers/certificates.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
+import { requireTools } from "../../support/tools.ts";
 
 describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {
   it("reads PEM and DER files of any name, follows symlinks and skips dotfiles", async () => {

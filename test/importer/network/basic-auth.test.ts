@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { authOf, basicHeader, withoutAuth } from "../../../../importer/http/request/basic-auth.ts";
+import { authOf, basicHeader, withoutAuth } from "../../../importer/network/basic-auth.ts";
 
 describe("basic authentication", () => {
   it("takes percent-decoded credentials from a URL", () => {

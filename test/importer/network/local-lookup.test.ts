@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { LookupAddress, LookupOptions } from "node:dns";
 import { describe, it } from "node:test";
-import { localLookup } from "../../../../importer/http/connection/local-lookup.ts";
+import { localLookup } from "../../../importer/network/local-lookup.ts";
 
 function lookup(name: string, options: LookupOptions): Promise<string | LookupAddress[]> {
   return new Promise((resolve, reject) => {
