@@ -15,6 +15,7 @@ const KUBERNETES_VERSION = "1.34.3";
 /** A release of the oldest minor version that the chart accepts. */
 const OLDEST_VERSION = "1.30.3";
 const HELM_VERSION = "4.2.0";
+const AWS_VERSION = "2.36.47";
 const CONDA_PACKAGES = ["kubernetes-server", "kubernetes-node", "kubernetes-client"];
 const KUBERNETES = [
   "kube-apiserver",
@@ -86,6 +87,12 @@ export async function helmProgram(): Promise<Program> {
   });
 }
 
+/** A client to compare decant with, from conda-forge: one on PATH may be of any version. */
+export async function clientProgram(name: "kubectl" | "aws"): Promise<Program> {
+  const [conda, version] = name === "aws" ? ["awscli", AWS_VERSION] : ["kubernetes-client", KUBERNETES_VERSION];
+  return await orSkip(`needs ${name}`, async () => path.join(await condaPrograms(conda, version, [conda], []), name));
+}
+
 /** Installs the packages if they are not there yet. @returns the folder of their programs */
 async function condaPrograms(
   name: string,
@@ -96,7 +103,7 @@ async function condaPrograms(
   const prefix = path.join(TEST_CACHE, `${name}-${version}`);
   if (!fs.existsSync(path.join(prefix, ".installed"))) {
     if (findOnPath("micromamba") === undefined)
-      throw new Error(`install micromamba, or put ${programs.join(", ")} on PATH`);
+      throw new Error(`install micromamba${programs.length > 0 ? `, or put ${programs.join(", ")} on PATH` : ""}`);
     console.error(`installing ${name} ${version} from conda-forge`);
     fs.mkdirSync(TEST_CACHE, { recursive: true });
     const args = [`${prefix}.lock`, "sh", "-c", INSTALL, prefix, ...packages.map((one) => `${one}=${version}`)];

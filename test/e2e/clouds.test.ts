@@ -62,7 +62,7 @@ describe("decant convert s3://", { skip: versitygw.skip || qemuImg }, () => {
         assert.equal(status, 5);
         assert.equal(
           stderr,
-          "decant: cannot read s3://images/disk.raw: the signature does not match (SignatureDoesNotMatch). " +
+          `decant: cannot read s3://images/disk.raw: the signature does not match (SignatureDoesNotMatch) at ${new URL(endpoint).host}. ` +
             "Check the access key and the secret key. [SOURCE_DENIED]\n",
         );
         assert.equal(stdout, "");

@@ -162,14 +162,14 @@ describe("object stores", () => {
 [profile ceph]\nservices = own\n[services own]\ns3 =\n  endpoint_url = http://b.test\n`;
     const resolve = async (env: Record<string, string>) => {
       const object = parseS3Object("s3://b/k", {
-        env: await withProfileSettings({ AWS_CONFIG_FILE: saved("config", config), ...env }),
+        env: (await withProfileSettings({ AWS_CONFIG_FILE: saved("config", config), ...env })).env,
       });
       return `${new URL(urlOf(object)).host} ${object.region}`;
     };
     assert.equal(await resolve({}), "a.test north-1");
     assert.equal(await resolve({ AWS_PROFILE: "ceph" }), "b.test us-east-1");
     assert.equal(await resolve({ AWS_ENDPOINT_URL: "http://c.test", AWS_REGION: "south-1" }), "c.test south-1");
-    assert.equal(await resolve(KEYS), "s3.us-east-1.amazonaws.com us-east-1");
+    assert.equal(await resolve(KEYS), "a.test north-1");
   });
 });
 

@@ -2,6 +2,7 @@
  * The builds and downloads that the runner makes before the tests start, since tests cannot reach a package registry.
  */
 import { readFileSync } from "node:fs";
+import { clientProgram } from "../cluster/programs.ts";
 import { requireGuest } from "../slow/guest/fetch-guest.ts";
 import { fetchRealImages } from "../support/builders/debian-packages.ts";
 import { requireImageBase } from "../support/process/decant-image.ts";
@@ -20,6 +21,8 @@ export function fixturesOf(file: string): [name: string, prepare: () => unknown]
   if (source.includes("buildImageServer(")) fixtures.push(["Go", goToolchain]);
   if (source.includes("fetchRealImages(")) fixtures.push(["sample images from Debian", fetchRealImages]);
   if (source.includes("requireDissect(")) fixtures.push(["dissect.hypervisor", requireDissect]);
+  for (const name of ["kubectl", "aws"] as const)
+    if (source.includes(`clientProgram("${name}")`)) fixtures.push([name, () => clientProgram(name)]);
   if (source.includes("hostTools(")) fixtures.push(["Jest, Yarn, pnpm and the newest Node.js", hostTools]);
   if (source.includes("requireGuest(")) fixtures.push(["the guest's kernel and servers", requireGuest]);
   if (/^test\/(?:image|cluster\/e2e|virtctl)\//.test(file)) {

@@ -75,7 +75,7 @@ export async function queryProviderChain(
       configFilepath: await withLowerCaseNames(AWS_CONFIG_FILE || "~/.aws/config"),
       timeout: METADATA_TIMEOUT_MS,
       maxRetries: 0,
-      clientConfig: { region, requestHandler: { httpsAgent } },
+      clientConfig: { region, ...(profile === undefined ? {} : { profile }), requestHandler: { httpsAgent } },
     })();
     return {
       accessKeyId: found.accessKeyId,

@@ -1,31 +1,68 @@
 /**
- * The endpoint and region of an AWS profile. If they were ignored, keys meant for MinIO or Ceph would sign a request to
- * Amazon.
+ * The endpoint, region and CA bundle of an AWS profile. As for the AWS command line, they apply wherever the keys come
+ * from. If they were ignored, keys meant for MinIO or Ceph would sign a request to Amazon.
  */
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
 import type { Environment } from "../../contract/config.ts";
 import { withLowerCaseNames } from "./aws-files.ts";
 
-/**
- * Adds the profile's endpoint and region to `env`, unless it sets them already. If `env` has an access key, no profile
- * is in use and `env` is returned unchanged.
- */
-export async function withProfileSettings(env: Environment): Promise<Environment> {
-  const configFilepath = env["AWS_CONFIG_FILE"] || (env["HOME"] && path.join(env["HOME"], ".aws", "config"));
-  if (env["AWS_ACCESS_KEY_ID"] || !configFilepath || !fs.existsSync(configFilepath)) return env;
+export interface AwsSettings {
+  /** The given variables, and those that stand for the profile's settings. */
+  readonly env: Environment;
+  readonly warnings: readonly Warning[];
+}
+
+type Sections = Readonly<Record<string, Readonly<Record<string, string | undefined>> | undefined>>;
+
+/** A variable wins over the profile unless it is empty. An unreadable file counts as empty. */
+export async function withProfileSettings(env: Environment): Promise<AwsSettings> {
+  const { configFile, credentialsFile } = await readFiles(env);
+  const exists = (name: string): boolean => Object.hasOwn(configFile, name) || Object.hasOwn(credentialsFile, name);
+  const wanted = env["AWS_PROFILE"] || env["AWS_DEFAULT_PROFILE"] || undefined;
+  const isUnknown = wanted !== undefined && !exists(wanted);
+  // An unknown AWS_DEFAULT_PROFILE leaves the default profile in use, as in releases that did not read that variable.
+  const name = isUnknown ? env["AWS_PROFILE"] || undefined : wanted;
+  const profile = { ...configFile[name ?? "default"], ...credentialsFile[name ?? "default"] };
+  const services = configFile[`services.${profile["services"] ?? ""}`] ?? {};
+  const endpoint =
+    env["AWS_ENDPOINT_URL_S3"] || env["AWS_ENDPOINT_URL"] || services["s3.endpoint_url"] || profile["endpoint_url"];
+  const ignoresEndpoint = env["AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"] || profile["ignore_configured_endpoint_urls"];
+  const message = `the AWS profile ${quoted(wanted ?? "")} is in neither the config nor the credentials file`;
+  return {
+    env: {
+      ...env,
+      AWS_PROFILE: name,
+      AWS_ENDPOINT_URL_S3: undefined,
+      AWS_ENDPOINT_URL: ignoresEndpoint?.toLowerCase() === "true" ? undefined : endpoint,
+      AWS_DEFAULT_REGION: env["AWS_DEFAULT_REGION"] || profile["region"],
+      AWS_CA_BUNDLE: expandHome(env["AWS_CA_BUNDLE"] || profile["ca_bundle"] || "", env),
+    },
+    warnings: isUnknown ? [{ code: "PROFILE_NOT_FOUND", message }] : [],
+  };
+}
+
+async function readFiles(env: Environment): Promise<Record<"configFile" | "credentialsFile", Sections>> {
+  const existing = (name: string): string | undefined => {
+    const file = expandHome(name, env);
+    return fs.existsSync(file) ? file : undefined;
+  };
+  const config = existing(env["AWS_CONFIG_FILE"] || "~/.aws/config");
+  const credentials = existing(env["AWS_SHARED_CREDENTIALS_FILE"] || "~/.aws/credentials");
+  if ((config ?? credentials) === undefined) return { configFile: {}, credentialsFile: {} };
   const { loadSharedConfigFiles } = await import("@smithy/shared-ini-file-loader");
-  const { configFile } = await loadSharedConfigFiles({
-    configFilepath: await withLowerCaseNames(configFilepath),
-    filepath: os.devNull,
+  return await loadSharedConfigFiles({
+    configFilepath: await withLowerCaseNames(config ?? os.devNull),
+    filepath: await withLowerCaseNames(credentials ?? os.devNull),
     ignoreCache: true,
   });
-  const profile = configFile[env["AWS_PROFILE"] || "default"] ?? {};
-  const services = configFile[`services.${profile["services"] ?? ""}`] ?? {};
-  return {
-    ...env,
-    AWS_ENDPOINT_URL: env["AWS_ENDPOINT_URL"] || services["s3.endpoint_url"] || profile["endpoint_url"],
-    AWS_DEFAULT_REGION: env["AWS_DEFAULT_REGION"] || profile["region"],
-  };
+}
+
+/** Returns no path for `~/…` if `env` has no home directory. */
+function expandHome(file: string, { HOME }: Environment): string {
+  if (!file.startsWith("~/")) return file;
+  return HOME ? path.join(HOME, file.slice(2)) : "";
 }

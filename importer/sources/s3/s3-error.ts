@@ -9,7 +9,7 @@ import { children, parseXml } from "../../../formats/archives/xml.ts";
 import { SourceError } from "../../errors.ts";
 import type { SourceErrorCode } from "../../errors.ts";
 import type { Document } from "../../http/document.ts";
-import { isRegion } from "./s3-object.ts";
+import { isRegion, isS3Name } from "./s3-object.ts";
 
 /** The parts of an S3 error response that are needed to report it, or to retry with the right region or time. */
 export interface S3ErrorResponse {
@@ -88,12 +88,12 @@ export function readS3Error({ status, headers, bytes }: Document): S3ErrorRespon
 
 /**
  * The error for a response that correcting the region or clock cannot fix. Undefined for an unknown response.
- * @param name the object's name, safe to show
+ * @param object its name, which is safe to show, and the host that was asked
  * @param anonymous the request had no credentials
  */
 export function s3Failure(
   response: S3ErrorResponse,
-  name: string,
+  { name, host }: { readonly name: string; readonly host: string },
   anonymous: boolean,
   anonymousRemedy = ANONYMOUS,
 ): SourceError | undefined {
@@ -111,7 +111,8 @@ export function s3Failure(
   const mayBeMissing = known === MEANINGS["NoSuchKey"] || known === MEANINGS["AccessDenied"];
   const advice = [remedy, mayBeMissing && /^http.*\+/.test(name) ? PLUS : ""].join(" ").trim();
   const suffix = code === undefined ? `${status}` : code;
-  return new SourceError(known.code, `cannot read ${name}: ${known.because} (${suffix})`, {
+  const from = name.includes(`://${host}/`) && !isS3Name(name) ? "" : ` at ${host}`;
+  return new SourceError(known.code, `cannot read ${name}: ${known.because} (${suffix})${from}`, {
     ...(advice === "" ? {} : { remedy: advice }),
     context,
   });

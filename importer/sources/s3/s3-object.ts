@@ -69,7 +69,7 @@ export function isS3Name(text: string): boolean {
  */
 export function parseS3Object(text: string, settings: S3Settings): S3Object {
   const { env } = settings;
-  const region = settings.region ?? env["AWS_REGION"] ?? env["AWS_DEFAULT_REGION"];
+  const region = settings.region ?? (env["AWS_REGION"] || env["AWS_DEFAULT_REGION"] || undefined);
   if (region !== undefined && !REGION.test(region)) throw new UsageError("invalid region name");
   return isS3Name(text) ? fromName(text, region, settings) : fromUrl(text, region, settings);
 }
@@ -115,7 +115,7 @@ function fromName(text: string, region: string | undefined, { env }: S3Settings)
 function endpointUrl(text: string): URL {
   const url = parseUrl(text);
   if (url !== null && (url.protocol === "http:" || url.protocol === "https:")) return url;
-  throw new UsageError("AWS_ENDPOINT_URL is not an http or https URL");
+  throw new UsageError("AWS_ENDPOINT_URL, or the profile's endpoint_url, is not an http or https URL");
 }
 
 function fromUrl(text: string, region: string | undefined, settings: S3Settings): S3Object {

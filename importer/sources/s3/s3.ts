@@ -33,6 +33,8 @@ export interface OpenS3Options {
   readonly http: HttpOptions;
   /** Default: from the environment, a profile or a role, else anonymous. */
   readonly credentials?: S3Keys | undefined;
+  /** Takes the endpoint, region and CA bundle only from `env`. */
+  readonly skipsProfile?: boolean;
   /** Overrides the region in the URL or the environment. */
   readonly region?: string | undefined;
   /** Replaces the default advice in the error for a denied anonymous request. */
@@ -62,16 +64,30 @@ const READ_STATUSES: readonly number[] = [200, 206, 301, 302, 307, 308, 400, 401
  * @throws UsageError if it does not name an object; SourceError, FormatError
  */
 export async function openS3(name: string, options: OpenS3Options): Promise<HttpSource> {
-  const env = options.credentials === undefined ? await withProfileSettings(options.env) : options.env;
-  const object = parseS3Object(name, { ...options, env });
-  return await withAmbientCredentials(
-    () => signingFor(object, options),
-    (signing) => openSigned(name, { object, signing }, options),
+  const { env, warnings } = options.skipsProfile
+    ? { ...options, warnings: [] }
+    : await withProfileSettings(options.env);
+  const { trust } = options.http;
+  const files = [...new Set([...(trust.files ?? []), env["AWS_CA_BUNDLE"] || []].flat())];
+  const resolved = { ...options, env, http: { ...options.http, trust: { ...trust, files } } };
+  const object = parseS3Object(name, resolved);
+  const source = await withAmbientCredentials(
+    () => signingFor(object, resolved),
+    (signing) => openSigned({ object, signing }, resolved),
     options.signal,
-  );
+  ).catch((error: unknown) => {
+    // A failed import reports no warnings, and this one may be the cause.
+    if (error instanceof SourceError) error.message = [error, ...warnings].map(({ message }) => message).join("; ");
+    throw error;
+  });
+  return {
+    ...source,
+    warnings: () => [...warnings, ...(source.warnings?.() ?? [])],
+    reopen: () => openS3(name, options),
+  };
 }
 
-async function openSigned(name: string, first: SignedObject, options: OpenS3Options): Promise<HttpSource> {
+async function openSigned(first: SignedObject, options: OpenS3Options): Promise<HttpSource> {
   const { object } = first;
   let signed = first;
   for (const done: Correction["kind"][] = []; ;) {
@@ -81,7 +97,7 @@ async function openSigned(name: string, first: SignedObject, options: OpenS3Opti
     const access = { ...options, http: { ...options.http, auth: undefined }, service };
     try {
       const source = await openUrl(url, { ...access, isAtomic: true });
-      return { ...source, name: object.name, reopen: () => openS3(name, options) };
+      return { ...source, name: object.name };
     } catch (error) {
       const client = clientFor(access);
       const response = await closeOnFailure(client, options.signal, () => fetchErrorResponse(client, url, error));
@@ -89,7 +105,14 @@ async function openSigned(name: string, first: SignedObject, options: OpenS3Opti
       client.close();
       if (response === undefined) throw error;
       if (correction === undefined || done.includes(correction.kind)) {
-        throw s3Failure(response, object.name, signing === undefined, options.anonymousRemedy) ?? error;
+        throw (
+          s3Failure(
+            response,
+            { name: object.name, host: new URL(url).host },
+            signing === undefined,
+            options.anonymousRemedy,
+          ) ?? error
+        );
       }
       done.push(correction.kind);
       signed = correction;

@@ -124,8 +124,11 @@ function serviceOptions(
   const { accessKey, secretKey, checkpoint, thumbprint, uuid = "", backingFile = "", diskId = "" } = config;
   const usesNode = allowsNodeIdentity(env);
   const anonymousRemedy = mode.hidesNodeIdentity && !usesNode ? NO_NODE_IDENTITY : undefined;
+  const credentials = awsKeys(config);
+  // Under a controller the keys are a tenant's, so a profile in the image must not decide where they go.
+  const skipsProfile = !mode.trustsInput && (credentials !== undefined || Boolean(given.env["AWS_ACCESS_KEY_ID"]));
   return {
-    s3: { ...given.s3, credentials: awsKeys(config), anonymousRemedy },
+    s3: { ...given.s3, credentials, skipsProfile, anonymousRemedy },
     gcs: {
       credentialsFile: config.googleCredentials,
       isOwnFile: false,

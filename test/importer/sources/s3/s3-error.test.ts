@@ -51,29 +51,32 @@ describe("S3 error responses", () => {
 
   it("map to an error code and message", () => {
     const meant = (status: number, code: string, anonymous = false) => {
-      const failure = s3Failure(answer(status, refusal(code)), "s3://b/k", anonymous);
+      const failure = s3Failure(answer(status, refusal(code)), { name: "s3://b/k", host: "h" }, anonymous);
       return [failure?.code, failure?.message];
     };
-    assert.deepEqual(meant(404, "NoSuchKey"), ["SOURCE_NOT_FOUND", "cannot read s3://b/k: no such object (NoSuchKey)"]);
+    assert.deepEqual(meant(404, "NoSuchKey"), [
+      "SOURCE_NOT_FOUND",
+      "cannot read s3://b/k: no such object (NoSuchKey) at h",
+    ]);
     assert.deepEqual(meant(404, "NoSuchBucket")[0], "SOURCE_NOT_FOUND");
     assert.deepEqual(meant(403, "SignatureDoesNotMatch"), [
       "SOURCE_DENIED",
-      "cannot read s3://b/k: the signature does not match (SignatureDoesNotMatch)",
+      "cannot read s3://b/k: the signature does not match (SignatureDoesNotMatch) at h",
     ]);
     assert.deepEqual(meant(400, "ExpiredToken")[0], "SOURCE_DENIED");
     assert.deepEqual(meant(403, "InvalidObjectState")[0], "SOURCE_UNAVAILABLE");
-    assert.deepEqual(meant(403, "Whatever"), ["SOURCE_DENIED", "cannot read s3://b/k: access denied (403)"]);
-    assert.deepEqual(meant(404, "Whatever"), ["SOURCE_NOT_FOUND", "cannot read s3://b/k: no such object (404)"]);
+    assert.deepEqual(meant(403, "Whatever"), ["SOURCE_DENIED", "cannot read s3://b/k: access denied (403) at h"]);
+    assert.deepEqual(meant(404, "Whatever"), ["SOURCE_NOT_FOUND", "cannot read s3://b/k: no such object (404) at h"]);
     assert.deepEqual(meant(302, "Whatever"), [
       "SOURCE_UNAVAILABLE",
-      "cannot read s3://b/k: the request was redirected (302)",
+      "cannot read s3://b/k: the request was redirected (302) at h",
     ]);
     assert.deepEqual(meant(400, "Whatever"), [undefined, undefined], "the client's own words are better");
   });
 
   it("mention missing credentials only if an anonymous request was denied", () => {
     const remedy = (status: number, code: string, anonymous: boolean) =>
-      s3Failure(answer(status, refusal(code)), "s3://b/k", anonymous)?.remedy ?? "";
+      s3Failure(answer(status, refusal(code)), { name: "s3://b/k", host: "h" }, anonymous)?.remedy ?? "";
     assert.match(remedy(403, "AccessDenied", true), /the request was anonymous/);
     assert.match(remedy(403, "AccessDenied", false), /Without permission to list/);
     assert.doesNotMatch(remedy(404, "NoSuchKey", true), /anonymous/);
