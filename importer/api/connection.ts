@@ -12,6 +12,7 @@ import { defaultHttpOptions } from "../http/http-options.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { outagePolicy } from "../http/timing/outage.ts";
 import { proxySettings } from "../network/proxies.ts";
+import { authOf } from "../network/basic-auth.ts";
 import { RateLimit } from "../http/timing/rate-limit.ts";
 import type { TrustSettings } from "../network/tls-trust.ts";
 import { findNetrc, netrcAuth } from "./netrc.ts";
@@ -74,7 +75,7 @@ export function netrcCredentials(
   const netrc = url === null ? undefined : findNetrc(netrcFile, env);
   if (url === null || netrc === undefined) return undefined;
   try {
-    const auth = netrcAuth(netrc.text, url.hostname);
+    const auth = netrcAuth(netrc.text, url.hostname, authOf(url)?.user || undefined);
     if (auth === undefined) return undefined;
     if (netrc.isOpenToOthers) warnings.push(openToOthers(netrc.file));
     return { kind: "basic", ...auth };

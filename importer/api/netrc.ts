@@ -51,9 +51,10 @@ interface Entry {
 /**
  * Finds a host's credentials. A matching `machine` entry wins over `default`; among several, the first with a password
  * is used.
+ * @param user the user in the URL, whose entries alone then count
  */
-export function netrcAuth(text: string, host: string): BasicAuth | undefined {
-  const entries = parseNetrc(text).filter(({ password }) => password !== undefined);
+export function netrcAuth(text: string, host: string, user?: string): BasicAuth | undefined {
+  const entries = parseNetrc(text).filter(({ login, password }) => password !== undefined && login === (user ?? login));
   const wanted = host.replace(/^\[(.*)\]$/, "$1").toLowerCase();
   const found =
     entries.find(({ machine }) => machine === wanted) ?? entries.find(({ machine }) => machine === undefined);

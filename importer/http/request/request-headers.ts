@@ -7,6 +7,7 @@ import { UsageError } from "../../errors.ts";
 import { basicAuthorizer } from "./authorization.ts";
 import type { Authorizer, Method } from "./authorization.ts";
 import { basicHeader } from "../../network/basic-auth.ts";
+import type { BasicAuth } from "../../network/basic-auth.ts";
 import type { HttpOptions } from "../http-options.ts";
 import type { SourceLocation } from "./source-location.ts";
 import type { Hop } from "./redirects.ts";
@@ -42,7 +43,7 @@ export async function requestHeaders(
     merged(own, merged(extra, Object.entries(request.headers ?? {}))),
     isPlainStorage ? "" : location.cookies.headerFor(hop.url),
   );
-  const asking = location.auth === undefined ? authorizer : basicAuthorizer(location.auth);
+  const asking = location.auth === undefined ? authorizer : basicAuthorizer(withPassword(location.auth, options));
   const auth = hop.isTrusted ? await asking.headers({ method: request.method, url: hop.url, headers: unsigned }) : [];
   // The user's credentials take precedence over credentials in a redirect's URL.
   const offered: [string, string][] = hop.auth === undefined ? [] : [["Authorization", basicHeader(hop.auth)]];
@@ -53,6 +54,11 @@ export async function requestHeaders(
     ),
     unsigned,
   );
+}
+
+/** A user without a password in the URL gets the one that is stored for that user. */
+function withPassword(inUrl: BasicAuth, { auth }: HttpOptions): BasicAuth {
+  return inUrl.password === "" && auth?.kind === "basic" && auth.user === inUrl.user ? auth : inUrl;
 }
 
 /** @throws UsageError if one of the user's headers is invalid */

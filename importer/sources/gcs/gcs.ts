@@ -106,7 +106,7 @@ function isDenied(error: unknown): boolean {
 }
 
 const ANONYMOUS =
-  "No credentials were found (service account key, gcloud login or workload identity), so the request was anonymous.";
+  "No credentials were found (service account key, gcloud auth application-default login, or workload identity), so the request was anonymous.";
 const NOT_ALLOWED =
   "Use credentials with read access. Without permission to list the bucket, a missing object is also reported as denied.";
 

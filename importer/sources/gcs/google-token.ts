@@ -1,12 +1,12 @@
 /**
- * Gets access tokens for Google Cloud Storage from a credentials file (service account or user), else from ambient
+ * Gets access tokens for Google Cloud Storage from a credentials file (service account, user or impersonation), else from ambient
  * credentials (gcloud login, federated identity, metadata service).
  *
  * A token is renewed shortly before it expires, or when it is rejected.
  */
 import fs from "node:fs";
 import type { Agent } from "node:http";
-import type { AuthClient, ExternalAccountClientOptions, JWTInput } from "google-auth-library";
+import type { AuthClient, ExternalAccountClientOptions, GoogleAuth, JWTInput } from "google-auth-library";
 import { decodeText } from "../../../formats/helpers/text.ts";
 import { SourceError } from "../../errors.ts";
 import { Agents } from "../../network/agents.ts";
@@ -57,9 +57,8 @@ export async function findGoogleToken(
   try {
     const client =
       credentialsFile === undefined
-        ? // The project ID is a dummy. Without one, the library would run gcloud to find it.
-          await new google.GoogleAuth({ scopes: [SCOPE], projectId: "none", clientOptions: options }).getClient()
-        : clientFor(readJson(credentialsFile), google, options, isOwnFile);
+        ? await libraryAuth(google, options).getClient()
+        : await clientFor(credentialsFile, google, options, isOwnFile);
     const { token } = await client.getAccessToken();
     if (typeof token !== "string" || token === "") throw new Error("no token");
     return { token, expiresAtMs: client.credentials.expiry_date ?? undefined, credentialsFile, isOwnFile };
@@ -71,13 +70,26 @@ export async function findGoogleToken(
   }
 }
 
+/** The library's own search for credentials, and its parser of credential files. */
+function libraryAuth(google: typeof import("google-auth-library"), options: ClientOptions): GoogleAuth {
+  class WithOurAgents extends google.GoogleAuth {
+    // The library calls this without options for the source of impersonated credentials.
+    override fromJSON(...[json, given]: Parameters<GoogleAuth["fromJSON"]>): ReturnType<GoogleAuth["fromJSON"]> {
+      return super.fromJSON(json, { ...options, ...given });
+    }
+  }
+  // The project ID is a dummy. Without one, the library would run gcloud to find it.
+  return new WithOurAgents({ scopes: [SCOPE], projectId: "none", clientOptions: options });
+}
+
 /** Accepts only known credential types, because others can make the library run a program. */
-function clientFor(
-  json: JWTInput,
+async function clientFor(
+  file: string,
   google: typeof import("google-auth-library"),
   options: ClientOptions,
   isOwnFile: boolean,
-): AuthClient {
+): Promise<AuthClient> {
+  const json = readJson(file);
   if (json.type === "service_account") {
     const { client_email: email, private_key: key, private_key_id: keyId } = json;
     return new google.JWT({ ...options, ...given({ email, key, keyId }) });
@@ -86,16 +98,20 @@ function clientFor(
     const { client_id: clientId, client_secret: clientSecret, refresh_token: refreshToken } = json;
     return new google.UserRefreshClient({ ...options, ...given({ clientId, clientSecret, refreshToken }) });
   }
+  const isImpersonated = json.type === "impersonated_service_account";
+  // The library's other ways to load such a file print a warning.
+  if (isImpersonated && isOwnFile)
+    return await libraryAuth(google, options)._getApplicationCredentialsFromFilePath(file);
   const isFederated = json.type === "external_account";
   const client =
     isFederated && isOwnFile
       ? google.ExternalAccountClient.fromJSON({ ...(json as ExternalAccountClientOptions), ...options })
       : null;
   if (client !== null) return client;
-  // The message does not quote `json.type`, because that is untrusted text.
+  // The message quotes only known types, because `json.type` is untrusted text.
   throw new SourceError(
     "SOURCE_DENIED",
-    `Google credentials of ${isFederated ? "type external_account" : "this type"} are not accepted here`,
+    `Google credentials of ${isFederated || isImpersonated ? `type ${json.type}` : "this type"} are not accepted here`,
     {
       remedy: "Use a JSON key of type service_account or authorized_user.",
     },
@@ -161,5 +177,8 @@ function unavailable(error: unknown, credentialsFile: string | undefined): Sourc
     });
   }
   const whose = credentialsFile === undefined ? "of this machine" : `in ${credentialsFile}`;
-  return new SourceError("SOURCE_DENIED", `cannot get an access token with the Google credentials ${whose}${reason}`);
+  return new SourceError("SOURCE_DENIED", `cannot get an access token with the Google credentials ${whose}${reason}`, {
+    remedy:
+      credentialsFile === undefined ? { local: "Log in again with gcloud auth application-default login." } : undefined,
+  });
 }

@@ -34,20 +34,26 @@ export type Finding =
 
 /**
  * @param what names the file in the message
+ * @param urlsNameHosts as for docker and skopeo, a key that is a URL stands for its whole host, whatever its path. For
+ *   the kubelet, the path limits the key.
  * @throws FormatError FORMAT_INVALID if the file is malformed; its content is never shown
  */
-export function findLogin(text: string, reference: RegistryReference, what: string): Finding {
+export function findLogin(text: string, reference: RegistryReference, what: string, urlsNameHosts = false): Finding {
   const document = parseObject(Buffer.from(text), what);
   const auths = objectAt(document, "auths") ?? {};
   const keys = namesOf(reference);
-  const helper = keys.map((key) => textsOf(objectAt(document, "credHelpers"))[key]).find((name) => name !== undefined);
   const host = keys.at(-1) ?? reference.registry;
+  const helpers = textsOf(objectAt(document, "credHelpers"));
+  const helper = [...keys, serverOf(host)].map((key) => helpers[key]).find((name) => name !== undefined);
   if (helper !== undefined && helper !== "") return { helper, server: serverOf(host) };
   const entry = bestEntry(auths, keys);
   const login = entry === undefined ? undefined : readEntry(entry, what);
   if (login !== undefined) return { login };
   const store = textAt(document, "credsStore") ?? "";
-  return store === "" ? undefined : { helper: store, server: serverOf(host) };
+  if (store !== "") return { helper: store, server: serverOf(host) };
+  const url = Object.keys(auths).find((key) => plainKey(/^https?:\/\/[^/]+/.exec(key)?.[0] ?? "") === host);
+  const ofUrl = urlsNameHosts && url !== undefined ? readEntry(objectAt(auths, url) ?? {}, what) : undefined;
+  return ofUrl && { login: ofUrl };
 }
 
 /** Whether a secret is a docker config instead of a password. */

@@ -10,6 +10,7 @@ import { quoted } from "../../../formats/archives/shown-names.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { decodeText } from "../../../formats/helpers/text.ts";
 import { SourceError } from "../../errors.ts";
+import { plainText } from "../../network/redact.ts";
 import { findLogin, MAX_CONFIG_LENGTH, parseHelperOutput } from "./docker-config.ts";
 import type { RegistryReference } from "./reference.ts";
 import type { RegistryLogin } from "./token-auth.ts";
@@ -30,28 +31,52 @@ const NOT_FOUND = /credentials not found|no credentials|not found in/i;
  * @throws SourceError SOURCE_DENIED if a file is unreadable or a helper fails
  */
 export async function storedLogin(reference: RegistryReference, env: Environment): Promise<RegistryLogin | undefined> {
-  for (const file of configFiles(env)) {
-    const text = readConfig(file);
-    if (text === undefined || text.trim() === "") continue;
-    const finding = foundIn(text, reference, file);
-    if (finding === undefined) continue;
-    const login = "login" in finding ? finding.login : await queryHelper(finding.helper, finding.server, env);
-    if (login !== undefined) return login;
+  const sessionless = sessionlessFile(env);
+  let failure: SourceError | undefined;
+  for (const file of [...(sessionless === undefined ? [] : [sessionless]), ...configFiles(env)]) {
+    try {
+      const login = await loginIn(file, reference, env);
+      if (login !== undefined) return login;
+    } catch (error) {
+      if (file !== sessionless || !(error instanceof SourceError)) throw error;
+      failure = error;
+    }
   }
+  if (failure !== undefined) throw failure;
   return undefined;
+}
+
+async function loginIn(
+  file: string,
+  reference: RegistryReference,
+  env: Environment,
+): Promise<RegistryLogin | undefined> {
+  const text = readConfig(file);
+  const finding = text === undefined || text.trim() === "" ? undefined : foundIn(text, reference, file);
+  if (finding === undefined) return undefined;
+  return "login" in finding ? finding.login : await queryHelper(finding.helper, finding.server, env);
+}
+
+/**
+ * Where skopeo and podman keep logins without XDG_RUNTIME_DIR, as under sudo. Its directory is often closed to other
+ * users than root, and a fault in it does not hide the other files. An environment without HOME has no default files.
+ */
+function sessionlessFile(env: Environment): string | undefined {
+  if (env["REGISTRY_AUTH_FILE"] || env["XDG_RUNTIME_DIR"] || !env["HOME"]) return undefined;
+  const file = `/run/containers/${process.getuid?.()}/auth.json`;
+  return fs.existsSync(file) ? file : undefined;
 }
 
 /** The auth files in order of precedence. If REGISTRY_AUTH_FILE is set, only that file is used. */
 function configFiles(env: Environment): string[] {
-  const named = env["REGISTRY_AUTH_FILE"] ?? "";
-  if (named !== "") return [named];
-  const home = env["HOME"] ?? "";
+  const { REGISTRY_AUTH_FILE, XDG_RUNTIME_DIR, XDG_CONFIG_HOME, DOCKER_CONFIG, HOME } = env;
+  if (REGISTRY_AUTH_FILE) return [REGISTRY_AUTH_FILE];
   const folders: readonly (readonly [folder: string | undefined, file: string])[] = [
-    [env["XDG_RUNTIME_DIR"], "containers/auth.json"],
-    [env["XDG_CONFIG_HOME"] ?? (home === "" ? undefined : `${home}/.config`), "containers/auth.json"],
-    [env["DOCKER_CONFIG"] ?? (home === "" ? undefined : `${home}/.docker`), "config.json"],
+    [XDG_RUNTIME_DIR, "containers/auth.json"],
+    [XDG_CONFIG_HOME || (HOME && `${HOME}/.config`), "containers/auth.json"],
+    [DOCKER_CONFIG || (HOME && `${HOME}/.docker`), "config.json"],
   ];
-  return folders.flatMap(([folder, file]) => (folder === undefined || folder === "" ? [] : [path.join(folder, file)]));
+  return folders.flatMap(([folder, file]) => (folder ? [path.join(folder, file)] : []));
 }
 
 /** Undefined if the file does not exist. */
@@ -69,7 +94,7 @@ function readConfig(file: string): string | undefined {
 
 function foundIn(text: string, reference: RegistryReference, file: string): ReturnType<typeof findLogin> {
   try {
-    return findLogin(text, reference, file);
+    return findLogin(text, reference, file, true);
   } catch (error) {
     if (error instanceof FormatError) throw new SourceError("SOURCE_DENIED", error.message);
     throw error;
@@ -81,25 +106,37 @@ async function queryHelper(helper: string, server: string, env: Environment): Pr
   if (!/^[A-Za-z0-9_][A-Za-z0-9_.-]*$/.test(helper)) {
     throw new SourceError("SOURCE_DENIED", `invalid credential helper name ${quoted(helper)}`);
   }
-  const { failure, output } = await runHelper(name, server, env);
+  const { failure, output, errors } = await runHelper(name, server, env);
   if (failure === undefined) return outputOf(output, name);
   if (NOT_FOUND.test(output)) return undefined;
-  throw new SourceError("SOURCE_DENIED", `the credential helper ${name} failed for ${server} (${failure})`, {
+  const reason = failure === "ENOENT" ? ": it is not on PATH" : reasonIn(output, errors);
+  throw new SourceError("SOURCE_DENIED", `the credential helper ${name} failed for ${server} (${failure})${reason}`, {
     remedy: "Log in with skopeo login, or set REGISTRY_AUTH_FILE to a file with the credentials.",
     // An exit code means that the helper ran. It may have failed to reach its own service, so it is retried.
     context: /^\d+$/.test(failure) ? { transient: true } : {},
   });
 }
 
+/**
+ * Docker's helpers print their reason on standard output, and others on standard error. A line that may be a login is
+ * left out: JSON, or a single word on standard output.
+ */
+function reasonIn(output: string, errors: string): string {
+  const lines = [...output.split("\n").filter((line) => /\S \S/.test(line)), ...errors.split("\n")];
+  const text = lines.filter((line) => !/"(?:Secret|Username)"/i.test(line)).join(" ");
+  const reason = plainText(text.trim());
+  return reason === "" ? "" : `: ${reason}`;
+}
+
 function runHelper(
   name: string,
   server: string,
   env: Environment,
-): Promise<{ readonly failure: string | undefined; readonly output: string }> {
+): Promise<{ readonly failure: string | undefined; readonly output: string; readonly errors: string }> {
   return new Promise((resolve) => {
     const options = { env: { ...env }, timeout: HELPER_TIMEOUT_MS, maxBuffer: MAX_RESPONSE_LENGTH };
-    const child = execFile(name, ["get"], options, (error, stdout) => {
-      resolve({ failure: error === null ? undefined : String(error.code ?? error.signal), output: stdout });
+    const child = execFile(name, ["get"], options, (error, output, errors) => {
+      resolve({ failure: error === null ? undefined : String(error.code ?? error.signal), output, errors });
     });
     // The helper may exit without reading its input.
     child.stdin?.on("error", () => undefined);

@@ -33,7 +33,7 @@ export async function withGoogleAccount<T>(
   const trusted = path.join(folder, "trusted");
   fs.mkdirSync(trusted, { recursive: true });
   fs.writeFileSync(path.join(trusted, "ca.crt"), authority.certificate);
-  const tls = authority.issue("DNS:oauth2.googleapis.com");
+  const tls = authority.issue("DNS:oauth2.googleapis.com", "DNS:iamcredentials.googleapis.com");
   return await withServer({ bytes: Buffer.alloc(0), fault: answer, tls }, async (server) => {
     return await withProxy({ leadsTo: Number(new URL(server.origin).port) }, async (proxy) => {
       const http = {

@@ -30,6 +30,37 @@ describe("Google token", { skip: requireTools("openssl") }, () => {
     });
   });
 
+  it("is fetched for impersonated credentials in either place, unless the file is a cluster user's", async (t) => {
+    const warn = t.mock.method(console, "warn");
+    t.after(() => (process.env["HOME"] = "/nowhere"));
+    const body = {
+      access_token: "source",
+      expires_in: 3600,
+      accessToken: "target",
+      expireTime: "2099-01-01T00:00:00Z",
+    };
+    const headers = { "content-type": "application/json" };
+    await withTemporaryFolder(async (folder) => {
+      const file = path.join(folder, ".config/gcloud/application_default_credentials.json");
+      fs.mkdirSync(path.dirname(file), { recursive: true });
+      const credentials = {
+        type: "impersonated_service_account",
+        source_credentials: { type: "authorized_user", client_id: "a", client_secret: "b", refresh_token: SECRET },
+        service_account_impersonation_url:
+          "https://iamcredentials.googleapis.com/v1/projects/-/serviceAccounts/a@b.test:generateAccessToken",
+      };
+      fs.writeFileSync(file, JSON.stringify(credentials));
+      const use = async ({ http }) => {
+        assert.equal((await findGoogleToken(file, http, true))?.token, "target");
+        await assert.rejects(findGoogleToken(file, http, false), /impersonated_service_account are not accepted/);
+        process.env["HOME"] = folder;
+        assert.equal((await findGoogleToken(undefined, http))?.token, "target");
+      };
+      await withGoogleAccount(folder, use, () => ({ status: 200, headers, bytes: Buffer.from(JSON.stringify(body)) }));
+    });
+    assert.equal(warn.mock.callCount(), 0);
+  });
+
   it("is undefined without credentials", async () => {
     assert.equal(await findGoogleToken(undefined, defaultHttpOptions), undefined);
   });

@@ -25,6 +25,16 @@ function password(user: string, secret: string): Finding {
 }
 
 describe("findLogin", () => {
+  it("finds Docker Hub's helper under the key that docker uses", () => {
+    const config = { credHelpers: { "https://index.docker.io/v1/": "hub" } };
+    assert.deepEqual(find(config, "docker://docker.io/a/b"), { helper: "hub", server: "https://index.docker.io/v1/" });
+    assert.equal(find(config), undefined);
+  });
+
+  it("limits a pull secret's URL key to its path, as the kubelet does", () => {
+    assert.equal(find({ auths: { "https://quay.io/other": entry("me", "a") } }), undefined);
+  });
+
   it("reads auth, username and password, and identity token entries", () => {
     const mine = password("me", "a:b");
     assert.deepEqual(find({ auths: { "quay.io": entry("me", "a:b") } }), mine);

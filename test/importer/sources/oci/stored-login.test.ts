@@ -88,7 +88,15 @@ describe("storedLogin", () => {
     });
   });
 
-  it("names a failed helper without quoting its output", async () => {
+  it("shows a failed helper's reason from either stream, but no login", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const REGISTRY_AUTH_FILE = write(path.join(folder, "auth.json"), { credsStore: "test" });
+      const script = `echo '{"Username": "me", "Secret": "hunter2"}'; echo keyring locked; echo expired >&2; exit 1`;
+      await denied({ REGISTRY_AUTH_FILE, PATH: helper(folder, script) }, /\(1\): keyring locked expired$/);
+    });
+  });
+
+  it("names a failed helper without quoting a word that may be a token", async () => {
     await withTemporaryFolder(async (folder) => {
       const REGISTRY_AUTH_FILE = write(path.join(folder, "auth.json"), { credHelpers: { "quay.io": "test" } });
       await denied(
