@@ -43,7 +43,7 @@ const NATIVE: Ban = {
 const TERMINAL: Ban = { group: ["commander", "cli-progress"], message: "The command line belongs in cmd/." };
 const KUBERNETES: Ban = {
   group: ["@kubernetes/*"],
-  message: "Only controller/kube/cluster.ts loads the Kubernetes client.",
+  message: "Only controller/kube/credentials.ts loads the Kubernetes client.",
 };
 const ENDPOINT_INTERNALS = folders(
   "download|targets/device",
@@ -57,6 +57,28 @@ const MACHINE_PROPERTIES = [
   { property: "statfsSync", message: "Use filesystemAt of importer/system/filesystem.ts." },
 ];
 const MACHINE_INTERNALS: Ban = { group: ["**/machine/*", "!**/machine/machine.ts"], message: ASK_THE_READING };
+
+const USE_THE_NETWORK_LAYER = "Get connections from importer/network, which has the rules for proxies and CAs.";
+/** What connects, or chooses CAs, without those rules. */
+const OWN_CONNECTIONS = {
+  http: ["Agent", "globalAgent", "request", "get"],
+  https: ["Agent", "globalAgent", "request", "get"],
+  http2: ["connect"],
+  tls: ["connect", "getCACertificates", "rootCertificates"],
+};
+const CONNECTION_PROPERTIES = Object.entries(OWN_CONNECTIONS).flatMap(([object, properties]) =>
+  properties.map((property) => ({ object, property, message: USE_THE_NETWORK_LAYER })),
+);
+const CONNECTION_PACKAGES: Ban = {
+  group: ["*proxy-agent", "proxy-from-env", "undici", "node-fetch"],
+  message: USE_THE_NETWORK_LAYER,
+};
+/** These call workers, which have the cluster's own certificates and are never reached through a proxy. */
+const CALLS_TO_WORKERS = [
+  "controller/reconcile/{ask-worker,progress}.ts",
+  "controller/server/upload-proxy/forward.ts",
+  "importer/worker/clone/sender-connection.ts",
+];
 
 const FORMATS: Ban[] = [
   TERMINAL,
@@ -95,14 +117,19 @@ function folders(names: string, message: string): Ban {
 
 /** A later override replaces an earlier one's list, so each must be complete. */
 function restrict(files: string, patterns: Ban[]): OxlintOverride {
-  const paths = ["node:os", "node:process"].map((name) => ({
-    name,
-    importNames: MACHINE_CALLS,
-    message: ASK_THE_READING,
-  }));
+  const paths = [
+    ...["node:os", "node:process"].map((name) => ({ name, importNames: MACHINE_CALLS, message: ASK_THE_READING })),
+    ...Object.entries(OWN_CONNECTIONS).map(([name, importNames]) => ({
+      name: `node:${name}`,
+      importNames,
+      allowTypeImports: true,
+      message: USE_THE_NETWORK_LAYER,
+    })),
+  ];
+  const common = [MACHINE_INTERNALS, ...(files === "importer/network/**" ? [] : [CONNECTION_PACKAGES])];
   return {
     files: [files],
-    rules: { "eslint/no-restricted-imports": ["error", { paths, patterns: [...patterns, MACHINE_INTERNALS] }] },
+    rules: { "eslint/no-restricted-imports": ["error", { paths, patterns: [...patterns, ...common] }] },
   };
 }
 
@@ -180,8 +207,17 @@ export default defineConfig({
     ]),
     {
       files: ["{cmd,controller,formats,importer}/**"],
+      rules: {
+        "eslint/no-restricted-properties": ["error", ...MACHINE_PROPERTIES, ...CONNECTION_PROPERTIES],
+        "eslint/no-restricted-globals": ["error", { name: "fetch", message: USE_THE_NETWORK_LAYER }],
+      },
+    },
+    {
+      files: ["importer/network/**", ...CALLS_TO_WORKERS],
       rules: { "eslint/no-restricted-properties": ["error", ...MACHINE_PROPERTIES] },
     },
+    // It runs in the browser.
+    { files: ["controller/server/upload-proxy/page-script.ts"], rules: { "eslint/no-restricted-globals": "off" } },
     { files: ["importer/system/machine/**"], rules: { "eslint/no-restricted-properties": "off" } },
     {
       files: ["importer/processor/**"],
@@ -189,6 +225,7 @@ export default defineConfig({
         "eslint/no-restricted-properties": [
           "error",
           ...MACHINE_PROPERTIES,
+          ...CONNECTION_PROPERTIES,
           { property: "download", message: ENDPOINT_INTERNALS.message },
         ],
       },

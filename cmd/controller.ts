@@ -145,6 +145,7 @@ async function control(options: ControllerOptions, io: CommandIo): Promise<numbe
   using _ = redirectWarnings((fields) => log.warn("Node.js warning", fields));
   try {
     const connection = await connect({ kubeconfig: options.kubeconfig ?? io.env["KUBECONFIG"], env: io.env });
+    for (const text of connection.warnings ?? []) log.warn(text);
     const namespace = options.namespace ?? connection.namespace ?? DEFAULT_NAMESPACE;
     // A replica that restarts on the same host needs a new identity.
     const identity = `${os.hostname()}_${randomBytes(4).toString("hex")}`;

@@ -14,6 +14,7 @@ const EXIT_PROBLEMS = 1;
 
 export async function doctorCluster(flags: KubectlFlags, io: CommandIo): Promise<number> {
   const connection = await connectAsKubectl(flags, io);
+  for (const text of connection.warnings ?? []) io.stderr.write(`decant: warning: ${text}\n`);
   try {
     const sections = await checkCluster(new ApiClient(connection), new Date()).catch((cause: unknown) => {
       throw new SourceError(

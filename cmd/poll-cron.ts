@@ -52,6 +52,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     const connection = await connect({ kubeconfig, server: flags.get("server") || undefined, env: io.env }).catch(
       inCluster,
     );
+    for (const text of connection.warnings ?? []) worker.log.warn(text);
     try {
       const client = new ApiClient(connection);
       const read = (): Promise<KubeObject> => client.get(CACHED_KINDS.DataImportCron, name, namespace).catch(inCluster);

@@ -59,7 +59,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const log = openLog({ verbosity: 0, write: (line) => io.stderr.write(line), now: () => new Date() });
   using _ = redirectWarnings((fields) => log.warn("Node.js warning", fields));
   try {
-    const api = new ApiClient(await connect({ kubeconfig, env: io.env }));
+    const connection = await connect({ kubeconfig, env: io.env });
+    for (const text of connection.warnings ?? []) log.warn(text);
+    const api = new ApiClient(connection);
     await runUploadProxy({ ...flags, api, log, signal: io.signal });
     return EXIT_OK;
   } catch (error) {

@@ -76,8 +76,10 @@ export class ProxyClient {
     const { url } = this.#route;
     let request: http.ClientRequest | undefined;
     let timer: NodeJS.Timeout | undefined;
+    let proxyNote = "";
     try {
       const access = await this.#route.access();
+      proxyNote = access.proxyNote ?? "";
       const sending = (url.startsWith("https:") ? https : http).request(url + TUS_PATH + id, {
         method,
         agent: access.agent,
@@ -113,8 +115,8 @@ export class ProxyClient {
       const text = await readText({ body: response, drop: () => void response.destroy() }, MAX_RESPONSE_LENGTH);
       return { status, headers: response.headers, text: describe(response, text) };
     } catch (error) {
-      if (error instanceof Outage) throw error;
-      const message = `the connection to ${new URL(url).origin} failed: ${printable(asError(error).message)}`;
+      if (error instanceof Outage) throw Object.assign(error, { message: error.message + proxyNote });
+      const message = `the connection to ${new URL(url).origin} failed: ${printable(asError(error).message)}${proxyNote}`;
       if (!CERTIFICATE_ERROR.test(String((error as NodeJS.ErrnoException).code))) throw new Outage(message);
       throw new TargetError("TARGET_DENIED", message, { remedy: "Pass its CA with --cacert." });
     } finally {

@@ -2,8 +2,6 @@
  * How the upload proxy is reached: at its own URL, or through the API server's service proxy.
  */
 import fs from "node:fs";
-import https from "node:https";
-import tls from "node:tls";
 import type { CdiConfig } from "../../controller/api/cdi.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import { ANNOTATIONS, CONFIG_NAME, UPLOAD_PROXY_SERVICE } from "../../controller/api/names.ts";
@@ -11,6 +9,11 @@ import { ApiClient } from "../../controller/kube/api-client.ts";
 import type { Access, Connection } from "../../controller/kube/cluster.ts";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
 import { UsageError, asError } from "../../importer/errors.ts";
+import { proxySettings } from "../../importer/network/proxies.ts";
+import { serverAgent, usableProxies } from "../../importer/network/server-agent.ts";
+import { trustedConnection } from "../../importer/network/tls-trust.ts";
+import type { TrustSettings } from "../../importer/network/tls-trust.ts";
+import { withTrustVariables } from "../../importer/network/trust-variables.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { clusterError, printable } from "./remote-error.ts";
 
@@ -24,6 +27,8 @@ export interface ProxyRoute {
   /** Without a trailing slash. */
   readonly url: string;
   readonly isDirect: boolean;
+  /** Settings that were ignored. */
+  readonly warnings?: readonly string[];
   access(): Promise<Access>;
 }
 
@@ -39,22 +44,24 @@ export async function findProxy(connection: Connection, flags: ProxyFlags, env: 
     const path = `/api/v1/namespaces/${namespace}/services/${SERVICE}/proxy`;
     return { url: connection.server + path, isDirect: false, access: () => connection.access() };
   }
-  const ca = [...tls.getCACertificates(), config.status?.uploadProxyCA ?? [], readCa(flags)].flat();
-  const agent = new https.Agent({
-    keepAlive: true,
-    proxyEnv: env,
-    secureContext: tls.createSecureContext({ ca, allowPartialTrustChain: true }),
-    rejectUnauthorized: flags.insecure !== true,
+  const address = httpsUrl(url);
+  const certificates = [config.status?.uploadProxyCA || []].flat();
+  const trust = withTrustVariables({ ...givenCa(flags), certificates, insecure: flags.insecure === true }, env);
+  const warnings = [...trustedConnection(trust).warnings];
+  const { agent, proxyNote } = serverAgent(new URL(address), {
+    proxies: usableProxies(new URL(address), proxySettings(env), warnings),
+    trust,
     // A NodePort or port-forward address is not in the proxy's certificate. No public CA issues its internal name.
-    checkServerIdentity: (host, peer) =>
-      tls.checkServerIdentity(PROXY_IDENTITY, peer) && tls.checkServerIdentity(host, peer),
+    server: { alias: PROXY_IDENTITY },
   });
-  return { url: httpsUrl(url), isDirect: true, access: () => Promise.resolve({ agent, headers: {} }) };
+  return { url: address, isDirect: true, warnings, access: () => Promise.resolve({ agent, proxyNote, headers: {} }) };
 }
 
-function readCa({ cacert }: ProxyFlags): string[] {
+function givenCa({ cacert }: ProxyFlags): Pick<TrustSettings, "files" | "folders"> {
+  if (cacert === undefined) return { folders: [] };
   try {
-    return cacert === undefined ? [] : [fs.readFileSync(cacert, "utf8")];
+    fs.accessSync(cacert, fs.constants.R_OK);
+    return fs.statSync(cacert).isDirectory() ? { folders: [cacert] } : { files: [cacert], folders: [] };
   } catch (error) {
     throw new UsageError(`cannot read --cacert: ${asError(error).message}`);
   }

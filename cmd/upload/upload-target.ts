@@ -191,11 +191,12 @@ export class UploadTarget {
       spec: { pvcName: this.#name },
     };
     try {
-      const { agent, headers } = await this.#connection.access();
+      const { agent, headers, proxyNote } = await this.#connection.access();
       const response = await sendRequest({
         url: `${this.#connection.server}/apis/${TOKEN_API}/namespaces/${encodeURIComponent(this.#namespace)}/uploadtokenrequests`,
         method: "POST",
         agent,
+        proxyNote,
         headers: { ...headers, "content-type": "application/json", accept: "application/json" },
         body: JSON.stringify(request),
         timeoutMs: TOKEN_TIMEOUT_MS,

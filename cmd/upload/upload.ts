@@ -176,7 +176,9 @@ async function upload(
   };
   // Validate everything before creating any object.
   await image?.check(tell, signal);
+  for (const text of connection.warnings ?? []) warn(`warning: ${text}`);
   const route = await findProxy(connection, flags, io.env);
+  for (const text of route.warnings ?? []) warn(`warning: ${text}`);
   if (image === undefined && !route.isDirect) {
     throw new UsageError("--link requires the upload proxy's URL", {
       remedy: "Pass --proxy-url, or set uploadProxyURLOverride in CDIConfig.",

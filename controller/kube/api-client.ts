@@ -199,10 +199,10 @@ export class ApiClient {
     const { contentType, signal, timeoutMs = CALL_TIMEOUT_MS } = options;
     const body = options.body === undefined ? undefined : JSON.stringify(options.body);
     for (let attempt = 1, fresh = false; ; attempt++) {
-      const { headers: given, agent } = await this.#connection.access({ fresh });
+      const { headers: given, ...route } = await this.#connection.access({ fresh });
       const headers = { ...given, ...ACCEPT, ...(contentType === undefined ? {} : { "content-type": contentType }) };
       const url = `${this.#connection.server}${address}`;
-      const response = await sendRequest({ url, method, agent, headers, body, signal, timeoutMs });
+      const response = await sendRequest({ ...route, url, method, headers, body, signal, timeoutMs });
       const isThrottled = response.status === 429 && response.retryAfter >= 0 && attempt < MAX_ATTEMPTS;
       if (!isThrottled && (response.status !== 401 || fresh)) return response;
       response.drop();
@@ -239,10 +239,10 @@ async function parseJson(response: HttpResponse): Promise<unknown> {
 
 async function errorOf(response: HttpResponse): Promise<ApiError> {
   try {
-    return apiErrorOf(response.status, await readText(response, MAX_ERROR_BYTES));
+    return apiErrorOf(response.status, await readText(response, MAX_ERROR_BYTES), response.proxyNote);
   } catch (error) {
     if (!(error instanceof ResponseTooLarge)) throw error;
-    return apiErrorOf(response.status, "");
+    return apiErrorOf(response.status, "", response.proxyNote);
   }
 }
 

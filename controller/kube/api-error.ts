@@ -44,8 +44,11 @@ export class ApiError extends Error {
   }
 }
 
-/** @param body a Status object, or a proxy's error page */
-export function apiErrorOf(status: number, body: string): ApiError {
+/**
+ * @param body a Status object, or a proxy's error page
+ * @param proxyNote added to the message for such a page
+ */
+export function apiErrorOf(status: number, body: string, proxyNote = ""): ApiError {
   try {
     const parsed: unknown = JSON.parse(body);
     if (isStatus(parsed)) {
@@ -55,7 +58,7 @@ export function apiErrorOf(status: number, body: string): ApiError {
   } catch {
     // Not JSON, so the response is from a proxy.
   }
-  return new ApiError(status, "", `the API server answered ${status}`);
+  return new ApiError(status, "", `the API server answered ${status}${proxyNote}`);
 }
 
 /** Converts the Status object of a watch event of type ERROR. */

@@ -9,7 +9,9 @@ export interface HttpRequest {
   readonly url: string;
   readonly method: string;
   readonly agent: http.Agent;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: Readonly<Record<string, string | string[]>>;
+  /** Appended to the message of a network failure. */
+  readonly proxyNote?: string | undefined;
   readonly body?: string | undefined;
   /** Aborts the request, also while the body is read. */
   readonly signal?: AbortSignal | undefined;
@@ -22,6 +24,7 @@ export interface HttpResponse {
   /** In seconds; NaN without that header. */
   readonly retryAfter: number;
   readonly body: AsyncIterable<Uint8Array>;
+  readonly proxyNote: string;
   /** Discards the unread rest of the body. */
   drop(): void;
 }
@@ -31,30 +34,37 @@ export class ResponseTooLarge extends Error {}
 
 /** @throws Error on a network failure or timeout */
 export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
-  const { url, method, agent, headers, body, signal, timeoutMs } = options;
+  const { url, method, agent, headers, body, signal, timeoutMs, proxyNote = "" } = options;
   signal?.throwIfAborted();
   return await new Promise((resolve, reject) => {
     const { request: send } = url.startsWith("https:") ? https : http;
     const length = body === undefined ? {} : { "content-length": String(Buffer.byteLength(body)) };
     const request = send(url, { method, agent, headers: { ...headers, ...length } });
-    const abort = (): void => void request.destroy(new Error("the request was aborted"));
-    const timer = setTimeout(() => request.destroy(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
+    const fail = (error: Error): void => {
+      request.destroy(error);
+      // A request that still waits for a proxy's tunnel emits no error until that wait ends.
+      reject(proxyNote === "" ? error : new Error(error.message + proxyNote));
+    };
+    const abort = (): void => fail(new Error("the request was aborted"));
+    const timer = setTimeout(() => fail(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
     signal?.addEventListener("abort", abort);
     request.on("close", () => {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     });
-    request.on("error", reject);
+    request.on("error", fail);
     request.on("response", (message) => {
       const { statusCode: status = 0 } = message;
       resolve({
         status,
         retryAfter: Number(message.headers["retry-after"]),
         body: message,
+        proxyNote,
         drop: () => void message.destroy(),
       });
     });
-    request.end(body);
+    // With a string, Node.js would encode the headers as UTF-8 too.
+    request.end(body === undefined ? undefined : Buffer.from(body));
   });
 }
 

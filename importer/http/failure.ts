@@ -52,7 +52,7 @@ export function connectionFailure(error: unknown, location: SourceLocation, prox
   const code = codeOf(error) ?? "";
   if (code.startsWith(PROXY_STATUS)) {
     const [status, scheme] = code.slice(PROXY_STATUS.length).split("_");
-    return proxyFailure(Number(status), scheme, location);
+    return proxyFailure(Number(status), scheme, location, proxy);
   }
   // Drop Node.js's advice, which names a flag that decant does not have, and OpenSSL's codes and source path.
   const reason = reasonOf(error)
@@ -73,6 +73,7 @@ export function connectionFailure(error: unknown, location: SourceLocation, prox
     `cannot read ${location.nameWithMirror}${by}`,
     {
       cause: causeOf(error),
+      remedy: bypassRemedy(location, proxy),
       context: { errno: code, ...(proxy === undefined ? {} : { proxy: true }) },
     },
   );
@@ -120,12 +121,19 @@ export function stallFailure(location: SourceLocation, limitMs: number, proxy?: 
   return failureOf(location, true, "SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } });
 }
 
-function proxyFailure(status: number, scheme: string | undefined, location: SourceLocation): Failure {
+function proxyFailure(status: number, scheme: string | undefined, location: SourceLocation, proxy?: URL): Failure {
   const message = `the proxy refused to connect to ${location.current.host}: it returned ${statusText(status)}`;
   const context = { status, proxy: true };
   if (status === 407)
     return failureOf(location, false, "SOURCE_DENIED", message, { remedy: proxyRemedy(scheme), context });
-  return failureOf(location, isTransientStatus(status), "SOURCE_UNAVAILABLE", message, { context });
+  return failureOf(location, isTransientStatus(status), "SOURCE_UNAVAILABLE", message, {
+    remedy: bypassRemedy(location, proxy),
+    context,
+  });
+}
+
+function bypassRemedy({ current }: SourceLocation, proxy: URL | undefined): Remedy | undefined {
+  return proxy && { local: `To bypass the proxy ${proxy.host}, add ${current.hostname} to no_proxy.` };
 }
 
 function proxyRemedy(unsupported: string | undefined): string {

@@ -328,6 +328,7 @@ export class HttpClient {
     signal: AbortSignal,
   ): Promise<Response> {
     if (request.isBulk === true) return await this.#bulk.get({ ...agents.routeTo(url), headers, signal });
+    // oxlint-disable-next-line no-restricted-imports -- it gets its agent from importer/network
     const { default: fetch } = await import("node-fetch");
     // Given a body and an aborted signal, node-fetch emits an error that nothing handles.
     signal.throwIfAborted();

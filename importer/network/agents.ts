@@ -14,21 +14,25 @@ import { proxyFor } from "./proxies.ts";
 import type { ProxySettings } from "./proxies.ts";
 import { prepareDial } from "./route.ts";
 import type { Route } from "./route.ts";
-import { trustedConnection } from "./tls-trust.ts";
-import type { ClientCertificate, TrustSettings } from "./tls-trust.ts";
+import { serverTlsOptions, trustedConnection } from "./tls-trust.ts";
+import type { ClientCertificate, KnownServer, TrustSettings } from "./tls-trust.ts";
 
 export interface AgentSettings {
   readonly trust: TrustSettings;
   /** Certificates that are accepted without a CA, as `parseThumbprint` returns them. They do not apply to a proxy. */
   readonly thumbprints?: readonly string[] | undefined;
+  /** Set by a client that calls only one server. */
+  readonly server?: KnownServer;
   readonly proxies: ProxySettings;
   /** Also sent to proxies. */
   readonly userAgent: string;
   /** Replaces `userAgent` in CONNECT requests. */
   readonly tunnelUserAgent?: string | undefined;
+  /** The time that a proxy has to answer CONNECT. By default only closing the agents ends the wait. */
+  readonly tunnelTimeoutMs?: number;
 }
 
-const KEPT_ALIVE = { keepAlive: true, maxFreeSockets: 16, ...CONNECT_OPTIONS };
+const KEPT_ALIVE = { keepAlive: true, keepAliveMsecs: 30_000, ...CONNECT_OPTIONS };
 
 type Connected = (error: unknown, socket?: net.Socket) => void;
 
@@ -38,6 +42,7 @@ export class Agents {
   readonly #agents = new Map<string, http.Agent>();
   readonly #closing = new AbortController();
   #warnings: readonly string[] = [];
+  #serverTls: tls.ConnectionOptions | undefined;
 
   /** @param client the TLS client certificate, which is presented to servers but not to proxies */
   constructor(settings: AgentSettings, client?: ClientCertificate) {
@@ -61,17 +66,21 @@ export class Agents {
 
   /** @throws UsageError for an unsupported proxy scheme */
   routeTo(url: URL): Route {
-    const { proxies, trust, thumbprints } = this.#settings;
+    const { proxies, trust, thumbprints, server, tunnelTimeoutMs } = this.#settings;
     const named = proxyFor(url, proxies);
     const proxy = named && {
       url: withoutAuth(named),
       headers: this.#proxyHeaders(named, url.protocol === "https:"),
       tlsOptions: () => this.#tlsOptions(),
+      timeoutMs: tunnelTimeoutMs,
     };
     return {
       url,
       proxy,
-      tlsOptions: () => this.#tlsOptions(this.#client),
+      tlsOptions: () =>
+        server === undefined
+          ? this.#tlsOptions(this.#client)
+          : (this.#serverTls ??= serverTlsOptions(trust, server, this.#client)),
       thumbprints: trust.insecure ? undefined : thumbprints,
     };
   }
@@ -101,7 +110,8 @@ export class Agents {
   async #connect({ host, port, servername }: https.RequestOptions, done: Connected): Promise<void> {
     try {
       const url = new URL(`https://${net.isIPv6(host ?? "") ? `[${host}]` : host}:${port}`);
-      const dial = await prepareDial(this.routeTo(url), servername || url.host, this.#closing.signal);
+      const name = this.#settings.server?.name ?? (servername || url.host);
+      const dial = await prepareDial(this.routeTo(url), name, this.#closing.signal);
       done(null, dial());
     } catch (error) {
       done(error);

@@ -14,6 +14,8 @@ export interface ProxySettings {
   readonly http: string | undefined;
   readonly https: string | undefined;
   readonly except: string;
+  /** The proxy was named for one server, as in a kubeconfig, so it has no exceptions, not even loopback. */
+  readonly isForced?: true;
 }
 
 export const noProxies: ProxySettings = { http: undefined, https: undefined, except: "" };
@@ -36,14 +38,14 @@ export function proxyFor(url: URL, settings: ProxySettings): URL | undefined {
   const named = url.protocol === "https:" ? settings.https : settings.http;
   if (named === undefined) return undefined;
   const host = bareHost(url);
-  if (isThisMachine(host) || isExcepted(host, portOf(url), settings.except)) return undefined;
-  return parseProxy(named);
+  if (!settings.isForced && (isThisMachine(host) || isExcepted(host, portOf(url), settings.except))) return undefined;
+  return parseProxy(named, settings.isForced ? "the configuration" : undefined);
 }
 
 /** @throws UsageError for a proxy that is neither http nor https */
-export function parseProxy(text: string): URL {
+export function parseProxy(text: string, place = "the environment"): URL {
   const proxy = parseUrl(/^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? text : `http://${text}`);
-  if (proxy === null || proxy.hostname === "") throw new UsageError("the proxy URL in the environment is invalid");
+  if (proxy === null || proxy.hostname === "") throw new UsageError(`the proxy URL in ${place} is invalid`);
   if (proxy.protocol === "http:" || proxy.protocol === "https:") return proxy;
   throw new UsageError(`unsupported proxy scheme ${proxy.protocol}//: use http:// or https://`);
 }

@@ -30,6 +30,8 @@ interface Proxy {
   /** Headers for the proxy, which may contain its credentials. */
   readonly headers: Readonly<Record<string, string>>;
   readonly tlsOptions: Route["tlsOptions"];
+  /** The time that the proxy has to answer CONNECT. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** Starts connecting and returns the socket synchronously, so that the caller can attach an error listener in time. */
@@ -74,15 +76,23 @@ function tunnel({ url }: Route, proxy: Proxy, signal: AbortSignal): Promise<net.
     proxy.url.protocol === "https:"
       ? https.request(proxy.url, { ...proxy.tlsOptions(), ...options, servername: serverName(bareHost(proxy.url)) })
       : http.request(proxy.url, options);
-  return new Promise((resolve, reject) => {
+  const { timeoutMs } = proxy;
+  const giveUp = (): void => void request.destroy(new SocketError(`no answer within ${timeoutMs} ms`, "ETIMEDOUT"));
+  const timer = timeoutMs === undefined ? undefined : setTimeout(giveUp, timeoutMs);
+  return new Promise<net.Socket>((resolve, reject) => {
     request.on("error", (error) => reject(new SocketError(PROXY_REASON + error.message, codeOf(error))));
     request.on("connect", ({ statusCode, headers: answer }, socket) => {
       if (statusCode === 200) return resolve(socket);
       socket.destroy();
-      reject(new SocketError("refused", refusedTunnelCode(statusCode, answer["proxy-authenticate"])));
+      reject(
+        new SocketError(
+          `${PROXY_REASON}the proxy returned ${statusCode}`,
+          refusedTunnelCode(statusCode, answer["proxy-authenticate"]),
+        ),
+      );
     });
     request.end();
-  });
+  }).finally(() => clearTimeout(timer));
 }
 
 function bareHost(url: URL): string {

@@ -21,8 +21,22 @@ export interface TrustSettings {
   readonly folders: readonly string[];
   /** Paths of certificate files. */
   readonly files?: readonly string[];
+  /** Directories that other programs share, so a missing one or a file without a certificate causes no warning. */
+  readonly sharedFolders?: readonly string[];
+  /** Certificates in PEM. */
+  readonly certificates?: readonly string[];
   /** Skips verification and reads no certificates. */
   readonly insecure: boolean;
+}
+
+/** What a client knows about its one server. None of it applies to a proxy. */
+export interface KnownServer {
+  /** The only CAs that may vouch for the server, in PEM. */
+  readonly ca?: string | undefined;
+  /** Replaces the URL's host, in SNI and as the name that the certificate must have. */
+  readonly name?: string | undefined;
+  /** A name that the certificate may have instead. */
+  readonly alias?: string;
 }
 
 export interface OwnCertificates {
@@ -65,13 +79,29 @@ export function tlsOptions(
   client?: ClientCertificate,
 ): tls.ConnectionOptions {
   if (settings.insecure) return { rejectUnauthorized: false, ...client };
+  const shared = readOwnCertificates({ folders: settings.sharedFolders ?? [] }).certificates;
+  return trusting([...systemCertificates(), ...own, ...new Set(shared), ...(settings.certificates ?? [])], client);
+}
+
+/** The options for connections to a known server. */
+export function serverTlsOptions(
+  settings: TrustSettings,
+  { ca, name, alias }: KnownServer,
+  client?: ClientCertificate,
+): tls.ConnectionOptions {
+  return {
+    ...(ca === undefined || settings.insecure ? trustedConnection(settings, client).options : trusting([ca], client)),
+    checkServerIdentity: (host, certificate) =>
+      alias !== undefined && checkServerIdentity(alias, certificate) === undefined
+        ? undefined
+        : checkServerIdentity(name ?? host, certificate),
+  };
+}
+
+function trusting(ca: string[], client: ClientCertificate | undefined): tls.ConnectionOptions {
   // All connections share one context, because parsing the system's bundle takes 60 ms.
   // As in curl and Go, a trusted certificate need not be a root.
-  const secureContext = tls.createSecureContext({
-    ca: [...systemCertificates(), ...own],
-    allowPartialTrustChain: true,
-    ...client,
-  });
+  const secureContext = tls.createSecureContext({ ca, allowPartialTrustChain: true, ...client });
   return { secureContext, checkServerIdentity };
 }
 

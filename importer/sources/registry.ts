@@ -21,6 +21,7 @@ import type { VddkOptions } from "./vsphere/vddk.ts";
 import type { VsphereOptions } from "./vsphere/vsphere.ts";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
+import { withTrustVariables } from "../network/trust-variables.ts";
 import type { DirectReads } from "../io/direct-reads.ts";
 
 /** Matches a URL scheme of at least two characters. A file whose name looks like a URL can be given as `./name`. */
@@ -138,7 +139,7 @@ export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTyp
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */
 export async function openSource(name: string, options: SourceOptions, type = sourceTypeOf(name)): Promise<Source> {
-  return await sourceTypes[type].open(name, withTrustedFiles(options, type));
+  return await sourceTypes[type].open(name, withTrustedFiles(options));
 }
 
 /** Undefined unless the name refers to a virtual machine. @throws the same errors as `openSource` */
@@ -148,14 +149,14 @@ export async function listDisks(
   type: SourceTypeName,
 ): Promise<DiskList | undefined> {
   const sourceType: SourceType = sourceTypes[type];
-  return await sourceType.listDisks?.(name, withTrustedFiles(options, type));
+  return await sourceType.listDisks?.(name, withTrustedFiles(options));
 }
 
 /** Identifies the version of a remote image: a manifest's digest, or a hash of the server's validator. */
 export async function sourceDigest(name: string, options: SourceOptions, type: SourceTypeName): Promise<string> {
   if (type === "registry") {
     const { manifestDigest } = await import("./oci/container-image.ts");
-    return await manifestDigest(name, { ...withTrustedFiles(options, type), ...options.registry });
+    return await manifestDigest(name, { ...withTrustedFiles(options), ...options.registry });
   }
   const source = await openSource(name, options, type);
   source.close();
@@ -167,9 +168,7 @@ export async function sourceDigest(name: string, options: SourceOptions, type: S
   );
 }
 
-function withTrustedFiles(options: SourceOptions, type: SourceTypeName): SourceOptions {
+function withTrustedFiles(options: SourceOptions): SourceOptions {
   const { http, env } = options;
-  const variables = ["NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE", ...(type === "s3" ? ["AWS_CA_BUNDLE"] : [])];
-  const files = new Set([...(http.trust.files ?? []), ...variables.flatMap((variable) => env[variable] || [])]);
-  return { ...options, http: { ...http, trust: { ...http.trust, files: [...files] } } };
+  return { ...options, http: { ...http, trust: withTrustVariables(http.trust, env) } };
 }

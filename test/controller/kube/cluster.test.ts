@@ -1,14 +1,19 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
+import net from "node:net";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { LEASE } from "../../../controller/api/kinds.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
 import { makeAuthority, makeIntermediateAuthority } from "../../support/servers/certificates.ts";
+import { withProxy } from "../../support/servers/http-proxy.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
+
+const FORBIDDEN = "HTTP/1.1 403 Forbidden\r\n\r\n";
 
 describe("connect", () => {
   it("reads server, namespace and token of the current context", async () => {
@@ -33,7 +38,7 @@ describe("connect", () => {
       await withKubeconfig({ exec }, async (file) => {
         const connection = await connect({ kubeconfig: file, env: {} });
         const token = async (fresh: boolean): Promise<string | undefined> => {
-          return (await connection.access({ fresh })).headers["Authorization"];
+          return (await connection.access({ fresh })).headers["authorization"];
         };
         assert.deepEqual([await token(false), await token(false)], ["Bearer t1", "Bearer t1"]);
         assert.equal(await token(true), "Bearer t2");
@@ -98,10 +103,169 @@ describe("connect", () => {
     });
   });
 
+  it("runs a plug-in once for concurrent requests", async () => {
+    await withPlugin(`echo x >> "$0.log"; echo '{"status":{"token":"t"}}'`, {}, async (connection, plugin) => {
+      await Promise.all([connection.access(), connection.access(), connection.access()]);
+      assert.equal(fs.readFileSync(`${plugin}.log`, "utf8"), "x\n");
+    });
+  });
+
+  it("turns to the plug-in once the stored token was refused", async () => {
+    await withPlugin(`echo '{"status":{"token":"new"}}'`, { token: "old" }, async (connection) => {
+      const sent = async (fresh) => (await connection.access({ fresh })).headers["authorization"];
+      assert.deepEqual(
+        [await sent(false), await sent(true), await sent(false)],
+        ["Bearer old", "Bearer new", "Bearer new"],
+      );
+    });
+  });
+
+  for (const [script, failure] of [
+    ["echo s3cret", "printed no valid ExecCredential"],
+    [`echo '{"token":"s3cret"}'`, "printed no valid ExecCredential"],
+    ["echo s3cret; exit 3", "failed (exit 3)"],
+    ["head -c 1048577 /dev/zero", "printed more than 1048576 bytes"],
+  ]) {
+    it(`names a plug-in, but does not quote it, after ${script}`, async () => {
+      await withPlugin(script, {}, async (connection, plugin) => {
+        await assert.rejects(connection.access(), { message: `the login plug-in ${plugin} ${failure}` });
+      });
+    });
+  }
+
+  it("ends a waiting plug-in when it is closed", { timeout: 20_000 }, async () => {
+    await withPlugin("exec sleep 30", {}, async (connection) => {
+      const access = connection.access();
+      connection.close();
+      await assert.rejects(access, /the login plug-in/);
+    });
+  });
+
+  it("shows the install hint of a missing plug-in", async () => {
+    await withKubeconfig({ exec: { command: "no-such-plugin", installHint: "Ask\nIT" } }, async (kubeconfig) => {
+      const connection = await connect({ kubeconfig, env: {} });
+      await assert.rejects(connection.access(), { message: "the login plug-in no-such-plugin was not found: Ask IT" });
+    });
+  });
+
+  it("warns of a plug-in that is only in the working directory, and of groups without a user", async () => {
+    await withKubeconfig({ exec: { command: "bin/decant" }, "as-groups": ["a"] }, async (kubeconfig) => {
+      const { warnings } = await connect({ kubeconfig, env: {} });
+      assert.match(warnings.join("\n"), /bin\/decant is taken from the working directory\n.*as-groups.* ignored/);
+    });
+  });
+
+  for (const text of ["token: s3cret\n  bad: [", "token: *s3cret", "token: !s3cret x"]) {
+    it(`names the file and line, but not the token, for ${JSON.stringify(text)}`, async () => {
+      await withTemporaryFolder(async (folder) => {
+        const kubeconfig = path.join(folder, "config");
+        fs.writeFileSync(kubeconfig, text);
+        const message = new RegExp(`^${kubeconfig} is not valid YAML at line [12], column \\d+$`);
+        await assert.rejects(connect({ kubeconfig, env: {} }), { message });
+      });
+    });
+  }
+
+  it("sends an OIDC provider's token, and does not quote a damaged one", async () => {
+    const access = (payload, use) => {
+      const token = `e30.${Buffer.from(payload).toString("base64url")}.x`;
+      return withKubeconfig(
+        { "auth-provider": { name: "oidc", config: { "id-token": token } } },
+        async (kubeconfig) => {
+          await use((await connect({ kubeconfig, env: {} })).access(), token);
+        },
+      );
+    };
+    await access('{"exp":99999999999}', async (got, token) =>
+      assert.equal((await got).headers.authorization, `Bearer ${token}`),
+    );
+    await access("s3cret", (got) =>
+      assert.rejects(got, { message: "the kubeconfig's id-token is not a JSON web token" }),
+    );
+  });
+
+  it("reads the JavaScript client's own keys for a token file", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const tokenFile = path.join(folder, "token");
+      fs.writeFileSync(tokenFile, "t\n");
+      for (const user of [{ "token-file": tokenFile }, { "auth-provider": { name: "a", config: { tokenFile } } }]) {
+        await withKubeconfig(user, async (kubeconfig) => {
+          assert.equal((await (await connect({ kubeconfig, env: {} })).access()).headers.authorization, "Bearer t");
+        });
+      }
+    });
+  });
+
+  it("ignores the proxy variables in a pod", async (t) => {
+    const { readFileSync, statSync } = fs;
+    const isOfPod = (file) => String(file).startsWith("/var/run/secrets/");
+    t.mock.method(fs, "statSync", (file, ...rest) => statSync(isOfPod(file) ? import.meta.filename : file, ...rest));
+    t.mock.method(fs, "readFileSync", (file, encoding) =>
+      isOfPod(file) ? (encoding ? "t" : Buffer.from("t")) : readFileSync(file, encoding),
+    );
+    await withProxy({ connectAnswer: FORBIDDEN }, async ({ host, requests }) => {
+      const env = { KUBERNETES_SERVICE_HOST: "api.test", KUBERNETES_SERVICE_PORT: "443", https_proxy: host };
+      const client = new ApiClient(await connect({ kubeconfig: undefined, env }));
+      await assert.rejects(client.get(LEASE, "lease", "images"), { code: "ENOTFOUND" });
+      assert.deepEqual(requests, []);
+    });
+  });
+
+  it("names the proxy and no_proxy, but not the password, after a refused tunnel", async () => {
+    await withProxy({ connectAnswer: FORBIDDEN }, async ({ host }) => {
+      await withRemoteServer({ https_proxy: `me:s3cret@${host}` }, async (get) => {
+        const note = `(through the proxy ${host}; to bypass it, add api.test to no_proxy)`;
+        await assert.rejects(get(), { message: `cannot open a tunnel: the proxy returned 403 ${note}` });
+      });
+    });
+  });
+
+  it("ends a request that waits for a tunnel when it is aborted, and after 15 s", { timeout: 10_000 }, async (t) => {
+    const proxy = net.createServer((socket) => socket.on("error", () => undefined).resume());
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    t.after(() => proxy.close());
+    await withRemoteServer({ https_proxy: `127.0.0.1:${proxy.address().port}` }, async (get) => {
+      t.mock.timers.enable({ apis: ["setTimeout"] });
+      const stop = new AbortController();
+      const [aborted, waiting] = [get(stop.signal), get()];
+      await once(proxy, "connection");
+      stop.abort();
+      await assert.rejects(aborted, /aborted \(through the proxy/);
+      t.mock.timers.tick(15_000);
+      await assert.rejects(waiting, /no answer within 15000 ms \(through the proxy/);
+    });
+  });
+
+  it("connects directly, with a warning, if the proxy is a SOCKS one", async () => {
+    await withRemoteServer({ https_proxy: "socks5://127.0.0.1:1" }, async (get, { warnings }) => {
+      await assert.rejects(get(), { code: "ENOTFOUND" });
+      assert.match(warnings.join(), /^connecting to api.test without a proxy: unsupported proxy scheme socks5/);
+    });
+  });
+
   it("fails with a one-line message without a kubeconfig or in-cluster settings", async () => {
     await assert.rejects(connect({ kubeconfig: undefined, env: {} }), /^Error: no cluster is configured: [^\n]+$/);
   });
 });
+
+async function withPlugin(script, user, use) {
+  await withTemporaryFolder(async (folder) => {
+    const command = path.join(folder, "plugin");
+    fs.writeFileSync(command, `#!/bin/sh\n${script}\n`, { mode: 0o700 });
+    await withKubeconfig({ ...user, exec: { command } }, async (kubeconfig) => {
+      await use(await connect({ kubeconfig, env: {} }), command);
+    });
+  });
+}
+
+async function withRemoteServer(env, use) {
+  const run = async (kubeconfig) => {
+    const connection = await connect({ kubeconfig, env });
+    const get = (signal) => new ApiClient(connection).get(LEASE, "lease", "images", signal);
+    await use(get, connection).finally(() => connection.close());
+  };
+  await withKubeconfig({ token: "t" }, run, { server: "https://api.test" });
+}
 
 async function withKubeconfig(
   user: object,
