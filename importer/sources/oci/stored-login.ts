@@ -38,7 +38,9 @@ export async function storedLogin(reference: RegistryReference, env: Environment
       const login = await loginIn(file, reference, env);
       if (login !== undefined) return login;
     } catch (error) {
-      if (file !== sessionless || !(error instanceof SourceError)) throw error;
+      // Releases before 0.13.0 did not read these places, so a fault there must not hide a later file's login.
+      const isOptional = file === sessionless || env["XDG_CONFIG_HOME"] === "";
+      if (!isOptional || !(error instanceof SourceError)) throw error;
       failure = error;
     }
   }
@@ -58,8 +60,8 @@ async function loginIn(
 }
 
 /**
- * Where skopeo and podman keep logins without XDG_RUNTIME_DIR, as under sudo. Its directory is often closed to other
- * users than root, and a fault in it does not hide the other files. An environment without HOME has no default files.
+ * Where skopeo and podman keep logins without XDG_RUNTIME_DIR, as under sudo. Only root can usually enter that
+ * directory, so a file that cannot be seen is no error. An environment without HOME has no default files.
  */
 function sessionlessFile(env: Environment): string | undefined {
   if (env["REGISTRY_AUTH_FILE"] || env["XDG_RUNTIME_DIR"] || !env["HOME"]) return undefined;

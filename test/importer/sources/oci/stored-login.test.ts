@@ -88,6 +88,17 @@ describe("storedLogin", () => {
     });
   });
 
+  it("takes an empty XDG_CONFIG_HOME as unset, and passes over a damaged file there", async () => {
+    await withTemporaryFolder(async (HOME) => {
+      write(path.join(HOME, ".docker/config.json"), login("docker"));
+      const file = write(path.join(HOME, ".config/containers/auth.json"), login("podman"));
+      const env = { HOME, XDG_RUNTIME_DIR: HOME, XDG_CONFIG_HOME: "" };
+      assert.equal(await user(env), "podman");
+      write(file, "damaged");
+      assert.equal(await user(env), "docker");
+    });
+  });
+
   it("shows a failed helper's reason from either stream, but no login", async () => {
     await withTemporaryFolder(async (folder) => {
       const REGISTRY_AUTH_FILE = write(path.join(folder, "auth.json"), { credsStore: "test" });
