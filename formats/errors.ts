@@ -6,7 +6,7 @@
  *
  * Never write "checksum mismatch" in a message: CDI's controller takes that phrase for a failed source checksum.
  */
-import { advise, OPTION, wordRemedy } from "./remedy.ts";
+import { advise, convertWith, OPTION, wordRemedy } from "./remedy.ts";
 import type { Remedy } from "./remedy.ts";
 
 /**
@@ -55,9 +55,10 @@ export function followOr(merge: string, subject = ""): Remedy {
     command: "run decant convert --follow",
     library: advise`use ${OPTION.follow}`,
     job: advise`pass ${OPTION.follow}`,
+    upload: advise`run ${convertWith(OPTION.follow)}`,
   };
   const follow = advise`With its files local and uncompressed, ${convert}${subject}, or ${merge}`;
-  return { local: follow, job: follow, pod: `First ${merge}` };
+  return { local: follow, job: follow, upload: follow, pod: `First ${merge}` };
 }
 
 /**

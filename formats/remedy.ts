@@ -30,6 +30,14 @@ const override = (name: string): Choice =>
     upload: `decant upload --${name} or the annotation decant.dev/${name}`,
   });
 
+/** Where the cluster's settings are edited. A CDI object's `spec.config` replaces all of CDIConfig, and undoes edits there. */
+export const IN_SETTINGS = "in CDIConfig (or in the CDI object's spec.config, if it has one)";
+
+/** CDI's operator always overwrites CDIConfig. */
+export function clusterSetting(field: string): Choice {
+  return { pod: `${field} ${IN_SETTINGS}`, underCdi: `${field} in the CDI object's spec.config` };
+}
+
 const UNWRITTEN_IS_ZERO = "the annotation decant.dev/unwritten-is-zero=true on the StorageClass";
 
 /** What each audience calls a setting, if it has one. */
@@ -61,7 +69,7 @@ export const OPTION = {
   ignoreExcess: option("--ignore-excess", "ignoreExcess"),
   insecure: option("--insecure", "insecure", { job: "INSECURE_TLS=true" }),
   insecureRegistry: option("--insecure", "insecure", {
-    pod: "insecureRegistries in the CDI object",
+    ...clusterSetting("insecureRegistries"),
     job: "INSECURE_TLS=true",
   }),
   join: shared("--join", "join"),

@@ -148,6 +148,10 @@ interface Translation {
   readonly remedy: Remedy;
 }
 
+/** A device that is in use is often the wrong one. */
+export const FREE_TARGET =
+  "Check with lsblk that it is the right target, since its content will be lost. Only then unmount it, or stop whatever uses it (see fuser).";
+
 const NO_SPACE = {
   local: "Free up space in its filesystem or pool, or choose another target.",
   pod: "Free up space in the volume or its pool, or request a larger size.",
@@ -189,7 +193,7 @@ const TRANSLATIONS: Readonly<Record<string, Translation>> = {
   EBUSY: {
     code: "TARGET_BUSY",
     because: "device or resource busy",
-    remedy: "Unmount it, or stop the process that uses it (see lsblk and fuser).",
+    remedy: FREE_TARGET,
   },
 };
 

@@ -83,11 +83,6 @@ export class LocalImage implements Disposable {
   async check(tell: (doubts: readonly Doubt[]) => void, signal: AbortSignal): Promise<void> {
     const { format, member, archive, strict = false } = this.#flags;
     if (archive) return;
-    const refuse = (error: FormatError): never => {
-      const hasMembers = error.code === "FORMAT_UNSUPPORTED" && error.context.members !== undefined;
-      const advice = hasMembers ? " To unpack a tar of files instead, pass --archive." : "";
-      throw new FormatError(error.code, errorText(error) + advice);
-    };
     const found = await inspectOr(this.#path, { format, member, signal }, refuse, "upload");
     checkStrict(found.warnings, { strict });
     tell(doubtsOf(found, "upload"));
@@ -102,7 +97,7 @@ export class LocalImage implements Disposable {
     const { format, member, archive, forceShare } = this.#flags;
     if (archive || this.#virtualSize !== undefined) return this.#virtualSize;
     notify("Decompressing the image to find its size; --size skips this");
-    return (await convert(this.#path, "null:", { format, member, forceShare, signal })).virtualSize;
+    return (await convert(this.#path, "null:", { format, member, forceShare, signal }).catch(refuse)).virtualSize;
   }
 
   /** A chunk stays valid while the next one is read, and no longer. */
@@ -135,4 +130,12 @@ export class LocalImage implements Disposable {
   [Symbol.dispose](): void {
     this.#source.close();
   }
+}
+
+/** Words a refusal of the image for an uploader, who lacks most options of `convert`. */
+function refuse(error: unknown): never {
+  if (!(error instanceof FormatError)) throw error;
+  const hasMembers = error.code === "FORMAT_UNSUPPORTED" && error.context.members !== undefined;
+  const advice = hasMembers ? " To unpack a tar of files instead, pass --archive." : "";
+  throw new FormatError(error.code, errorText(error, "upload") + advice);
 }

@@ -3,6 +3,7 @@
  */
 import http from "node:http";
 import https from "node:https";
+import { IN_SETTINGS } from "../../formats/remedy.ts";
 import { apiErrorOf } from "../../controller/kube/api-error.ts";
 import { readText } from "../../controller/kube/http-exchange.ts";
 import { TOKEN_HEADER, TUS_PATH } from "../../importer/contract/upload-http.ts";
@@ -62,8 +63,7 @@ export class ProxyClient {
     }
     if (response.status === 403 && !this.#route.isDirect) {
       throw new TargetError("TARGET_DENIED", "access to the upload proxy through the API server is forbidden", {
-        remedy:
-          "Pass --proxy-url, or ask an administrator to set uploadProxyURLOverride in CDIConfig or to grant access to services/proxy of cdi-uploadproxy.",
+        remedy: `Pass --proxy-url, or ask an administrator to set uploadProxyURLOverride ${IN_SETTINGS} or to grant access to services/proxy of cdi-uploadproxy.`,
       });
     }
     return response;

@@ -1,9 +1,10 @@
 /**
  * decant upload: sends a local image to a PVC, through the upload proxy.
  */
-import { Option } from "commander";
+import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { Connection } from "../../controller/kube/cluster.ts";
+import { IN_SETTINGS } from "../../formats/remedy.ts";
 import { doubtText, isNote } from "../../importer/contract/doubts.ts";
 import type { Doubt } from "../../importer/contract/doubts.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
@@ -53,6 +54,8 @@ Examples:
 
 ${exitCodesHelp()}`;
 
+const VOLUME_MODES = ["Filesystem", "Block"];
+
 const SHORT_EXAMPLES = ["disk.qcow2 my-disk", "-n vms --size 40Gi appliance.ova my-disk", "--link --size 20Gi my-disk"];
 
 export function define(io: CommandIo): Command {
@@ -78,16 +81,16 @@ export function define(io: CommandIo): Command {
       choice("--access-mode <mode>", "for a new DataVolume", "ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"),
     )
     .addOption(
-      new CommonOption("--volume-mode <mode>", "for a new DataVolume", "Filesystem or Block").choices([
-        "Filesystem",
-        "Block",
-      ]),
+      new CommonOption("--volume-mode <mode>", "for a new DataVolume", "Filesystem or Block")
+        .choices(VOLUME_MODES)
+        .argParser(volumeModeArgument),
     )
     .option(
       "--scratch-size <size>",
       "scratch space of a new DataVolume, or 0; default: what the image can need",
       quantityArgument,
     )
+    .addOption(new Option("--force-bind", "the default, as virtctl spells it").default(true).hideHelp())
     .option("--no-force-bind", "on WaitForFirstConsumer storage, wait for a consumer instead of binding at once")
     .optionsGroup("Source options:")
     .addOption(formatOption())
@@ -181,7 +184,7 @@ async function upload(
   for (const text of route.warnings ?? []) warn(`warning: ${text}`);
   if (image === undefined && !route.isDirect) {
     throw new UsageError("--link requires the upload proxy's URL", {
-      remedy: "Pass --proxy-url, or set uploadProxyURLOverride in CDIConfig.",
+      remedy: `Pass --proxy-url, or set uploadProxyURLOverride ${IN_SETTINGS}.`,
     });
   }
   if (!(await target.exists(flags))) {
@@ -216,4 +219,11 @@ async function upload(
 function checksumArgument(text: string): string {
   const { algorithm, hex } = parseChecksum(withAlgorithm(text));
   return `${algorithm}:${hex}`;
+}
+
+/** virtctl spells them in lower case. */
+function volumeModeArgument(text: string): string {
+  const mode = VOLUME_MODES.find((known) => known.toLowerCase() === text.toLowerCase());
+  if (mode === undefined) throw new InvalidArgumentError(`Allowed choices are ${VOLUME_MODES.join(", ")}.`);
+  return mode;
 }

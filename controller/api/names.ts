@@ -232,6 +232,8 @@ export const ANNOTATIONS = {
   pollError: "decant.dev/poll-error",
   /** On a DataImportCron: the schedule that its next poll was computed from. */
   pollSchedule: "decant.dev/poll-schedule",
+  /** On CDIConfig: a hash of the spec that was last copied from the CDI object, by which an edit of CDIConfig is noticed. */
+  mirroredSpec: "decant.dev/mirrored-spec",
   /** On CDIConfig: the installation's namespace. */
   namespace: "decant.dev/namespace",
   /** Users set these two to override the image format and the archive member that the worker would detect. */

@@ -23,6 +23,7 @@ import type {
 } from "../api/kube.ts";
 import { annotationsOf, isTerminating } from "../api/metadata.ts";
 import {
+  CONFIG_NAME,
   ANNOTATIONS,
   API_SERVICE_NAME,
   API_VERSION,
@@ -36,6 +37,8 @@ import { allCrds } from "../crds/all-crds.ts";
 import { ownedByCdi } from "../crds/cdi-owner.ts";
 import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
 import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
+import { activeCdi } from "../plan/cdi-config/plan-cdi.ts";
+import { authoritativeConfig } from "../plan/cdi-config/plan-config.ts";
 import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
 import { providesDisks } from "../plan/storage-profile/capabilities.ts";
 import { checkBackups } from "./check-backups.ts";
@@ -190,7 +193,7 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
         : `${logs}. The API server must reach them on port 8443, or the chart's controller.apiPort`;
     return { name, found: problem ?? "available", remedy: problem && remedy };
   };
-  const cdis = await listAll(client, CACHED_KINDS.CDI);
+  const cdis = await listAll<Cdi>(client, CACHED_KINDS.CDI);
   return [
     ...(await checkCrds(client)),
     ...(await checkTerminatingCrds(client).catch(notPermitted)),
@@ -207,9 +210,17 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
           ? "KubeVirt ignores CDIConfig unless there is exactly one: delete the others with --cascade=orphan, which loses their settings but nothing that they own"
           : undefined,
     },
+    { name: "settings in force", found: settingsPlace(cdis) },
     ...(config === undefined ? [] : await checkCdiOwner(client, namespace).catch(notPermitted)),
     ...(await checkRestartCounters(client, namespace).catch(notPermitted)),
   ];
+}
+
+function settingsPlace(cdis: readonly Cdi[]): string {
+  const cdi = activeCdi(cdis);
+  return cdi === undefined || authoritativeConfig(cdi) === undefined
+    ? `CDIConfig ${CONFIG_NAME}`
+    : `spec.config of the CDI object ${cdi.metadata.name}, which overwrites CDIConfig`;
 }
 
 /**

@@ -10,7 +10,7 @@ import { isControlledBy } from "../api/ownership.ts";
 import { POD_ROLES, isWorker, hasEnded } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import { nameKey } from "../kube/store.ts";
-import { isPlaceholder } from "../plan/cdi-config/plan-cdi.ts";
+import { activeCdi } from "../plan/cdi-config/plan-cdi.ts";
 import type { ClusterFacts, ControllerSettings, FoundCertificates } from "../plan/common/cluster-facts.ts";
 import { primeRef, requestedOperation } from "../plan/data-volume/claim-to-fill.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
@@ -149,10 +149,7 @@ export function clusterFacts(
       return cache.configs.get(undefined, CONFIG_NAME);
     },
     get cdi() {
-      // If there are several CDI objects, the oldest applies. Terminating ones are skipped, and so is the empty
-      // placeholder that decant creates when there is none.
-      const active = [...cache.cdis.all()].filter((cdi) => !isTerminating(cdi) && !isPlaceholder(cdi));
-      return active.sort((a, b) => compare(a.metadata.creationTimestamp, b.metadata.creationTimestamp))[0];
+      return activeCdi([...cache.cdis.all()]);
     },
     settings,
     get isQueueDeep() {
@@ -168,9 +165,4 @@ export function clusterFacts(
       return turns.copies;
     },
   };
-}
-
-function compare(a = "", b = ""): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
 }

@@ -12,11 +12,15 @@ const EXTERNAL_DATA_FILE = 4;
 const BACKING_NAME_SHOWN = 128;
 const PROTOCOL = /^[a-z][a-z0-9+.-]*:/i;
 
+/** Without -f, qemu-img would take a compressed file for a raw disk. */
+const REWRITE = "qemu-img convert -f qcow2 -O qcow2 FILE NEW";
+const UNPACK = "If FILE is compressed or in an archive, unpack it first.";
+
 export function refuseVersion(version: number): FormatError {
   const name = version === 1 ? "qcow version 1" : `qcow2 version ${version}`;
   return unsupported(
     `${name} is not supported, only versions 2 and 3`,
-    "Convert the image with qemu-img convert -O qcow2 first.",
+    `Convert the image first: qemu-img convert -f ${version === 1 ? "qcow" : "qcow2"} -O qcow2 FILE NEW. ${UNPACK}`,
   );
 }
 
@@ -25,7 +29,7 @@ export function refuseBackingFile(name: Uint8Array): FormatError {
   return unsupported(
     `the image is an overlay that needs the backing file ${describeBackingName(name)}`,
     followOr(
-      "merge the chain with qemu-img convert -O qcow2. For a backup, qemu-img may read the original's parent instead of its copy.",
+      `merge the chain: ${REWRITE}. ${UNPACK} For a backup, qemu-img may read the original's parent instead of its copy.`,
     ),
   );
 }
@@ -34,7 +38,7 @@ export function refuseEncryption(method: number): FormatError {
   const name = method === 1 ? "AES" : method === 2 ? "LUKS" : `method ${method}`;
   return unsupported(
     `the image is encrypted (${name}) and cannot be read without its key`,
-    "Decrypt it first with qemu-img convert --object secret,... and use the unencrypted image.",
+    `Decrypt it first: qemu-img convert --object secret,id=key,file=KEY --image-opts driver=qcow2,file.filename=FILE,encrypt.key-secret=key -O qcow2 NEW. ${UNPACK}`,
   );
 }
 
@@ -47,7 +51,7 @@ export function refuseIncompatible(low: number, high: number, names: ReadonlyMap
   if ((low & EXTERNAL_DATA_FILE) !== 0) {
     return unsupported(
       "the image uses an external data file (incompatible feature bit 2), which is not supported",
-      "Run qemu-img convert -O qcow2 where the data file is, and use the resulting image.",
+      `Convert it where the data file is: ${REWRITE}. ${UNPACK}`,
     );
   }
   const features: string[] = [];
@@ -58,7 +62,7 @@ export function refuseIncompatible(low: number, high: number, names: ReadonlyMap
   }
   return unsupported(
     `the image uses unknown incompatible features: ${features.join(", ")}`,
-    "Convert it with the program that wrote it, or a recent qemu-img convert -O qcow2 -o compat=1.1.",
+    `Convert it with the program that wrote it, or with a recent QEMU: ${REWRITE}. ${UNPACK}`,
   );
 }
 

@@ -26,7 +26,7 @@ const EXTENT_LINE =
 const VALUE_LINE = /^([A-Za-z.]{1,40})[ \t]*=[ \t]*(.*)$/;
 
 const AS_ONE_FILE = followOr(
-  "merge the extents into one file: vmware-vdiskmanager -r <descriptor> -t 0 <new file>, or qemu-img convert -O qcow2 <descriptor> <new file>.",
+  "merge the extents into one file: vmware-vdiskmanager -r <descriptor> -t 0 <new file>, or qemu-img convert -f vmdk -O qcow2 <descriptor> <new file>.",
   " on the descriptor",
 );
 

@@ -168,7 +168,7 @@ export function failureText(error: unknown, site: FailureSite): string {
   if (site.leadsWithCause !== true) return asCdi(own);
   const size = sizeToRequest(error);
   if (size !== undefined)
-    return `the disk does not fit on its volume. Raise the DataVolume's size to at least ${size}, in its manifest (CDI: ${asCdi(own)})`;
+    return `the disk does not fit on its volume. Raise the DataVolume's size to at least ${size}, in its manifest, or with kubectl edit dv if it comes from a VM's template (CDI: ${asCdi(own)})`;
   // Programs written for CDI search for its stage prefix followed by its error text. So append that prefix, followed by
   // the part of decant's message that is in CDI's wording, if any.
   const matched = asCdi(CDI_WORDS.exec(own)?.[0] ?? "").replace(/: $/, "");
@@ -194,7 +194,11 @@ export function sizeToRequest(error: unknown): string | undefined {
  * Advice to append if an archive holds no single disk, such as a volume of files that KubeVirt exported. Empty for any
  * other error.
  */
-export function archiveAdvice(error: unknown, source: string, setting = "contentType: archive"): string {
+export function archiveAdvice(
+  error: unknown,
+  source: string,
+  setting = "contentType: archive in a new DataVolume",
+): string {
   const hasNoSingleDisk = errorCode(error) === "FORMAT_UNSUPPORTED" && contextOf(error).members !== undefined;
   return hasNoSingleDisk && source !== "registry" ? ` To unpack a tar of files instead, set ${setting}.` : "";
 }

@@ -1,7 +1,7 @@
 /**
  * How fast an import ran and what limited it, as the command, the worker's log and the controller's event word it.
  */
-import { OPTION, wordRemedy } from "../../formats/remedy.ts";
+import { clusterSetting, OPTION, wordRemedy } from "../../formats/remedy.ts";
 import type { Audience, Remedy } from "../../formats/remedy.ts";
 import { cpuRemedy, knownCpuUse, stageText } from "./cpu-use.ts";
 import type { CpuUse } from "./cpu-use.ts";
@@ -35,7 +35,7 @@ const WORDING: Readonly<Record<Bottleneck, { readonly cause: string; readonly re
     remedy: {
       local: "raise the limit of the container or cgroup",
       job: "raise the container's resources.limits.cpu",
-      pod: "raise spec.config.podResourceRequirements.limits.cpu in the CDI object",
+      pod: ["raise ", clusterSetting("podResourceRequirements.limits.cpu")],
     },
   },
   target: { cause: "the target", remedy: { local: "use faster storage", pod: "use a faster storage class" } },

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FormatError, followOr } from "../../formats/errors.ts";
+import * as compare from "../../cmd/compare.ts";
+import * as convert from "../../cmd/convert.ts";
+import * as importer from "../../cmd/import.ts";
+import * as upload from "../../cmd/upload/upload.ts";
 import { advise, OPTION, wordRemedy } from "../../formats/remedy.ts";
 import { failureText, NO_SITE } from "../../importer/contract/failure-text.ts";
 import { errorText } from "../../importer/contract/outcome.ts";
@@ -47,4 +51,26 @@ describe("a remedy", () => {
       );
     });
   }
+});
+
+describe("the options that remedies name", () => {
+  for (const [to, commands] of Object.entries({ command: [convert, compare], job: [importer], upload: [upload] }))
+    it(`exist in the front end of the audience ${to}`, () => {
+      const flags = commands.flatMap(({ define }) =>
+        define({ stdout: {}, stderr: {} }).options.flatMap(({ short, long }) => [short, long]),
+      );
+      const named = Object.values(OPTION).flatMap(
+        (option) => wordRemedy(option, to)?.match(/(?<!\S)--?[a-zA-Z][a-z-]*/g) ?? [],
+      );
+      assert.ok(named.length > 0);
+      assert.deepEqual(
+        named.filter((flag) => !flags.includes(flag)),
+        [],
+      );
+    });
+
+  it("are no flags for the library or a DataVolume's owner", () => {
+    for (const to of ["library", "cluster", "underCdi"])
+      for (const option of Object.values(OPTION)) assert.doesNotMatch(wordRemedy(option, to) ?? "", /(?<!\S)-/);
+  });
 });

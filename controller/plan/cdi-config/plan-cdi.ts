@@ -25,7 +25,14 @@ export function planCdi(cdis: readonly Cdi[]): readonly Action[] {
   return list.actions;
 }
 
+/** The CDI object that applies: the oldest, other than a terminating one and the placeholder. */
+export function activeCdi(cdis: readonly Cdi[]): Cdi | undefined {
+  const createdAt = ({ metadata }: Cdi): string => metadata.creationTimestamp ?? "";
+  const active = cdis.filter((cdi) => !isTerminating(cdi) && !isPlaceholder(cdi));
+  return active.sort((a, b) => createdAt(a).localeCompare(createdAt(b)))[0];
+}
+
 /** True for the empty CDI object that we created. Once its spec is edited, it counts as the administrator's object. */
-export function isPlaceholder({ metadata, spec }: Cdi): boolean {
+function isPlaceholder({ metadata, spec }: Cdi): boolean {
   return metadata.name === PLACEHOLDER && Object.keys(spec).length === 0;
 }

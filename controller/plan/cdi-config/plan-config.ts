@@ -6,6 +6,7 @@ import { keyOf } from "../../api/action.ts";
 import type { Action } from "../../api/action.ts";
 import type { Cdi, CdiConfig, CdiConfigSpec, FilesystemOverhead } from "../../api/cdi.ts";
 import { defined } from "../../api/defined.ts";
+import { fingerprint } from "../../api/fingerprint.ts";
 import type { Resources, StringMap } from "../../api/kube.ts";
 import { onlyChanges } from "../../api/merge-patch.ts";
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
@@ -46,7 +47,10 @@ type ConfigStatus = NonNullable<CdiConfig["status"]>;
 export function planConfig(observed: ObservedConfig): readonly Action[] {
   const { config, cdi } = observed;
   const mirrored = cdi === undefined ? undefined : authoritativeConfig(cdi);
-  const annotations = defined({ [ANNOTATIONS.namespace]: observed.installation?.namespace });
+  const annotations = defined({
+    [ANNOTATIONS.namespace]: observed.installation?.namespace,
+    [ANNOTATIONS.mirroredSpec]: mirrored && fingerprint(mirrored),
+  });
   if (config === undefined) {
     const spec = mirrored ?? INITIAL_SPEC;
     const metadata = { name: CONFIG_NAME, labels: { [LABELS.app]: APP }, annotations };
@@ -60,7 +64,19 @@ export function planConfig(observed: ObservedConfig): readonly Action[] {
   const status = statusPatch(config, statusOf(mirrored ?? config.spec, observed));
   const patch = defined({ metadata: onlyChanges(config.metadata, { annotations }), spec, status });
   if (Object.keys(patch).length === 0) return [];
-  return [{ do: "patch", object: keyOf(config), uid, patch }];
+  return [{ do: "patch", object: keyOf(config), uid, patch }, ...overwriteEvents(config, Object.keys(spec ?? {}))];
+}
+
+/**
+ * Names the settings that were made in CDIConfig and are now overwritten. Values are left out: a proxy's URL may hold a password.
+ * @param changed the fields that the CDI object changes
+ */
+function overwriteEvents(config: CdiConfig, changed: readonly string[]): readonly Action[] {
+  const copied = annotationsOf(config)[ANNOTATIONS.mirroredSpec];
+  const fields = copied === undefined ? changed.filter((field) => field in config.spec) : changed;
+  if (fields.length === 0 || copied === fingerprint(config.spec)) return [];
+  const message = `The CDI object has overwritten these settings of CDIConfig: ${fields.toSorted().join(", ")}. Make them in its spec.config instead`;
+  return [{ do: "event", on: config, type: "Warning", reason: "SettingsOverwritten", message }];
 }
 
 /**
@@ -68,7 +84,7 @@ export function planConfig(observed: ObservedConfig): readonly Action[] {
  * marked it with the configAuthority annotation.
  * @returns undefined if the CDI object leaves CDIConfig alone
  */
-function authoritativeConfig(cdi: Cdi): CdiConfigSpec | undefined {
+export function authoritativeConfig(cdi: Cdi): CdiConfigSpec | undefined {
   if (isTerminating(cdi)) return undefined;
   const hasAuthority = annotationsOf(cdi)[ANNOTATIONS.configAuthority] !== undefined;
   return cdi.spec.config ?? (hasAuthority ? {} : undefined);

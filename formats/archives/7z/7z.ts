@@ -107,7 +107,7 @@ function headerLocation(bytes: Buffer): HeaderLocation {
 /** Volumes are plain pieces of one file, so nothing tells the first from a truncated archive. */
 function endsBeforeHeader(): FormatError {
   return new FormatError("FORMAT_CORRUPT", "the 7z archive is truncated, or is the first of several volumes", {
-    remedy: advise`Download it again. ${{ local: advise`Read local volumes with ${OPTION.follow}, or`, pod: "If it has volumes," }} join them: cat FILE.7z.0* > FILE.7z.`,
+    remedy: advise`Download it again. ${{ local: advise`Read local volumes with ${OPTION.follow}, or`, pod: "If it has volumes," }} extract them first: 7z x FILE.7z.001.`,
   });
 }
 

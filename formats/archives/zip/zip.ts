@@ -67,7 +67,7 @@ export const zip: CompressedArchive = {
       await reader.take(DESCRIPTOR.length);
       reader.truncated = () =>
         new FormatError("FORMAT_UNSUPPORTED", "the file is one part of a split zip archive", {
-          remedy: "Join the parts first: zip -s 0 FILE.zip --out joined.zip.",
+          remedy: "Extract it first, beside its other parts: 7z x FILE.zip.",
         });
     }
     if (await comesNext(reader, SINGLE_SEGMENT)) await reader.take(SINGLE_SEGMENT.length);

@@ -5,6 +5,7 @@
  * request in it.
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html
  */
+import type { Remedy } from "../../../formats/remedy.ts";
 import { children, parseXml } from "../../../formats/archives/xml.ts";
 import { SourceError } from "../../errors.ts";
 import type { SourceErrorCode } from "../../errors.ts";
@@ -28,7 +29,7 @@ export const MAX_RESPONSE_LENGTH = 64 * 1024;
 interface Meaning {
   readonly code: SourceErrorCode;
   readonly because: string;
-  readonly remedy?: string;
+  readonly remedy?: Remedy;
 }
 
 const ACCESS =
@@ -36,7 +37,12 @@ const ACCESS =
 const KEYS = "Check the access key and the secret key.";
 const TOKEN = "Use a valid session token with its matching keys.";
 const ARCHIVED = "Restore the object from its archive storage class first.";
-const REGION = "Set AWS_REGION to the bucket's region.";
+const SET_REGION = "Set AWS_REGION to the bucket's region.";
+const REGION: Remedy = {
+  local: SET_REGION,
+  job: SET_REGION,
+  pod: "On AWS, create the DataVolume again with the region in its URL: https://s3.REGION.amazonaws.com/BUCKET/KEY.",
+};
 const CLOCK = "Correct the system clock.";
 
 const MEANINGS: Readonly<Record<string, Meaning>> = {

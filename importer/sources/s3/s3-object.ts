@@ -102,7 +102,7 @@ function fromName(text: string, region: string | undefined, { env }: S3Settings)
       remedy: {
         local: "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile.",
         job: `Put the keys in ${JOB_CREDENTIALS}.`,
-        pod: "Put the keys in the Secret of secretRef.",
+        pod: "Put the keys in a Secret, and create the DataVolume again with it as secretRef.",
       },
     });
   }

@@ -2,7 +2,7 @@
  * Opens a block device exclusively, or says what prevents that.
  */
 import fs from "node:fs";
-import { errnoName, TargetError, toTargetError } from "../../errors.ts";
+import { errnoName, FREE_TARGET, TargetError, toTargetError } from "../../errors.ts";
 import { canUseDirectIo } from "../../system/direct-io.ts";
 import { deviceNumber } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
@@ -80,7 +80,7 @@ function openDescriptor(name: string, wantsDirect: boolean, findings: Findings):
 
 function busy(name: string, use: string, cause: unknown): TargetError {
   return new TargetError("TARGET_BUSY", `${name} is ${use}`, {
-    remedy: "Unmount it, or stop whatever uses it (see lsblk).",
+    remedy: FREE_TARGET,
     context: { path: name },
     cause,
   });

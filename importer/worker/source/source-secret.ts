@@ -59,7 +59,7 @@ function requireLogin(pullSecret: string, endpoint: string): void {
   if (!("registry" in reference)) return;
   if (isDockerConfig(pullSecret) && findLogin(pullSecret, reference, "the pull secret") !== undefined) return;
   throw new SourceError("SOURCE_DENIED", `the Secret of secretRef has no login for ${reference.registry}`, {
-    remedy: `Add that name to auths in its ${PULL_KEY}, or leave secretRef out for a public image.`,
+    remedy: `Add that name to auths in its ${PULL_KEY}, or create the DataVolume again without secretRef for a public image.`,
   });
 }
 

@@ -34,7 +34,7 @@ const OUTAGE_LOG_INTERVAL_MS = 5000;
 const REGISTRY_TUNNEL_USER_AGENT = "Go-http-client/1.1";
 
 const NO_NODE_IDENTITY =
-  "The request was anonymous. Set secretRef, or ask an administrator to allow the node's cloud identity with decant controller --allow-node-identity.";
+  "The request was anonymous. Create the DataVolume again with secretRef, or ask an administrator to allow the node's cloud identity with decant controller --allow-node-identity.";
 
 export interface SourceUse {
   readonly kind: SourceTypeName;

@@ -96,7 +96,10 @@ async function serve(response: ServerResponse, slot: UploadSlot, config: WorkerC
   if (route?.isAsync === true && request.method === "HEAD") return reply(response, 200);
   if (route === undefined || request.method !== "POST") throw new HttpError(404, "not found");
   if (route.kind === "archive" && !unpacksArchive(config)) {
-    throw new HttpError(400, "this PVC expects a disk image: set contentType to archive to upload files");
+    throw new HttpError(
+      400,
+      "this PVC expects a disk image: to upload files, create another with contentType: archive",
+    );
   }
   slot.admit();
   await receivePost(request, route.kind === "form", slot);

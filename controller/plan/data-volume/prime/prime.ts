@@ -61,7 +61,7 @@ export function planPrime(draft: DataVolumeDraft): void {
   if (source.kind === VOLUME_IMPORT_SOURCE) {
     const { targetClaim } = source.spec;
     if (targetClaim !== undefined && targetClaim !== "" && targetClaim !== target.metadata.name) {
-      const message = `VolumeImportSource ${source.metadata.name} is for PVC ${targetClaim} alone: remove its targetClaim`;
+      const message = `VolumeImportSource ${source.metadata.name} is for PVC ${targetClaim} alone: create it again without targetClaim`;
       return warnOnce(draft, target, REASON, message);
     }
     const unsupported = unsupportedSource(source.spec);

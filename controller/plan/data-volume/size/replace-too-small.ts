@@ -70,7 +70,9 @@ export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolea
       : `If the uploaded image does not fit, raise the size and delete PVC ${name}: ${lost}`;
   }
   if (isRunning || !(isRaised || loweredSize(observed) !== undefined)) return undefined;
-  return `PVC ${name} still has the earlier size. If that size is the obstacle, delete the PVC: it is created again at the new size, and filled from the source again`;
+  const risk =
+    operationOf(target) === "clone" ? ". If the source is gone, that destroys the last copy of its disk" : "";
+  return `PVC ${name} still has the earlier size. If that size is the obstacle, delete the PVC: it is created again at the new size, and filled from the source again${risk}`;
 }
 
 /**

@@ -52,7 +52,7 @@ function adoptionRemedy({ metadata: { name, uid } }: DataVolume, target: Claim):
   // If the PVC was created for this DataVolume, its owner reference has been removed. Users do that to keep a disk when
   // its VM is deleted, so allowClaimAdoption does not restore the reference. Give other advice in that case.
   return annotationsOf(target)[ANNOTATIONS.createdForDataVolume] === uid
-    ? `Put its owner reference back, or annotate it with ${ANNOTATIONS.populatedFor}=${name} if it holds the whole disk`
+    ? `To keep the disk detached, change nothing. To have it deleted with the DataVolume again, put its owner reference back, or annotate it with ${ANNOTATIONS.populatedFor}=${name} if it holds the whole disk`
     : `To adopt it with its content, annotate the DataVolume with ${ANNOTATIONS.allowClaimAdoption}=true`;
 }
 

@@ -3,6 +3,7 @@
  * replayed. Many images need none, so a worker that cannot get the volume is replaced by a worker without it.
  */
 import { isDeepStrictEqual } from "node:util";
+import { IN_SETTINGS } from "../../../../formats/remedy.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, NO_PROVISIONER } from "../../../api/names.ts";
@@ -50,7 +51,7 @@ export function noScratchReason(observed: ObservedDataVolume, claim: Claim): str
     if (isStuck || !isScratchOf(scratch, claim)) return `another PVC is named ${name}`;
   }
   return hasStaticVolumes(observed, claim)
-    ? "its storage class has static volumes, and CDIConfig names no scratchSpaceStorageClass"
+    ? `its storage class has static volumes, and there is no scratchSpaceStorageClass ${IN_SETTINGS}`
     : undefined;
 }
 
@@ -141,7 +142,7 @@ function failureOf(observed: ObservedDataVolume, claim: Claim): string | undefin
   const ofDisk = topologyOf(volume);
   for (const [label, value] of topologyOf(lookup.get("PersistentVolume", undefined, scratch.spec.volumeName ?? ""))) {
     if ((ofDisk.get(label) ?? value) !== value)
-      return `it was provisioned in ${value}, away from the disk, and CDIConfig's scratchSpaceStorageClass names no WaitForFirstConsumer class`;
+      return `it was provisioned in ${value}, away from the disk, and scratchSpaceStorageClass ${IN_SETTINGS} names no WaitForFirstConsumer class`;
   }
   const { message } = claimBlocker(mayDisplaceDisk(observed, claim) ? claim : scratch, cluster) ?? {};
   return message?.includes(CONFLICT_TEXT) === true ? undefined : message;

@@ -1,0 +1,156 @@
+/**
+ * Takes a command from a refusal or from the manual, runs it as it stands, and checks the result.
+ */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { inputBuilder, partitionedDisk, skip as skipTools } from "../inputs/input-builder.ts";
+import { NAME, withUploadCluster } from "../support/cluster/upload-cluster.ts";
+import { ROOT, runDecant } from "../support/process/run-decant.ts";
+import { requireTools } from "../support/tools.ts";
+
+const skip = skipTools || requireTools("openssl");
+const DISK = partitionedDisk(1 << 20, 300 << 10);
+const make = inputBuilder(DISK);
+const folderOf = (line) => path.dirname(make(`${line}; touch -d yesterday *`));
+
+function shell(cwd, line) {
+  const env = { ...process.env, PATH: `${ROOT}/bin:${process.env["PATH"]}` };
+  return spawnSync("sh", ["-c", line], { cwd, env, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
+}
+
+async function advised(cwd, file, pattern) {
+  const { status, stderr } = await runDecant(["convert", "--no-join", file, "null:"], { cwd });
+  assert.notEqual(status, 0);
+  return (pattern.exec(stderr) ?? assert.fail(stderr))[0];
+}
+
+describe("an advised command", { skip }, () => {
+  const QEMU_IMG = /qemu-img convert .*? NEW/;
+  const OVERLAY = "image qcow2 base; qemu-img create -f qcow2 -b base -F qcow2 FILE";
+  const LUKS =
+    "printf secret > KEY; image qcow2 --object secret,id=k,file=KEY -o encrypt.format=aes,encrypt.key-secret=k FILE";
+
+  for (const [title, line, file, pattern, result] of [
+    ["a qcow2 overlay", OVERLAY, "FILE", QEMU_IMG, "NEW"],
+    ["qcow version 1", "image qcow FILE", "FILE", QEMU_IMG, "NEW"],
+    ["an external data file", "image qcow2 -o data_file=data FILE", "FILE", QEMU_IMG, "NEW"],
+    ["an encrypted qcow2", LUKS, "FILE", QEMU_IMG, "NEW"],
+    ["QED", "image qed FILE", "FILE", /qemu-img .* disk\.raw/, "disk.raw"],
+    ["lzop", "lzop disk.img -o FILE.lzo; rm disk.img", "FILE.lzo", /lzop -d FILE/, "FILE"],
+    [
+      "a zip in several parts",
+      "zip -q -s 64k FILE.zip disk.img; rm disk.img",
+      "FILE.z01",
+      /7z x FILE\.zip/,
+      "disk.img",
+    ],
+    [
+      "over 100 volumes of a 7z",
+      "7zz a -v2k FILE.7z disk.img; rm disk.img",
+      "FILE.7z.001",
+      /7z x FILE\.7z\.001/,
+      "disk.img",
+    ],
+  ])
+    it(`gives the disk of ${title}`, async () => {
+      const cwd = folderOf(line);
+      // Debian 12 calls the program 7zz.
+      const command = (await advised(cwd, file, pattern)).replace(/FILE$/, file).replace(/^7z /, "7zz ");
+      const { status, stderr } = shell(cwd, `${command} && decant convert ${result} result`);
+      assert.equal(status, 0, stderr);
+      assert.ok(fs.readFileSync(`${cwd}/result`).equals(DISK));
+    });
+
+  it("fails on a compressed image instead of copying its bytes", async () => {
+    const cwd = folderOf(`${OVERLAY}; gzip FILE; mv FILE.gz FILE`);
+    await advised(cwd, "FILE", /unpack it first/);
+    assert.match(shell(cwd, await advised(cwd, "FILE", QEMU_IMG)).stderr, /not in qcow2 format/);
+  });
+});
+
+describe("decant upload", { skip }, () => {
+  it("advises only options that it has, or names the command that has them", () =>
+    withUploadCluster(async (cluster) => {
+      const help = (await runDecant(["upload", "--help"])).stdout;
+      for (const line of [
+        `echo '<Envelope xmlns="http://schemas.dmtf.org/ovf/envelope/1"/>' > out`,
+        "image qcow2 base; qemu-img create -f qcow2 -b base -F qcow2 out",
+        "image vmdk -o subformat=twoGbMaxExtentSparse a.vmdk; mv a.vmdk out",
+        "7zz a -v64k a.7z disk.img; mv a.7z.001 out",
+        "cp disk.img other.img; tar -cf out disk.img other.img",
+        "echo '<html></html>' > out",
+      ]) {
+        const { status, stderr } = await cluster.decant("upload", make(line), NAME).ended;
+        assert.equal(status, 3, stderr);
+        for (const [flag] of stderr.matchAll(/(?<!decant convert )--[a-z-]+/g))
+          assert.ok(help.includes(`${flag} `), stderr);
+      }
+    }));
+
+  it("takes virtctl's --force-bind and --volume-mode block", () =>
+    withUploadCluster(async (cluster) => {
+      const args = ["--force-bind", "--volume-mode", "block", make("cp disk.img out"), NAME];
+      assert.equal((await cluster.decant("upload", ...args).ended).status, 0);
+      assert.equal(cluster.dataVolume.spec.storage.volumeMode, "Block");
+      assert.match(JSON.stringify(cluster.dataVolume.metadata.annotations), /bind\.immediate/);
+    }));
+});
+
+describe("the advisories' check", { skip }, () => {
+  const page = fs.readFileSync(`${ROOT}/docs/advisories.md`, "utf8");
+  const found = (pattern) => pattern.exec(page)[1];
+  const COMPARE = found(/`(decant compare -F [^`]+)`/);
+  const comparing = (command) => `said=$(${command}) && ! echo "$said" | grep '${found(/the longer one "([^"]+)"/)}'`;
+  const TREE = "mkdir -p DIRECTORY VOLUME/lost+found; cp disk.img DIRECTORY; cp disk.img VOLUME";
+  const MOSTLY_ZEROS = "cp disk.img IMAGE; truncate -s 2M IMAGE";
+
+  for (const [title, check, good, bad] of [
+    ["a raw disk", comparing(COMPARE), `${MOSTLY_ZEROS}; cat IMAGE IMAGE > DISK`, `${MOSTLY_ZEROS}; cp disk.img DISK`],
+    [
+      "a qcow2",
+      comparing(COMPARE.replace("-F raw", found(/give `(-F \w+)` instead/))),
+      "cp disk.img IMAGE; image qcow2 DISK",
+      "truncate -s 1M IMAGE; truncate -s 256k DISK",
+    ],
+    ["unpacked files", found(/`(diff -r [^`]+)`/), TREE, `${TREE}; touch VOLUME/surplus`],
+    [
+      "an image's warnings",
+      found(/(decant convert --strict .*)/),
+      "cp disk.img IMAGE",
+      "head -c 512k disk.img > IMAGE",
+    ],
+    [
+      "a file that is no disk",
+      `${found(/`(decant inspect IMAGE)`/)} | (! grep refused)`,
+      "cp disk.img IMAGE",
+      "tar -cf IMAGE -T /dev/null",
+    ],
+    [
+      "a worker's local file",
+      `${found(/`(decant convert FILE null:)`/)} 2>&1 | (! grep warning)`,
+      "image vmdk FILE",
+      "head -c 512k disk.img > FILE",
+    ],
+  ])
+    it(`passes a good case and fails a bad one: ${title}`, () => {
+      const [passed, failed] = [good, bad].map((line) => shell(folderOf(line), check));
+      assert.deepEqual([passed.status, failed.status === 0], [0, false], passed.stderr + failed.stdout);
+    });
+
+  it("repairs a disk by copying it, and leaves nothing behind if there is no room", () => {
+    const repair = found(/(cp -a --reflink=never .*)/);
+    for (const [limit, isCopied] of [
+      ["unlimited", true],
+      ["100", false],
+    ]) {
+      const cwd = folderOf("true");
+      const { ino } = fs.statSync(`${cwd}/disk.img`);
+      shell(cwd, `trap '' XFSZ; ulimit -f ${limit}; ${repair}`);
+      assert.deepEqual([fs.readdirSync(cwd), fs.statSync(`${cwd}/disk.img`).ino !== ino], [["disk.img"], isCopied]);
+      assert.ok(fs.readFileSync(`${cwd}/disk.img`).equals(DISK));
+    }
+  });
+});
