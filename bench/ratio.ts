@@ -31,7 +31,7 @@ export function scatterOf(values: readonly number[]): readonly [low: number, hig
 
 /** The median, or the range if the values are scattered. */
 export function showFigure(values: readonly number[], show: (value: number) => string): string {
-  return (scatterOf(values) ?? [median(values)]).map(show).join("–");
+  return [...new Set((scatterOf(values) ?? [median(values)]).map(show))].join("–");
 }
 
 export function showRatio(result: RowResult): string {

@@ -8,7 +8,7 @@ import { withoutSecrets } from "../importer/contract/without-secrets.ts";
 import { listDecoders, listParallelFormats } from "../formats/codecs/system/inventory.ts";
 import { budgetOf, decoderChoice, outputsOf } from "../importer/api/defaults.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
-import { UsageError } from "../importer/errors.ts";
+import { UsageError, asError } from "../importer/errors.ts";
 import { parseProxy, proxySettings } from "../importer/network/proxies.ts";
 import { systemBundle } from "../importer/network/tls-trust.ts";
 import { openUnnamed } from "../importer/targets/temporary-file.ts";
@@ -141,7 +141,7 @@ function proxyText(named: string | undefined): string {
   try {
     return parseProxy(named).origin;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return asError(error).message;
   }
 }
 

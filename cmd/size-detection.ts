@@ -10,7 +10,7 @@ import { HEAD_LENGTH, TAIL_LENGTH } from "../formats/disk-format.ts";
 import { FormatError } from "../formats/errors.ts";
 import { detectFormat } from "../formats/registry.ts";
 import { driveParser } from "../importer/io/drive-parser.ts";
-import { SourceError, UsageError } from "../importer/errors.ts";
+import { SourceError, UsageError, asError } from "../importer/errors.ts";
 import { openFile } from "../importer/sources/file.ts";
 import { openLog, writeToStandardError } from "../importer/worker/log.ts";
 import { workerPaths } from "../importer/worker/paths.ts";
@@ -63,7 +63,7 @@ function parse(args: readonly string[]): { readonly "image-path"?: string | unde
     const options = { "image-path": { type: "string" }, scheme: { type: "string", default: SCHEME } } as const;
     return parseArgs({ args: twoDashes, options, strict: true, allowPositionals: false }).values;
   } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error));
+    throw new UsageError(asError(error).message);
   }
 }
 

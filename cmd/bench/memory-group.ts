@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
+import { readOrEmpty } from "../../importer/system/kernel-files.ts";
 import type { Machine } from "../../importer/system/machine/machine.ts";
 
 export interface MemoryGroup {
@@ -42,7 +43,7 @@ function openedGroup(folder: string, peakFile: string): MemoryGroup {
   return {
     procsFile: path.join(folder, "cgroup.procs"),
     peak() {
-      const bytes = Number(readOrNothing(path.join(folder, peakFile)));
+      const bytes = Number(readOrEmpty(folder, peakFile));
       return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : undefined;
     },
     close: () => remove(folder),
@@ -55,13 +56,5 @@ function remove(folder: string): void {
     fs.rmdirSync(folder);
   } catch {
     // A leftover cgroup is harmless.
-  }
-}
-
-function readOrNothing(file: string): string {
-  try {
-    return fs.readFileSync(file, "latin1").trim();
-  } catch {
-    return "";
   }
 }

@@ -3,6 +3,7 @@
  */
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
+import { asError } from "../../importer/errors.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
@@ -117,7 +118,7 @@ export function quantityArgument(text: string): number {
   try {
     return parseQuantity(text);
   } catch (error) {
-    throw new InvalidArgumentError(error instanceof Error ? error.message : String(error));
+    throw new InvalidArgumentError(asError(error).message);
   }
 }
 

@@ -5,6 +5,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import type { Command } from "commander";
+import { orUndefined } from "../../formats/helpers/or-undefined.ts";
 import { nameOf } from "../../importer/api/call.ts";
 import { MAX_STALL_SECONDS } from "../../importer/api/check-options.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
@@ -145,13 +146,4 @@ function normalSum(text: string): string {
 function seconds(text: string): number | undefined {
   const value = Number(text);
   return value >= 0 && value <= MAX_STALL_SECONDS ? value : undefined;
-}
-
-/** Ignores a parse error. The worker reads the original text again, and reports it in its termination message. */
-function orUndefined<T>(parse: () => T): T | undefined {
-  try {
-    return parse();
-  } catch {
-    return undefined;
-  }
 }

@@ -49,10 +49,7 @@ export interface QueueOptions {
 }
 
 const BACKOFF = { minMs: 100, maxMs: 60_000 };
-/**
- * The pause after `mayBegin` has refused every new key. Without it, rechecking them on every change took 40 % of the
- * CPU time for 2,000 imports.
- */
+/** The wait after `mayBegin` has refused every new key. With thousands of them, rechecking on every change would dominate the CPU time. */
 const MAY_BEGIN_RETRY_MS = 100;
 
 export class WorkQueue {

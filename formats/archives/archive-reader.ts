@@ -15,20 +15,20 @@ export class ArchiveReader {
   readonly #name: string;
   readonly #input: ByteStream;
   readonly #window: InputWindow;
-  readonly #pause: ArchiveContext["pause"];
+  readonly #yieldTurn: ArchiveContext["yieldTurn"];
   /** Moves the input forward without reading, if it can. */
   #seek: ((position: number) => void) | undefined;
 
   /** @param name of the format, for errors */
-  constructor(name: string, input: ByteStream, { pause }: Pick<IndexContext, "pause">) {
+  constructor(name: string, input: ByteStream, { yieldTurn }: Pick<IndexContext, "yieldTurn">) {
     this.#name = name;
     this.#input = input;
     this.#window = new InputWindow(input);
-    this.#pause = pause;
+    this.#yieldTurn = yieldTurn;
   }
 
   /** A reader that does not read what it skips. */
-  static ofFile(name: string, file: SeekableFile, context: Pick<IndexContext, "pause">): ArchiveReader {
+  static ofFile(name: string, file: SeekableFile, context: Pick<IndexContext, "yieldTurn">): ArchiveReader {
     let next = 0;
     const read = async (into: Uint8Array): Promise<number> => {
       const count = await file.readAt(into, next);
@@ -46,7 +46,7 @@ export class ArchiveReader {
    */
   async peek(length: number): Promise<Buffer> {
     while (this.#window.length < length && !this.#window.ended) {
-      await this.#pause();
+      await this.#yieldTurn();
       await this.#window.refill();
     }
     const { buffer, byteOffset, byteLength } = this.#window.bytes();
@@ -98,7 +98,7 @@ export class ArchiveReader {
   /** A long read bypasses the window, which would turn the input's reported zeros into bytes. */
   async #readSparse(into: Uint8Array): Promise<number> {
     if (this.#window.length > 0 || into.length < WINDOW_LENGTH) return await this.read(into);
-    await this.#pause();
+    await this.#yieldTurn();
     const count = await readSparse(this.#input, into);
     if (count === 0) throw this.truncated();
     this.position += Math.abs(count);

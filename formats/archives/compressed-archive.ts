@@ -26,7 +26,7 @@ export interface ArchiveContext {
   /** The same archive with random access, if its source has it. */
   readonly randomAccess: () => Promise<SeekableFile | undefined>;
   /** Awaited in long loops, to share the event loop; throws once the work is cancelled. */
-  readonly pause: () => Promise<void>;
+  readonly yieldTurn: () => Promise<void>;
 }
 
 export interface CompressedArchive {

@@ -76,7 +76,7 @@ export function readMachines(xml: Uint8Array, configuration?: string): OvfMachin
     for (const item of itemsOf(machine, applies)) {
       const type = item("ResourceType");
       if (OPTICAL_DRIVES.includes(type)) {
-        const medium = orUndefined(() => mediumOf(item));
+        const medium = unlessMalformed(() => mediumOf(item));
         if (medium?.href !== undefined && !cdroms.has(medium.href)) cdroms.set(medium.href, { ...medium, vm });
       } else if (type === DISK_DRIVE || /\bdisk\//.test(item("HostResource") ?? "")) {
         const disk = mediumOf(item) ?? blankDiskOf(item);
@@ -94,17 +94,17 @@ export function readMachines(xml: Uint8Array, configuration?: string): OvfMachin
   if (disks.length + cdroms.size > MAX_DRIVES)
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVF descriptor has more than ${MAX_DRIVES} drives`);
   const ofOthers = configuration === undefined ? [] : varyingItems(envelope);
-  const declined = ofOthers.flatMap((node) => orUndefined(() => mediumOf((name) => childText(node, name))) ?? []);
+  const declined = ofOthers.flatMap((node) => unlessMalformed(() => mediumOf((name) => childText(node, name))) ?? []);
   return { disks, cdroms: [...cdroms.values()], declared, declined };
 }
 
 /** For information only: a descriptor that cannot be read has no drives. */
 export function listedMachines(xml: Uint8Array | undefined, configuration?: string): OvfMachines {
-  return (xml && orUndefined(() => readMachines(xml, configuration))) ?? NO_MACHINES;
+  return (xml && unlessMalformed(() => readMachines(xml, configuration))) ?? NO_MACHINES;
 }
 
 export function listedConfigurations(xml: Uint8Array | undefined): OvfConfiguration[] {
-  return (xml && orUndefined(() => configurationsOf(parseEnvelope(xml)))) ?? [];
+  return (xml && unlessMalformed(() => configurationsOf(parseEnvelope(xml)))) ?? [];
 }
 
 /** Says that converting one disk leaves out those without a file. */
@@ -215,7 +215,7 @@ function resourceId(item: XmlNode): string {
   return childText(item, "HostResource")?.replace(/^.*\//s, "") ?? "";
 }
 
-function orUndefined<T>(read: () => T): T | undefined {
+function unlessMalformed<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {

@@ -19,7 +19,7 @@ import type { Libdeflate } from "./system/libdeflate.ts";
 const SHORT_INPUT = 2048;
 const SHORT_OUTPUT = 64 * 1024;
 
-/** One for the process. node:zlib leaves an object behind for each call, and 60,000 of them took 30 MB. */
+/** One for the process. node:zlib leaves an object behind for each call, which adds up over many clusters. */
 let shared: { readonly library: Libdeflate | undefined; readonly output: Uint8Array } | undefined;
 
 export function openInflater({ decoders }: DecodeOptions): Inflater {

@@ -5,8 +5,9 @@
  * walk depends on the allocated size, not the virtual size. refusals.ts lists what is rejected. Only the active layer
  * is read; internal snapshots and bitmaps are just reported. Refcounts are ignored.
  */
+import { sizeText } from "../helpers/size-text.ts";
 import { HostBitmap } from "../parsing/alias-check.ts";
-import { hasMagic, KIB, MIB } from "../helpers/bytes.ts";
+import { hasMagic, MIB } from "../helpers/bytes.ts";
 import type { DiskFormat, DiskImage, DiskTables, Extent, Parsing, Warning } from "../disk-format.ts";
 import { ExtentList } from "../parsing/extent-list.ts";
 import { entriesOfTable, geometryOf, SUBCLUSTERS } from "./geometry.ts";
@@ -135,7 +136,7 @@ class Qcow2Image implements DiskImage {
 function featuresOf(header: Header): string[] {
   const features = [
     `version ${header.version}`,
-    `cluster size ${describeSize(2 ** header.clusterBits)}`,
+    `cluster size ${sizeText(2 ** header.clusterBits)}`,
     `compression ${header.compression}`,
   ];
   if (header.extendedL2) features.push("extended L2");
@@ -180,11 +181,6 @@ function warningsOf(header: Header, geometry: Geometry): Warning[] {
     });
   }
   return warnings;
-}
-
-function describeSize(bytes: number): string {
-  if (bytes >= MIB) return `${bytes / MIB} MiB`;
-  return bytes >= KIB ? `${bytes / KIB} KiB` : `${bytes} bytes`;
 }
 
 function counted(count: number, noun: string): string {

@@ -5,6 +5,7 @@
  * overrides an existing one: a sector that is already covered is dropped, and stored sectors take precedence over
  * zeros. MAX_LOG_LENGTH (every sector comes from the log) and MAX_ZERO_DESCRIPTORS bound its size.
  */
+import { partitionPoint } from "../helpers/partition-point.ts";
 import { alignDown } from "../helpers/bytes.ts";
 
 /** The unit of the log's updates. */
@@ -95,12 +96,5 @@ export class LogOverlay {
 
 /** The index of the first element of an ascending list that is above `value`. */
 function upperBound(ascending: readonly number[], value: number): number {
-  let low = 0;
-  let high = ascending.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((ascending[middle] ?? 0) <= value) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(ascending.length, (index) => (ascending[index] ?? 0) <= value);
 }

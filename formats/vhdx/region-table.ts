@@ -4,6 +4,7 @@
  * There are two copies; the second is used if the first is corrupt. The log and all regions, including unknown ones,
  * must not overlap each other or any payload block.
  */
+import { partitionPoint } from "../helpers/partition-point.ts";
 import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../helpers/bytes.ts";
 import type { Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
@@ -133,13 +134,7 @@ function only(regions: Region[], guid: string, name: string): Region {
 
 /** The region that overlaps [offset, offset + length), if one does. */
 export function regionAt(occupied: readonly Region[], offset: number, length: number): Region | undefined {
-  let low = 0;
-  let high = occupied.length; // the first region that starts at or after the range's end
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((occupied[middle]?.offset ?? 0) < offset + length) low = middle + 1;
-    else high = middle;
-  }
-  const last = occupied[low - 1];
+  const startingBefore = partitionPoint(occupied.length, (index) => (occupied[index]?.offset ?? 0) < offset + length);
+  const last = occupied[startingBefore - 1];
   return last !== undefined && last.offset + last.length > offset ? last : undefined;
 }

@@ -1,10 +1,10 @@
 /**
  * compare(): whether two images of any format hold the same disk.
  */
+import type { DiskPiece } from "../targets/target-reader.ts";
 import { amended, FormatError } from "../../formats/errors.ts";
 import { advise, OPTION, replaceOption, wordWarnings } from "../../formats/remedy.ts";
 import { DiskReader, readPieces } from "../engine/disk-reader.ts";
-import type { DiskPiece } from "../engine/disk-reader.ts";
 import { firstDifference } from "../engine/first-difference.ts";
 import { RemoteComparison } from "../engine/remote/compare-remote.ts";
 import { SourceError, UsageError } from "../errors.ts";

@@ -7,7 +7,8 @@ import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
 import { explainHost } from "./explain-host.ts";
 
 /**
- * Converts an image to a raw disk or a qcow2 file. After a failure or an abort the target holds nothing bootable.
+ * Converts an image to a raw disk or a qcow2 file. After a failure or an abort, an existing file is unchanged, and a
+ * device that was written to holds nothing bootable.
  * @param target a file, a block device, or `null:`
  * @throws FormatError, SourceError, TargetError, UsageError, Interrupted
  */

@@ -5,11 +5,10 @@
  * but an image only has to fit the actual free space. Keep the floating-point operations in this order: the formulas
  * are CDI's, and the results must agree to the byte.
  */
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { advise, OPTION, orInJob } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { TargetError } from "../errors.ts";
-
-const MIB = 1024 * 1024;
 
 /** The target volume before anything is written. */
 export type Volume =

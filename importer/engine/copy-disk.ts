@@ -20,7 +20,8 @@ export async function copyDisk(
   outlet: DiskOutlet,
   options: ReadOptions = {},
 ): Promise<void> {
-  const [{ downloader }, { signal }] = [file, options];
+  const { downloader } = file;
+  const { signal } = options;
   if (downloader === undefined) await copyLocalDisk(image, file, outlet, options);
   else if (outlet.ledger?.countsBatches === true) await copyInBatches(image, file, downloader, outlet, signal);
   else await new RemoteCopier(file, outlet, signal).copy(image);

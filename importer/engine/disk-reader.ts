@@ -2,6 +2,7 @@
  * Reads the decoded contents of a disk in virtual order, in the caller's own thread: for comparing, verifying and
  * digests, where order matters more than speed.
  */
+import type { DiskPiece } from "../targets/target-reader.ts";
 import { aliasCheck } from "../../formats/parsing/alias-check.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
@@ -15,13 +16,6 @@ import type { RandomAccess } from "../io/random-access.ts";
 import { RangeReader } from "../io/range-reader.ts";
 import type { ReadableFile, ReadPiece } from "../io/range-reader.ts";
 import { beyondEnd, decodingFailed } from "./extent-errors.ts";
-
-/** A piece of the disk, all zeros if `bytes` is undefined. The bytes are valid until the next piece is requested. */
-export interface DiskPiece {
-  readonly offset: number;
-  readonly length: number;
-  readonly bytes: Uint8Array | undefined;
-}
 
 /** Yields the disk up to `end` as ascending, contiguous pieces. The image's virtual size must be known. */
 export async function* readPieces(

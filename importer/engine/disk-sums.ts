@@ -6,6 +6,7 @@
  * zero.
  */
 import { crc32 } from "node:zlib";
+import { ORDER, timesPowerOfX } from "../../formats/helpers/crc-polynomial.ts";
 import { alignDown, isZero, MIB } from "../../formats/helpers/bytes.ts";
 
 const BLOCK = MIB;
@@ -15,12 +16,6 @@ const BLOCK = MIB;
  */
 const SUMS = 65_536;
 export const SUMS_PERIOD = SUMS * BLOCK;
-
-/** CRC-32's polynomial. As in zlib, the highest bit of a word is the coefficient of x^0. */
-const POLYNOMIAL = 0xedb88320;
-const X = 0x4000_0000;
-/** The polynomial is primitive, so x^ORDER is 1. */
-const ORDER = 2 ** 32 - 1;
 
 export class DiskSums {
   readonly shared: SharedArrayBuffer;
@@ -52,24 +47,4 @@ export class DiskSums {
     const index = this.#sums.findIndex((sum) => sum !== 0);
     return index < 0 ? undefined : index * BLOCK;
   }
-}
-
-function timesPowerOfX(value: number, exponent: number): number {
-  let product = value;
-  let square = X;
-  for (let left = exponent % ORDER; left !== 0; left >>>= 1) {
-    if ((left & 1) !== 0) product = multiply(product, square);
-    square = multiply(square, square);
-  }
-  return product;
-}
-
-function multiply(a: number, b: number): number {
-  let product = 0;
-  let term = b | 0;
-  for (let bits = a | 0; bits !== 0; bits <<= 1) {
-    product ^= term & (bits >> 31);
-    term = (term >>> 1) ^ (POLYNOMIAL & -(term & 1));
-  }
-  return product;
 }

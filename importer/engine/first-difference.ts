@@ -1,8 +1,8 @@
 /**
  * Compares two disks piece by piece.
  */
+import type { DiskPiece } from "../targets/target-reader.ts";
 import { isZero } from "../../formats/helpers/bytes.ts";
-import type { DiskPiece } from "./disk-reader.ts";
 
 /** The offset of the first differing byte. The shorter disk is padded with zeros. @param end where to stop */
 export async function firstDifference(

@@ -7,6 +7,7 @@
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
+import { partitionPoint } from "../../formats/helpers/partition-point.ts";
 import { TargetError } from "../errors.ts";
 import { MAX_ENTRIES } from "./extract-archive.ts";
 import type { HeldFolder } from "./held-folder.ts";
@@ -75,13 +76,7 @@ export class MoveJournal {
 
   #has(entryPath: string, entry: fs.Stats | "merged"): boolean {
     const id = BigInt(`0x${idOf(entryPath, entry)}`);
-    let [low, high] = [0, this.#ids.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#ids[middle] ?? id) < id) low = middle + 1;
-      else high = middle;
-    }
-    return this.#ids[low] === id;
+    return this.#ids[partitionPoint(this.#ids.length, (index) => (this.#ids[index] ?? id) < id)] === id;
   }
 }
 

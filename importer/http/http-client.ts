@@ -17,7 +17,7 @@ import { connectionFailure, mayPass, stallFailure, statusFailure } from "./failu
 import type { Failure, Sent } from "./failure.ts";
 import type { HttpOptions } from "./http-options.ts";
 import { markWaiting } from "./timing/outage.ts";
-import { pause, systemClock } from "./timing/clock.ts";
+import { sleep, systemClock } from "./timing/clock.ts";
 import type { Clock } from "./timing/clock.ts";
 import type { SourceLocation } from "./request/source-location.ts";
 import { proxyFor } from "../network/proxies.ts";
@@ -153,7 +153,7 @@ export class HttpClient {
   async wait(attempt: number, retryAfterMs?: number, signal: AbortSignal = this.#closing.signal): Promise<void> {
     const delayMs = retryDelayMs(attempt, this.clock.random(), retryAfterMs);
     trace(`retry ${attempt} in ${delayMs} ms`);
-    await pause(delayMs, this.clock, signal);
+    await sleep(delayMs, this.clock, signal);
   }
 
   /** Ends all requests. */

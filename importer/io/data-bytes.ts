@@ -9,13 +9,13 @@ import { extentsOf } from "./extents-ahead.ts";
 import type { RandomAccess } from "./random-access.ts";
 
 /** One extent of a raw disk may have millions of parts. */
-const PARTS_PER_PAUSE = 4096;
+const PARTS_PER_TURN = 4096;
 
-/** @param pause yields to the event loop @throws FormatError, SourceError */
+/** @param yieldTurn yields to the event loop @throws FormatError, SourceError */
 export async function dataBytesFrom(
   offset: number,
   { image, file, holes }: { readonly image: DiskImage; readonly file: RandomAccess; readonly holes: DataRanges },
-  pause: () => Promise<void>,
+  yieldTurn: () => Promise<void>,
 ): Promise<number> {
   const checkAliases = aliasCheck(image);
   let [bytes, parts] = [0, 0];
@@ -24,10 +24,10 @@ export async function dataBytesFrom(
       checkAliases(extent);
       for (const part of holes.split(extent)) {
         if (part.kind === "data") bytes += part.length;
-        if (++parts % PARTS_PER_PAUSE === 0) await pause();
+        if (++parts % PARTS_PER_TURN === 0) await yieldTurn();
       }
     }
-    await pause();
+    await yieldTurn();
   }
   return bytes;
 }

@@ -7,7 +7,7 @@ import { pageAligned } from "../system/page-aligned.ts";
 import type { Span } from "./pieces.ts";
 import type { RandomAccess } from "./random-access.ts";
 
-/** With three, a source with a latency of 5 ms took half as long again. Each read holds a buffer of up to 2 MiB. */
+/** Enough to hide a latency of a few milliseconds. Each read holds a buffer of up to 2 MiB. */
 export const READS_AHEAD = 8;
 
 export interface FinishedRead<Request> {

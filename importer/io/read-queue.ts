@@ -5,7 +5,7 @@
 import { interruptionPoint } from "../system/event-loop-yielder.ts";
 
 export class ReadQueue {
-  readonly #pause: () => Promise<void>;
+  readonly #yieldTurn: () => Promise<void>;
   /** The last read of each lane. A lane runs its reads one after the other. */
   readonly #lanes: Promise<void>[];
   #added = 0;
@@ -13,7 +13,7 @@ export class ReadQueue {
 
   constructor(lanes: number, signal: AbortSignal | undefined) {
     this.#lanes = Array.from({ length: lanes }, () => Promise.resolve());
-    this.#pause = interruptionPoint(signal);
+    this.#yieldTurn = interruptionPoint(signal);
   }
 
   /**
@@ -25,7 +25,7 @@ export class ReadQueue {
     const work = async (earlier: Promise<void> | undefined): Promise<void> => {
       await earlier;
       for (const range of waiting) {
-        await this.#pause();
+        await this.#yieldTurn();
         if (this.#failure !== undefined) return;
         await read(range);
       }

@@ -3,9 +3,9 @@
  */
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
+import type { DiskPiece } from "../targets/target-reader.ts";
 import { digestDiffers } from "../../formats/archives/ova-package.ts";
 import { readPieces } from "../engine/disk-reader.ts";
-import type { DiskPiece } from "../engine/disk-reader.ts";
 import { piecesOf } from "../targets/range-set.ts";
 import type { LateManifest } from "../unwrap/manifest-check.ts";
 import { readBack, withProgress } from "./read-back.ts";

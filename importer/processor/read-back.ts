@@ -1,7 +1,7 @@
 /**
  * Reads the finished disk for a check, which may take longer than the import did.
  */
-import type { DiskPiece } from "../engine/disk-reader.ts";
+import type { DiskPiece } from "../targets/target-reader.ts";
 import { interruptible } from "../system/event-loop-yielder.ts";
 import { readTarget } from "../targets/target-reader.ts";
 import type { Context } from "./state.ts";

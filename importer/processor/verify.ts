@@ -14,7 +14,8 @@ import type { Context, ImageFile, StateOf } from "./state.ts";
 
 /** Called after the flush. @throws TargetError TARGET_IO at the first difference */
 export async function verifyTarget(context: Context, state: StateOf<"resized">): Promise<void> {
-  const [{ input, output }, size] = [state, verifiedSize(state)];
+  const { input, output } = state;
+  const size = verifiedSize(state);
   if (output.sums !== undefined) await compareWithSums(context, output.sums, size);
   else if (input.secondReading !== undefined) await compareWithImage(context, input.secondReading, size);
   else throw new Error("nothing to verify the target against");

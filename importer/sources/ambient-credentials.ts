@@ -3,7 +3,7 @@
  * because a public image does not need them.
  */
 import { SourceError } from "../errors.ts";
-import { pause, systemClock } from "../http/timing/clock.ts";
+import { sleep, systemClock } from "../http/timing/clock.ts";
 import { retryDelayMs } from "../http/timing/retry-delay.ts";
 import { trace } from "../system/trace.ts";
 import type { Source } from "./source.ts";
@@ -33,7 +33,7 @@ export async function withAmbientCredentials<C, S extends Source>(
       return { ...source, warnings: () => [warning, ...(source.warnings?.() ?? [])] };
     }
     if (found.context.transient !== true || lookup === MAX_LOOKUPS) throw found;
-    await pause(retryDelayMs(lookup, systemClock.random(), undefined), systemClock, signal);
+    await sleep(retryDelayMs(lookup, systemClock.random(), undefined), systemClock, signal);
   }
 }
 

@@ -24,11 +24,11 @@ export class EventLoopYielder {
 
 /** Lets a long synchronous iteration be cancelled and share the event loop. @throws Interrupted */
 export async function* interruptible<T>(items: Iterable<T> | AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
-  const pause = interruptionPoint(signal);
+  const yieldTurn = interruptionPoint(signal);
   throwIfInterrupted(signal);
   for await (const item of items) {
     yield item;
-    await pause();
+    await yieldTurn();
   }
 }
 

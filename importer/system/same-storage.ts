@@ -6,6 +6,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { orUndefined } from "../../formats/helpers/or-undefined.ts";
 import { deviceFolder, deviceNumber } from "./kernel.ts";
 import { absolutePath, osPath } from "./os-path.ts";
 
@@ -73,11 +74,7 @@ function devicesBelow(folder: string): string[] {
 }
 
 function readOrNothing(file: string): string | undefined {
-  try {
-    return fs.readFileSync(osPath(file), "utf8").replace(/\n$/, "");
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => fs.readFileSync(osPath(file), "utf8").replace(/\n$/, ""));
 }
 
 function statOrNothing(name: string): fs.BigIntStats | undefined {

@@ -1,6 +1,7 @@
 /**
  * A set of byte ranges, kept sorted and merged. Changes in ascending order are the cheapest.
  */
+import { partitionPoint } from "../../formats/helpers/partition-point.ts";
 
 export type Range = readonly [start: number, end: number];
 
@@ -59,13 +60,7 @@ export class RangeSet {
   }
 
   #countBelow(offset: number): number {
-    let [low, high] = [0, this.#bounds.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#bounds[middle] ?? 0) < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#bounds.length, (index) => (this.#bounds[index] ?? 0) < offset);
   }
 }
 

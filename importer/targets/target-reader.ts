@@ -8,7 +8,7 @@ import { TargetError } from "../errors.ts";
 import type { Target } from "./target.ts";
 
 /** A piece of the disk, all zeros if `bytes` is undefined. The bytes are valid until the next piece is requested. */
-export interface TargetPiece {
+export interface DiskPiece {
   readonly offset: number;
   readonly length: number;
   readonly bytes: Uint8Array | undefined;
@@ -21,7 +21,7 @@ const PIECE_LENGTH = MIB;
  * @param buffer for a caller with many ranges, whose buffers would be collected late
  * @throws TargetError TARGET_IO where the target ends before `size`, or cannot be read
  */
-export function* readTarget(target: Target, size: number, start = 0, buffer?: Buffer): Generator<TargetPiece> {
+export function* readTarget(target: Target, size: number, start = 0, buffer?: Buffer): Generator<DiskPiece> {
   let offset = start;
   while (offset < size) {
     const dataStart = Math.min(size, target.nextData(offset));

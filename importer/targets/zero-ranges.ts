@@ -187,15 +187,15 @@ export class ZeroRanges {
     onStep: (step: T) => void,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const pause = async (): Promise<void> => {
+    const yieldTurn = async (): Promise<void> => {
       await nextTurn();
       if (this.#isClosed || signal?.aborted === true) throw new Interrupted();
     };
     const work = async (): Promise<void> => {
-      await pause();
+      await yieldTurn();
       for await (const step of steps) {
         onStep(step);
-        await pause();
+        await yieldTurn();
       }
       // Wait until the zeros are written, or they could overwrite data that a stream or an overlay writes here later.
       await this.#zeroing.drain();

@@ -23,7 +23,7 @@ import { StreamedVmdks } from "./streamed-vmdks.ts";
 import { tarEntries } from "./tar-entries.ts";
 
 export interface MemberStreamOptions
-  extends Partial<Omit<ArchiveContext, "pause">>, Pick<WalkOptions, "configuration" | "onDescriptor"> {
+  extends Partial<Omit<ArchiveContext, "yieldTurn">>, Pick<WalkOptions, "configuration" | "onDescriptor"> {
   /** The user declared the disk to be raw, so a member is accepted even if it starts like a known document type. */
   readonly isRaw?: boolean;
   /**

@@ -68,7 +68,7 @@ export class MemberWalker {
     decoding: DecodeOptions,
   ) {
     this.choice = new MemberChoice({ member, usedMember, configuration, hash: hashBytes });
-    const entries = list({ decoding, pause: () => this.#pause() }, (link) => this.choice.links.add(link));
+    const entries = list({ decoding, yieldTurn: () => this.#yieldTurn() }, (link) => this.choice.links.add(link));
     this.#entries = withJoinedChunks(entries, this.choice);
     this.#decoding = decoding;
     this.#onDescriptor = onDescriptor;
@@ -82,7 +82,7 @@ export class MemberWalker {
     this.#current = this.#peeked = undefined;
     for (;;) {
       const step = await this.#entries.next();
-      await this.#pause();
+      await this.#yieldTurn();
       if (step.done === true) return undefined;
       const entry = step.value;
       if (entry.isProgram === true && !this.#isNamed) continue;
@@ -139,7 +139,7 @@ export class MemberWalker {
     await this.#current?.close();
   }
 
-  async #pause(): Promise<void> {
+  async #yieldTurn(): Promise<void> {
     await (++this.#pauses % PAUSES_PER_YIELD === 0 ? nextTurn() : this.#yielder.due());
     if (this.#isClosed) throw new Interrupted();
   }

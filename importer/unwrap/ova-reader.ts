@@ -94,7 +94,7 @@ export class OvaReader {
     const passed: string[] = [];
     let inner: string | undefined;
     for await (const entry of withJoinedChunks(await this.#openArchive(stream), this.#ova)) {
-      await this.#input.pause();
+      await this.#input.yieldTurn();
       const { name, size } = entry.member;
       if (MACOS_METADATA.test(name)) continue;
       if (inner !== undefined) {
@@ -151,7 +151,7 @@ export class OvaReader {
     const inner: string[] = [];
     try {
       for await (const entry of entries) {
-        await this.#input.pause();
+        await this.#input.yieldTurn();
         const { name } = entry.member;
         if (MACOS_METADATA.test(name)) continue;
         if (isDescriptor(name) || isManifest(name)) await this.#learn(entry);
@@ -195,7 +195,7 @@ export class OvaReader {
       return count;
     };
     yield { drives, size: entry.member.size, content: withRead({ readSparse: read, close: () => undefined }) };
-    for (const rest = new Uint8Array(HEAD_LENGTH); (await read(rest)) !== 0;) await this.#input.pause();
+    for (const rest = new Uint8Array(HEAD_LENGTH); (await read(rest)) !== 0;) await this.#input.yieldTurn();
     await stored.close();
     this.#ova.markRead(drives, { name, size, digests: digests.finish() });
   }

@@ -60,9 +60,12 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions, WalkOptions
 }
 
 /**
- * Gives random access to a streamed source, to read an archive's index. Returns undefined if that is not possible. If
- * `need` is `required`, the running download may be closed to make way for range requests; otherwise it stays open.
- * With `free`, no request is made.
+ * Gives random access to a streamed source, to read an archive's index. Returns undefined if that is not possible.
+ * `need` says what it may cost:
+ * - `free`: no request, so only a local file has it
+ * - `optional`: range requests beside the download, if the file has a validator
+ * - `preferred`: the same without a validator; after a transient failure it becomes `required`
+ * - `required`: the running download may be closed to make way for range requests
  */
 export type OpenIndex = (need: "required" | "preferred" | "optional" | "free") => Promise<RandomAccess | undefined>;
 

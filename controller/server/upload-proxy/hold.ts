@@ -27,7 +27,7 @@ interface Delivery<To> {
 }
 
 /** Repeats the delivery for at most `waitMs`, but gives up on a worker that stays ready and cannot be reached. */
-export async function holdRequest<To extends { readonly host: string }>(
+export async function waitForWorker<To extends { readonly host: string }>(
   { locate, deliver }: Delivery<To>,
   waitMs: number,
   signal: AbortSignal,

@@ -28,7 +28,7 @@ import type { CredentialPaths } from "./credentials.ts";
 import { authenticate, findDestination } from "./destination.ts";
 import type { Destination } from "./destination.ts";
 import { REQUEST_HEADERS, RESPONSE_HEADERS, forward } from "./forward.ts";
-import { holdRequest } from "./hold.ts";
+import { waitForWorker } from "./hold.ts";
 import { uploadPage } from "./page.ts";
 import { createProxyMetrics } from "./proxy-metrics.ts";
 import { refusalEvent } from "./refusal-event.ts";
@@ -175,7 +175,7 @@ class UploadProxy {
       if (event !== undefined) await this.#events.write(event, 0);
     };
     try {
-      await holdRequest({ locate, deliver }, workerWait * 1000, gone.signal);
+      await waitForWorker({ locate, deliver }, workerWait * 1000, gone.signal);
     } catch (error) {
       if (gone.signal.aborted) return log.info("the client disconnected", fields);
       const refusal = error instanceof HttpError ? error : new HttpError(503, "the PVC cannot be read");

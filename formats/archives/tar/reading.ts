@@ -1,18 +1,14 @@
 /**
- * Read helpers for the archive walk. `Reading` is like `Parsing`, but its input type includes the `undefined` that the
- * walk receives after a member. Truncation is reported here, so it is FORMAT_CORRUPT with every driver.
+ * Read helpers for the archive walk. Truncation is reported here, so it is FORMAT_CORRUPT with every driver.
  */
-import type { Need } from "../../disk-format.ts";
+import type { Asking } from "../../parsing/ask.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
-
-/** A part of the walk that requests bytes and yields no member. */
-export type Reading<T> = Generator<Need, T, Uint8Array | undefined>;
 
 /** Long headers are requested in pieces of this size. */
 const STEP = 1024 * 1024;
 
 /** Up to `length` bytes: fewer only at the end of the archive. Valid until the next yield. */
-export function* readUpTo(offset: number, length: number): Reading<Uint8Array> {
+export function* readUpTo(offset: number, length: number): Asking<Uint8Array> {
   const bytes = yield { offset, length, shortAtEnd: true };
   if (bytes === undefined) throw new Error("a Need was not answered");
   return bytes;
@@ -24,7 +20,7 @@ export function* readUpTo(offset: number, length: number): Reading<Uint8Array> {
  * @param what names the structure in the message
  * @throws FormatError FORMAT_CORRUPT if the archive is truncated
  */
-export function* readCopy(offset: number, length: number, what: string): Reading<Uint8Array> {
+export function* readCopy(offset: number, length: number, what: string): Asking<Uint8Array> {
   const copy = new Uint8Array(length);
   for (let at = 0; at < length; at += STEP) {
     const asked = Math.min(STEP, length - at);

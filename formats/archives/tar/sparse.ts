@@ -5,6 +5,7 @@
  * - pax 0.0 and 0.1: records in the pax header.
  * - pax 1.0: decimal lines at the start of the content, padded to a block and counted in the member's size.
  */
+import type { Asking } from "../../parsing/ask.ts";
 import { alignUp } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { MemberExtents } from "../archive.ts";
@@ -12,7 +13,6 @@ import { parseDecimal, parseDecimalText } from "./decimal.ts";
 import { BLOCK, readNumber } from "./header.ts";
 import type { PaxKey, PaxRecords } from "./pax.ts";
 import { endsInside, readUpTo } from "./reading.ts";
-import type { Reading } from "./reading.ts";
 import { MAX_SPARSE_ENTRIES, SparseMap, tooManyEntries } from "./sparse-map.ts";
 
 export interface SparseContent {
@@ -40,7 +40,7 @@ const ENTRY_LENGTH = 24; // offset and length, 12 bytes each
  * @param header the member's header block, in a copy
  * @throws FormatError FORMAT_CORRUPT, FORMAT_OUT_OF_BOUNDS
  */
-export function* readOldGnu(header: Uint8Array, stored: StoredContent): Reading<SparseContent> {
+export function* readOldGnu(header: Uint8Array, stored: StoredContent): Asking<SparseContent> {
   const map = new SparseMap();
   const size = readNumber(header, REAL_SIZE, `the real size in the tar header at ${stored.offset - BLOCK}`);
   let dataOffset = stored.offset;
@@ -70,7 +70,7 @@ function addEntries(map: SparseMap, block: Uint8Array, layout: typeof HEADER_ENT
  * @returns undefined if the records do not make the member a sparse one
  * @throws FormatError FORMAT_CORRUPT, FORMAT_OUT_OF_BOUNDS, FORMAT_UNSUPPORTED for a version above 1.0
  */
-export function* readPaxSparse(pax: PaxRecords, stored: StoredContent): Reading<SparseContent | undefined> {
+export function* readPaxSparse(pax: PaxRecords, stored: StoredContent): Asking<SparseContent | undefined> {
   const major = numberOf(pax, "GNU.sparse.major");
   const minor = numberOf(pax, "GNU.sparse.minor");
   const size = numberOf(pax, "GNU.sparse.realsize") ?? numberOf(pax, "GNU.sparse.size");
@@ -118,7 +118,7 @@ const MAX_STEP = 1024 * 1024;
  * This must not read into the member's data. So each read covers only the blocks that the remaining numbers occupy at
  * minimum (one digit and a newline each).
  */
-function* readMapInContent(stored: StoredContent): Reading<{ readonly map: SparseMap; readonly length: number }> {
+function* readMapInContent(stored: StoredContent): Asking<{ readonly map: SparseMap; readonly length: number }> {
   const map = new SparseMap();
   let owed: number | undefined; // numbers after the count; undefined before the count is known
   let offsetOfEntry: number | undefined;

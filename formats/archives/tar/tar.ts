@@ -8,6 +8,7 @@
  *
  * Headers cannot reveal a truncated member, so drivers check for that (member-end.ts).
  */
+import type { Asking } from "../../parsing/ask.ts";
 import { alignUp, isZero } from "../../helpers/bytes.ts";
 import type { Need } from "../../disk-format.ts";
 import { FormatError } from "../../errors.ts";
@@ -18,7 +19,6 @@ import { MAX_PAX_LENGTH, mergePax, NO_RECORDS, parsePax } from "./pax.ts";
 import type { PaxRecords } from "./pax.ts";
 import { parseDecimalText } from "./decimal.ts";
 import { endsInside, readCopy, readUpTo } from "./reading.ts";
-import type { Reading } from "./reading.ts";
 import { readOldGnu, readPaxSparse } from "./sparse.ts";
 import type { SparseContent } from "./sparse.ts";
 
@@ -132,7 +132,7 @@ interface Pending {
 }
 
 /** Returns a copy of the header block, or undefined at the end of the archive. */
-function* readHeaderBlock(offset: number): Reading<Uint8Array | undefined> {
+function* readHeaderBlock(offset: number): Asking<Uint8Array | undefined> {
   const block = (yield* readUpTo(offset, BLOCK)).slice();
   if (block.length === 0) return undefined;
   if (block.length < BLOCK) throw endsInside(offset + block.length, "a header");
@@ -149,12 +149,12 @@ function* readHeaderBlock(offset: number): Reading<Uint8Array | undefined> {
   );
 }
 
-function* readPax(content: number, header: TarHeader): Reading<PaxRecords> {
+function* readPax(content: number, header: TarHeader): Asking<PaxRecords> {
   checkLength(header.size, MAX_PAX_LENGTH, "pax header", content);
   return parsePax(yield* readCopy(content, header.size, "a pax header"), content);
 }
 
-function* readLongName(content: number, header: TarHeader): Reading<string> {
+function* readLongName(content: number, header: TarHeader): Asking<string> {
   checkLength(header.size, MAX_LONG_NAME, "long name", content);
   return textToNul(yield* readCopy(content, header.size, "a long name"));
 }
@@ -195,7 +195,7 @@ function kindOf(header: TarHeader): TarKind {
   return KINDS[header.type] ?? (REGULAR.includes(header.type) ? "folder" : "other");
 }
 
-function* readContent(block: Uint8Array, header: TarHeader, offset: number, pax: PaxRecords): Reading<SparseContent> {
+function* readContent(block: Uint8Array, header: TarHeader, offset: number, pax: PaxRecords): Asking<SparseContent> {
   const size = storedSize(header, pax);
   checkOffset(offset + size, offset - BLOCK);
   if (header.type === "S") return yield* readOldGnu(block, { offset, size });
@@ -209,7 +209,7 @@ function* readContent(block: Uint8Array, header: TarHeader, offset: number, pax:
  * Skips an entry and returns its end. It reads the last byte, because drivers cannot check skipped entries for
  * truncation.
  */
-function* passOver(header: TarHeader, content: number, pax: PaxRecords): Reading<number> {
+function* passOver(header: TarHeader, content: number, pax: PaxRecords): Asking<number> {
   if (WITHOUT_CONTENT.includes(header.type)) return content;
   const size = storedSize(header, pax);
   checkOffset(content + size, content - BLOCK);

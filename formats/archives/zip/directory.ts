@@ -45,7 +45,7 @@ export async function sizeOfOnlyMember(file: SeekableFile): Promise<number | und
   try {
     const { start, count } = await locateDirectory(file);
     if (count !== 1) return undefined;
-    const reader = ArchiveReader.ofFile("zip", file, { pause: () => Promise.resolve() });
+    const reader = ArchiveReader.ofFile("zip", file, { yieldTurn: () => Promise.resolve() });
     await reader.skipTo(start);
     return (await readCentralHeader(reader)).size;
   } catch (error) {

@@ -127,9 +127,9 @@ function decodeLzma(input: ByteStream, options: DecodeOptions, size: number | un
 }
 
 /** @param seen the fingerprints of the local headers */
-async function checkDirectory(reader: ArchiveReader, seen: Set<string>, { pause }: IndexContext): Promise<void> {
+async function checkDirectory(reader: ArchiveReader, seen: Set<string>, { yieldTurn }: IndexContext): Promise<void> {
   while (await comesNext(reader, CENTRAL_HEADER)) {
-    await pause();
+    await yieldTurn();
     const member = await readCentralHeader(reader);
     if (!seen.delete(fingerprint(member))) {
       throw corruptData("zip", `the central directory does not match the local header of ${quoted(member.name)}`);

@@ -137,7 +137,7 @@ function readerOf(
   output: DiskDirectory,
 ): OvaReader {
   const yielder = new EventLoopYielder();
-  const pause = async (): Promise<void> => {
+  const yieldTurn = async (): Promise<void> => {
     await yielder.due();
     throwIfInterrupted(signal);
   };
@@ -145,7 +145,7 @@ function readerOf(
     name,
     file,
     resources,
-    pause,
+    yieldTurn,
     configuration,
     decoding,
     openIndex: download?.openRandomAccess.bind(download),

@@ -16,7 +16,7 @@ import type { Download, Reading } from "../download.ts";
 import { versionStamp } from "../version-stamp.ts";
 import { BLOCK, CopyFile, SYNC_INTERVAL } from "./copy-file.ts";
 import { ReplayStream } from "./replay-stream.ts";
-import { MIN_PAUSE, Room } from "./room.ts";
+import { CHECK_INTERVAL, Room } from "./room.ts";
 
 export const OTHER_SOURCE = "it was saved for a different URL, checksum or version of the file";
 
@@ -95,7 +95,7 @@ export class DownloadCopy {
     const file = this.#file;
     this.#keptBytes = file?.length ?? 0;
     if (this.#keptBytes > 0) this.#note("RESUMED", `kept ${this.#keptBytes} bytes of the download from an earlier run`);
-    this.#watch = file && setInterval(() => void this.makeRoom(), MIN_PAUSE.ms).unref();
+    this.#watch = file && setInterval(() => void this.makeRoom(), CHECK_INTERVAL.ms).unref();
     return new ReplayStream(
       {
         read: (block, offset) => file === this.#file && this.#replay(block, offset),
@@ -217,7 +217,7 @@ export class DownloadCopy {
     if (file !== this.#file) return;
     // The disk may lie gigabytes into an archive. That progress is worth keeping too, though nothing was written yet.
     if (file.isDraft && (file.length === SYNC_INTERVAL || !this.exists)) this.begin();
-    if (file.length % MIN_PAUSE.bytes === 0) await this.pendingWrites.track(this.makeRoom());
+    if (file.length % CHECK_INTERVAL.bytes === 0) await this.pendingWrites.track(this.makeRoom());
   }
 
   #guarded(action: () => void): void {

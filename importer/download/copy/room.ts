@@ -13,10 +13,10 @@ const SPARE_SPACE = 64 * MIB;
 const SPARE_MEMORY = 256 * MIB;
 
 /** Room is checked by time too, because a few downloaded bytes can expand to many on the disk. */
-export const MIN_PAUSE = { bytes: 4 * MIB, ms: 50 };
-/** The pause grows by MIN_PAUSE for each such amount of room, up to MAX_PAUSES times. */
-const ROOM_PER_PAUSE = 128 * MIB;
-const MAX_PAUSES = 40;
+export const CHECK_INTERVAL = { bytes: 4 * MIB, ms: 50 };
+/** The interval grows by CHECK_INTERVAL for each such amount of room, up to MAX_INTERVALS times. */
+const ROOM_PER_INTERVAL = 128 * MIB;
+const MAX_INTERVALS = 40;
 /** On slow storage, timed checks take at most this share of the time. */
 const MAX_SHARE = 0.05;
 
@@ -39,18 +39,18 @@ export class Room {
     const started = performance.now();
     if (needed === 0 && length < this.#due.length && started < this.#due.ms) return undefined;
     // Timed checks must not pile up while the storage pauses.
-    this.#due = { length: length + MIN_PAUSE.bytes, ms: Infinity };
+    this.#due = { length: length + CHECK_INTERVAL.bytes, ms: Infinity };
     const { free, total } = await filesystemInBackground(this.#folder);
     // Infinity means that the files are not in memory, which cannot change.
     if (this.#memory !== Infinity) this.#memory = memoryForFiles(this.#folder);
     const space = total > 0 ? free - needed - SPARE_SPACE : Infinity;
     const room = Math.min(space, this.#memory - needed - SPARE_MEMORY);
     if (room < 0) return space < 0 ? "space" : "memory";
-    const pauses = Math.min(MAX_PAUSES, room / ROOM_PER_PAUSE);
+    const intervals = Math.min(MAX_INTERVALS, room / ROOM_PER_INTERVAL);
     const leastMs = this.#memory === Infinity ? (performance.now() - started) / MAX_SHARE : 0;
     this.#due = {
-      length: length + Math.max(1, pauses) * MIN_PAUSE.bytes,
-      ms: started + Math.max(leastMs, pauses * MIN_PAUSE.ms),
+      length: length + Math.max(1, intervals) * CHECK_INTERVAL.bytes,
+      ms: started + Math.max(leastMs, intervals * CHECK_INTERVAL.ms),
     };
     return undefined;
   }

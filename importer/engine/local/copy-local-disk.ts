@@ -25,7 +25,7 @@ export async function copyLocalDisk(
   outlet: DiskOutlet,
   options: ReadOptions,
 ): Promise<void> {
-  const pause = interruptionPoint(options.signal);
+  const yieldTurn = interruptionPoint(options.signal);
   const runLength = runLengthOf(file);
   const planner = new JobPlanner(file.size, runLength);
   const reader = new JobReader(file, outlet, options);
@@ -43,7 +43,7 @@ export async function copyLocalDisk(
     for (const extent of extents) {
       for (const part of holes.split(extent)) {
         if (planner.isFull && needsTotal) {
-          outlet.expect?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, pause)));
+          outlet.expect?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, yieldTurn)));
           needsTotal = false;
         }
         if (planner.isFull) await runBatch();
@@ -54,7 +54,7 @@ export async function copyLocalDisk(
     }
     await outlet.settle();
     // A stretch of the disk without data starts no job, so nothing above has yielded to the event loop.
-    await pause();
+    await yieldTurn();
   }
   await runBatch();
 }

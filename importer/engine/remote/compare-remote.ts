@@ -4,6 +4,7 @@
  * The image is downloaded as for a conversion, in file order, and each job is compared instead of written. Once a
  * difference is found, only the jobs that could hold an earlier difference are still downloaded.
  */
+import type { DiskPiece } from "../../targets/target-reader.ts";
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
@@ -15,7 +16,7 @@ import type { RandomAccess } from "../../io/random-access.ts";
 import { EventLoopYielder, interruptible } from "../../system/event-loop-yielder.ts";
 import type { CopyOutlet } from "../disk-outlet.ts";
 import { ExtentReader } from "../disk-reader.ts";
-import type { DiskPiece, DiskReader } from "../disk-reader.ts";
+import type { DiskReader } from "../disk-reader.ts";
 import { firstDifference } from "../first-difference.ts";
 import { ITEM, ITEM_FIELDS, itemExtent, itemField } from "../jobs/job.ts";
 import type { Job } from "../jobs/job.ts";

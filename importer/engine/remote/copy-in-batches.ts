@@ -21,18 +21,18 @@ export async function copyInBatches(
   outlet: CopyOutlet,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const pause = interruptionPoint(signal);
+  const yieldTurn = interruptionPoint(signal);
   const planner = new JobPlanner(file.size, REMOTE_RUN_LENGTH);
   const download = new JobDownload(downloader, outlet);
   const holes = dataRanges(file, outlet.minHoleLength);
   for await (const extents of extentsAhead(image, file)) {
     for (const part of extents.values().flatMap((extent) => holes.split(extent))) {
-      if (planner.isFull) await download.run(planner.jobs(), pause);
+      if (planner.isFull) await download.run(planner.jobs(), yieldTurn);
       const data = routeExtent(part, outlet);
       if (data !== undefined) planner.add(data);
     }
     await outlet.settle();
-    await pause();
+    await yieldTurn();
   }
-  await download.run(planner.jobs(), pause);
+  await download.run(planner.jobs(), yieldTurn);
 }

@@ -22,7 +22,7 @@ export class RemoteCopier {
   readonly #file: RandomAccess;
   readonly #network: Network;
   readonly #outlet: CopyOutlet;
-  readonly #pause: () => Promise<void>;
+  readonly #yieldTurn: () => Promise<void>;
   readonly #sweep: FileSweep;
   /** Total length of the data extents seen so far: on the virtual disk, and as stored in the image file. */
   #diskBytes = 0;
@@ -35,8 +35,8 @@ export class RemoteCopier {
     this.#network = { downloader, cache };
     this.#file = file;
     this.#outlet = outlet;
-    this.#pause = interruptionPoint(signal);
-    this.#sweep = new FileSweep(file.size, (jobs) => download.run(jobs, this.#pause));
+    this.#yieldTurn = interruptionPoint(signal);
+    this.#sweep = new FileSweep(file.size, (jobs) => download.run(jobs, this.#yieldTurn));
   }
 
   /** Resolves once all jobs are submitted. @throws FormatError, SourceError, TargetError */
@@ -54,7 +54,7 @@ export class RemoteCopier {
         this.#outlet.expect?.(this.#diskBytes * Math.max(1, this.#file.size / this.#storedBytes));
       await this.#sweep.settle();
       await this.#outlet.settle();
-      await this.#pause();
+      await this.#yieldTurn();
     }
     await this.#sweep.finish();
   }

@@ -46,16 +46,16 @@ export class JobDownload implements PieceSink<JobPiece> {
 
   /**
    * Resolves once all jobs are submitted.
-   * @param pause lets signals be handled while an earlier run's data is read back from the target
+   * @param yieldTurn lets signals be handled while an earlier run's data is read back from the target
    */
-  async run(jobs: IterableIterator<FileJob>, pause: () => Promise<void>): Promise<void> {
+  async run(jobs: IterableIterator<FileJob>, yieldTurn: () => Promise<void>): Promise<void> {
     await this.#outlet.settle();
     const repeated: JobPiece[] = [];
     while (this.#outlet.ledger?.isReadingBack === true) {
       const next = jobs.next();
       if (next.done === true) break;
       repeated.push(...this.#pieces([next.value]));
-      await pause();
+      await yieldTurn();
     }
     await this.#downloader.download(this.#pieces(jobs, repeated), this);
   }
@@ -111,7 +111,8 @@ export class JobDownload implements PieceSink<JobPiece> {
     const buffer = this.#buffers.take(length);
     const bytes = buffer.subarray(0, length);
     await fill(bytes);
-    const [{ pool }, { items }] = [this.#outlet, job];
+    const { pool } = this.#outlet;
+    const { items } = job;
     pool.counters?.add("bytesRead", length);
     pool.counters?.add("reads", 1);
     const positions = new Uint32Array(items.length / ITEM_FIELDS).map(

@@ -1,7 +1,7 @@
 /**
  * The client's clock and randomness. Tests substitute their own to avoid waiting.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+import { setTimeout as timeout } from "node:timers/promises";
 import { Interrupted } from "../../errors.ts";
 
 export interface Clock {
@@ -20,12 +20,12 @@ export const systemClock: Clock = {
   ticks: () => process.hrtime.bigint(),
   random: () => Math.random(),
   delay: async (ms, signal) => {
-    await sleep(ms, undefined, { signal });
+    await timeout(ms, undefined, { signal });
   },
 };
 
 /** @throws Interrupted */
-export async function pause(ms: number, clock: Clock, signal: AbortSignal): Promise<void> {
+export async function sleep(ms: number, clock: Clock, signal: AbortSignal): Promise<void> {
   try {
     await clock.delay(ms, signal);
   } catch (error) {

@@ -6,7 +6,7 @@ import { setMaxListeners } from "node:events";
 import type { Pace } from "../../io/random-access.ts";
 import type { Throttle } from "../response/body-reader.ts";
 import type { Clock } from "./clock.ts";
-import { pause } from "./clock.ts";
+import { sleep } from "./clock.ts";
 
 /**
  * How much unused time a burst may make up for. Without this, every slightly late timer would lower the
@@ -57,7 +57,7 @@ export class RateLimit {
       take: async (bytes) => {
         const ms = this.reserve(bytes, Number(clock.ticks()) / 1e6);
         // A timer takes at least a millisecond, which would slow down thousands of small reads. The debt stays reserved.
-        if (ms >= 1) await pause(ms, clock, signal);
+        if (ms >= 1) await sleep(ms, clock, signal);
       },
     };
   }

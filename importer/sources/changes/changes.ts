@@ -12,7 +12,7 @@ import { FormatError, REMEDY } from "../../../formats/errors.ts";
 import type { Safeguards } from "../../download/remote-file.ts";
 import { confirmStill, RECENT_MS } from "./still-written.ts";
 import { SourceError } from "../../errors.ts";
-import { pause, systemClock } from "../../http/timing/clock.ts";
+import { sleep, systemClock } from "../../http/timing/clock.ts";
 import { reopenWhenStable, STABLE_MS } from "./reopen-when-stable.ts";
 import type { Source } from "../source.ts";
 
@@ -117,5 +117,5 @@ export async function confirmDamaged(
 }
 
 async function wait(ms: number, signal: AbortSignal): Promise<void> {
-  if (ms > 0) await pause(ms, systemClock, signal);
+  if (ms > 0) await sleep(ms, systemClock, signal);
 }

@@ -4,7 +4,7 @@
 import { SourceError } from "../../errors.ts";
 import type { HttpClient, HttpResponse } from "../../http/http-client.ts";
 import type { SourceLocation } from "../../http/request/source-location.ts";
-import { pause } from "../../http/timing/clock.ts";
+import { sleep } from "../../http/timing/clock.ts";
 import { trace } from "../../system/trace.ts";
 import { changed, RANGE_STATUSES, showsChange } from "../../download/continuation.ts";
 import type { Download } from "../../download/download.ts";
@@ -43,7 +43,7 @@ export async function confirmStill(
   const waitMs = quietMs - Math.max(0, age) - (client.clock.now() - openedMs);
   const { outage } = client.options;
   if (outage !== undefined && waitMs > SILENT_MS) outage.waitingFor = "the source to stop changing";
-  if (waitMs > 0) await pause(waitMs, client.clock, signal);
+  if (waitMs > 0) await sleep(waitMs, client.clock, signal);
   if (outage !== undefined) outage.waitingFor = undefined;
   const location = file.location.copy();
   const response = await requestFirstByte(client, location, signal);

@@ -10,7 +10,7 @@ import type { Warning } from "../../../formats/disk-format.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
-import { pause, systemClock } from "../../http/timing/clock.ts";
+import { sleep, systemClock } from "../../http/timing/clock.ts";
 import type { Clock } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
 import { plainText } from "../../network/redact.ts";
@@ -161,7 +161,7 @@ class ImageioSource implements Source {
     while (!signal.aborted) {
       const before = disk.fetched?.();
       try {
-        await pause(KEEP_ALIVE_MS, clock, signal);
+        await sleep(KEEP_ALIVE_MS, clock, signal);
         if (before !== undefined && disk.fetched?.() !== before) continue;
         await transfer.extend();
         await disk.touch?.();

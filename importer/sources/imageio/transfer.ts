@@ -4,7 +4,7 @@
  */
 import type { Warning } from "../../../formats/disk-format.ts";
 import { SourceError } from "../../errors.ts";
-import { pause } from "../../http/timing/clock.ts";
+import { sleep } from "../../http/timing/clock.ts";
 import type { Clock } from "../../http/timing/clock.ts";
 import type { TransferState } from "./engine-response.ts";
 import type { OvirtEngine } from "./engine-api.ts";
@@ -70,7 +70,7 @@ async function makeTransfer(
   for (;;) {
     const made = await engine.createTransfer(diskId);
     if (made !== "locked") return made;
-    await pause(LOCKED_MS, clock, signal);
+    await sleep(LOCKED_MS, clock, signal);
   }
 }
 
@@ -82,7 +82,7 @@ async function readyUrls(
 ): Promise<readonly string[]> {
   let state: TransferState | undefined = made;
   while (state?.phase === "initializing") {
-    await pause(INITIALIZING_MS, clock, signal);
+    await sleep(INITIALIZING_MS, clock, signal);
     state = await engine.transfer(made.id, { signal });
   }
   if (state?.phase === "transferring" && state.urls.length > 0) return state.urls;

@@ -10,7 +10,7 @@ import { children, childText, textOf } from "../../../formats/archives/xml.ts";
 import type { XmlNode } from "../../../formats/archives/xml.ts";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError } from "../../errors.ts";
-import { pause } from "../../http/timing/clock.ts";
+import { sleep } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
 import { parseThumbprint } from "../../network/thumbprint.ts";
 import type { VirtualDisk } from "./disks.ts";
@@ -97,7 +97,7 @@ export class ExportLease {
       const state = textOf(values.get("state") ?? {});
       if (state === "ready") return values.get("info") ?? {};
       if (state !== "initializing") throw this.#session.failure("the export", localizedFault(values.get("error")));
-      await pause(POLL_MS, this.#session.clock, signal);
+      await sleep(POLL_MS, this.#session.clock, signal);
     }
     throw new SourceError("SOURCE_UNAVAILABLE", `${this.#name} did not start in ${(MAX_POLLS * POLL_MS) / 1000} s`, {
       remedy: "Check the VM's tasks in vSphere.",
@@ -132,7 +132,7 @@ export class ExportLease {
     const intervalMs = Math.min(MAX_REPORT_INTERVAL_MS, (timeoutSeconds * 1000) / REPORTS_PER_TIMEOUT);
     while (!signal.aborted) {
       try {
-        await pause(intervalMs, this.#session.clock, signal);
+        await sleep(intervalMs, this.#session.clock, signal);
         const percent = String(percentDone());
         await this.#session.call("HttpNfcLeaseProgress", this.#reference, { percent }, { signal, isOfSession: true });
       } catch {

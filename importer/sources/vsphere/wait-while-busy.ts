@@ -3,7 +3,7 @@
  * disk of the same VM is being imported at the same time.
  */
 import { SourceError } from "../../errors.ts";
-import { pause } from "../../http/timing/clock.ts";
+import { sleep } from "../../http/timing/clock.ts";
 import { retryDelayMs } from "../../http/timing/retry-delay.ts";
 import type { SessionScope } from "./session-scope.ts";
 import { faultType } from "./session.ts";
@@ -22,7 +22,7 @@ export async function waitWhileBusy<T>({ session, signal }: SessionScope, work: 
         if (awaited === undefined || outage === undefined) throw error;
         if (Number(clock.ticks() - started) / 1e6 >= outage.limitMs) throw error;
         outage.waitingFor = awaited;
-        await pause(retryDelayMs(attempt, clock.random(), undefined), clock, signal);
+        await sleep(retryDelayMs(attempt, clock.random(), undefined), clock, signal);
       }
     }
   } finally {

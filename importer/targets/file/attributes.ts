@@ -4,6 +4,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { orUndefined } from "../../../formats/helpers/or-undefined.ts";
 import { filesystemAt } from "../../system/filesystem.ts";
 import { readAttributes, setExtentSizeHint, setNocow } from "../../system/inode-attributes.ts";
 import type { InodeAttributes } from "../../system/inode-attributes.ts";
@@ -123,14 +124,5 @@ function attributesAt(
     return { ...readAttributes(fd, kernel), space: fs.fstatSync(fd).blocks * 512 };
   } finally {
     fs.closeSync(fd);
-  }
-}
-
-/** No import fails because its attributes cannot be chosen. */
-function orUndefined<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
   }
 }

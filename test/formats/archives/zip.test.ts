@@ -60,7 +60,7 @@ async function lengthsIn(archive: Buffer): Promise<number[]> {
   const context = {
     decoding: DEFAULT_DECODING,
     randomAccess: () => Promise.resolve(undefined),
-    pause: () => Promise.resolve(),
+    yieldTurn: () => Promise.resolve(),
   };
   const [lengths, into] = [[] as number[], Buffer.alloc(1 << 20)];
   for await (const entry of zip.entries(bytesStream(archive), context)) {

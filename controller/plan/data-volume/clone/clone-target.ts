@@ -1,6 +1,7 @@
 /**
  * The target PVC of a clone: its size, and whether the source fits it.
  */
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { filesystemFor, usableSpace } from "../../../../importer/contract/target-size.ts";
 import type { ContentType, DataVolume } from "../../../api/cdi.ts";
 import { describeSource, referencedDataSource, sourceKey } from "../../../api/clone-source.ts";
@@ -22,7 +23,6 @@ import { detectSize } from "./size-detection.ts";
 import { checkPopulated, contentOf, findSource, requestedSource, volumeModeOf } from "./source.ts";
 import type { FoundSource } from "./source.ts";
 
-const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
 
 export interface CloneTarget {

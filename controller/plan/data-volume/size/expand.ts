@@ -2,6 +2,7 @@
  * Expands a finished disk's PVC to its DataVolume's new size, or cancels an expansion that has not happened yet. The
  * disk stays usable if either fails.
  */
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { findCondition } from "../../common/condition-times.ts";
@@ -13,8 +14,6 @@ import { hasOurRequest, loweredSize, raisedSize, recordSize, sizeRecord, sizesOf
 
 export const EXPANSION_FAILED = "ExpansionFailed";
 export const SIZE_KEPT = "SizeKept";
-
-const MIB = 1024 * 1024;
 
 /**
  * How often to check whether the class now allows expansion. A change of a class does not requeue finished DataVolumes.

@@ -2,6 +2,7 @@
  * Finds the size for an import that requests none. A pod measures the image, and is kept until the PVC exists, because
  * its status holds the result.
  */
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { filesystemFor } from "../../../../importer/contract/target-size.ts";
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
@@ -26,8 +27,6 @@ import { isCorrected, replaceFailedPod } from "../worker/pod-lifecycle.ts";
 import { WAIT_POLL_MS, waitsForTurn } from "../worker/start-worker.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { findMeasuringPod, measuredRequest, measuringPod, measuringPodName } from "./measuring-pod.ts";
-
-const MIB = 1024 * 1024;
 
 export const SIZE_REMEDY = "Give the DataVolume a size in spec.storage.resources.requests.storage";
 

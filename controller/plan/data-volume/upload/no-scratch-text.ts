@@ -12,7 +12,10 @@ const MAX_NAME_BYTES = 253;
 
 const MAKE_ROOM = `add quota or space, or set a smaller ${ANNOTATIONS.scratchSize}`;
 
-/** It is anchored, because a provisioner's error may quote a quota of another cluster, which no dry run checks. */
+/**
+ * Reasons are stored on pods and PVCs, so these words and those of `yieldReason` are a stored format.
+ * It is anchored, because a provisioner's error may quote a quota of another cluster, which no dry run checks.
+ */
 const ABOUT_QUOTA = /^persistentvolumeclaims "\S+" is forbidden: exceeded quota:|^the disk \S+ needed its quota$/;
 
 /** @param lack what the disk lacks; releases up to 0.11.0 did not record which of the two */

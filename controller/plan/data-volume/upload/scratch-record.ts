@@ -19,7 +19,7 @@ export interface ScratchRecord {
   readonly reason?: string | undefined;
   /** The disk that asks for the room. It writes its name on the scratch PVC. */
   readonly wantedBy?: string | undefined;
-  /** The occasion of the last try to get the PVC back: how that disk had ended, or else ON_SPARE_ROOM. */
+  /** What caused the last try to get the PVC back: `finished` or `deleted` for that disk, or else ON_SPARE_ROOM. */
   readonly retried?: string | undefined;
   /** On the PVC to fill: the client's estimate was refused, so the next worker asks for the default size. */
   readonly isReduced?: boolean;

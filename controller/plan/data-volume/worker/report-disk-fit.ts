@@ -2,6 +2,7 @@
  * Events for a finished disk that does not fit its filesystem, is smaller than requested, or had its holes filled with
  * zeros.
  */
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { SHARED_ADVICE, usableSpace } from "../../../../importer/contract/target-size.ts";
 import type { DiskFit } from "../../../../importer/contract/termination.ts";
 import { THIN_ADVICE } from "../../../../importer/contract/failure-text.ts";
@@ -9,8 +10,6 @@ import type { Claim } from "../../../api/kube.ts";
 import { overheadOf } from "../../common/config-values.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { requestedBytes } from "../target/claim-size.ts";
-
-const MIB = 1024 * 1024;
 
 export function reportDiskFit(draft: DataVolumeDraft, claim: Claim, fit: DiskFit): void {
   const { diskSize, requiredSize, sharedFilesystem = false } = fit;

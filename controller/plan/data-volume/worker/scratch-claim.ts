@@ -2,6 +2,7 @@
  * Builds the scratch PVC for a worker pod. The pod owns the PVC, so both are deleted together. It
  * holds the image file, which is assumed to be no larger than the disk.
  */
+import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import { requiredSpace, usableSpace } from "../../../../importer/contract/target-size.ts";
 import { defined } from "../../../api/defined.ts";
@@ -15,8 +16,6 @@ import { temporaryLabels } from "../../common/own-labels.ts";
 import type { Mount } from "../../common/pod/pod-spec.ts";
 import { foreignMetadata } from "../prime/foreign-metadata.ts";
 import { scratchName } from "./object-name.ts";
-
-const MIB = 1024 * 1024;
 
 export const SCRATCH_VOLUME = "cdi-scratch-vol";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { NoWorker, holdRequest } from "../../../../controller/server/upload-proxy/hold.ts";
+import { NoWorker, waitForWorker } from "../../../../controller/server/upload-proxy/hold.ts";
 
 /** Each try is `<address> <outcome> <seconds that it takes>`; `-` is a PVC that is not ready. */
 async function hold(context, tries: string[], waitSeconds = 45): Promise<[outcome: string, deliveries: number]> {
@@ -20,7 +20,7 @@ async function hold(context, tries: string[], waitSeconds = 45): Promise<[outcom
     now += 1000 * Number(seconds);
     if (outcome !== "taken") throw new NoWorker(outcome as NoWorker["why"], outcome);
   };
-  const held = holdRequest({ locate, deliver }, waitSeconds * 1000, new AbortController().signal);
+  const held = waitForWorker({ locate, deliver }, waitSeconds * 1000, new AbortController().signal);
   return [await held.then(() => "taken").catch(({ message }) => message), deliveries];
 }
 
