@@ -35,7 +35,7 @@ export function tlsProfileOptions(json: string | undefined): TlsProfileOptions {
   if (type === "Modern") return MODERN;
   if (type !== "Custom" || !custom) return INTERMEDIATE;
   const ciphers = knownOf(
-    custom.ciphers,
+    Array.isArray(custom.ciphers) ? custom.ciphers.map(openSslName) : [],
     tls.getCiphers().filter((name) => !name.startsWith("tls_")),
   ).toUpperCase();
   const ecdhCurve = knownOf(custom.groups, GROUPS);
@@ -43,6 +43,19 @@ export function tlsProfileOptions(json: string | undefined): TlsProfileOptions {
     ...(custom.minTLSVersion === "VersionTLS13" || ciphers === "" ? MODERN : { ciphers }),
     ...(ecdhCurve === "" ? {} : { ecdhCurve }),
   };
+}
+
+/**
+ * Translates IANA's name of a TLS 1.2 cipher: TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA is ECDHE-RSA-AES128-SHA.
+ * OpenSSL's cipher lists take only its own names. Other values are returned unchanged.
+ */
+function openSslName(name: unknown): unknown {
+  if (typeof name !== "string" || !/^TLS_(?:ECDHE_ECDSA|ECDHE_RSA|DHE_RSA|RSA)_WITH_/.test(name)) return name;
+  return name
+    .replace(/^TLS_(?:RSA_)?|WITH_|CBC_/g, "")
+    .replace(/AES_(\d+)/, "AES$1")
+    .replace("POLY1305_SHA256", "POLY1305")
+    .replaceAll("_", "-");
 }
 
 /** Returns those of `names` that are known, joined with colons as OpenSSL expects. */

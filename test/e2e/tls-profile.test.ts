@@ -2,10 +2,11 @@
  * tlsSecurityProfile in real handshakes with the upload proxy and the workers.
  */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { TLS_PROFILE_FILE } from "../../importer/contract/tls-profile.ts";
+import { TLS_PROFILE_FILE, tlsProfileOptions } from "../../importer/contract/tls-profile.ts";
 import { startMetricsServer } from "../../importer/worker/metrics-server.ts";
 import { withUploadCluster } from "../support/cluster/upload-cluster.ts";
 import { until } from "../support/process/start-decant.ts";
@@ -28,6 +29,8 @@ describe("a TLS profile", { skip: requireTools("openssl") }, () => {
     [{ type: "Intermediate" }, "gcm x25519 p384"],
     [{ type: "Modern" }, "x25519 p384"],
     [custom({ ciphers: [CBC, "typo"] }), "cbc x25519 p384"],
+    [custom({ ciphers: ["TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA", "TLS_AES_128_GCM_SHA256", 1] }), "cbc x25519 p384"],
+    [custom({ ciphers: ["TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"] }), "gcm x25519 p384"],
     [custom({ ciphers: [CBC], minTLSVersion: "VersionTLS13" }), "x25519 p384"],
     [
       custom({ ciphers: 1, groups: ["secp384r1", "secp256r1", "X25519MLKEM768", "SecP384r1MLKEM1024", "typo"] }),
@@ -49,6 +52,14 @@ describe("a TLS profile", { skip: requireTools("openssl") }, () => {
       assert.equal(admitted.join(" "), expected);
     });
   }
+
+  it("takes IANA's name of every cipher that has a certificate, as OpenSSL lists them", () => {
+    const rows = execFileSync("openssl", ["ciphers", "-stdname", "DEFAULT:!PSK:!SRP"], { encoding: "utf8" });
+    const names = [...rows.matchAll(/^(TLS_\w+_WITH_\w+) +- (\S+)/gm)];
+    assert.ok(names.length >= 20);
+    for (const [, iana, openSsl] of names)
+      assert.equal(tlsProfileOptions(JSON.stringify(custom({ ciphers: [iana] }))).ciphers, openSsl);
+  });
 
   it("applies to a running proxy, an upload worker and a clone's sender", async () => {
     await withUploadCluster(async (cluster) => {
