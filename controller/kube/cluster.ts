@@ -8,6 +8,7 @@ import http from "node:http";
 import https from "node:https";
 import net from "node:net";
 import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { newClusters, newContexts, newUsers } from "@kubernetes/client-node/dist/config_types.js";
 import type { Cluster, User } from "@kubernetes/client-node/dist/config_types.js";
 import { ExecAuth } from "@kubernetes/client-node/dist/exec_auth.js";
@@ -73,12 +74,12 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
       const auth: https.RequestOptions = { headers: given };
       for (const one of authenticators) if (one.isAuthProvider(user)) await one.applyAuthentication(user, auth);
       const headers = { ...headersOf(user), ...given };
-      // The kubelet rewrites a pod's ca.crt when the cluster's CA is rotated.
+      // The kubelet rewrites a pod's ca.crt when the cluster's CA is rotated, and unchanged with each new token.
       const version = fileVersion(cluster.caFile) ?? caVersion;
-      const hasNewCa = version !== caVersion;
-      if (hasNewCa) [fixed, caVersion] = [tlsOf(cluster, user), version];
-      if (agent === undefined || auth.cert !== certificate || hasNewCa) {
-        agent?.destroy();
+      const before = fixed;
+      if (version !== caVersion) [fixed, caVersion] = [tlsOf(cluster, user), version];
+      if (agent === undefined || auth.cert !== certificate || !isDeepStrictEqual(fixed, before)) {
+        if (agent !== undefined) retire(agent);
         certificate = auth.cert;
         const own = auth.cert === undefined ? {} : { cert: auth.cert, key: auth.key };
         agent = await newAgent(isSecure, { ...fixed, ...own }, cluster.proxyUrl);
@@ -87,6 +88,12 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
     },
     close: () => agent?.destroy(),
   };
+}
+
+/** Closes the agent's connections, but lets running calls and watches end first. */
+function retire(agent: http.Agent): void {
+  agent.maxFreeSockets = 0;
+  for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
 }
 
 interface FoundCluster {

@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs from "node:fs";
+import http from "node:http";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { LEASE } from "../../../controller/api/kinds.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
+import { listen } from "../../../importer/contract/upload-http.ts";
 import { makeAuthority, makeIntermediateAuthority } from "../../support/servers/certificates.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
@@ -77,6 +80,38 @@ describe("connect", () => {
           connection.close();
         };
         await withKubeconfig({ token: "t" }, use, { server: origin, "certificate-authority": caFile });
+      });
+    });
+  });
+
+  it("keeps its connections when the CA's file is rewritten, and its running calls when the CA changes", async (t) => {
+    const server = http.createServer();
+    const port = await listen(server, 0);
+    t.after(() => server.close().closeAllConnections());
+    await withTemporaryFolder(async (folder) => {
+      const caFile = path.join(folder, "trusted.pem");
+      const replace = (text: string): void => {
+        fs.writeFileSync(`${caFile}.new`, text);
+        fs.renameSync(`${caFile}.new`, caFile);
+      };
+      replace("old");
+      const use = async (kubeconfig: string): Promise<void> => {
+        const connection = await connect({ kubeconfig, env: {} });
+        const { agent } = await connection.access();
+        const running = new ApiClient(connection).get(LEASE, "lease", "images");
+        const [{ socket }, response] = await once(server, "request");
+        replace("old");
+        assert.equal((await connection.access()).agent, agent);
+        replace("rotated");
+        assert.notEqual((await connection.access()).agent, agent);
+        response.end("{}");
+        assert.deepEqual(await running, {});
+        await once(socket, "end");
+        connection.close();
+      };
+      await withKubeconfig({ token: "t" }, use, {
+        server: `http://127.0.0.1:${port}`,
+        "certificate-authority": caFile,
       });
     });
   });
