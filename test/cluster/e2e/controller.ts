@@ -26,8 +26,11 @@ const CONFIG = "/apis/cdi.kubevirt.io/v1beta1/cdiconfigs/config";
 /** Says of which sources the running one is made: the image's name is always the same. */
 const SOURCES_ANNOTATION = "test.decant/sources";
 export const TOKEN_API = "apiservice/v1beta1.upload.cdi.kubevirt.io";
-/** Both nodes claim all of the machine's cores, so a request buys a fraction of its worth, and workers would starve the webhook. */
-const CPU_REQUEST = "250m";
+/**
+ * Both nodes claim all of the machine's cores, so a request buys a fraction of its worth, and workers would starve the webhook.
+ * It cannot be much more, since the four pods of a rollout and the workers must fit on two nodes of two cores.
+ */
+const CPU_REQUEST = "600m";
 const READY = "180s";
 const LOCK_POLL_MS = 200;
 
