@@ -33,7 +33,8 @@ const CONTROLLER_LAYERS = [
   ["reconcile"],
   ["server"],
   ["crds"],
-  ["doctor", "run.ts"],
+  ["doctor", "lead.ts"],
+  ["run.ts"],
 ];
 
 const NATIVE: Ban = {

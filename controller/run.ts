@@ -1,322 +1,82 @@
 /**
- * Runs the controller: waits for leadership (leader.ts), fills the cache, and reconciles until it is stopped or loses its Lease.
- * The next leader starts from the cluster's state alone.
+ * Runs one replica of the controller. It serves the webhook and the token API from start to end, and meanwhile may lead (lead.ts).
  */
-import { CACHED_KINDS } from "./api/kinds.ts";
-import type { CachedKind } from "./api/kinds.ts";
-import { removeCdiOwner } from "./crds/cdi-owner.ts";
-import { installCrds } from "./crds/install-crds.ts";
 import { ApiClient } from "./kube/api-client.ts";
 import type { CallObserver } from "./kube/api-client.ts";
-import { ClusterCache } from "./kube/cache.ts";
-import type { Connection } from "./kube/cluster.ts";
-import { EventWriter } from "./kube/event-writer.ts";
 import { serveHealth } from "./kube/health.ts";
-import { becomeLeader, findOtherController, releaseLease, stayLeader } from "./kube/leader.ts";
-import type { LeaderOptions } from "./kube/leader.ts";
-import type { Log } from "./kube/log.ts";
+import { findOtherController, refuseOtherController, untilLeaseIsReadable } from "./kube/leader.ts";
 import { createMetrics } from "./kube/metrics.ts";
-import type { Metrics } from "./kube/metrics.ts";
-import { runPeriodically, abortableSleep } from "./kube/periodic.ts";
-import { WorkQueue } from "./kube/queue.ts";
-import type { Clock } from "./kube/queue.ts";
-import { reflect } from "./kube/reflector.ts";
-import { Refusal } from "./kube/refusal.ts";
+import { abortableSleep, runPeriodically } from "./kube/periodic.ts";
+import { lead } from "./lead.ts";
+import type { LeadOptions, RunEnd } from "./lead.ts";
 import { Keyring } from "./pki/keyring.ts";
-import { healthOf } from "./plan/cdi-config/installation-health.ts";
-import type { InstallationHealth } from "./plan/cdi-config/installation-health.ts";
-import type { Installation } from "./plan/cdi-config/plan-config.ts";
-import type { ControllerSettings } from "./plan/common/cluster-facts.ts";
-import { Backlog } from "./reconcile/backlog.ts";
-import { addClusterMetrics } from "./reconcile/cluster-metrics.ts";
-import { publishInstallation, readInstalledParts, registerPopulators } from "./reconcile/installation.ts";
-import { clusterFacts } from "./reconcile/observe.ts";
-import { Progress, metricsEndpointOf } from "./reconcile/progress.ts";
-import type { MetricsEndpoint } from "./reconcile/progress.ts";
-import { Reconciler } from "./reconcile/reconciler.ts";
-import { callWorker } from "./reconcile/ask-worker.ts";
-import { CONFIG_KEY, affectedKeys, isNewImport, parseKey } from "./reconcile/keys.ts";
 import { ExtensionServer } from "./server/extension-server.ts";
 
-export interface RunOptions {
-  readonly connection: Connection;
-  readonly settings: ControllerSettings;
-  /** The namespace of the leader's Lease, and of the Secret with the controller's CA and token key. */
-  readonly namespace: string;
-  /** The name that this replica uses in the Lease. It must be unique. */
-  readonly identity: string;
+export interface RunOptions extends Omit<LeadOptions, "keyring" | "metrics" | "onCall" | "onStandby" | "onStarted"> {
   /** 0 picks a free port. */
   readonly metricsPort: number;
   /** The port of the webhook and the token API. If it is undefined, they are not served. */
   readonly apiPort?: number | undefined;
-  /** The namespaces in which to look for the Lease of CDI or of another decant installation. */
-  readonly peerNamespaces: readonly string[];
-  readonly log: Log;
-  readonly clock: Clock;
-  /** Shuts the controller down gracefully. */
-  readonly signal: AbortSignal;
-  /** Called before each API call; if it throws, the call is not made. */
-  readonly onCall?: CallObserver;
-  /** Called once the cache is filled. */
-  readonly onStarted?: () => void;
+  readonly onCall?: LeadOptions["onCall"];
+  readonly onStarted?: LeadOptions["onStarted"];
 }
 
-/** `lost` means that the Lease was lost. Another replica may be the leader, so the process must exit. */
-export type RunEnd = "stopped" | "lost";
-
-/** How many keys of the work queue are reconciled concurrently. */
-const CONCURRENT_KEYS = 16;
-/** How many of the concurrent reconciles may be for DataVolumes that have no PVC yet. */
-const CONCURRENT_NEW_KEYS = 4;
-/** The queue depth from which status writes are throttled. */
-const DEEP_QUEUE = 100;
-const PROGRESS_MS = 2_000;
+/** How long a replica that has lost its Lease waits for the API server, before it drains anyway. */
+const MAX_OUTAGE_MS = 120_000;
 
 /** @throws Refusal if another installation runs in this cluster */
 export async function runController(options: RunOptions): Promise<RunEnd> {
-  const { connection, metricsPort, log, clock, signal, namespace, identity } = options;
-  let queue: WorkQueue | undefined;
-  let reconciler: Reconciler | undefined;
-  let isReady = false;
-  let isLost = false;
-  let otherController: string | undefined;
-  const cache = new ClusterCache((kind, before, after) => {
-    if (queue === undefined) return;
-    if (after === undefined) reconciler?.forget(before?.metadata.uid ?? "");
-    for (const key of affectedKeys(kind, before, after, cache)) queue.add(key);
-  });
-  const metrics = createMetrics({ queue: () => queue, cache });
+  const { connection, log, clock, namespace, apiPort } = options;
+  const metrics = createMetrics();
   const onCall: CallObserver = (verb, kind, subject) => {
     metrics.countCall(verb, kind);
     options.onCall?.(verb, kind, subject);
   };
-  const client = new ApiClient(connection, (...call) => {
-    // Another replica may be the leader, so running plans must stop.
-    if (isLost) throw new Error("the Lease is lost");
-    onCall(...call);
-  });
-  const health = await serveHealth({ port: metricsPort, isReady: () => isReady, metrics });
-  // A stop signal, a lost Lease or a failure shuts down every part.
   const ending = new AbortController();
-  const shutdown = AbortSignal.any([signal, ending.signal]);
-  const sleep = abortableSleep(clock, shutdown);
+  const signal = AbortSignal.any([options.signal, ending.signal]);
   const now = (): number => clock.now();
-  const events = new EventWriter({ client, log, now: () => new Date(now()), identity });
-  const leader: LeaderOptions = {
-    client,
-    log,
-    namespace,
-    identity,
-    sleep,
-    signal: shutdown,
-    now,
-    monotonic: () => clock.monotonic?.() ?? now(),
-    peerNamespaces: options.peerNamespaces,
-  };
+  const client = new ApiClient(connection, onCall);
   const keyring = new Keyring({ client, namespace, now });
-  // The webhook and the token API store nothing, so their client may keep working after the Lease is lost.
-  const serverOptions = { ...options, client: new ApiClient(connection, onCall), keyring, now };
-  const extensionServer = options.apiPort === undefined ? undefined : new ExtensionServer(serverOptions);
-  const parts: Parts = { ...options, client, cache, signal: shutdown, metrics, sleep };
+  const parts = { ...options, client, keyring, now, signal, sleep: abortableSleep(clock, signal) };
+  const server = apiPort === undefined ? undefined : new ExtensionServer(parts);
 
-  /** Does the leader's work until shutdown. */
-  async function work(): Promise<void> {
-    let installed: InstallationHealth | undefined;
-    addClusterMetrics(metrics, { cache, facts: clusterFacts(cache, options.settings), health: () => installed });
-    refuseOtherController(await findOtherController(leader));
-    await installCrds({ client, cache, events, log, sleep, signal: shutdown });
-    await runPeriodically("cannot remove CDI's owner reference", parts, async () => {
-      await removeCdiOwner(client, namespace);
-    });
-    const reflectors = await fillCache(parts);
-    const progress = new Progress({
-      endpoints: () => workerEndpoints(cache),
-      onProgress: (key) => queue?.add(key),
-      now,
-    });
-    const isQueueDeep = (): boolean => (queue?.depth ?? 0) >= DEEP_QUEUE;
-    let installation: Installation | undefined;
-    await runPeriodically("cannot publish the certificates", parts, async () => {
-      installation = await publishInstallation({ client, cache, keyring, namespace });
-      queue?.add(CONFIG_KEY);
-    });
-    await runPeriodically("cannot read the installation's state", parts, async () => {
-      installed = healthOf(await readInstalledParts(client, namespace));
-      queue?.add(CONFIG_KEY);
-      return installed.rollouts.length + installed.outages.length > 0 ? "again soon" : undefined;
-    });
-    await registerPopulators(client).catch((error: unknown) => log.warn("cannot register the populators", { error }));
-    void runPeriodically("cannot acquire leader lease", parts, async () => {
-      otherController = await findOtherController(leader);
-      if (otherController !== undefined) ending.abort();
-    });
-    reconciler = new Reconciler({
-      ...parts,
-      events,
-      now,
-      isQueueDeep,
-      keyring,
-      installation: () => installation,
-      health: () => installed,
-      callWorker,
-      progressOf: (key) => progress.of(key),
-    });
-    await planCluster(reconciler, parts);
-    queue = startQueue(parts, reconciler);
-    for (const key of allKeys(cache)) queue.add(key);
-    void pollProgress(progress, parts);
+  // A standby is ready, and stays so when it takes over, since it may be the webhook's only endpoint. A replica that
+  // leads from the start is ready only once it has started, so a finished installation has its CRDs and CA bundles.
+  let isReady = false;
+  const onStandby = (): void => void (isReady = true);
+  const onStarted = (): void => {
     isReady = true;
-    log.info("cache synced", cache.sizes());
     options.onStarted?.();
-    if (!shutdown.aborted) await new Promise((resolve) => shutdown.addEventListener("abort", resolve, { once: true }));
-    await Promise.all([queue.stop(), ...reflectors]);
-  }
+  };
+  const health = await serveHealth({ port: options.metricsPort, isReady: () => isReady, metrics });
 
-  async function holdLease(): Promise<RunEnd> {
-    const how = await stayLeader(leader);
-    isLost = how === "lost";
-    ending.abort();
-    return how;
+  async function refreshKeys(): Promise<void> {
+    await keyring.refresh();
+    await server?.refresh();
   }
 
   try {
-    refuseOtherController(await findOtherController(leader));
-    const refreshKeys = async (): Promise<void> => {
-      await keyring.refresh();
-      await extensionServer?.refresh();
-    };
+    refuseOtherController(await findOtherController(parts));
     await runPeriodically("cannot load the keys", parts, refreshKeys, "until it succeeds");
-    await extensionServer?.listen(options.apiPort ?? 0);
-    isReady = true;
-    await becomeLeader(leader);
-    metrics.setLeading(true);
-    isReady = false;
-    // Start renewing the Lease now: installing the CRDs and listing a large cluster may take longer than it lasts.
-    const holding = holdLease();
-    try {
-      await work();
-    } catch (error) {
-      if (!shutdown.aborted) throw error;
-    } finally {
-      ending.abort();
-      if ((await holding) === "stopped") await releaseLease(leader);
+    await server?.listen(apiPort ?? 0);
+    const end = await lead({ ...options, keyring, metrics, onCall, onStandby, onStarted });
+    if (end === "lost" && server !== undefined) {
+      // While the API server is away, nothing can take this replica out of its Service.
+      log.warn("lost leader lease; serving until the API server answers");
+      const cancel = clock.after(MAX_OUTAGE_MS, () => ending.abort());
+      await untilLeaseIsReadable(parts).finally(cancel);
     }
-    refuseOtherController(otherController);
-    return await holding;
+    return end;
   } catch (error) {
-    if (signal.aborted) return "stopped";
+    if (options.signal.aborted) return "stopped";
     throw error;
   } finally {
     ending.abort();
-    extensionServer?.close();
+    const wasReady = isReady;
+    isReady = false;
+    if (wasReady) await server?.drain(clock);
+    server?.close();
     connection.close();
     await health.close();
   }
-}
-
-function refuseOtherController(other: string | undefined): void {
-  if (other === undefined) return;
-  throw new Refusal(`another controller is running in this cluster: it holds the Lease ${other}; stop it first`);
-}
-
-interface Parts extends RunOptions {
-  readonly client: ApiClient;
-  readonly cache: ClusterCache;
-  readonly metrics: Metrics;
-  readonly sleep: (ms: number) => Promise<void>;
-}
-
-/**
- * Starts a watch for each cached kind, and waits until every kind has been listed.
- * @returns the watches' promises, which resolve when the signal is aborted
- * @throws the signal's reason if it is aborted before the cache is full
- */
-async function fillCache({ client, cache, log, signal, sleep }: Parts): Promise<Promise<void>[]> {
-  signal.throwIfAborted();
-  const missing = new Set(Object.keys(CACHED_KINDS));
-  const reflectors: Promise<void>[] = [];
-  await new Promise<void>((resolve) => {
-    const onSynced = (kind: CachedKind): void => {
-      missing.delete(kind);
-      if (missing.size === 0) resolve();
-    };
-    signal.addEventListener("abort", () => resolve(), { once: true });
-    const options = { client, cache, log, signal, onSynced, sleep };
-    for (const kind of Object.keys(CACHED_KINDS) as CachedKind[]) reflectors.push(reflect(kind, options));
-  });
-  signal.throwIfAborted();
-  return reflectors;
-}
-
-function startQueue({ cache, log, clock, metrics }: Parts, reconciler: Reconciler): WorkQueue {
-  const backlog = new Backlog(cache, () => clock.now());
-  return new WorkQueue({
-    work: async (key) => {
-      const result = await reconciler.work(key);
-      if (result.result === "failed") metrics.countFailure(keyType(key));
-      return result;
-    },
-    onError: (key, error) => {
-      metrics.countFailure(keyType(key));
-      log.error("reconcile failed", { unit: key, error });
-    },
-    onWorked: (key, waitedMs, workedMs) => {
-      metrics.observePlan(keyType(key), workedMs);
-      log.detail("planned", { unit: key, waitedMs, workedMs });
-    },
-    concurrency: CONCURRENT_KEYS,
-    isNew: (key) => isNewImport(key, cache),
-    concurrencyOfNew: CONCURRENT_NEW_KEYS,
-    mayBegin: (key) => {
-      const parsed = parseKey(key);
-      return parsed.of !== "import" || !backlog.isFull(parsed.namespace);
-    },
-    clock,
-  });
-}
-
-async function pollProgress(progress: Progress, { sleep, signal }: Parts): Promise<void> {
-  while (!signal.aborted) {
-    await progress.scrapeAll();
-    await sleep(PROGRESS_MS);
-  }
-}
-
-/** Reconciles the cluster-wide objects first, so that no import reports them as missing. */
-async function planCluster(reconciler: Reconciler, { cache, log, signal }: Parts): Promise<void> {
-  for (const key of allKeys(cache)) {
-    const { of } = parseKey(key);
-    if (of !== "config" && of !== "profile") continue;
-    signal.throwIfAborted();
-    try {
-      await reconciler.work(key);
-      // Reconcile twice: the first pass may create the object, and the API server ignores the status in a create.
-      await reconciler.work(key);
-    } catch (error) {
-      log.error("reconcile failed", { unit: key, error });
-    }
-  }
-}
-
-function allKeys(cache: ClusterCache): ReadonlySet<string> {
-  const keys = new Set([CONFIG_KEY]);
-  for (const [kind, object] of cache.everything()) {
-    for (const key of affectedKeys(kind, undefined, object, cache)) keys.add(key);
-  }
-  return keys;
-}
-
-function workerEndpoints(cache: ClusterCache): ReadonlyMap<string, MetricsEndpoint> {
-  const endpoints = new Map<string, MetricsEndpoint>();
-  for (const pod of cache.pods.all()) {
-    const endpoint = metricsEndpointOf(pod);
-    const [key] = endpoint === undefined ? [] : affectedKeys("Pod", undefined, pod, cache);
-    if (endpoint !== undefined && key !== undefined) endpoints.set(key, endpoint);
-  }
-  return endpoints;
-}
-
-/** The first part of a queue key: `import`, `profile`, `cron`, `datasource` or `config`. */
-function keyType(key: string): string {
-  return key.split("/", 1)[0] ?? key;
 }

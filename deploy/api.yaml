@@ -40,6 +40,7 @@ webhooks:
     admissionReviewVersions: [v1]
     sideEffects: None
     failurePolicy: Fail
+    timeoutSeconds: 30
     clientConfig:
       service: { namespace: "decant", name: decant-api, path: /admit }
     rules:
@@ -75,6 +76,7 @@ webhooks:
     admissionReviewVersions: [v1]
     sideEffects: None
     failurePolicy: Fail
+    timeoutSeconds: 30
     clientConfig:
       service: { namespace: "decant", name: decant-api, path: /admit }
     rules:
@@ -86,6 +88,7 @@ webhooks:
     admissionReviewVersions: [v1]
     sideEffects: None
     failurePolicy: Fail
+    timeoutSeconds: 30
     clientConfig:
       service: { namespace: "decant", name: decant-api, path: /admit }
     rules:

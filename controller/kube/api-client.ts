@@ -71,8 +71,11 @@ const MAX_RETRY_AFTER_SECONDS = 60;
 export class ApiClient {
   readonly #connection: Connection;
   readonly #onCall: CallObserver;
+  readonly #signal: AbortSignal | undefined;
 
-  constructor(connection: Connection, onCall: CallObserver = () => undefined) {
+  /** @param signal aborts every call that has no signal of its own, as no write has */
+  constructor(connection: Connection, onCall: CallObserver = () => undefined, signal?: AbortSignal) {
+    this.#signal = signal;
     this.#connection = connection;
     this.#onCall = onCall;
   }
@@ -196,7 +199,7 @@ export class ApiClient {
   }
 
   async #send(method: string, address: string, options: SendOptions): Promise<HttpResponse> {
-    const { contentType, signal, timeoutMs = CALL_TIMEOUT_MS } = options;
+    const { contentType, signal = this.#signal, timeoutMs = CALL_TIMEOUT_MS } = options;
     const body = options.body === undefined ? undefined : JSON.stringify(options.body);
     for (let attempt = 1, fresh = false; ; attempt++) {
       const { headers: given, agent } = await this.#connection.access({ fresh });

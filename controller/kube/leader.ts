@@ -1,6 +1,6 @@
 /**
  * Leader election through a Lease. A leader that cannot renew it in time must assume that another replica leads, so it
- * exits and restarts as a standby.
+ * stops writing, exits and restarts as a standby.
  * Other replicas' clocks are not trusted: a Lease has expired once it was seen unchanged for its whole duration.
  */
 import { keyOf } from "../api/action.ts";
@@ -10,6 +10,7 @@ import { ANNOTATIONS, CONFIG_NAME } from "../api/names.ts";
 import type { ApiClient } from "./api-client.ts";
 import { ApiError } from "./api-error.ts";
 import type { Log } from "./log.ts";
+import { Refusal } from "./refusal.ts";
 
 export interface LeaderOptions {
   readonly client: ApiClient;
@@ -46,8 +47,8 @@ const LEASE_SECONDS = 15;
  */
 const RENEW_MS = 2_000;
 /**
- * The leader exits if it has not renewed the Lease for this long. That is shorter than the Lease's duration, so the
- * leader is gone before another replica can take over.
+ * The leader stops if it has not renewed the Lease for this long. That is shorter than the Lease's duration, so the
+ * leader has stopped before another replica can take over.
  */
 const RENEW_DEADLINE_MS = 10_000;
 /** The timeout of one renewal request. It leaves time for a second try within RENEW_DEADLINE_MS. */
@@ -82,13 +83,19 @@ export async function findOtherController(options: LeaderOptions): Promise<strin
   return undefined;
 }
 
+/** @throws Refusal if findOtherController has found one */
+export function refuseOtherController(other: string | undefined): void {
+  if (other === undefined) return;
+  throw new Refusal(`another controller is running in this cluster: it holds the Lease ${other}; stop it first`);
+}
+
 /** Whether a Lease is unexpired by its holder's clock, which is enough to tell that another installation runs. */
 export function isLive({ spec }: Lease, now: number): boolean {
   return isHeld(spec) && Date.parse(spec?.renewTime ?? "") + durationMs(spec) > now;
 }
 
 /** Waits until this replica holds the Lease. Rejects only if the signal is aborted. */
-export async function becomeLeader(options: LeaderOptions): Promise<void> {
+export async function becomeLeader(options: LeaderOptions, onStandby: () => void): Promise<void> {
   const { log, monotonic: now = options.now, sleep, signal, identity } = options;
   let seen: { readonly version: string | undefined; readonly at: number } | undefined;
   let holder: string | undefined;
@@ -114,6 +121,7 @@ export async function becomeLeader(options: LeaderOptions): Promise<void> {
         log.warn("cannot acquire leader lease", { error });
       }
     }
+    onStandby();
     await sleep(RETRY_PERIOD_MS);
   }
 }
@@ -161,6 +169,18 @@ export async function releaseLease(options: LeaderOptions): Promise<void> {
     await options.client.patch(keyOf(lease), { spec: { holderIdentity: "" } }, preconditions(lease));
   } catch (error) {
     options.log.warn("cannot release leader lease", { error });
+  }
+}
+
+/** Resolves when the API server and its etcd answer, or the signal is aborted. */
+export async function untilLeaseIsReadable({ client, namespace, sleep, signal }: LeaderOptions): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      await client.find(LEASE, LEASE_NAME, namespace, signal);
+      return;
+    } catch {
+      await sleep(RETRY_PERIOD_MS);
+    }
   }
 }
 

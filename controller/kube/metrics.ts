@@ -18,7 +18,11 @@ export interface Metrics {
   /** Records the duration of a reconcile. */
   observePlan(of: string, ms: number): void;
   countFailure(of: string): void;
-  setLeading(isLeading: boolean): void;
+  /** Adds the gauges of the queue and the cache. */
+  observe(sources: MetricsSources): void;
+  startLeading(): void;
+  /** Also removes the gauges, which would be stale and be summed with the next leader's. */
+  stopLeading(): void;
 }
 
 export interface MetricsSources {
@@ -28,7 +32,7 @@ export interface MetricsSources {
 
 const BUCKETS_SECONDS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 30];
 
-export function createMetrics({ queue, cache }: MetricsSources): Metrics {
+export function createMetrics(): Metrics {
   const registry = new Registry();
   const registers = [registry];
   // The process itself: memory, CPU time, delays of the event loop.
@@ -53,17 +57,27 @@ export function createMetrics({ queue, cache }: MetricsSources): Metrics {
     registers,
   });
   const leading = new Gauge({ name: "decant_controller_leading", help: "1 in the leader", registers });
-  gauge("decant_controller_queue_depth", "Keys in the work queue", [], () => [[{}, queue()?.depth ?? 0]]);
-  gauge("decant_controller_queue_scheduled", "Keys that are requeued after a delay", [], () => [
-    [{}, queue()?.scheduled ?? 0],
-  ]);
-  gauge("decant_controller_objects", "Cached objects", ["kind"], () =>
-    Object.entries(cache.sizes()).map(([kind, size]) => [{ kind }, size]),
-  );
-  const importsHelp = "DataVolumes by phase, and by the reason of their Running condition";
-  gauge("decant_controller_imports", importsHelp, ["phase", "reason"], () => importsOf(cache));
+  const gaugeNames: string[] = [];
+
+  function observe({ queue, cache }: MetricsSources): void {
+    gauge("decant_controller_queue_depth", "Keys in the work queue", [], () => [[{}, queue()?.depth ?? 0]]);
+    gauge("decant_controller_queue_scheduled", "Keys that are requeued after a delay", [], () => [
+      [{}, queue()?.scheduled ?? 0],
+    ]);
+    gauge("decant_controller_objects", "Cached objects", ["kind"], () =>
+      Object.entries(cache.sizes()).map(([kind, size]) => [{ kind }, size]),
+    );
+    const importsHelp = "DataVolumes by phase, and by the reason of their Running condition";
+    gauge("decant_controller_imports", importsHelp, ["phase", "reason"], () => importsOf(cache));
+  }
+
+  function stopLeading(): void {
+    leading.set(0);
+    for (const name of gaugeNames) registry.removeSingleMetric(name);
+  }
 
   function gauge(name: string, help: string, labelNames: readonly string[], read: () => readonly Sample[]): void {
+    gaugeNames.push(name);
     registry.registerMetric(
       new Gauge({
         name,
@@ -84,7 +98,9 @@ export function createMetrics({ queue, cache }: MetricsSources): Metrics {
     countCall: (verb, kind) => calls.inc({ verb, kind }),
     observePlan: (of, ms) => plans.observe({ of }, ms / 1000),
     countFailure: (of) => failures.inc({ of }),
-    setLeading: (isLeading) => leading.set(isLeading ? 1 : 0),
+    observe,
+    startLeading: () => leading.set(1),
+    stopLeading,
   };
 }
 

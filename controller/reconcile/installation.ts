@@ -70,7 +70,6 @@ export async function publishInstallation(options: InstallationOptions): Promise
     options,
     [...urls, override].flatMap((url) => hostOf(url) ?? []),
   );
-  await publishBundle(options, Buffer.from(caBundle).toString("base64"));
   await publishGatewayCa(options, caBundle);
   return { namespace, caBundle, proxyUrl: urls[0] };
 }
@@ -140,7 +139,8 @@ async function publishProxySecret(
 }
 
 /** Sets the caBundle of the webhook and the APIService, if they point to this installation's namespace. */
-async function publishBundle({ client, namespace }: InstallationOptions, caBundle: string): Promise<void> {
+export async function publishBundle({ client, keyring, namespace }: Omit<InstallationOptions, "cache">): Promise<void> {
+  const caBundle = Buffer.from(keyring.keys.bundle).toString("base64");
   const isStale = (config: ClientConfig): boolean =>
     config.service?.namespace === namespace && config.caBundle !== caBundle;
   const patch = async (object: KubeObject, change: MergePatch): Promise<unknown> =>

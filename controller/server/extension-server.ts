@@ -1,17 +1,21 @@
 /**
  * The HTTPS server that the Kubernetes API server calls: the admission webhook and the token API.
  */
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import https from "node:https";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import tls from "node:tls";
 import { SERVER_LIMITS, listen, requestPath } from "../../importer/contract/upload-http.ts";
 import { limitConnections } from "../../importer/contract/connection-limit.ts";
+import type { ConnectionLimit } from "../../importer/contract/connection-limit.ts";
 import { tlsProfileOptions } from "../../importer/contract/tls-profile.ts";
 import type { CdiConfig } from "../api/cdi.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
 import { API_SERVICE_NAME, CONFIG_NAME } from "../api/names.ts";
 import { ResponseTooLarge, readText } from "../kube/http-exchange.ts";
 import type { Log } from "../kube/log.ts";
+import { abortableSleep } from "../kube/periodic.ts";
+import type { Clock } from "../kube/queue.ts";
 import { serviceNames } from "../pki/certificates.ts";
 import type { KeyPair } from "../pki/certificates.ts";
 import { Denied } from "./server-context.ts";
@@ -35,8 +39,16 @@ const LARGE_BODIES_BYTES = 4 * MAX_BODY_BYTES;
 /** The header limit of Go's HTTP server. The API server sends one header for each of a user's groups. */
 const FRONT_PROXY_HEADER_BYTES = 1024 * 1024;
 
-const REQUEST_TIMEOUT_MS = 30_000;
+const BODY_TIMEOUT_MS = 30_000;
 const MAX_CONNECTIONS = 1024;
+
+/** How many running calls are exempt from eviction. Anybody can start a call, so they must not fill the server. */
+const MAX_PROTECTED_CALLS = MAX_CONNECTIONS / 2;
+
+/** How long new calls still arrive after a pod has become unready or begun to terminate. */
+const LAST_CALLS_MS = 5_000;
+/** The wait for running calls after that. Both fit into a pod's default grace period of 30 s. */
+const RUNNING_CALLS_MS = 20_000;
 
 export interface ExtensionServerOptions extends ServerContext {
   readonly log: Log;
@@ -45,6 +57,10 @@ export interface ExtensionServerOptions extends ServerContext {
 export class ExtensionServer {
   readonly #options: ExtensionServerOptions;
   readonly #server: https.Server;
+  readonly #connections: ConnectionLimit;
+  #runningCalls = 0;
+  #onIdle: (() => void) | undefined;
+  #isDraining = false;
   #reservedBytes = 0;
   #certificate: KeyPair | undefined;
   #frontProxy: FrontProxy | undefined;
@@ -61,15 +77,11 @@ export class ExtensionServer {
       // sends a server name.
       SNICallback: (_, use) => use(null, this.#secureContext),
     };
-    this.#server = https.createServer(
-      { ...SERVER_LIMITS, ...tlsOptions, requestTimeout: REQUEST_TIMEOUT_MS },
-      (request, response) => {
-        void this.#respond(request).then(([code, body]) =>
-          response.writeHead(code, { "content-type": "application/json" }).end(JSON.stringify(body)),
-        );
-      },
-    );
-    limitConnections(this.#server, MAX_CONNECTIONS);
+    // Node.js applies headersTimeout also to a connection that has had no request yet. The API server pools such a
+    // connection like any idle one, and does not repeat a call that fails on it.
+    const limits = { ...SERVER_LIMITS, headersTimeout: SERVER_LIMITS.keepAliveTimeout };
+    this.#server = https.createServer({ ...limits, ...tlsOptions }, (_, response) => void this.#serve(response));
+    this.#connections = limitConnections(this.#server, MAX_CONNECTIONS);
     // Lifts the limit on the number of headers, beyond which Node.js drops them silently.
     this.#server.maxHeadersCount = 0;
     // Only a client with a trusted certificate may send large headers, since they could exhaust the pod's memory.
@@ -112,8 +124,37 @@ export class ExtensionServer {
     this.#frontProxy = frontProxy;
   }
 
+  /**
+   * Answers the calls that are still routed here, and then waits for the running ones. Each response closes its
+   * connection, because the API server would reuse it even after the pod has left its Service.
+   */
+  async drain(clock: Clock): Promise<void> {
+    const idle = new AbortController();
+    const sleep = abortableSleep(clock, idle.signal);
+    this.#isDraining = true;
+    await sleep(LAST_CALLS_MS);
+    this.#server.close();
+    this.#onIdle = () => idle.abort();
+    if (this.#runningCalls > 0) await sleep(RUNNING_CALLS_MS);
+  }
+
   close(): void {
     this.#server.close().closeAllConnections();
+  }
+
+  async #serve(response: ServerResponse): Promise<void> {
+    const request = response.req;
+    const protection = this.#runningCalls < MAX_PROTECTED_CALLS ? this.#connections.protect(request.socket) : undefined;
+    const timer = setTimeout(() => request.complete || request.socket.destroy(), BODY_TIMEOUT_MS).unref();
+    request.once("close", () => clearTimeout(timer));
+    this.#runningCalls++;
+    const [code, body] = await this.#respond(request);
+    if (this.#isDraining) response.setHeader("connection", "close");
+    response.writeHead(code, { "content-type": "application/json" }).end(JSON.stringify(body));
+    // The response is sent before the server can be closed.
+    await nextTurn();
+    protection?.[Symbol.dispose]();
+    if (--this.#runningCalls === 0) this.#onIdle?.();
   }
 
   async #respond(request: IncomingMessage): Promise<readonly [number, object]> {

@@ -3,7 +3,6 @@ import { once } from "node:events";
 import https from "node:https";
 import { describe, it } from "node:test";
 import { LABELS } from "../../controller/api/names.ts";
-import { systemClock } from "../../controller/kube/queue.ts";
 import {
   assertFilled,
   isWrite,
@@ -14,6 +13,7 @@ import {
 } from "../support/cluster/fake-cluster.ts";
 import { CSI_CLASS, NAMESPACE, claim } from "../support/cluster/objects.ts";
 import { startController, until } from "../support/cluster/run-controller.ts";
+import { manualClock } from "../support/fakes/manual-clock.ts";
 import { freePort } from "../support/servers/server-process.ts";
 
 /** For an import whose worker may have ended before it is seen, events included; writes.test.ts names each. */
@@ -38,59 +38,194 @@ describe("the controller", () => {
       assert.ok(writes.length <= MAX_WRITES, `${writes.length} writes: ${writes.map(shownCall).join(", ")}`);
     });
   });
+});
 
-  it("answers the webhook after it has lost its Lease, until it exits", async () => {
+const lease = (server) => server.find("Lease", "decant-controller", "decant");
+const never = async () => await new Promise<void>(() => undefined);
+
+/** A replica that serves, on a manual clock. */
+async function startReplica(server, identity = "replica") {
+  const [apiPort, metricsPort, clock] = [await freePort(), await freePort(), manualClock()];
+  const connection = server.connect();
+  const controller = startController(connection, { identity, apiPort, metricsPort, clock });
+  const state = { hasEnded: false };
+  controller.ended.finally(() => (state.hasEnded = true)).catch(() => undefined);
+  const passTime = async (isTrue: () => boolean) =>
+    await until(
+      () => isTrue() || (clock.advance(200), false),
+      () => JSON.stringify(controller.lines),
+    );
+  // A replica that a test leaves running must get through its drain.
+  connection.serverStopped.addEventListener("abort", () => void passTime(() => state.hasEnded));
+  const probe = async (path) => await fetch(`http://127.0.0.1:${metricsPort}${path}`);
+  const agent = new https.Agent({ keepAlive: true, rejectUnauthorized: false });
+  return {
+    ...controller,
+    clock,
+    passTime,
+    hasEnded: () => state.hasEnded,
+    hasLogged: (text) => controller.lines.some(({ msg }) => msg.startsWith(text)),
+    isReady: async () => (await probe("/readyz")).ok,
+    metrics: async () => await (await probe("/metrics")).text(),
+    /** @returns the response's status and Connection header. The call lists the StorageClasses. */
+    admit: async () => {
+      const object = claim({ labels: { [LABELS.applyProfile]: "true" } });
+      const request = { uid: "1", operation: "CREATE", namespace: NAMESPACE, userInfo: {}, object };
+      const options = { host: "127.0.0.1", port: apiPort, method: "POST", path: "/admit", agent };
+      const [response] = await once(https.request(options).end(JSON.stringify({ request })), "response");
+      return `${response.resume().statusCode} ${response.headers.connection}`;
+    },
+  };
+}
+
+async function untilUnready(replica): Promise<void> {
+  while (await replica.isReady());
+}
+
+/** Holds the next call for a kind. */
+function holdNext(server, wanted: string) {
+  const [asked, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  server.hold = async (_, kind) => {
+    if (kind !== wanted) return;
+    server.hold = undefined;
+    asked.resolve();
+    await released.promise;
+  };
+  return { asked: asked.promise, release: released.resolve };
+}
+
+describe("a replica's readiness", () => {
+  it("waits for the start if it leads at once, so that an installation ends with its CRDs", async () => {
     await withFakeCluster(async ({ server }) => {
-      // A plan's call that hangs keeps the controller from exiting.
+      const { asked, release } = holdNext(server, "CustomResourceDefinition");
+      const replica = await startReplica(server);
+      await asked;
+      assert.equal(await replica.isReady(), false);
+      release();
+      await replica.started;
+      assert.equal(await replica.isReady(), true);
+    });
+  });
+
+  it("lasts while a standby takes over", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const first = startController(server.connect(), { identity: "first" });
+      await first.started;
+      const standby = await startReplica(server);
+      await standby.passTime(() => standby.hasLogged("waiting for leader lease"));
+      assert.equal(await standby.isReady(), true);
+      await first.stop();
+      server.hold = async (_, kind) => (kind === "CustomResourceDefinition" ? await never() : undefined);
+      await standby.passTime(() => standby.hasLogged("acquired leader lease"));
+      assert.deepEqual([await standby.isReady(), await standby.admit()], [true, "200 keep-alive"]);
+    });
+  });
+});
+
+describe("a leader that is stopped", () => {
+  it("releases its Lease, serves for 5 s while it closes each connection, and finishes the running call", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const replica = await startReplica(server);
+      await replica.started;
+      assert.equal(await replica.admit(), "200 keep-alive");
+      void replica.stop();
+      await untilUnready(replica);
+      assert.equal(lease(server).spec.holderIdentity, "");
+      assert.equal(await replica.admit(), "200 close");
+      replica.clock.advance(4999);
+      const { asked, release } = holdNext(server, "StorageClass");
+      const running = replica.admit();
+      await asked;
+      replica.clock.advance(1);
+      await assert.rejects(replica.admit(), /ECONNREFUSED/);
+      release();
+      assert.deepEqual([await running, await replica.ended], ["200 close", "stopped"]);
+    });
+  });
+
+  it("gives up on a call that hangs", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const replica = await startReplica(server);
+      await replica.started;
+      server.hold = async (_, kind) => (kind === "StorageClass" ? await never() : undefined);
+      const refused = assert.rejects(replica.admit(), /socket hang up/);
+      void replica.stop();
+      await replica.passTime(replica.hasEnded);
+      await refused;
+    });
+  });
+});
+
+describe("a leader that loses its Lease", () => {
+  /** @returns also a function that ends the outage, in which only calls for the Lease hang */
+  async function loseLease(server) {
+    const replica = await startReplica(server);
+    await replica.started;
+    const outage = Promise.withResolvers<void>();
+    server.hold = async (_, kind) => (kind === "Lease" ? await outage.promise : undefined);
+    await replica.passTime(() => replica.hasLogged("lost leader lease"));
+    return { replica, endOutage: outage.resolve };
+  }
+
+  it("writes nothing, serves until the API server answers, drains, and exits", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const { replica, endOutage } = await loseLease(server);
+      const from = server.calls.length;
+      server.create(storageDataVolume(CSI_CLASS));
+      replica.clock.advance(60_000);
+      assert.deepEqual([await replica.admit(), await replica.isReady()], ["200 keep-alive", true]);
+      const page = await replica.metrics();
+      assert.match(page, /^decant_controller_leading 0$/m);
+      assert.doesNotMatch(page, /decant_controller_objects|kubevirt_cdi_/);
+
+      endOutage();
+      await untilUnready(replica);
+      assert.equal(await replica.admit(), "200 close");
+      replica.clock.advance(5000);
+      assert.equal(await replica.ended, "lost");
+      assert.deepEqual(
+        server.calls.slice(from).filter(({ verb }) => verb !== "get" && verb !== "list"),
+        [],
+      );
+    });
+  });
+
+  it("does not send a write that was still waiting for its connection", async () => {
+    await withFakeCluster(async ({ server }) => {
       const connection = server.connect();
-      const hanging = Promise.withResolvers<void>();
       const released = Promise.withResolvers<void>();
-      let hangsNext = false;
+      let [hangsNext, hangs] = [false, false];
       const access = async () => {
         if (hangsNext) {
-          hangsNext = false;
-          hanging.resolve();
+          [hangsNext, hangs] = [false, true];
           await released.promise;
         }
         return await connection.access();
       };
       const onCall = (verb, kind) => void (hangsNext = verb === "create" && kind === "PersistentVolumeClaim");
-      // The controller cancels its timers when it shuts down.
-      const timers = new Set<object>();
-      const after = (ms, run) => {
-        const timer = {};
-        if (ms === 30_000) timers.add(timer);
-        const cancel = systemClock.after(ms, run);
-        return () => {
-          timers.delete(timer);
-          cancel();
-        };
-      };
-      const apiPort = await freePort();
-      const controller = startController(
-        { ...connection, access },
-        { apiPort, onCall, clock: { ...systemClock, after } },
+      const [clock, metricsPort] = [{ ...manualClock(), monotonic: () => 0 }, await freePort()];
+      const controller = startController({ ...connection, access }, { onCall, clock, metricsPort });
+      await controller.started;
+      server.create(storageDataVolume(CSI_CLASS));
+      await until(
+        () => hangs || (clock.advance(200), false),
+        () => "no PVC is created",
       );
-      try {
-        await controller.started;
-        server.create(storageDataVolume(CSI_CLASS));
-        await hanging.promise;
-        server.update(server.find("Lease", "decant-controller", "decant"), { spec: { holderIdentity: "another" } });
-        await until(
-          () => timers.size === 0,
-          () => "the Lease is not lost",
-        );
+      server.update(lease(server), { spec: { holderIdentity: "another" } });
+      const page = async () => await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+      while (/^decant_controller_leading 1$/m.test(await page())) clock.advance(200);
+      released.resolve();
+      assert.deepEqual([await controller.ended, server.all("PersistentVolumeClaim")], ["lost", []]);
+    });
+  });
 
-        const object = claim({ labels: { [LABELS.applyProfile]: "true" } });
-        const request = { uid: "1", operation: "CREATE", namespace: NAMESPACE, userInfo: {}, object };
-        const options = { host: "127.0.0.1", port: apiPort, method: "POST", path: "/admit", agent: false };
-        const asked = https.request({ ...options, rejectUnauthorized: false }).end(JSON.stringify({ request }));
-        const [response] = await once(asked, "response");
-        assert.equal(response.resume().statusCode, 200);
-      } finally {
-        released.resolve();
-      }
-      assert.equal(await controller.ended, "lost");
+  it("exits after two minutes without an answer", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const { replica } = await loseLease(server);
+      replica.clock.advance(120_000);
+      await untilUnready(replica);
+      replica.clock.advance(5000);
+      assert.equal(await replica.ended, "lost");
     });
   });
 });

@@ -39,6 +39,7 @@ webhooks:
     admissionReviewVersions: [v1]
     sideEffects: None
     failurePolicy: Fail
+    timeoutSeconds: 30
     clientConfig:
       service: { namespace: {{ .Release.Namespace | quote }}, name: decant-api, path: /admit }
     rules:
@@ -74,6 +75,7 @@ webhooks:
     admissionReviewVersions: [v1]
     sideEffects: None
     failurePolicy: Fail
+    timeoutSeconds: 30
     clientConfig:
       service: { namespace: {{ .Release.Namespace | quote }}, name: decant-api, path: /admit }
     rules:
@@ -85,6 +87,7 @@ webhooks:
     admissionReviewVersions: [v1]
     sideEffects: None
     failurePolicy: Fail
+    timeoutSeconds: 30
     clientConfig:
       service: { namespace: {{ .Release.Namespace | quote }}, name: decant-api, path: /admit }
     rules:

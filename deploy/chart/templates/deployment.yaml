@@ -80,7 +80,8 @@ spec:
             httpGet:
               path: /readyz
               port: metrics
-            periodSeconds: 5
+            # Three failures must fit into the 5 s for which a replica still serves after it has lost its Lease.
+            periodSeconds: 1
             timeoutSeconds: 5
           resources:
             {{- toYaml .Values.controller.resources | nindent 12 }}

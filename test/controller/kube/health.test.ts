@@ -10,7 +10,8 @@ describe("the health server", () => {
     const cache = new ClusterCache();
     const conditions = [{ type: "Running", status: "False", reason: "Completed" }] as const;
     cache.apply(dataVolume({ status: { phase: "Succeeded", conditions } }));
-    const metrics = createMetrics({ queue: () => ({ depth: 3, scheduled: 1 }), cache });
+    const metrics = createMetrics();
+    metrics.observe({ queue: () => ({ depth: 3, scheduled: 1 }), cache });
     metrics.countCall("patch", "DataVolume");
     let isReady = false;
     const server = await serveHealth({ port: 0, isReady: () => isReady, metrics });

@@ -52,7 +52,8 @@ async function pageOf(rows: readonly (readonly string[])[]): Promise<string[]> {
     const status = phase === undefined ? {} : { phase, conditions };
     cache.apply(dataVolume({ name: `disk-${index}`, status }));
   }
-  const metrics = createMetrics({ queue: () => undefined, cache });
+  const metrics = createMetrics();
+  metrics.observe({ queue: () => undefined, cache });
   const { text } = await metrics.page();
   const name = "decant_controller_imports{";
   return text.split("\n").flatMap((line) => (line.startsWith(name) ? [line.slice(name.length - 1)] : []));

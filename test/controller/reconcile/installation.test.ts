@@ -5,7 +5,17 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { describe, it } from "node:test";
-import { CONFIG_MAP, DEPLOYMENT, INGRESS, ROUTE, SERVICE } from "../../../controller/api/kinds.ts";
+import {
+  API_SERVICE,
+  CONFIG_MAP,
+  DEPLOYMENT,
+  INGRESS,
+  ROUTE,
+  SERVICE,
+  WEBHOOK_CONFIGURATION,
+} from "../../../controller/api/kinds.ts";
+import { TOKEN_API, WEBHOOKS } from "../../../controller/api/names.ts";
+import { systemClock } from "../../../controller/kube/queue.ts";
 import { isWrite, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
 import { cdiConfig, dataVolume } from "../../support/cluster/objects.ts";
 import { startController, until } from "../../support/cluster/run-controller.ts";
@@ -83,6 +93,37 @@ describe("a Gateway's CA ConfigMap", () => {
       const { data } = server.find("ConfigMap", "decant-upload-proxy-ca", "decant");
       assert.deepEqual(data, { "ca.crt": server.find("CDIConfig", "config").status.uploadProxyCA });
       assert.equal(server.calls.filter((call) => isWrite(call) && call.kind === "ConfigMap").length, 1);
+    });
+  });
+});
+
+describe("the caBundle of the webhook and the APIService", () => {
+  it("is put back 2 s after a replacement, also while the cache is not filled", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const service = { namespace: "decant", name: "decant-api" };
+      const create = ({ apiVersion, kind }, name, rest) =>
+        server.create({ apiVersion, kind, metadata: { name }, ...rest });
+      server.hold = async (_, kind) => (kind === "Pod" ? await new Promise(() => undefined) : undefined);
+      // Only timers of at most 2 s ever fire.
+      const after = (ms, run) => (ms <= 2000 ? systemClock.after(ms / 100, run) : () => undefined);
+      const controller = startController(server.connect(), { clock: { now: Date.now, monotonic: () => 0, after } });
+      for (let round = 0; round < 2; round++) {
+        create(WEBHOOK_CONFIGURATION, WEBHOOKS, { webhooks: [{ clientConfig: { service } }] });
+        create(API_SERVICE, TOKEN_API, { spec: { service } });
+        const found = () => [server.all(WEBHOOK_CONFIGURATION.kind)[0], server.all(API_SERVICE.kind)[0]];
+        const bundles = () => [found()[0].webhooks[0].clientConfig.caBundle, found()[1].spec.caBundle];
+        await until(
+          () => bundles().every(Boolean),
+          () => "no caBundle",
+        );
+        const ca = atob(server.find("Secret", "decant-ca", "decant").data["ca.crt"]).trim();
+        assert.deepEqual(
+          bundles().map((one) => atob(one).trim()),
+          [ca, ca],
+        );
+        for (const object of found()) server.delete(object);
+      }
+      await controller.stop();
     });
   });
 });

@@ -15,6 +15,7 @@ import { ExtensionServer } from "../../../controller/server/extension-server.ts"
 import { withFakeCluster } from "../../support/cluster/fake-cluster.ts";
 import { NAME, NAMESPACE, cdiConfig, claim, settings } from "../../support/cluster/objects.ts";
 import { silentLog } from "../../support/cluster/silent-log.ts";
+import { until } from "../../support/process/start-decant.ts";
 import { makeAuthority, makeIntermediateAuthority } from "../../support/servers/certificates.ts";
 import { openIdle } from "../../support/servers/idle-connections.ts";
 import { TLS_12, shakesHands } from "../../support/servers/tls-handshake.ts";
@@ -91,6 +92,26 @@ describe("ExtensionServer", () => {
     await withServer(async ({ open }) => {
       const [response] = await once(open("/admit", { headers: { connection: "keep-alive" } }).end("{}"), "response");
       assert.ok(Number(/^timeout=(\d+)/.exec(response.resume().headers["keep-alive"])[1]) > 90);
+    });
+  });
+
+  it("keeps a connection that has had no request for just as long", async (t) => {
+    const createServer = t.mock.method(https, "createServer");
+    await withServer(async () => {
+      const { headersTimeout, requestTimeout } = createServer.mock.calls[0].result;
+      assert.ok(headersTimeout > 90_000 && headersTimeout <= 120_000);
+      assert.equal(requestTimeout, 0);
+    });
+  });
+
+  it("closes a connection whose body is not complete after 30 s", async (t) => {
+    await withServer(async ({ open }) => {
+      t.mock.timers.enable({ apis: ["setTimeout"] });
+      const request = open("/admit", { headers: { "content-length": 2, expect: "100-continue" } });
+      await once(request, "continue");
+      t.mock.timers.tick(30_000);
+      t.mock.timers.reset();
+      await assert.rejects(once(request, "response"), /socket hang up/);
     });
   });
 
@@ -184,6 +205,31 @@ describe("ExtensionServer", () => {
   it("answers one address while another holds 1,024 idle connections", async () => {
     await withServer(async ({ port, post }) => {
       using _ = await openIdle(port, 1024);
+      assert.equal((await post(`/apis/upload.${GROUP}`, "", { method: "GET" })).status, 200);
+    });
+  });
+
+  it("closes unused connections rather than a running call of the same address", async () => {
+    await withServer(async ({ port, open }) => {
+      const running = open("/admit", { headers: { "content-length": 2, expect: "100-continue" } });
+      await once(running, "continue");
+      const answered = once(running, "response");
+      using idle = await openIdle(port, 1024, "127.0.0.1");
+      await Promise.race([answered, until(() => idle[0].destroyed)]);
+      running.end("{}");
+      assert.equal((await answered)[0].resume().statusCode, 400);
+    });
+  });
+
+  it("answers one address while another holds 1,024 unfinished calls", async () => {
+    await withServer(async ({ open, post }) => {
+      const options = { localAddress: "127.0.0.2", headers: { "content-length": 2, expect: "100-continue" } };
+      const agent = new https.Agent();
+      for (let count = 0; count < 1024; count++)
+        await once(
+          open("/admit", { ...options, agent }).on("error", () => undefined),
+          "continue",
+        );
       assert.equal((await post(`/apis/upload.${GROUP}`, "", { method: "GET" })).status, 200);
     });
   });

@@ -12,7 +12,8 @@ import { settings } from "./objects.ts";
 export async function leaderPage(objects: readonly KubeObject[], health?: InstallationHealth): Promise<string> {
   const cache = new ClusterCache();
   for (const object of objects) cache.apply(object);
-  const metrics = createMetrics({ queue: () => undefined, cache });
+  const metrics = createMetrics();
+  metrics.observe({ queue: () => undefined, cache });
   addClusterMetrics(metrics, { cache, facts: clusterFacts(cache, settings()), health: () => health });
   return (await metrics.page()).text;
 }

@@ -9,7 +9,7 @@ import { systemClock } from "../../../controller/kube/queue.ts";
 import type { Clock } from "../../../controller/kube/queue.ts";
 import type { ControllerSettings } from "../../../controller/plan/common/cluster-facts.ts";
 import { runController } from "../../../controller/run.ts";
-import type { RunEnd } from "../../../controller/run.ts";
+import type { RunEnd } from "../../../controller/lead.ts";
 import { settings } from "./objects.ts";
 
 export interface StartedController {
@@ -31,6 +31,7 @@ export interface StartControllerOptions {
   readonly namespace?: string;
   readonly clock?: Clock;
   readonly apiPort?: number;
+  readonly metricsPort?: number;
   /** Called before each call; what it throws takes the call's place. */
   readonly onCall?: CallObserver;
 }
@@ -50,7 +51,7 @@ export function startController(
     settings: options.settings ?? settings(),
     namespace: options.namespace ?? "decant",
     identity: options.identity ?? "replica",
-    metricsPort: 0,
+    metricsPort: options.metricsPort ?? 0,
     apiPort: options.apiPort,
     peerNamespaces: ["cdi"],
     log: openLog({ verbosity: 1, write: (line) => void lines.push(JSON.parse(line)), now: () => new Date() }),
