@@ -5,6 +5,7 @@
  */
 import type { KubeObject } from "./kube.ts";
 import { LABELS } from "./names.ts";
+import { POD_ROLES } from "./pods.ts";
 
 export function cloneObjectNames(targetUid: string) {
   return {
@@ -23,4 +24,12 @@ export function cloneObjectNames(targetUid: string) {
 export function cloneTargetUid({ metadata: { name, labels } }: KubeObject): string | undefined {
   const uid = labels?.[LABELS.ownedByUid];
   return uid !== undefined && Object.values<string>(cloneObjectNames(uid)).includes(name) ? uid : undefined;
+}
+
+/** For a sender pod that CDI left, which has no label with a UID: the UID of the PVC that its receiver fills. */
+export function cdiSenderClaimUid(pod: KubeObject): string | undefined {
+  const { name, labels } = pod.metadata;
+  const suffix = cloneObjectNames("").sender;
+  const isSender = labels?.[LABELS.workerRole] === POD_ROLES.sender && name.endsWith(suffix);
+  return isSender && cloneTargetUid(pod) === undefined ? name.slice(0, -suffix.length) : undefined;
 }

@@ -133,6 +133,7 @@ export const KINDS: readonly Kind[] = [
 /** Read access to cached objects, for planners that follow references. */
 export interface Lookup {
   get<Name extends CachedKind>(kind: Name, namespace: string | undefined, name: string): CachedKinds[Name] | undefined;
+  claimWithUid(uid: string): Claim | undefined;
   allVolumes(): Iterable<Volume>;
   /** The PV whose claimRef has the PVC's UID. */
   volumeOf(claim: Claim): Volume | undefined;

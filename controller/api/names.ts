@@ -73,6 +73,7 @@ export const ANNOTATIONS = {
   podVddkInitImage: storage("pod.vddk.initimageurl"),
   podVddkExtraArgs: storage("pod.vddk.extraargs"),
   podCreatedByController: storage("createdByController"),
+  podCreatedByCdiUpload: storage("createdByUploadController"),
 
   checkpointCurrent: storage("checkpoint.current"),
   checkpointPrevious: storage("checkpoint.previous"),

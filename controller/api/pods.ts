@@ -58,9 +58,11 @@ export function isReadOnly({ name, persistentVolumeClaim }: PodVolume, spec: Par
 /**
  * Whether the container runs decant with this device as its source, which decant opens read-only. The command line is
  * checked rather than a label, because labels get copied to other pods. The command need not be the first word, since
- * an admission webhook may have put a launcher program before it.
+ * an admission webhook may have put a launcher program before it. CDI's sender has its source in a variable instead.
  */
-function readsAsSource({ command = [], args = [] }: Container, devicePath: string): boolean {
+function readsAsSource({ name, command = [], args = [], env = [] }: Container, devicePath: string): boolean {
+  if (name === POD_ROLES.sender && env.some((one) => one.name === "MOUNT_POINT" && one.value === devicePath))
+    return true;
   const words = [...command, ...args];
   return words.includes(DECANT_COMMAND) && words.includes(`--source=${devicePath}`);
 }

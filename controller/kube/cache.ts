@@ -187,6 +187,10 @@ export class ClusterCache implements Lookup {
     return this.claims.by("uploadScratch", namespace);
   }
 
+  claimWithUid(uid: string): Claim | undefined {
+    return this.claims.by("uid", uid)[0];
+  }
+
   podsMounting({ metadata: { namespace, name } }: Claim): readonly Pod[] {
     return this.pods.by("claim", nameKey(namespace, name));
   }

@@ -3,7 +3,7 @@
  * reads the whole state again.
  */
 import type { DataVolume } from "../api/cdi.ts";
-import { cloneTargetUid } from "../api/clone-objects.ts";
+import { cdiSenderClaimUid, cloneTargetUid } from "../api/clone-objects.ts";
 import { sourceKey } from "../api/clone-source.ts";
 import type { CloneSource } from "../api/clone-source.ts";
 import type { CachedKind } from "../api/kinds.ts";
@@ -85,7 +85,11 @@ function keysFor(kind: CachedKind, object: KubeObject, cache: ClusterCache): rea
         ...dependantKeys("pvc", namespace, name, cache),
       ];
     case "Pod":
-      return [...podKeys(object as Pod, cache), ...writerKeys(object as Pod, cache)];
+      return [
+        ...podKeys(object as Pod, cache),
+        ...writerKeys(object as Pod, cache),
+        ...cache.claims.by("uid", cdiSenderClaimUid(object) ?? "").flatMap((claim) => claimKeys(claim, cache)),
+      ];
     case "VolumeSnapshot":
       return [
         ...cloneObjectKeys(object, cache),

@@ -241,7 +241,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
           [status, text],
           [
             503,
-            `the upload worker cannot be reached on port ${cluster.workerPort}: check that NetworkPolicies let the upload proxy connect to its pod`,
+            `the upload worker cannot be reached on port ${cluster.workerPort}: NetworkPolicies block its pod, or a certificate was rejected; the upload proxy's log says which`,
           ],
         );
       };

@@ -8,6 +8,7 @@ import { removeBindingPod } from "../common/binding-pod.ts";
 import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
 import { operationOf } from "../common/claim-state.ts";
 import { dropInheritedTracking } from "../common/tracking.ts";
+import { removeCdiHelpers } from "./cdi-pods.ts";
 import { removeTemporaryObjects, removeUnpermittedObjects, removeCdiCloneSource } from "./clone/clean-up.ts";
 import { narrowGrant, recordGrantUse } from "./clone/grant.ts";
 import { planClone, planCloneEnd } from "./clone/plan-clone.ts";
@@ -49,6 +50,7 @@ const STEP_GROUPS: Readonly<Record<string, readonly ((draft: DataVolumeDraft) =>
   followUp: [
     leaveOutOfServiceNode,
     removeTemporaryObjects,
+    removeCdiHelpers,
     planSizeDetection,
     endBinding,
     releaseFromCdi,

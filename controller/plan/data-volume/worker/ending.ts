@@ -5,7 +5,7 @@
  */
 import type { ContainerTermination, Pod } from "../../../api/kube.ts";
 import { workerStatus } from "../../common/pod/running-state.ts";
-import { isTruncated, parseTermination } from "../../common/pod/termination-message.ts";
+import { isTruncated, parseObject, parseTermination } from "../../common/pod/termination-message.ts";
 import { SCRATCH_VOLUME } from "./scratch-claim.ts";
 
 export type Ending =
@@ -16,7 +16,7 @@ export type Ending =
   | { readonly how: "out of memory"; readonly terminated: ContainerTermination }
   /** The worker failed in a way that a retry cannot fix. */
   | { readonly how: "terminal"; readonly code: string; readonly message: string; readonly isChecksum: boolean }
-  /** The pod was evicted, or refused by its node. The import continues with a new pod. */
+  /** The pod was evicted or refused by its node, or gave up waiting. The import continues with a new pod. */
   | { readonly how: "failed"; readonly reason: string; readonly message: string };
 
 /**
@@ -39,6 +39,9 @@ export function endingOf(pod: Pod): Ending | undefined {
     const isChecksum = code === undefined ? message.includes(CHECKSUM_TEXT) : code === CHECKSUM_CODE;
     if (isChecksum || terminal) return { how: "terminal", code: code ?? UNKNOWN_CODE, message, isChecksum };
     if (result?.scratchSpaceRequired === true) return scratchEnding(pod);
+    // CDI's upload server exits with 0, but without a disk, when its certificate is due for renewal.
+    if (parseObject(terminated.message ?? "")?.["deadlinePassed"] === true)
+      return { how: "failed", reason: "Error", message };
     if (isTruncated(terminated.message)) return truncatedEnding(terminated.message);
     if (phase !== "Failed") return { how: "complete" };
   }

@@ -8,6 +8,7 @@ import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
 import { diskState } from "../../common/claim-state.ts";
 import { stopped } from "../../common/pod/running-state.ts";
+import { isStrandedReceiver } from "../cdi-pods.ts";
 import { warnOnce } from "../claim-events.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
@@ -62,11 +63,11 @@ export function planWorker(
 
 /**
  * Whether the worker must be replaced: either the disk to import has changed, in which case the worker's result is
- * dropped, or the worker is failing and a setting has been corrected.
+ * dropped, or it is a stranded pod of CDI, or it is failing and a setting has been corrected.
  */
 function isOutdated(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
   const { observed } = draft;
-  if (!isForCurrentRequest(worker, observed, claim)) return true;
+  if (!isForCurrentRequest(worker, observed, claim) || isStrandedReceiver(worker, claim, observed)) return true;
   if (endingOf(worker) !== undefined) return false;
   return isCorrected(draft, worker, () => ({
     overrides: currentRequest(observed, claim),
