@@ -6,8 +6,9 @@ import { spawnSync } from "node:child_process";
 import path from "node:path";
 import { testFiles } from "../runner/test-files.ts";
 import { ROOT } from "../support/process/run-decant.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { openCluster } from "./cluster.ts";
-import { CONTROLLER_NAMESPACE } from "./e2e/controller.ts";
+import { CONTROLLER_NAMESPACE, DEPLOYED_MARK } from "./e2e/controller.ts";
 import { startCluster, stopCluster } from "./setup/start-cluster.ts";
 
 /**
@@ -39,7 +40,7 @@ async function main(args: readonly string[]): Promise<number> {
   let isOurs = false;
   try {
     isOurs = await startCluster();
-    const status = runTests(args);
+    const status = await withTemporaryFolder(async (folder) => runTests(args, folder));
     if (status !== 0) await showControllers();
     return status;
   } catch (error) {
@@ -63,7 +64,7 @@ async function showControllers(): Promise<void> {
   }
 }
 
-function runTests(args: readonly string[]): number {
+function runTests(args: readonly string[], folder: string): number {
   const files = testFiles([...args, "--tier=cluster"]);
   if (files.length === 0) throw new Error(`no test file matches ${args.join(" ")}`);
   const shared = GROUPS.map(({ concurrency, files: patterns }) => {
@@ -74,10 +75,11 @@ function runTests(args: readonly string[]): number {
   const groups = [[exclusive, 1] as const, ...shared];
   const options = args.filter((arg) => arg.startsWith("-"));
   // A failing group does not hide the next one's results.
-  const statuses = groups.map(([group, concurrency]) => {
+  const statuses = groups.map(([group, concurrency], index) => {
     if (group.length === 0) return 0;
     const command = ["test/run.ts", `--test-concurrency=${concurrency}`, ...options, ...group];
-    return spawnSync(process.execPath, command, { stdio: "inherit" }).status ?? 1;
+    const env = { ...process.env, [DEPLOYED_MARK]: group === exclusive ? undefined : path.join(folder, `${index}`) };
+    return spawnSync(process.execPath, command, { stdio: "inherit", env }).status ?? 1;
   });
   return statuses.find((status) => status !== 0) ?? 0;
 }

@@ -20,6 +20,8 @@ import type { Cluster } from "../cluster.ts";
 export const CONTROLLER_NAMESPACE = "decant";
 /** Of its Deployment and its service account. */
 export const CONTROLLER_NAME = "decant-controller";
+/** The variable that names a file, which exists once a group of test files has its controller. */
+export const DEPLOYED_MARK = "DECANT_TEST_DEPLOYED_MARK";
 
 const DEPLOYMENT = `/apis/apps/v1/namespaces/${CONTROLLER_NAMESPACE}/deployments/${CONTROLLER_NAME}`;
 const CONFIG = "/apis/cdi.kubevirt.io/v1beta1/cdiconfigs/config";
@@ -42,13 +44,21 @@ export function clusterWithController(featureGates: readonly string[] = []): Clu
   const cluster = openCluster();
   before(async () => {
     await inTurn(async () => {
-      await deployController(cluster);
+      await deployOncePerGroup(cluster);
       const { spec } = await cluster.api.get<CdiConfig>(CONFIG);
       if (!isDeepStrictEqual(spec.featureGates ?? [], featureGates)) await set(cluster, { featureGates });
     });
   });
   after(() => cluster.close());
   return cluster;
+}
+
+/** The files of a group leave the installation as it is, so only the first has to apply it. */
+async function deployOncePerGroup(cluster: Cluster): Promise<void> {
+  const mark = process.env[DEPLOYED_MARK];
+  if (mark !== undefined && fs.existsSync(mark)) return;
+  await deployController(cluster);
+  if (mark !== undefined) fs.writeFileSync(mark, "");
 }
 
 export function clusterHonoringConsumers(): Cluster {
@@ -119,11 +129,11 @@ export async function deployController(cluster: Cluster): Promise<void> {
     const file = path.join(deploy, "kustomization.yaml");
     fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace(/newTag: .*/, "newTag: test"));
     const manifest = path.join(deploy, "deployment.yaml");
-    fs.writeFileSync(manifest, fs.readFileSync(manifest, "utf8").replace(/cpu: .*/, `cpu: ${CPU_REQUEST}`));
+    const text = fs.readFileSync(manifest, "utf8").replace(/cpu: .*/, `cpu: ${CPU_REQUEST}`);
+    // In the manifest, since a later patch would start a second rollout.
+    fs.writeFileSync(manifest, text.replace(/^( +)prometheus.io\/scrape:/m, `$1${SOURCES_ANNOTATION}: ${sources}\n$&`));
     await cluster.kubectl(["apply", "-k", deploy]);
   });
-  const annotations = { [SOURCES_ANNOTATION]: sources };
-  await cluster.api.request("PATCH", DEPLOYMENT, { spec: { template: { metadata: { annotations } } } });
   await untilRolledOut(cluster);
   // A replica that is not the leader is Ready too.
   const isThere = (profile: object | undefined): boolean => profile !== undefined;
