@@ -101,7 +101,7 @@ describe("CDI's importer", () => {
   for (const [what, status, expected] of [
     ["is left to finish its disk", RUNNING, "by CDI"],
     ["is replaced if it fails", CRASH_LOOP, `${GOLDEN} http://images.example.org/os`],
-  ]) {
+  ] as const) {
     it(what, async () => {
       const cluster = await clusterOfCdi();
       const { name, claim } = await untilWorker(cluster, fromUrl("os"));
@@ -131,7 +131,7 @@ for (const className of [CSI_CLASS, "local-path"]) {
         `${GOLDEN} upload`,
       ],
       ["keeps the disk that it has finished", ended('{"message":"Upload Complete"}'), "by CDI"],
-    ]) {
+    ] as const) {
       it(what, async () => {
         const cluster = await clusterOfCdi();
         const worker = await untilWorker(cluster, { source: { upload: {} } }, className);
@@ -162,7 +162,7 @@ for (const className of [CSI_CLASS, "local-path"]) {
     for (const [what, uses] of [
       ["a filesystem", READ_ONLY],
       ["a block device", DEVICE],
-    ]) {
+    ] as const) {
       it(`is left to finish its copy of ${what}, and then loses its pods`, async () => {
         const cluster = await clusterOfCdi();
         const worker = await untilWorker(cluster, fromClaim("base"), className);
@@ -193,7 +193,7 @@ for (const className of [CSI_CLASS, "local-path"]) {
       ["its receiver has restarted after the sender's end", { ...RUNNING, restartCount: 1 }, ended("")],
       ["its receiver has given up waiting", ended('{"deadlinePassed":true}'), RUNNING],
       ["it has no receiver", undefined, RUNNING],
-    ]) {
+    ] as const) {
       it(`starts again if ${what}`, async () => {
         const cluster = await clusterOfCdi();
         const worker = await untilWorker(cluster, fromClaim("base"), className);
@@ -210,7 +210,7 @@ describe("CDI's size detection pod", () => {
   for (const [what, status] of [
     ["running", RUNNING],
     ["finished", ended("1048576")],
-  ]) {
+  ] as const) {
     it(`is deleted if it is ${what}, so that its source can be cloned`, async () => {
       const cluster = await clusterOfCdi();
       const name = `size-detection-${base(cluster).metadata.uid}`;
