@@ -1,14 +1,14 @@
 /**
  * Decides about the pods that CDI left at a switch, so that none is waited for without end.
  *
- * - An importer needs no controller, so it is adopted like one of ours, and replaced if it fails.
+ * - An importer or a prep pod needs no controller, so it is adopted like one of ours, and replaced if it fails.
  * - A receiver, which is CDI's upload server, trusts only CDI's certificates. It is replaced, unless it has finished its
  *   disk or CDI's sender is still copying to it.
  * - A clone's sender is deleted once its receiver has finished or gone.
- * - A pod that measures a source or prepares a clone writes nothing. It is deleted, and ours starts if one is needed.
+ * - A size detection pod writes nothing. It is deleted, and ours starts if one is needed.
  * - A cron's poller and a Forklift populator are ignored, since nothing here waits for them.
  */
-import { cdiSenderClaimUid, cloneObjectNames, cloneTargetUid } from "../../api/clone-objects.ts";
+import { cdiSenderClaimUid, cloneObjectNames } from "../../api/clone-objects.ts";
 import { recordedSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
 import type { Claim, Pod } from "../../api/kube.ts";
@@ -43,7 +43,7 @@ export function removeCdiHelpers(draft: DataVolumeDraft): void {
   for (const pod of claims.flatMap((claim) => lookup.podsMounting(claim))) {
     const filledUid = cdiSenderClaimUid(pod);
     if (filledUid !== undefined && hasReceiver(lookup.claimWithUid(filledUid), lookup)) draft.requeue(SENDER_POLL_MS);
-    else if (filledUid !== undefined || isSizeDetection(pod) || isPrep(pod)) removeWorker(draft, pod);
+    else if (filledUid !== undefined || isSizeDetection(pod)) removeWorker(draft, pod);
   }
 }
 
@@ -60,10 +60,4 @@ function hasReceiver(claim: Claim | undefined, lookup: Lookup): boolean {
 /** Ours has the same name, but its own role. */
 function isSizeDetection({ metadata: { name, labels } }: Pod): boolean {
   return name.startsWith("size-detection-") && labels?.[LABELS.workerRole] === POD_ROLES.importer;
-}
-
-/** Ours has the same name and role, but another container. */
-function isPrep(pod: Pod): boolean {
-  const hasRole = cloneTargetUid(pod) !== undefined && pod.metadata.labels?.[LABELS.workerRole] === POD_ROLES.prep;
-  return hasRole && pod.spec.containers.some(({ name }) => name === "dummy");
 }

@@ -229,7 +229,7 @@ describe("CDI's size detection pod", () => {
 });
 
 describe("CDI's prep pod", () => {
-  it("is deleted even while the clone needs such a pod", async () => {
+  it("is replaced if it cannot start", async () => {
     const cluster = await clusterOfCdi();
     cluster.model.provisioningError = () => "not yet";
     await start(cluster, fromClaim("base"), CSI_CLASS, { namespace: GOLDEN, annotations: IMMEDIATE });
