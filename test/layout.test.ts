@@ -35,7 +35,13 @@ describe("layout", () => {
   });
 
   it("importer/ and controller/ keep their files in layer folders", () => {
-    const loose = ["controller/run.ts", "importer/errors.ts", "importer/index.ts", "importer/phases.ts"];
+    const loose = [
+      "controller/lead.ts",
+      "controller/run.ts",
+      "importer/errors.ts",
+      "importer/index.ts",
+      "importer/phases.ts",
+    ];
     assert.deepEqual(sources("{controller,importer}/*.ts"), loose);
   });
 
