@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import https from "node:https";
 import { describe, it } from "node:test";
+import tls from "node:tls";
 import { GROUP } from "../../../controller/api/names.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { readText } from "../../../controller/kube/http-exchange.ts";
@@ -224,7 +225,8 @@ describe("ExtensionServer", () => {
   it("answers one address while another holds 1,024 unfinished calls", async () => {
     await withServer(async ({ open, post }) => {
       const options = { localAddress: "127.0.0.2", headers: { "content-length": 2, expect: "100-continue" } };
-      const agent = new https.Agent();
+      // A shared context and resumed TLS 1.2 sessions make the handshakes cheap.
+      const agent = new https.Agent({ secureContext: tls.createSecureContext(TLS_12), rejectUnauthorized: false });
       for (let count = 0; count < 1024; count++)
         await once(
           open("/admit", { ...options, agent }).on("error", () => undefined),
