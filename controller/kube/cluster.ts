@@ -6,6 +6,7 @@ import fs from "node:fs";
 import type http from "node:http";
 import net from "node:net";
 import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { noProxies, proxySettings } from "../../importer/network/proxies.ts";
 import type { ProxySettings } from "../../importer/network/proxies.ts";
 import { serverAgent, usableProxies } from "../../importer/network/server-agent.ts";
@@ -71,12 +72,12 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
     warnings,
     access: async ({ fresh = false } = {}) => {
       const { headers, certificate } = await credentials.identity(fresh);
-      // The kubelet rewrites a pod's ca.crt when the cluster's CA is rotated.
+      // The kubelet rewrites a pod's ca.crt when the cluster's CA is rotated, and unchanged with each new token.
       const version = fileVersion(cluster.caFile) ?? caVersion;
-      const hasNewCa = version !== caVersion;
-      if (hasNewCa) [fixed, caVersion] = [tlsOf(cluster, user), version];
-      if (current === undefined || certificate?.cert !== pluginCert || hasNewCa) {
-        current?.close();
+      const before = fixed;
+      if (version !== caVersion) [fixed, caVersion] = [tlsOf(cluster, user), version];
+      if (current === undefined || certificate?.cert !== pluginCert || !isDeepStrictEqual(fixed, before)) {
+        if (current !== undefined) retire(current.agent);
         pluginCert = certificate?.cert;
         const trust = withTrustVariables(fixed.trust, env);
         current = serverAgent(url, { proxies, trust, server: fixed.server }, certificate ?? fixed.client);
@@ -90,10 +91,16 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
   };
 }
 
+/** Closes the agent's connections, but lets running calls and watches end first. */
+function retire(agent: http.Agent): void {
+  agent.maxFreeSockets = 0;
+  for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
+}
+
 /** Without a kubeconfig the program is a pod, whose proxy variables are meant for the sources of images. */
 function proxiesOf(url: URL, { proxyUrl }: Cluster, options: ConnectionOptions, warnings: string[]): ProxySettings {
   if (!options.kubeconfig) return noProxies;
-  if (proxyUrl === undefined) return usableProxies(url, proxySettings(options.env), warnings);
+  if (proxyUrl === undefined) return usableProxies(url, proxySettings(options.env, "upper"), warnings);
   return { http: proxyUrl, https: proxyUrl, except: "", isForced: true };
 }
 

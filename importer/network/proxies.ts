@@ -20,10 +20,16 @@ export interface ProxySettings {
 
 export const noProxies: ProxySettings = { http: undefined, https: undefined, except: "" };
 
-/** Lower case takes precedence, as in curl. An empty variable counts as unset. */
-export function proxySettings(env: Readonly<Record<string, string | undefined>>): ProxySettings {
+/**
+ * An empty variable counts as unset.
+ * @param first which spelling takes precedence: lower case as in curl, or upper case as in kubectl
+ */
+export function proxySettings(
+  env: Readonly<Record<string, string | undefined>>,
+  first: "lower" | "upper" = "lower",
+): ProxySettings {
   const read = (name: string): string | undefined => {
-    return [env[name], env[name.toUpperCase()]]
+    return (first === "lower" ? [env[name], env[name.toUpperCase()]] : [env[name.toUpperCase()], env[name]])
       .map((value) => value?.trim())
       .find((value) => value !== undefined && value !== "");
   };
