@@ -3,6 +3,7 @@
  */
 import http from "node:http";
 import https from "node:https";
+import { PROXY_STATUS } from "../../importer/network/tunnel-failure.ts";
 import { IN_SETTINGS } from "../../formats/remedy.ts";
 import { apiErrorOf } from "../../controller/kube/api-error.ts";
 import { readText } from "../../controller/kube/http-exchange.ts";
@@ -117,7 +118,13 @@ export class ProxyClient {
     } catch (error) {
       if (error instanceof Outage) throw Object.assign(error, { message: error.message + proxyNote });
       const message = `the connection to ${new URL(url).origin} failed: ${printable(asError(error).message)}${proxyNote}`;
-      if (!CERTIFICATE_ERROR.test(String((error as NodeJS.ErrnoException).code))) throw new Outage(message);
+      const code = String((error as NodeJS.ErrnoException).code);
+      // Repeating a wrong password could lock the account.
+      if (code.startsWith(`${PROXY_STATUS}407`))
+        throw new TargetError("TARGET_DENIED", message, {
+          remedy: "The proxy wants a login: check the user and password in https_proxy.",
+        });
+      if (!CERTIFICATE_ERROR.test(code)) throw new Outage(message);
       throw new TargetError("TARGET_DENIED", message, { remedy: "Pass its CA with --cacert." });
     } finally {
       clearTimeout(timer);

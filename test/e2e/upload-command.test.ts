@@ -8,6 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
+import { withProxy } from "../support/servers/http-proxy.ts";
 import { ANNOTATIONS, API_VERSION } from "../../controller/api/names.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildQcow2 } from "../support/builders/qcow2.ts";
@@ -273,6 +274,18 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       await assertUploaded(cluster.worker, disk);
     });
   });
+
+  it("does not repeat a password that a company's proxy refuses", () =>
+    withUploadCluster((cluster) =>
+      withProxy({ auth: "user:right" }, async ({ host, requests }) => {
+        cluster.env = { https_proxy: `http://user:wrong@${host}` };
+        const image = path.join(cluster.site.folder, "image");
+        fs.writeFileSync(image, sampleBytes("qcow2/two-partitions.qcow2"));
+        const { stderr } = await cluster.decant("upload", "--proxy-url=https://upload.test", image, NAME).ended;
+        assert.match(stderr, /407.*check the user and password in https_proxy/);
+        assert.equal(requests.length, 1);
+      }),
+    ));
 
   it("shows why the proxy cannot reach the worker", async () => {
     await withUploadCluster(async (cluster) => {

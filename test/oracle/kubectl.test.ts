@@ -71,6 +71,11 @@ const CASES = {
     { route: "proxy as me:p@%s" },
     { HTTPS_PROXY: `http://me:p%40%25s@${proxy}` },
   ],
+  "NO_PROXY beside another no_proxy": ({ config, proxy }) => [
+    config(),
+    {},
+    { https_proxy: proxy, no_proxy: "localhost", NO_PROXY: REMOTE },
+  ],
   "a range in no_proxy": ({ config, proxy }) => [config(), {}, { https_proxy: proxy, no_proxy: `${REMOTE}/8` }],
   "a server on loopback": ({ config, proxy, port }) => [
     config({ server: `https://127.0.0.1:${port}` }),

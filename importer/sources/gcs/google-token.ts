@@ -179,6 +179,11 @@ function unavailable(error: unknown, credentialsFile: string | undefined): Sourc
   const whose = credentialsFile === undefined ? "of this machine" : `in ${credentialsFile}`;
   return new SourceError("SOURCE_DENIED", `cannot get an access token with the Google credentials ${whose}${reason}`, {
     remedy:
-      credentialsFile === undefined ? { local: "Log in again with gcloud auth application-default login." } : undefined,
+      credentialsFile === undefined
+        ? {
+            local:
+              "Log in again with gcloud auth application-default login. To impersonate a service account, that login needs the role Service Account Token Creator.",
+          }
+        : undefined,
   });
 }

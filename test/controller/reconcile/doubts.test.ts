@@ -25,7 +25,7 @@ describe("a worker's warnings", () => {
     ["an import in place", "DataVolume", (cluster) => start(cluster, fromUrl("os"), LOCAL_CLASS)],
     ["an upload", "DataVolume", (cluster) => start(cluster, UPLOAD, CSI_CLASS, { annotations: IMMEDIATE })],
     ["a PVC that a populator fills", PVC, populate],
-  ])
+  ] as const)
     it(`give one event, and stay on the PVC: ${title}`, async () => {
       const cluster = new SimulatedCluster();
       cluster.model.endingOf = () => ({ message: JSON.stringify({ warnings, message: "Import Complete" }) });
