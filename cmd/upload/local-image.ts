@@ -2,6 +2,7 @@
  * The file that is uploaded: its size as a disk, and its sparse encoding in chunks that can be sent again.
  */
 import { createHash, randomUUID } from "node:crypto";
+import { forAudience } from "../../importer/api/audience.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { inspectOr } from "../../importer/api/inspect.ts";
@@ -83,7 +84,7 @@ export class LocalImage implements Disposable {
   async check(tell: (doubts: readonly Doubt[]) => void, signal: AbortSignal): Promise<void> {
     const { format, member, archive, strict = false } = this.#flags;
     if (archive) return;
-    const found = await inspectOr(this.#path, { format, member, signal }, refuse, "upload");
+    const found = await inspectOr(this.#path, { format, member, signal, ...forAudience("upload") }, refuse);
     checkStrict(found.warnings, { strict });
     tell(doubtsOf(found, "upload"));
     this.#virtualSize = found.virtualSize ?? undefined;

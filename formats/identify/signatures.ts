@@ -20,7 +20,7 @@ export interface Signature extends FileType {
 const container = (name: string, pattern: RegExp, command: string): Signature => ({
   name,
   pattern,
-  remedy: `Convert it first: ${command}.`,
+  remedy: `Convert it first: ${command}.${command.includes("DEVICE") ? " That overwrites DEVICE, so use an empty one." : ""}`,
   mayHoldDisk: true,
 });
 const qemu = (name: string, pattern: RegExp, format: string): Signature =>

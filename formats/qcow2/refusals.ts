@@ -38,7 +38,7 @@ export function refuseEncryption(method: number): FormatError {
   const name = method === 1 ? "AES" : method === 2 ? "LUKS" : `method ${method}`;
   return unsupported(
     `the image is encrypted (${name}) and cannot be read without its key`,
-    `Decrypt it first: qemu-img convert --object secret,id=key,file=KEY --image-opts driver=qcow2,file.filename=FILE,encrypt.key-secret=key -O qcow2 NEW. ${UNPACK}`,
+    `Decrypt it first: qemu-img convert --object secret,id=key,file=KEY --image-opts driver=qcow2,file.filename=FILE,encrypt.key-secret=key -O qcow2 NEW. The file KEY holds the password, without a newline. ${UNPACK}`,
   );
 }
 

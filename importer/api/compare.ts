@@ -1,6 +1,7 @@
 /**
  * compare(): whether two images of any format hold the same disk.
  */
+import { audienceOf } from "./audience.ts";
 import type { DiskPiece } from "../targets/target-reader.ts";
 import { amended, FormatError } from "../../formats/errors.ts";
 import { advise, OPTION, replaceOption, wordWarnings } from "../../formats/remedy.ts";
@@ -54,7 +55,10 @@ async function compareImages(
     });
   }
   const sizes = [a.virtualSize, b.virtualSize] as const;
-  const warnings = wordWarnings([...call.warnings, ...call.notes, ...a.warnings, ...b.warnings]);
+  const warnings = wordWarnings(
+    [...call.warnings, ...call.notes, ...a.warnings, ...b.warnings],
+    audienceOf(call.options),
+  );
   if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };
   const offset = await findDifference(call, a, b, ignoreExcess ? a.virtualSize : Infinity);
   return { equal: offset === undefined, firstDifference: offset ?? null, sizes, warnings };

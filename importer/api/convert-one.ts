@@ -3,6 +3,7 @@
  * package's public declarations must not import it.
  */
 import { performance } from "node:perf_hooks";
+import { audienceOf } from "./audience.ts";
 import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
 import { advise, OPTION, wordWarnings } from "../../formats/remedy.ts";
 import { asError, UsageError } from "../errors.ts";
@@ -56,6 +57,7 @@ export async function convertOne(
   const policy = policyOf(targetName, options, call);
   const { onProgress, onNote } = options;
   const callbacks = new Callbacks(call);
+  const to = audienceOf(options);
   const { report, ...opened } = await importSource(call, {
     source: pending,
     options,
@@ -67,7 +69,7 @@ export async function convertOne(
       paths: progressPaths(targetName, stateFolderOf(call.env)),
       preallocates: (options.preallocate ?? "off") !== "off",
     },
-    onNote: callbacks.guard((note) => wordWarnings([note]).forEach((worded) => onNote?.(worded))),
+    onNote: callbacks.guard((note) => wordWarnings([note], to).forEach((worded) => onNote?.(worded))),
     policy(source) {
       call.warnings.push(...(warningsOf?.(source) ?? []));
       return policy;
@@ -105,8 +107,8 @@ export async function convertOne(
     ...(limitRate !== undefined && { limitRate }),
     ...(pauseSeconds !== undefined && { pauseSeconds }),
     ...(cpuUse !== undefined && { cpuUse }),
-    warnings: wordWarnings(report.warnings),
-    notes: wordWarnings(report.notes),
+    warnings: wordWarnings(report.warnings, to),
+    notes: wordWarnings(report.notes, to),
     target: opened.target.name,
     ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" }),
     ...(options.compression !== undefined && { compression: options.compression }),

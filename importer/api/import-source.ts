@@ -2,6 +2,7 @@
  * Opens, checks and imports one source. The command, the library and the worker all call this, so a check that is
  * added here protects each of them.
  */
+import { audienceOf } from "./audience.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { amended, FormatError, isStrictRefusal } from "../../formats/errors.ts";
 import { UsageError } from "../errors.ts";
@@ -26,7 +27,7 @@ import type { ConvertOptions } from "./types.ts";
 import { unusedOptionNotes } from "./unused-options.ts";
 
 /** The options of a run that depend on the front end. */
-export type Policy = Pick<RunOptions, "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar" | "audience">;
+export type Policy = Pick<RunOptions, "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar">;
 
 export interface ImportPlan {
   readonly source: PendingSource;
@@ -149,6 +150,7 @@ function toRunOptions(options: ConvertOptions, call: Call, policy: Policy): Omit
     limitWriteRate: options.limitWriteRate,
     fileOrder: options.fileOrder === true,
     strict: options.strict === true,
+    audience: audienceOf(options),
     warnings: call.warnings,
   };
 }

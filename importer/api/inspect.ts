@@ -1,6 +1,7 @@
 /**
  * inspect(): describes an image from its headers.
  */
+import { audienceOf } from "./audience.ts";
 import { withoutSecrets } from "../contract/without-secrets.ts";
 import { SERIAL } from "../../formats/codecs/budget.ts";
 import { leftOutWarnings, listedMachines } from "../../formats/archives/ovf-machine.ts";
@@ -51,13 +52,13 @@ export async function inspectOr(
   source: ImageSource,
   options: ImageOptions,
   onRefusal: (error: FormatError) => void,
-  to: Audience = "command",
 ): Promise<Inspection> {
   await using resources = new Resources();
   const pending = adoptSource(source, resources);
   const call = new Call(options, IMAGE_RULES, resources);
+  const to = audienceOf(options);
   const machine = await call.listDisks(pending);
-  if (machine !== undefined) return describeMachine(machine, call.warnings);
+  if (machine !== undefined) return describeMachine(machine, call.warnings, to);
   // Take no lock ("share"), because headers can be read even while a VM is running on the image.
   const opened = await call.open(
     pending,
@@ -136,6 +137,7 @@ async function readHeaders({ file, stream, format }: Unwrapped, { decoding }: Ca
 function describeMachine(
   { name, format, disks, warnings }: DiskList,
   connectionWarnings: readonly Warning[],
+  to: Audience,
 ): Inspection {
   return {
     source: name,
@@ -146,7 +148,7 @@ function describeMachine(
     firmware: "unknown",
     features: [],
     disks,
-    warnings: wordWarnings([...connectionWarnings, ...warnings]),
+    warnings: wordWarnings([...connectionWarnings, ...warnings], to),
     notes: [],
     refused: null,
   };

@@ -1,6 +1,7 @@
 /**
  * map() and openMap(): the allocation map of a disk.
  */
+import { audienceOf } from "./audience.ts";
 import { wordWarnings } from "../../formats/remedy.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
@@ -41,7 +42,7 @@ export async function openMap(source: ImageSource, options: ImageOptions = {}): 
       source: opened.name,
       format: opened.image.format,
       virtualSize: opened.virtualSize,
-      warnings: wordWarnings([...call.warnings, ...opened.warnings]),
+      warnings: wordWarnings([...call.warnings, ...opened.warnings], audienceOf(options)),
       rows: interruptible(mapRows(opened), call.signal),
       close: () => resources.close(),
     };

@@ -137,7 +137,8 @@ export function requireRoom(
 
 /** A Job states neither its PVC's size nor an overhead, and `requested` is the disk size that its author has set. */
 function adviceForJob(virtualSize: number, volume: Volume, mayBeLarger: boolean): Remedy {
-  if (volume.kind === "filesystem" && virtualSize <= volume.free) return advise`Raise ${OPTION.size}, or unset it.`;
+  if (volume.kind === "filesystem" && virtualSize <= volume.free)
+    return advise`Raise ${OPTION.size}${mayBeLarger ? " to the size of the whole uncompressed disk" : ""}, or unset it.`;
   if (mayBeLarger) return "Use a volume that is larger than the whole uncompressed disk.";
   const size = volume.kind === "block" ? virtualSize : filesystemFor(virtualSize);
   return `Use an empty volume of at least ${Math.ceil(size / MIB)}Mi.`;

@@ -120,7 +120,6 @@ function policyOf(
   let diskSize = Infinity;
   return {
     keepsTar: mode.keepsTar === true,
-    audience: mode.audience,
     finalSize(virtualSize) {
       requireFit(virtualSize, volume);
       diskSize = finalDiskSize(virtualSize, volume);

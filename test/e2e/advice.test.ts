@@ -148,7 +148,7 @@ describe("the advisories' check", { skip }, () => {
     ]) {
       const cwd = folderOf("true");
       const { ino } = fs.statSync(`${cwd}/disk.img`);
-      shell(cwd, `trap '' XFSZ; ulimit -f ${limit}; ${repair}`);
+      assert.equal(shell(cwd, `trap '' XFSZ; ulimit -f ${limit}; ${repair}`).status === 0, isCopied);
       assert.deepEqual([fs.readdirSync(cwd), fs.statSync(`${cwd}/disk.img`).ino !== ino], [["disk.img"], isCopied]);
       assert.ok(fs.readFileSync(`${cwd}/disk.img`).equals(DISK));
     }

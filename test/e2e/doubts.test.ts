@@ -81,7 +81,9 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
     it("is shown by the command, the library and a Job, which refuse a warning in strict mode", async () => {
       const file = made(line, name);
       assert.deepEqual(new Set(codesIn((await runDecant(["convert", file, "null:"])).stderr)), new Set(codes));
-      assert.deepEqual(codesOf(await convert(file, "null:")), codes);
+      const result = await convert(file, "null:");
+      assert.deepEqual(codesOf(result), codes);
+      assert.doesNotMatch(JSON.stringify([result.warnings, result.notes]), / --/);
       const job = await inPod({ args: ["--standalone", file] });
       assert.deepEqual(codesOf(JSON.parse(job.message)), codes);
       assert.match(job.log, new RegExp(`"code":"${code}"`));

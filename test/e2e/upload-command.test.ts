@@ -111,7 +111,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       const disk = noise(0, MIB);
       const { status, stderr } = await cluster.decant("upload", fileOf(cluster, disk), NAME).ended;
       assert.equal(status, 0, stderr);
-      assert.match(stderr, /^note: .*--format raw silences this note \[RAW_UNRECOGNISED\]$/m);
+      assert.match(stderr, /^note: .*set decant upload --format or .* to raw \[RAW_UNRECOGNISED\]$/m);
       await assertUploaded(cluster.worker, disk);
       assert.match((await cluster.worker.ended).log, /RAW_UNRECOGNISED/);
     });

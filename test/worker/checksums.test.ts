@@ -12,7 +12,7 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildArtifact, buildImage, buildLayer, digestOf, file } from "../support/builders/container-image.ts";
 import type { BuiltImage } from "../support/builders/container-image.ts";
 
-import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace, withoutWarning } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import type { MisbehavingServer, Fault } from "../support/servers/misbehaving-server.ts";
 import { withNbdServer } from "../support/servers/nbd-server.ts";
@@ -192,7 +192,7 @@ async function assertPasses(env: Env, checksum: string): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const place = workerPlace(folder);
     const { status, message, lines, log } = await runWorker(place, { env: { ...env, IMPORTER_CHECKSUM: checksum } });
-    assert.deepEqual([status, message], [0, COMPLETE], log);
+    assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE], log);
     assert.ok(lines.includes(`Checksum verification passed: ${checksum}`), log);
     assert.deepEqual(volumeFiles(place), ["disk.img"]);
     assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(disk));

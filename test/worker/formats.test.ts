@@ -7,7 +7,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
-import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace, withoutWarning } from "../support/process/worker.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { withProxy } from "../support/servers/http-proxy.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
@@ -24,7 +24,7 @@ async function assertImports(env: Env, expected: Buffer): Promise<string> {
   return await withTemporaryFolder(async (folder) => {
     const place = workerPlace(folder);
     const { status, message, log } = await runWorker(place, { env: { HOME: folder, ...env } });
-    assert.deepEqual([status, message], [0, COMPLETE], log);
+    assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE], log);
     assert.deepEqual(volumeFiles(place), ["disk.img"]);
     const disk = fs.readFileSync(path.join(place.data, "disk.img"));
     assert.ok(disk.subarray(0, expected.length).equals(expected), "the disk differs");

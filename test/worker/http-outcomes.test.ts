@@ -30,6 +30,7 @@ const imageDisk = sampleBytes("raw/patterned.raw");
 const GROWN = 98_566_144;
 
 const COMPLETE = '{"scratchSpaceRequired":false,"preallocationApplied":false,"message":"Import Complete"}';
+const UNRECOGNISED = COMPLETE.replace("Complete", "Complete, with warnings: RAW_UNRECOGNISED");
 const CONNECT = "Unable to connect to http data source: ";
 const INFO = "Unable to process data: Unable to obtain information about data source: could not process image header: ";
 const CONVERT = "Unable to process data: Unable to convert source data to target format: ";
@@ -62,32 +63,32 @@ const ROWS: readonly Row[] = [
     text: COMPLETE.replace('Applied":false', 'Applied":true'),
     disk: { size: GROWN, starts: imageDisk },
   },
-  { name: "a raw disk", serve: disk, text: COMPLETE, disk: { size: GROWN, starts: disk } },
-  { name: "raw.gz", serve: zlib.gzipSync(disk), text: COMPLETE, disk: { size: GROWN, starts: disk } },
-  { name: "raw.zst", serve: zlib.zstdCompressSync(disk), text: COMPLETE, disk: { size: GROWN, starts: disk } },
+  { name: "a raw disk", serve: disk, text: UNRECOGNISED, disk: { size: GROWN, starts: disk } },
+  { name: "raw.gz", serve: zlib.gzipSync(disk), text: UNRECOGNISED, disk: { size: GROWN, starts: disk } },
+  { name: "raw.zst", serve: zlib.zstdCompressSync(disk), text: UNRECOGNISED, disk: { size: GROWN, starts: disk } },
   {
     name: "a body of 100 bytes",
     serve: disk.subarray(0, 100),
-    text: COMPLETE,
+    text: UNRECOGNISED,
     disk: { size: GROWN, starts: Buffer.concat([disk.subarray(0, 100), Buffer.alloc(412)]) },
   },
   {
     name: "a raw disk at its own size without IMPORTER_IMAGE_SIZE",
     serve: disk,
     env: { IMPORTER_IMAGE_SIZE: "" },
-    text: COMPLETE,
+    text: UNRECOGNISED,
     disk: { size: disk.length, starts: disk },
   },
   {
     name: "the disk inside a tar",
     serve: tar,
-    text: COMPLETE,
+    text: UNRECOGNISED,
     disk: { size: GROWN, starts: disk },
   },
   {
     name: "a raw disk that begins with a tar of text files, with a warning",
     serve: tarOfNotes,
-    text: COMPLETE,
+    text: UNRECOGNISED.replace("RAW_", "SOURCE_RESTARTED,RAW_"),
     disk: { size: GROWN, starts: tarOfNotes },
     log: /^warning$/m,
   },
@@ -95,7 +96,7 @@ const ROWS: readonly Row[] = [
     name: "a raw disk with CACHE_MODE=TRYNONE",
     serve: disk,
     env: { CACHE_MODE: "TRYNONE" },
-    text: COMPLETE,
+    text: UNRECOGNISED,
     disk: { size: GROWN, starts: disk },
   },
   {

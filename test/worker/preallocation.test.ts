@@ -10,7 +10,7 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
-import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace, withoutWarning } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { importEnvironment, withOvirt } from "../support/servers/ovirt-engine.ts";
@@ -117,7 +117,7 @@ describe("PREALLOCATION=true on a filesystem volume", { concurrency: 2 }, () => 
           PREALLOCATION: "true",
           IMPORTER_IMAGE_SIZE: "20Mi",
         });
-        assert.deepEqual([status, message], [0, messageFor(true)], log);
+        assert.deepEqual([status, withoutWarning(message)], [0, messageFor(true)], log);
         const name = path.join(place.data, "disk.img");
         const { size, blocks } = fs.statSync(name);
         assert.equal(size, 18 * MIB);
@@ -143,7 +143,7 @@ describe("PREALLOCATION=true on a filesystem volume", { concurrency: 2 }, () => 
       const place = workerPlace(folder);
       const env = { PREALLOCATION: "true", IMPORTER_CONTENTTYPE: "archive" };
       const { status, message, log } = await runImport({ serve: web(tar) }, place, env);
-      assert.deepEqual([status, message], [0, messageFor(false)], log);
+      assert.deepEqual([status, withoutWarning(message)], [0, messageFor(false)], log);
       assert.deepEqual(volumeFiles(place), ["disk.raw"]);
     });
   });
@@ -158,7 +158,7 @@ describe("a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () =>
             const place = workerPlace(folder, { device });
             const env = { PREALLOCATION: String(preallocates), IMPORTER_IMAGE_SIZE: "16Mi" };
             const { status, message, log } = await runImport(row, place, env);
-            assert.deepEqual([status, message], [0, messageFor(preallocates)], log);
+            assert.deepEqual([status, withoutWarning(message)], [0, messageFor(preallocates)], log);
             assert.ok(fs.readFileSync(backing).subarray(0, row.disk.length).equals(row.disk), "the disk differs");
             const { size, blocks } = fs.statSync(backing);
             // The ISO has no hole large enough to discard.

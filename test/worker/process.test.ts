@@ -11,7 +11,7 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { until } from "../support/process/start-decant.ts";
-import { volumeFiles, runWorker, startWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, startWorker, workerPlace, withoutWarning } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
@@ -115,7 +115,7 @@ describe("the termination log", () => {
       {},
       () => ({}),
       ({ message }, _, place) => {
-        assert.equal(message, COMPLETE);
+        assert.equal(withoutWarning(message), COMPLETE);
         assert.equal(fs.statSync(path.join(place.folder, "termination-log")).mode & 0o777, 0o600);
       },
     );
@@ -202,7 +202,7 @@ describe("the throughput of a slow import", { concurrency: 2 }, () => {
       { bytes: disk, fault },
       () => ({}),
       ({ message, log }) => {
-        assert.equal(message, COMPLETE);
+        assert.equal(withoutWarning(message), COMPLETE);
         assert.match(log, /"text":"read \S+ MB\/s.*"sourceWaitMs".*"msg":"throughput"/);
       },
     ));
@@ -252,7 +252,7 @@ describe("the worker's metrics endpoint", () => {
           child.kill("SIGTERM");
           assert.equal((await ended).status, 143);
           const { status, message } = await runWorker(place, { env });
-          assert.deepEqual([status, message], [0, COMPLETE]);
+          assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE]);
         });
       },
     );
@@ -428,7 +428,7 @@ describe("the worker with nginx", { skip: requireTools("nginx") }, () => {
       await withNginx(place.folder, {}, async ({ port, log }) => {
         const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `http://127.0.0.1:${port}/disk.raw` };
         const { status, message, log: workerLog } = await runWorker(place, { env });
-        assert.deepEqual([status, message], [0, COMPLETE], workerLog);
+        assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE], workerLog);
         checkDisk(place, disk);
         assert.ok(log().every((line) => line.startsWith("GET ")));
       });
@@ -481,7 +481,7 @@ describe("node pull", { concurrency: 2 }, () => {
       });
       await importFrom(served(files), env, (result, _, place) => {
         assert.equal(result.status, status, result.log);
-        if (status === 0) assert.equal(result.message, COMPLETE);
+        if (status === 0) assert.equal(withoutWarning(result.message), COMPLETE);
         assert.equal(fs.existsSync(path.join(place.folder, "done")), status === 0);
       });
     }

@@ -9,7 +9,7 @@ import { describe, it } from "node:test";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer } from "../support/builders/container-image.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
-import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace, withoutWarning } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withStubRegistry } from "../support/servers/stub-registry.ts";
@@ -98,7 +98,7 @@ describe("the worker with S3", { concurrency: 2 }, () => {
     await withServer({ bytes: disk, etag: '"v1"' }, async ({ origin, requests }) => {
       const env = { IMPORTER_SOURCE: "s3", IMPORTER_ENDPOINT: `${origin}/bucket/disk.raw`, ...keys };
       await runImport(env, ({ status, message, log }, place) => {
-        assert.deepEqual([status, message], [0, COMPLETE], log);
+        assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE], log);
         assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(disk));
         const headers = requests[0]?.headers ?? {};
         assert.equal(requests[0]?.path, "/bucket/disk.raw");

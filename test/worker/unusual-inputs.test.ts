@@ -8,7 +8,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { sampleBytes } from "../support/builders/sample-images.ts";
-import { runWorker, workerPlace } from "../support/process/worker.ts";
+import { runWorker, workerPlace, withoutWarning } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
@@ -49,7 +49,7 @@ async function withResult(
 async function succeeds(scenario: Scenario, expected: Buffer = imageDisk): Promise<readonly string[]> {
   let asked: readonly string[] = [];
   await withResult(scenario, ({ status, message, log }, place, { requests }) => {
-    assert.deepEqual([status, message], [0, COMPLETE], log);
+    assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE], log);
     const disk = fs.readFileSync(path.join(place.data, "disk.img"));
     assert.ok(disk.subarray(0, expected.length).equals(expected), "the disk differs");
     asked = requests.map(({ path: name }) => name);

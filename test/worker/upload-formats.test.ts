@@ -80,7 +80,11 @@ describe("an upload in one POST, or in pieces, gives the disk of a conversion", 
         for (const upload of [post, sendPieces]) {
           const worker = await site.upload();
           await upload(worker, image);
-          await assertUploaded(worker, fs.readFileSync(converted));
+          await assertUploaded(
+            worker,
+            fs.readFileSync(converted),
+            format === "parallels" ? "PARALLELS_ONE_LAYER" : undefined,
+          );
         }
       });
     });

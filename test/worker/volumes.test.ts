@@ -13,7 +13,7 @@ import { buildVmArtifact, ociArchive } from "../support/builders/container-image
 import { buildQcow2, dataFirst } from "../support/builders/qcow2.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { withReadableProject } from "../support/process/start-decant.ts";
-import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace, withoutWarning } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import type { Fault } from "../support/servers/misbehaving-server.ts";
@@ -163,7 +163,11 @@ describe("the worker on a filesystem volume", { skip: requireMounts(), concurren
           const place = workerPlace(folder, { data });
           const env = { IMPORTER_IMAGE_SIZE: "20Mi", PREALLOCATION: "true" };
           const { status, message, log } = await importInto(place, { bytes: small, env });
-          assert.deepEqual([status, message], [0, COMPLETE.replace('Applied":false', 'Applied":true')], log);
+          assert.deepEqual(
+            [status, withoutWarning(message)],
+            [0, COMPLETE.replace('Applied":false', 'Applied":true')],
+            log,
+          );
           const { size, blocks } = fs.statSync(path.join(data, "disk.img"));
           assert.equal(size, 18 * MIB);
           assert.ok(blocks * 512 >= size, `${blocks} blocks`);
@@ -245,7 +249,7 @@ describe("the worker on a block volume", { skip: requireLoopDevices(), concurren
               bytes,
               env: { IMPORTER_IMAGE_SIZE: "32Mi" },
             });
-            assert.deepEqual([status, message], [0, COMPLETE], log);
+            assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE], log);
             assert.ok(lines.includes(`Successfully completed fsync(${device}) syscall, committed to disk`));
             const after = fs.readFileSync(backing);
             assert.ok(after.subarray(0, content.length).equals(content));
@@ -343,7 +347,7 @@ describe(
           fs.mkdirSync(scratch);
           const place = workerPlace(folder, { data, scratch });
           const { status, message, log } = await importInto(place, { bytes: image, fault: asStream });
-          assert.deepEqual([status, message], [0, COMPLETE], log);
+          assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE], log);
           assert.match(log, /spilling to the scratch volume/);
           assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
           assert.deepEqual(fs.readdirSync(scratch), []);
@@ -356,7 +360,7 @@ describe(
         await withTmpfs(80 * MIB, async (data) => {
           const place = workerPlace(folder, { data });
           const { status, message, log } = await importInto(place, { bytes: image, fault: asStream });
-          assert.deepEqual([status, message], [0, COMPLETE], log);
+          assert.deepEqual([status, withoutWarning(message)], [0, COMPLETE], log);
           assert.match(log, /spilling to the target volume/);
           assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
           assert.deepEqual(volumeFiles(place), ["disk.img"]);

@@ -1,6 +1,7 @@
 /**
  * convertAllDisks(): writes every disk of an OVA, an OVF or a vSphere VM into a directory.
  */
+import { audienceOf } from "../audience.ts";
 import { advise, OPTION, wordWarnings } from "../../../formats/remedy.ts";
 import { isDescriptor } from "../../../formats/archives/member-names.ts";
 import { asError, UsageError } from "../../errors.ts";
@@ -49,7 +50,7 @@ export async function convertAllDisks(
     const result = await (await import("./ova.ts")).convertOva(pending, call, output, options);
     const target = nameOf(directory) === NULL_TARGET ? "null" : "file";
     const unused = unusedOptionNotes(options, { source: pending, wrappers: ["tar"], target });
-    return { ...result, notes: [...result.notes, ...wordWarnings(unused)] };
+    return { ...result, notes: [...result.notes, ...wordWarnings(unused, audienceOf(options))] };
   } catch (caught) {
     const error = asError(withHostRemedy(caught));
     throw Object.assign(error, { context: { ...(error as { context?: object }).context, complete: output.complete } });

@@ -2,6 +2,7 @@
  * Converts the disks of an OVA or OVF. No disk is committed until the whole archive is read, because the checksums may
  * come last.
  */
+import { audienceOf } from "../audience.ts";
 import type { OvfDrive } from "../../../formats/archives/ovf-machine.ts";
 import { wordWarnings } from "../../../formats/remedy.ts";
 import { spillInto } from "../../engine/stream/spill-file.ts";
@@ -109,7 +110,8 @@ export async function convertOva(
   const checking = checkSource(source, checksummed, reader.wrappers, { strict, signal, doubt: "usual" });
   const last = await orInterrupted(checking, signal);
   const warnings = [...call.warnings, ...(source.warnings?.() ?? []), ...last, ...reader.warnings];
-  checkStrict(warnings, { strict });
+  const audience = audienceOf(options);
+  checkStrict(warnings, { strict, audience });
   const targets = [...disks, ...cdroms].flatMap((drive) => written.get(drive)?.target ?? []);
   const known = new Set(targets.flatMap(({ findings }) => findings.of("warning")));
   commit(targets, signal, ({ name }) => output.complete.push(name));
@@ -118,14 +120,14 @@ export async function convertOva(
       .flatMap((drive) => written.get(drive) ?? [])
       .map(({ result, target }) => {
         const ofCommit = target.findings.of("warning").filter((finding) => !known.has(finding));
-        return { ...result, warnings: [...result.warnings, ...wordWarnings(ofCommit)] };
+        return { ...result, warnings: [...result.warnings, ...wordWarnings(ofCommit, audience)] };
       });
   const isos = resultsOf(cdroms);
   return {
     source: source.name,
     disks: resultsOf(disks),
     ...(isos.length > 0 && { cdroms: isos }),
-    warnings: wordWarnings(warnings),
+    warnings: wordWarnings(warnings, audience),
     notes: [...(list?.notes ?? []), ...call.notes],
   };
 }

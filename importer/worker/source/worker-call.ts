@@ -2,6 +2,7 @@
  * Translates the worker's configuration into the options of the library, and adds the worker's credentials to each
  * source that is opened.
  */
+import { forAudience } from "../../api/audience.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { diskFormats } from "../../../formats/registry.ts";
 import { advise, OPTION } from "../../../formats/remedy.ts";
@@ -82,11 +83,20 @@ export function workerCall(worker: Worker, config: WorkerRequest, use: SourceUse
 }
 
 /** The options that decide which disk is read, and how it is checked. @throws UsageError */
-export function importOptions({ signal }: Worker, config: WorkerRequest): ConvertOptions {
+export function importOptions({ signal, mode }: Worker, config: WorkerRequest): ConvertOptions {
   requireChecksum(config);
   const { checksum, member, architecture } = config;
   const service = URL_KINDS.find((kind) => kind === config.source && /^https?:/i.test(config.endpoint));
-  return { ...config.options, checksum, format: namedFormat(config), member, architecture, service, signal };
+  return {
+    ...config.options,
+    ...forAudience(mode.audience),
+    checksum,
+    format: namedFormat(config),
+    member,
+    architecture,
+    service,
+    signal,
+  };
 }
 
 function namedFormat({ format }: WorkerConfig): ConvertOptions["format"] {

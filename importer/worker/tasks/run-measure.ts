@@ -65,7 +65,6 @@ async function measure(worker: Worker, config: WorkerRequest): Promise<number> {
 
   const policy = ({ size }: Source): Policy => ({
     keepsTar: mode.keepsTar === true,
-    audience: mode.audience,
     spillFolder: undefined,
     finalSize(virtualSize) {
       throw new SizeFound(virtualSize);

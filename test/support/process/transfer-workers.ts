@@ -12,7 +12,7 @@ import type { TlsCredentials } from "../../../importer/contract/transfer.ts";
 import { makeAuthority } from "../servers/certificates.ts";
 import { withTemporaryFolder } from "../system/temporary-folder.ts";
 import { until } from "./start-decant.ts";
-import { startWorker, workerPlace } from "./worker.ts";
+import { startWorker, workerPlace, withoutWarning } from "./worker.ts";
 import type { StartedWorker, WorkerPlace, WorkerResult, WorkerStart } from "./worker.ts";
 
 export const TARGET_UID = "0b1c2d3e-0000-4000-8000-000000000001";
@@ -175,12 +175,12 @@ export function diskIn({ data }: WorkerPlace): Buffer {
   return fs.readFileSync(path.join(data, "disk.img"));
 }
 
-export function assertEnding({ status, message, log }: WorkerResult, expected: string): void {
-  assert.deepEqual([status, message], [0, expected], log);
+export function assertEnding({ status, message, log }: WorkerResult, expected: string, code?: string): void {
+  assert.deepEqual([status, withoutWarning(message, code)], [0, expected], log);
 }
 
-export async function assertUploaded(worker: ListeningWorker, disk: Buffer): Promise<void> {
-  assertEnding(await worker.ended, UPLOAD_COMPLETE);
+export async function assertUploaded(worker: ListeningWorker, disk: Buffer, code?: string): Promise<void> {
+  assertEnding(await worker.ended, UPLOAD_COMPLETE, code);
   assert.deepEqual(fs.readdirSync(worker.place.data), ["disk.img"]);
   assert.ok(diskIn(worker.place).equals(disk), "the disk differs");
 }

@@ -134,3 +134,9 @@ function textsOf(log: string): string[] {
     .filter((line) => line.startsWith("{"))
     .map((line) => String((JSON.parse(line) as { msg?: unknown }).msg));
 }
+
+/** A termination message without this one warning, which most disks that are made for a test have. */
+export function withoutWarning(message: string | undefined, code = "RAW_UNRECOGNISED"): string | undefined {
+  const forms = [`, with warnings: ${code}(?=")`, String.raw`"warnings":\[\{"code":"${code}","message":"[^"]*"\}\],`];
+  return message?.replace(new RegExp(forms.join("|")), "");
+}
