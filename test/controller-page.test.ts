@@ -14,7 +14,7 @@ describe("docs/operating/controller.md", () => {
   it("lists exactly the settings of CDIConfig", () => {
     const [version] = cdiConfigDefinition.spec.versions;
     const settings = version?.schema.openAPIV3Schema.properties?.["spec"]?.properties ?? {};
-    assert.deepEqual(firstCells("In `spec` of CDIConfig"), Object.keys(settings).sort());
+    assert.deepEqual(firstCells("Setting"), Object.keys(settings).sort());
   });
 
   it("names only manifests that exist", () => {

@@ -41,7 +41,8 @@ import { withServedImages } from "./served-images.ts";
 const skip = requireRunningCluster() || requireTools("nginx", "qemu-img");
 /** Asked for here, so that there is a pod to look at. */
 const KEPT = { [ANNOTATIONS.podRetain]: "true" };
-const DISK = baseDisk(4 * 1024 * 1024);
+/** It starts like a squashfs, so that it casts no doubt. */
+const DISK = baseDisk(4 * 1024 * 1024).fill("hsqs", 0, 4);
 const PRIORITY = "system-cluster-critical";
 /** The user's `app` label wins on the target PVC, but not on the worker, which is selected by it. */
 const LABELS_OF_USER = { app: "mine", "kubevirt.io/created-by": "machine" };

@@ -34,7 +34,7 @@ function cdi(config: CdiConfigSpec | undefined, annotations: Record<string, stri
 /** CDIConfig as it is after the plan. */
 function reconciled(observed: Partial<ObservedConfig>): CdiConfig {
   const seen: ObservedConfig = { config: cdiConfig(), cdi: undefined, storageClasses, ...observed };
-  const [action, ...others] = planConfig(seen);
+  const [action, ...others] = planConfig(seen).filter((one) => one.do !== "event");
   assert.deepEqual(others, []);
   if (action?.do === "create") return action.object as CdiConfig;
   assert.ok(seen.config !== undefined);
