@@ -79,18 +79,19 @@ export class LocalImage implements Disposable {
 
   /**
    * Makes the checks of `convert` that need no full read.
+   * @returns the doubts that they raise
    * @throws FormatError if they show that the worker would refuse it
    */
-  async check(tell: (doubts: readonly Doubt[]) => void, signal: AbortSignal): Promise<void> {
+  async check(signal: AbortSignal): Promise<Doubt[]> {
     const { format, member, archive, strict = false } = this.#flags;
-    if (archive) return;
+    if (archive) return [];
     const found = await inspectOr(this.#path, { format, member, signal, ...forAudience("upload") }, refuse);
     checkStrict(found.warnings, { strict });
-    tell(doubtsOf(found, "upload"));
     this.#virtualSize = found.virtualSize ?? undefined;
     // A raw disk has no tables to wait for, but a streamed 7z archive is copied whole.
     if (found.format === "raw" && !found.wrappers.includes("7z")) this.maxSpill = 0;
     else if (found.wrappers.every((name) => name === "tar")) this.maxSpill = this.size;
+    return doubtsOf(found, "upload");
   }
 
   /** Undefined for an archive, whose space requirement depends on the filesystem. Call `check` first. */

@@ -58,6 +58,8 @@ const TOKEN_TIMEOUT_MS = 30_000;
 const MAX_TOKEN_RESPONSE = 64 * 1024;
 
 export class UploadTarget {
+  /** Whether its annotation asks for strict mode. Known after `exists`. */
+  isStrict = false;
   readonly #connection: Connection;
   readonly #api: ApiClient;
   readonly #namespace: string;
@@ -94,7 +96,8 @@ export class UploadTarget {
     if (contentType !== undefined && (contentType === "archive") !== (archive === true)) {
       throw refuse(archive ? "expects a disk image" : "expects an archive (--archive)");
     }
-    if (strict && link && !isStrict({ strict: annotationsOf(dataVolume ?? claim)[ANNOTATIONS.strict] })) {
+    this.isStrict = isStrict({ strict: annotationsOf(dataVolume ?? claim)[ANNOTATIONS.strict] });
+    if (strict && link && !this.isStrict) {
       throw new UsageError(`${this.#name} exists, so --strict does not apply to its link`, {
         remedy: `Annotate it with ${ANNOTATIONS.strict}=true.`,
       });

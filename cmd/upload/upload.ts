@@ -3,6 +3,8 @@
  */
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
+import { ANNOTATIONS } from "../../controller/api/names.ts";
+import { FormatError } from "../../formats/errors.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { IN_SETTINGS } from "../../formats/remedy.ts";
 import { doubtText, isNote } from "../../importer/contract/doubts.ts";
@@ -178,7 +180,8 @@ async function upload(
     }
   };
   // Validate everything before creating any object.
-  await image?.check(tell, signal);
+  const early = (await image?.check(signal)) ?? [];
+  tell(early);
   for (const text of connection.warnings ?? []) warn(`warning: ${text}`);
   const route = await findProxy(connection, flags, io.env);
   for (const text of route.warnings ?? []) warn(`warning: ${text}`);
@@ -191,7 +194,11 @@ async function upload(
     const size = flags.size ?? defaultSize(await image?.virtualSize(notify, signal), flags);
     if (size === undefined) throw new UsageError(`--size is required to create the DataVolume ${name}`);
     await target.create({ ...flags, size }, image?.maxSpill);
-  } else if (flags.forceBind) await target.forceBind();
+  } else {
+    // The worker cannot see the files beside the image.
+    if (target.isStrict) refuseForAnnotation(early);
+    if (flags.forceBind) await target.forceBind();
+  }
   await target.untilReady();
 
   if (image === undefined) {
@@ -214,6 +221,15 @@ async function upload(
   if (flags.json)
     io.stdout.write(`${JSON.stringify({ namespace, name, storedSize: image.size, bytesSent, resumes, ...found })}\n`);
   else io.stderr.write(`Uploaded to ${namespace}/${name}: sent ${showBytes(bytesSent)} of ${showBytes(image.size)}\n`);
+}
+
+function refuseForAnnotation(doubts: readonly Doubt[]): void {
+  const warning = doubts.find((doubt) => !isNote(doubt));
+  if (warning === undefined) return;
+  throw new FormatError(
+    "FORMAT_INVALID",
+    `the annotation ${ANNOTATIONS.strict} refuses an image with the warning ${warning.code}`,
+  );
 }
 
 function checksumArgument(text: string): string {

@@ -169,6 +169,15 @@ describe("a strict upload", { skip }, () => {
       assert.match(stderr, /Without .*the annotation decant.dev\/strict/);
     }));
 
+  it("is refused by the command for what only that can see", () =>
+    withUploadCluster(async (cluster) => {
+      await cluster.startWorker();
+      cluster.claim.metadata.annotations[ANNOTATIONS.strict] = "true";
+      const { status, stderr } = await cluster.decant("upload", made(SNAPSHOT, "web.vmdk"), NAME).ended;
+      assert.deepEqual([status, cluster.tokens], [3, []], stderr);
+      assert.match(stderr, /decant.dev\/strict refuses an image with the warning SOURCE_HAS_SNAPSHOT/);
+    }));
+
   it("gives a link only for a DataVolume that is strict itself", () =>
     withUploadCluster(async (cluster) => {
       const link = () => cluster.decant("upload", "--link", "--strict", "--size=1Gi", NAME).ended;

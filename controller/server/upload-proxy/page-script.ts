@@ -94,7 +94,7 @@ export function pageScript(window: PageWindow): void {
       (warnings) =>
         warnings === ""
           ? show("done", "Upload complete.")
-          : show("warned", `Upload complete, but the disk may be wrong: ${warnings}`),
+          : show("warned", `Upload complete, but with warnings: ${warnings}`),
       (error: unknown) => show("failed", explain(error as DetailedError)),
     );
   }

@@ -332,7 +332,10 @@ describe("failureText for an archive without a single disk", () => {
   });
 
   it("suggests contentType: archive, except for a container image", () => {
-    assert.match(failureText(error, at("Transfer")), /import that\. .* set contentType: archive in a new DataVolume\.$/);
+    assert.match(
+      failureText(error, at("Transfer")),
+      /import that\. .* set contentType: archive in a new DataVolume\.$/,
+    );
     assert.doesNotMatch(failureText(error, at("Transfer", { source: "registry" })), /contentType/);
   });
 });

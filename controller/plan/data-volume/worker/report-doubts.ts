@@ -9,6 +9,8 @@ import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 
+const LEAD = "The disk was written with warnings";
+
 /** Leaves room for the first words within an event's 1024 bytes. */
 const MAX_TEXT_BYTES = 980;
 
@@ -17,11 +19,11 @@ export function reportDoubts(draft: DataVolumeDraft, claim: Claim, doubts: reado
   if (doubts.length === 0) return;
   const { dataVolume, target } = draft.observed;
   const text = shortenDoubts(doubts, MAX_TEXT_BYTES).map(doubtText).join("; ");
-  draft.event(dataVolume ?? target ?? claim, "Warning", "DiskHasWarnings", `The disk may be wrong: ${text}`);
+  draft.event(dataVolume ?? target ?? claim, "Warning", "DiskHasWarnings", `${LEAD}: ${text}`);
 }
 
 /** A sentence for the Ready condition. The annotation is checked again, because the PVC's owner can write it. */
 export function doubtsStatus(claim: Claim): string | undefined {
   const codes = codeList(doubtsInList(annotationsOf(claim)[ANNOTATIONS.warnings]));
-  return codes === "" ? undefined : `The disk was written with warnings: ${codes}`;
+  return codes === "" ? undefined : `${LEAD}: ${codes}`;
 }
