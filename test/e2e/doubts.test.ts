@@ -81,7 +81,9 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
     it("is shown by the command, the library and a Job, which refuse a warning in strict mode", async () => {
       const file = made(line, name);
       assert.deepEqual(new Set(codesIn((await runDecant(["convert", file, "null:"])).stderr)), new Set(codes));
-      assert.deepEqual(codesOf(await convert(file, "null:")), codes);
+      const result = await convert(file, "null:");
+      assert.deepEqual(codesOf(result), codes);
+      assert.doesNotMatch(JSON.stringify([result.warnings, result.notes]), / --/);
       const job = await inPod({ args: ["--standalone", file] });
       assert.deepEqual(codesOf(JSON.parse(job.message)), codes);
       assert.match(job.log, new RegExp(`"code":"${code}"`));
@@ -165,6 +167,15 @@ describe("a strict upload", { skip }, () => {
       const { status, stderr } = await cluster.decant("upload", made(DOUBTFUL[0].line), NAME).ended;
       assert.equal(status, 3, stderr);
       assert.match(stderr, /Without .*the annotation decant.dev\/strict/);
+    }));
+
+  it("is refused by the command for what only that can see", () =>
+    withUploadCluster(async (cluster) => {
+      await cluster.startWorker();
+      cluster.claim.metadata.annotations[ANNOTATIONS.strict] = "true";
+      const { status, stderr } = await cluster.decant("upload", made(SNAPSHOT, "web.vmdk"), NAME).ended;
+      assert.deepEqual([status, cluster.tokens], [3, []], stderr);
+      assert.match(stderr, /decant.dev\/strict refuses an image with the warning SOURCE_HAS_SNAPSHOT/);
     }));
 
   it("gives a link only for a DataVolume that is strict itself", () =>
