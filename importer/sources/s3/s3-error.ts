@@ -115,11 +115,12 @@ export function s3Failure(
         ? ELSEWHERE
         : known.remedy;
   const mayBeMissing = known === MEANINGS["NoSuchKey"] || known === MEANINGS["AccessDenied"];
-  const advice = [remedy, mayBeMissing && /^http.*\+/.test(name) ? PLUS : ""].join(" ").trim();
+  const plus = remedy === undefined ? PLUS : [remedy, ` ${PLUS}`];
+  const advice = mayBeMissing && /^http.*\+/.test(name) ? plus : remedy;
   const suffix = code === undefined ? `${status}` : code;
   const from = name.includes(`://${host}/`) && !isS3Name(name) ? "" : ` at ${host}`;
   return new SourceError(known.code, `cannot read ${name}: ${known.because} (${suffix})${from}`, {
-    ...(advice === "" ? {} : { remedy: advice }),
+    remedy: advice,
     context,
   });
 }
