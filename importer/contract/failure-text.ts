@@ -16,6 +16,8 @@ import { errorCode, errorText } from "./outcome.ts";
 import type { ErrorCode } from "./outcome.ts";
 import type { Phase } from "../phases.ts";
 
+export { IN_SETTINGS } from "../../formats/remedy.ts";
+
 /**
  * Advice on keeping block volumes thinly provisioned. The controller adds it to the event that says that a worker had
  * to write zeros for a disk's holes.

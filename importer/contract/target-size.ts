@@ -10,6 +10,8 @@ import { advise, OPTION, orInJob } from "../../formats/remedy.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { TargetError } from "../errors.ts";
 
+export { MIB };
+
 /** The target volume before anything is written. */
 export type Volume =
   | { readonly kind: "block"; readonly capacity: number }

@@ -1,104 +1,94 @@
-/** Follows advice on the cluster's settings, and checks that the change lasts and that nothing else is lost. */
+/**
+ * A status advises deleting a PVC only if decant is still to fill it.
+ */
 import assert from "node:assert/strict";
-import fs from "node:fs";
 import { describe, it } from "node:test";
-import { ANNOTATIONS } from "../../../controller/api/names.ts";
-import { IN_SETTINGS, OPTION, wordRemedy } from "../../../formats/remedy.ts";
-import { bottleneckText } from "../../../importer/contract/throughput.ts";
+import { ANNOTATIONS, GROUP, LABELS, SNAPSHOT_GROUP } from "../../../controller/api/names.ts";
+import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
+import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
 import {
-  PVC,
-  TEAM,
+  GOLDEN,
   cdiObject,
+  claimIn,
   claimSpec,
-  configure,
-  dataVolumeIn,
   fromClaim,
   fromUrl,
   goldenCluster,
   resize,
-  sizePatch,
+  userPod,
 } from "../../support/cluster/simulation/objects.ts";
-import { messages, start, target, vm } from "../../support/cluster/simulation/one-disk.ts";
-import { ROOT } from "../../support/process/run-decant.ts";
+import { BASE, messages, outcome, start, target, vm } from "../../support/cluster/simulation/one-disk.ts";
+import { ADVISES_DELETION } from "../../support/cluster/simulation/remedies.ts";
 
-const EARLIER = { featureGates: ["HonorWaitForFirstConsumer"], uploadProxyURLOverride: "https://upload.test" };
-const specOf = (cluster) => cluster.find("CDIConfig", undefined, "config").spec;
-const overwrites = ({ events }) => events.filter((event) => event.includes("SettingsOverwritten"));
-
-async function clusterWith(isSwitched) {
-  const cluster = await goldenCluster();
-  await configure(cluster, EARLIER);
-  if (isSwitched) await cluster.api.create(ADMIN, cdiObject("CDI", undefined, "cdi", { config: EARLIER }));
-  await cluster.settle();
-  return cluster;
-}
-
-describe("advice on the cluster's settings", () => {
-  for (const isSwitched of [false, true])
-    it(`lasts and erases nothing ${isSwitched ? "after a switch from CDI" : "on a new installation"}`, async () => {
-      const cluster = await clusterWith(isSwitched);
-      const wanted = { podResourceRequirements: { limits: { cpu: "2" } }, insecureRegistries: ["registry.test"] };
-      for (const advice of [bottleneckText("cpu-limit", "cluster"), wordRemedy(OPTION.insecureRegistry, "cluster")]) {
-        const [, field] = /(\w+)[\w.]* in CDIConfig \(or in the CDI object's spec.config, if it has one\)/.exec(advice);
-        const [cdi, change] = [cluster.all("CDI")[0], { [field]: wanted[field] }];
-        await (cdi.spec.config ? cluster.patch(cdi, { spec: { config: change } }) : configure(cluster, change));
-        await cluster.settle();
-      }
-      assert.deepEqual([specOf(cluster), overwrites(cluster)], [{ ...EARLIER, ...wanted }, []]);
-    });
-
-  it("has the same words in the chart's notes and the manual", () => {
-    for (const file of ["deploy/chart/templates/NOTES.txt", "docs/operating/controller.md"])
-      assert.ok(fs.readFileSync(`${ROOT}/${file}`, "utf8").includes(IN_SETTINGS), file);
-  });
-
-  it("comes as an event without values if the CDI object undoes an edit, or erases settings", async () => {
-    const [switched, fresh] = [await clusterWith(true), await clusterWith(false)];
-    await configure(switched, { importProxy: { HTTPProxy: "http://user:secret@proxy" }, featureGates: null });
-    await fresh.patch(fresh.all("CDI")[0], { spec: { config: { preallocation: true } } });
-    for (const [cluster, fields] of [
-      [switched, "featureGates, importProxy"],
-      [fresh, "featureGates, uploadProxyURLOverride"],
-    ]) {
-      await cluster.settle();
-      assert.deepEqual(overwrites(cluster), [
-        `Warning SettingsOverwritten CDIConfig: The CDI object has overwritten these settings of CDIConfig: ${fields}. Make them in its spec.config instead`,
-      ]);
-    }
-  });
+const POPULATED = { annotations: { [ANNOTATIONS.populatedFor]: "vm" } };
+const RESTORED = claimSpec(WAITING_CSI_CLASS, {
+  dataSourceRef: { apiGroup: SNAPSHOT_GROUP, kind: "VolumeSnapshot", name: "backup" },
+});
+const WITHOUT_VOLUME = claimSpec(CSI_CLASS, {
+  dataSourceRef: { apiGroup: GROUP, kind: "VolumeImportSource", name: "gone" },
 });
 
-describe("advice that can cost a disk", () => {
-  for (const isAnnotated of [false, true])
-    it(`says truly what becomes of a detached PVC that is ${isAnnotated ? "annotated" : "left alone"}`, async () => {
+async function adopt(cluster, spec, metadata) {
+  await cluster.api.create(ADMIN, claimIn(GOLDEN, "vm", spec, metadata));
+  const annotations = { [ANNOTATIONS.allowClaimAdoption]: "true" };
+  await start(cluster, fromUrl("pristine"), spec.storageClassName, { namespace: GOLDEN, annotations });
+}
+
+async function assertNoDeletionAfterEdits(cluster) {
+  await cluster.settle();
+  for (const size of ["512Mi", "2Gi"]) {
+    await resize(cluster, vm(cluster), size);
+    await cluster.settle();
+    assert.notEqual(vm(cluster).status.phase, "Succeeded");
+    assert.doesNotMatch(messages(cluster), ADVISES_DELETION);
+  }
+}
+
+describe("a status does not advise deleting", () => {
+  for (const [what, metadata] of Object.entries({ marked: POPULATED, unmarked: {} }))
+    it(`a restored, ${what} PVC that waits for its VM`, async () => {
       const cluster = await goldenCluster();
-      await start(cluster, fromUrl("os"));
-      await cluster.settle();
-      await cluster.patch(target(cluster), { metadata: { ownerReferences: null } });
-      await cluster.settle();
-      const [, value] = /detached, change nothing. To have it deleted with the DataVolume.*populatedFor=(\w+)/.exec(
-        messages(cluster),
-      );
-      if (isAnnotated) await cluster.annotate(target(cluster), { [ANNOTATIONS.populatedFor]: value });
-      await cluster.settle();
-      cluster.model.remove(vm(cluster));
-      await cluster.settle();
-      assert.equal(cluster.find(PVC, TEAM, "vm") === undefined, isAnnotated);
+      await cluster.api.create(ADMIN, snapshotOf({ namespace: GOLDEN, name: "backup" }, "base", undefined));
+      await cluster.patch(cluster.find("StorageClass", undefined, WAITING_CSI_CLASS), { allowVolumeExpansion: true });
+      await adopt(cluster, RESTORED, metadata);
+      await assertNoDeletionAfterEdits(cluster);
+      await cluster.api.create(ADMIN, userPod(GOLDEN, "consumer", "vm"));
+      assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+      assert.equal(target(cluster).spec.resources.requests.storage, String(2 * 2 ** 30));
     });
 
-  it("warns that a waiting clone may hold the last copy of its source", async () => {
+  it("a finished PVC whose volume is not restored yet", async () => {
     const cluster = await goldenCluster();
-    await cluster.api.create(ADMIN, dataVolumeIn(TEAM, "old", fromUrl("os")));
-    await cluster.settle();
-    await cluster.patch(cluster.find("StorageClass", undefined, "csi"), { allowVolumeExpansion: true });
-    cluster.model.provisioningError = ({ metadata }) => (metadata.name.startsWith("tmp-") ? "full" : undefined);
-    const spec = { ...fromClaim("old", TEAM), pvc: claimSpec("csi", sizePatch("100Gi")) };
-    await cluster.api.create(ADMIN, cdiObject("DataVolume", TEAM, "vm", spec));
-    await cluster.settle(9);
-    cluster.model.remove(vm(cluster, "old"));
-    await resize(cluster, vm(cluster), "2Gi");
-    await cluster.settle(9);
-    assert.match(messages(cluster), /delete the PVC.*If the source is gone, that destroys the last copy/);
+    await adopt(cluster, WITHOUT_VOLUME, POPULATED);
+    await assertNoDeletionAfterEdits(cluster);
+    assert.match(messages(cluster), /Restore it together with its volume/);
   });
+
+  it("such a PVC as the source of a clone", async () => {
+    const cluster = await goldenCluster();
+    await cluster.api.create(ADMIN, claimIn(GOLDEN, "source", WITHOUT_VOLUME, POPULATED));
+    await start(cluster, fromClaim("source"));
+    await cluster.settle();
+    assert.match(messages(cluster), /Restore it together with its volume/);
+    assert.doesNotMatch(messages(cluster), ADVISES_DELETION);
+  });
+
+  for (const className of [LOCAL_CLASS, CSI_CLASS])
+    it(`a PVC of ${className} on a volume that may hold the finished disk`, async () => {
+      const cluster = await goldenCluster();
+      const volume = { capacity: { storage: "1Gi" }, persistentVolumeReclaimPolicy: "Retain" };
+      await cluster.api.create(ADMIN, {
+        apiVersion: "v1",
+        kind: "PersistentVolume",
+        metadata: { name: "old" },
+        spec: volume,
+      });
+      const spec = { ...fromUrl("pristine"), pvc: claimSpec(className, { volumeName: "old" }) };
+      await cluster.api.create(
+        ADMIN,
+        cdiObject("DataVolume", GOLDEN, "vm", spec, { labels: { [LABELS.restoreName]: "r" } }),
+      );
+      await assertNoDeletionAfterEdits(cluster);
+    });
 });

@@ -1,8 +1,7 @@
 /**
  * The target PVC of a clone: its size, and whether the source fits it.
  */
-import { MIB } from "../../../../formats/helpers/bytes.ts";
-import { filesystemFor, usableSpace } from "../../../../importer/contract/target-size.ts";
+import { filesystemFor, usableSpace, MIB } from "../../../../importer/contract/target-size.ts";
 import type { ContentType, DataVolume } from "../../../api/cdi.ts";
 import { describeSource, referencedDataSource, sourceKey } from "../../../api/clone-source.ts";
 import type { Blocker, CloneSource } from "../../../api/clone-source.ts";

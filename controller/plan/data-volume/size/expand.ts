@@ -2,7 +2,7 @@
  * Expands a finished disk's PVC to its DataVolume's new size, or cancels an expansion that has not happened yet. The
  * disk stays usable if either fails.
  */
-import { MIB } from "../../../../formats/helpers/bytes.ts";
+import { MIB } from "../../../../importer/contract/target-size.ts";
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { findCondition } from "../../common/condition-times.ts";

@@ -2,8 +2,7 @@
  * Finds the size for an import that requests none. A pod measures the image, and is kept until the PVC exists, because
  * its status holds the result.
  */
-import { MIB } from "../../../../formats/helpers/bytes.ts";
-import { filesystemFor } from "../../../../importer/contract/target-size.ts";
+import { filesystemFor, MIB } from "../../../../importer/contract/target-size.ts";
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Pod } from "../../../api/kube.ts";

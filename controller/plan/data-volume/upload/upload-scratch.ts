@@ -3,7 +3,7 @@
  * replayed. Many images need none, so a worker that cannot get the volume is replaced by a worker without it.
  */
 import { isDeepStrictEqual } from "node:util";
-import { IN_SETTINGS } from "../../../../formats/remedy.ts";
+import { IN_SETTINGS } from "../../../../importer/contract/failure-text.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, NO_PROVISIONER } from "../../../api/names.ts";

@@ -2,8 +2,7 @@
  * Events for a finished disk that does not fit its filesystem, is smaller than requested, or had its holes filled with
  * zeros.
  */
-import { MIB } from "../../../../formats/helpers/bytes.ts";
-import { SHARED_ADVICE, usableSpace } from "../../../../importer/contract/target-size.ts";
+import { SHARED_ADVICE, usableSpace, MIB } from "../../../../importer/contract/target-size.ts";
 import type { DiskFit } from "../../../../importer/contract/termination.ts";
 import { THIN_ADVICE } from "../../../../importer/contract/failure-text.ts";
 import type { Claim } from "../../../api/kube.ts";

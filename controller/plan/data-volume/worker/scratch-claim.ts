@@ -2,9 +2,8 @@
  * Builds the scratch PVC for a worker pod. The pod owns the PVC, so both are deleted together. It
  * holds the image file, which is assumed to be no larger than the disk.
  */
-import { MIB } from "../../../../formats/helpers/bytes.ts";
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
-import { requiredSpace, usableSpace } from "../../../../importer/contract/target-size.ts";
+import { requiredSpace, usableSpace, MIB } from "../../../../importer/contract/target-size.ts";
 import { defined } from "../../../api/defined.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
