@@ -79,7 +79,7 @@ describe(
       it(`writes a new volume once, and says so in a note: ${what}`, async () => {
         const { written, note } = await withoutCommand("zeros", source, { ...options, strict: true });
         assert.ok(written >= SIZE && written <= ONCE, `${written} bytes written`);
-        assert.match(note, /^filled 51 MiB.* If .*zeroing on, --unwritten-is-zero /);
+        assert.match(note, /^filled 51 MiB.* If .*zeroing on, the option unwrittenIsZero /);
       });
 
       it(`keeps a declared volume thin: ${what}`, async () => {
