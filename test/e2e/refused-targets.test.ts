@@ -200,7 +200,11 @@ describe("decant convert refuses, and changes no file, for", { skip: requireTool
         await inFolder(async (folder) => {
           writeFileSync(path.join(mount, "precious"), "still here");
           const result = await startDecant(["convert", "--force", "image", device], { cwd: folder }).ended;
-          assertRefused(result, 1, new RegExp(`${device} is mounted at ${mount}\\. Check with lsblk .* Only then unmount it`));
+          assertRefused(
+            result,
+            1,
+            new RegExp(`${device} is mounted at ${mount}\\. Check with lsblk .* Only then unmount it`),
+          );
           assert.equal(readFileSync(path.join(mount, "precious"), "utf8"), "still here");
         });
         execFileSync("sync");
