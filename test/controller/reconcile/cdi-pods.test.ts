@@ -177,6 +177,20 @@ for (const className of [CSI_CLASS, "local-path"]) {
       });
     }
 
+    for (const isFinished of [false, true])
+      it(`keeps a ${isFinished ? "finished" : "running"} copy whose PVC has none of our annotations`, async () => {
+        const cluster = await clusterOfCdi();
+        const worker = await untilWorker(cluster, fromClaim("base"), className);
+        const [receiver, sender] = [addReceiver(cluster, worker), addSender(cluster, worker)];
+        const ours = Object.keys(target(cluster).metadata.annotations).filter((name) => name.startsWith("decant.dev/"));
+        await cluster.annotate(target(cluster), Object.fromEntries(ours.map((name) => [name, null])));
+        if (!isFinished) await cluster.settle(20);
+        cluster.model.write(worker.claim.spec.volumeName, "by CDI");
+        await finish(cluster, sender, "");
+        await finish(cluster, receiver, '{"message":"Clone Complete"}');
+        assert.deepEqual(await outcome(cluster), ["Succeeded", "by CDI"]);
+      });
+
     it("starts again if its sender begins to fail later", async () => {
       const cluster = await clusterOfCdi();
       const worker = await untilWorker(cluster, fromClaim("base"), className);

@@ -141,7 +141,7 @@ function checkClaimToFill(draft: DataVolumeDraft, target: Claim): Waiting | unde
       message: `PVC ${namespace}/${name} does not belong to this clone. Create the empty PVC ${target.metadata.name} again, so that its temporary PVC gets another name`,
     });
   }
-  if (claim === undefined || claim === target) return undefined;
+  if (claim === undefined || fillPath(target) === "in-place") return undefined;
   restartElsewhere(draft, target, claim);
   return draft.observed.prime === undefined ? waiting() : undefined;
 }
