@@ -187,7 +187,7 @@ describe("--resume continues from a private copy", () => {
 
 describe("a copy is not used", () => {
   const url = "/disk?Expires=1";
-  const sampled = Buffer.from(DISK).fill(7, KEPT - 1, KEPT);
+  const sampled = Buffer.from(DISK).fill(DISK[KEPT - 1] ^ 1, KEPT - 1, KEPT);
   for (const [what, fault, options, reason] of [
     ["a new ETag", { bytes: OTHER, headers: { etag: '"2"' } }, {}, /version of the file/],
     ["a new date and the old ETag", { bytes: OTHER, headers: dated(2021) }, {}, /version of the file/],
