@@ -399,7 +399,7 @@ describe("--resume", () => {
   );
 
   for (const [location, bytes, notes] of [
-    ["/v2", Buffer.from(DISK).fill(7, 10 * MIB, 10 * MIB + 1), ["NOT_RESUMED"]],
+    ["/v2", Buffer.from(DISK).fill(DISK[10 * MIB] ^ 1, 10 * MIB, 10 * MIB + 1), ["NOT_RESUMED"]],
     ["/v1?release=2", other, ["NOT_RESUMED"]],
     ["/v1?signature=2", DISK, ["RESUMED"]],
   ] as const) {

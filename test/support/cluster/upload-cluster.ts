@@ -194,7 +194,7 @@ export class UploadCluster {
           status: { phase: "Bound" },
         });
       case `GET datavolumes/${NAME}`:
-        return send(dataVolume && { status: { phase }, ...dataVolume });
+        return send(dataVolume && { metadata: { name: NAME }, status: { phase }, ...dataVolume });
       case `GET pods/${this.pod?.metadata.name}`:
         return send(this.pod);
       case "POST datavolumes":
