@@ -290,7 +290,7 @@ describe("appliances as vendors pack them", () => {
       const items = drive("disk/disk1") + drive("file/file2").replace("17", "15");
       const ova = packed(withItems(items, files).replace(/<Disk .*"disk2".*/, ""), files);
       const { notes } = await convert(streamOf(ova), "null:", { strict: true, threads: 1, format: "raw" });
-      const message = `${start}the appliance's CD was left out: "setup.iso"; convert --all-disks writes it too`;
+      const message = `${start}the appliance's CD was left out: "setup.iso"; convertAllDisks() writes it too`;
       assert.deepEqual(notes, [{ code: "OVF_CD_LEFT_OUT", message }]);
       assert.equal((await convertAllDisks(streamOf(ova), "null:", { threads: 1 })).cdroms[0].size, B.length);
       const cd = await convert(streamOf(ova), "null:", { member: "setup.iso", threads: 1, format: "raw" });

@@ -22,7 +22,10 @@ describe("numbered files", () => {
     const piece = `${make("tail -c 224k disk.img | split -b 4k - out.")}.aa`;
     for (const follow of [false, true]) {
       assert.equal((await convert(piece, "null:", { follow, join: false, strict: true })).size, 4096);
-      assert.match((await convert(piece, "null:", { follow })).warnings[0].message, /^(?=.*--join)(?=.*--no-join)/);
+      assert.match(
+        (await convert(piece, "null:", { follow })).warnings[0].message,
+        /^(?=.*the option join(?!:))(?=.*the option join: false)/,
+      );
     }
   });
 

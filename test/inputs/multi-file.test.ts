@@ -136,7 +136,7 @@ describe("numbered pieces with --follow", { skip }, () => {
 
   it("without --follow, the first piece gets a warning or an error that suggests --join", async () => {
     const { warnings } = await convert(buildFile("d.00", split), "null:");
-    assert.match(warnings.find(({ code }) => code === "SOURCE_MAY_BE_PIECE").message, /--join/);
+    assert.match(warnings.find(({ code }) => code === "SOURCE_MAY_BE_PIECE").message, /use the option join/);
     const compressed = buildFile("g.aa", "gzip < disk.img | split -b 100k - g.");
     await assert.rejects(convert(compressed, "null:"), { code: "FORMAT_CORRUPT", remedy: /the option join/ });
   });

@@ -6,6 +6,7 @@ import { unusedOptionNotes } from "../../../importer/api/unused-options.ts";
 import { convert, convertAllDisks } from "../../../importer/index.ts";
 import { partitionedDisk } from "../../inputs/input-builder.ts";
 import { buildOva } from "../../support/builders/ova.ts";
+import { startDecant } from "../../support/process/start-decant.ts";
 
 /** None of them is opened. */
 const SOURCES = {
@@ -69,16 +70,19 @@ it("counts overlays, a list of checksums, archives and devices", () => {
 });
 
 it("names -r if that set the unused limit on reads", async () => {
-  const noteOf = async (options: object) => (await convert("blank:1Mi", "null:", options)).notes[0].message;
-  assert.match(await noteOf({ limitRate: 1e6 }), /^--limit-rate has no effect/);
-  assert.match(await noteOf({ limitRate: 1e6, limitWriteRate: 1e6 }), /^-r has no effect/);
+  for (const flag of ["--limit-rate", "-r"]) {
+    const { stderr } = await startDecant(["convert", flag, "1M", "blank:1Mi", "null:"]).ended;
+    assert.match(stderr, new RegExp(`note: ${flag} has no effect`));
+  }
+  const { notes } = await convert("blank:1Mi", "null:", { limitRate: 1e6, limitWriteRate: 1e6 });
+  assert.match(notes[0].message, /^the option limitRate has no effect/);
 });
 
 it("gives the note once, which does not fail strict mode", async () => {
   const ova = () =>
     Readable.from([buildOva({ disks: [{ name: "a.img", content: partitionedDisk(4096), capacity: 4096 }] })]);
   const options = { region: "a", insecure: false, headers: [], strict: true };
-  const notes = [{ code: "OPTION_UNUSED", message: "--region has no effect: it needs an S3 source" }];
+  const notes = [{ code: "OPTION_UNUSED", message: "the option region has no effect: it needs an S3 source" }];
   assert.deepEqual((await convert(ova(), "null:", options)).notes, notes);
   const all = await convertAllDisks(ova(), "null:", options);
   assert.deepEqual([all.notes, all.disks[0].notes], [notes, []]);

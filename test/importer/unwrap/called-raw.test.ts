@@ -12,7 +12,8 @@ it("copies an image that is called raw, and notes what it looks like", { skip: r
       execSync(`qemu-img create -qf ${kind} image 1M`, { cwd });
       for (const source of [`${cwd}/image`, fs.createReadStream(`${cwd}/image`)]) {
         const { format, notes } = await convert(source, "null:", { format: "raw", strict: true });
-        const [, named = "raw"] = /looks like a (\w+) image.* -O raw/.exec(JSON.stringify(notes)) ?? [];
+        const [, named = "raw"] =
+          /looks like a (\w+) image.* omit the option format /.exec(JSON.stringify(notes)) ?? [];
         assert.deepEqual([format, named], ["raw", kind.split(" ")[0]]);
       }
     }
