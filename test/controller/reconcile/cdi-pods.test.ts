@@ -178,17 +178,19 @@ for (const className of [CSI_CLASS, "local-path"]) {
     }
 
     for (const isFinished of [false, true])
-      it(`keeps a ${isFinished ? "finished" : "running"} copy whose PVC has none of our annotations`, async () => {
+      it(`trusts a ${isFinished ? "finished" : "running"} copy without a recorded source only on a prime`, async () => {
         const cluster = await clusterOfCdi();
         const worker = await untilWorker(cluster, fromClaim("base"), className);
         const [receiver, sender] = [addReceiver(cluster, worker), addSender(cluster, worker)];
         const ours = Object.keys(target(cluster).metadata.annotations).filter((name) => name.startsWith("decant.dev/"));
         await cluster.annotate(target(cluster), Object.fromEntries(ours.map((name) => [name, null])));
         if (!isFinished) await cluster.settle(20);
-        cluster.model.write(worker.claim.spec.volumeName, "by CDI");
-        await finish(cluster, sender, "");
-        await finish(cluster, receiver, '{"message":"Clone Complete"}');
-        assert.deepEqual(await outcome(cluster), ["Succeeded", "by CDI"]);
+        if (exists(cluster, receiver)) {
+          cluster.model.write(worker.claim.spec.volumeName, "by CDI");
+          await finish(cluster, sender, "");
+          await finish(cluster, receiver, '{"message":"Clone Complete"}');
+        }
+        assert.deepEqual(await outcome(cluster), ["Succeeded", className === CSI_CLASS ? "by CDI" : BASE]);
       });
 
     it("starts again if its sender begins to fail later", async () => {

@@ -141,7 +141,9 @@ function checkClaimToFill(draft: DataVolumeDraft, target: Claim): Waiting | unde
       message: `PVC ${namespace}/${name} does not belong to this clone. Create the empty PVC ${target.metadata.name} again, so that its temporary PVC gets another name`,
     });
   }
-  if (claim === undefined || fillPath(target) === "in-place") return undefined;
+  // In place, `claim` differs from `target` if this pass has recorded the source. The clone then waits, which stops any
+  // earlier worker: nothing says which source that worker read.
+  if (claim === undefined || claim === target) return undefined;
   restartElsewhere(draft, target, claim);
   return draft.observed.prime === undefined ? waiting() : undefined;
 }
