@@ -9,7 +9,6 @@ import { noteOf } from "../cmd/bench/result-table.ts";
 import { warmMemory } from "../cmd/bench/warm-memory.ts";
 import { readMachine } from "../importer/system/machine/machine.ts";
 import { defaultThreads, openCpuQuota } from "./cpu-quota.ts";
-import { RUN_BYTES } from "./race.ts";
 import { pushDisk } from "./registry-image.ts";
 import { runOf } from "./row.ts";
 import type { Timings, RowResult, RunContext, Workload } from "./row.ts";
@@ -56,7 +55,7 @@ export function conversion(
       more,
       variables: {
         EXPORT: place === "vsphere" ? servers.urlOf(image, "https") : "",
-        // A spill file goes to memory, as the peers' temporary copies do.
+        // A spill file goes where the peers' temporary copies go.
         TMPDIR: folder,
         CPU_GROUP: quota?.procsFile ?? "",
       },
@@ -70,7 +69,7 @@ export function conversion(
       peers: undefined,
       command: "",
     };
-    warmMemory(RUN_BYTES, readMachine()); // `benchmark` does this only from the second run on
+    warmMemory(corpus.runBytes, readMachine()); // `benchmark` does this only from the second run on
     const { works } = await benchmark(options, io, () => undefined);
     return { ...contendersOf(works[0]?.entries ?? [], peers), sourceBytes: fs.statSync(source.file).size };
   };

@@ -11,7 +11,7 @@ import { makeFilesystem } from "./disks.ts";
 import { DISKS, RECIPES } from "./recipes.ts";
 
 export interface CorpusSize {
-  readonly name: "full" | "quick";
+  readonly name: "full" | "quick" | "long";
   /** The size of the disk that holds the filesystem. */
   readonly virtualSize: number;
   /** Bytes of files on it. */
@@ -24,6 +24,7 @@ export const FULL: CorpusSize = {
   contentBytes: 600e6,
 };
 export const QUICK: CorpusSize = { name: "quick", virtualSize: 2 ** 30, contentBytes: 75e6 };
+export const LONG: CorpusSize = { name: "long", virtualSize: 12 * 2 ** 30, contentBytes: 3e9 };
 
 export class Corpus {
   readonly folder: string;
@@ -40,6 +41,11 @@ export class Corpus {
     this.#size = size;
     this.#say = say;
     fs.mkdirSync(this.folder, { recursive: true });
+  }
+
+  /** About the most memory that one run takes for its processes, its target and a temporary copy. */
+  get runBytes(): number {
+    return 3 * Math.max(this.#size.contentBytes, FULL.contentBytes);
   }
 
   /** Makes an image or a disk unless it is cached, and returns its path. @throws Error if it has no recipe */

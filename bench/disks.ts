@@ -14,21 +14,29 @@ export interface FileFound {
 const CONTENT_FOLDERS = ["/usr/bin", "/usr/lib", "/usr/share"];
 /** No single file makes up more of the content than this. */
 const MAX_SHARE = 0.05;
+/** A small system has no more files than this, so a larger disk holds several copies of them. */
+const MAX_COPY_BYTES = 600e6;
 
 /** mke2fs fills the filesystem from a folder, so that neither root nor a mount is needed. */
 export function makeFilesystem(disk: string, virtualSize: number, contentBytes: number): void {
   const tree = `${disk}.files`;
+  const copies = Math.ceil(contentBytes / MAX_COPY_BYTES);
+  const files = chooseFiles(CONTENT_FOLDERS.flatMap(findFiles), contentBytes / copies);
   try {
-    for (const file of chooseFiles(CONTENT_FOLDERS.flatMap(findFiles), contentBytes)) {
-      const copy = path.join(tree, file.path);
-      fs.mkdirSync(path.dirname(copy), { recursive: true });
-      fs.copyFileSync(file.path, copy);
-    }
+    for (let number = 0; number < copies; number++) copyFiles(files, path.join(tree, String(number)));
     fs.writeFileSync(disk, "");
     fs.truncateSync(disk, virtualSize);
     execFileSync("mkfs.ext4", ["-q", "-F", "-d", tree, disk]);
   } finally {
     fs.rmSync(tree, { recursive: true, force: true });
+  }
+}
+
+function copyFiles(files: readonly FileFound[], root: string): void {
+  for (const file of files) {
+    const copy = path.join(root, file.path);
+    fs.mkdirSync(path.dirname(copy), { recursive: true });
+    fs.copyFileSync(file.path, copy);
   }
 }
 

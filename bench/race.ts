@@ -10,14 +10,13 @@ import { readMachine } from "../importer/system/machine/machine.ts";
 import type { RowResult, Run, RunContext } from "./row.ts";
 
 export const DECANT = path.join(import.meta.dirname, "../bin/decant");
+export const IN_MEMORY = "/dev/shm";
 
 const POLL_MS = 20;
-/** About the most that one run takes for its processes and its target. */
-export const RUN_BYTES = 1.8e9;
 
 /** Runs the two in turns, so that a change in load affects both alike. */
 export async function race(
-  { rounds, io }: RunContext,
+  { corpus, rounds, io }: RunContext,
   peerName: string,
   contenders: Readonly<Record<"decant" | "peer", () => Promise<Run>>>,
 ): Promise<RowResult> {
@@ -25,7 +24,7 @@ export async function race(
   for (let round = 0; round < rounds; round++) {
     for (const name of ["decant", "peer"] as const) {
       io.signal.throwIfAborted();
-      warmMemory(RUN_BYTES, readMachine());
+      warmMemory(corpus.runBytes, readMachine());
       runs[name].push(await contenders[name]());
     }
   }

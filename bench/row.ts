@@ -10,8 +10,6 @@ export interface Row extends Workload {
   /** For `--only` and the result file. */
   readonly id: string;
   readonly title: string;
-  /** The ratio that we aim for. Missing it fails no run. */
-  readonly goal: number;
 }
 
 export interface Workload {
@@ -24,7 +22,7 @@ export interface Workload {
 export interface RunContext {
   readonly corpus: Corpus;
   readonly servers: Servers;
-  /** A directory in memory, so that no disk hides the cost of a conversion. */
+  /** For targets and temporary files. */
   readonly folder: string;
   readonly rounds: number;
   readonly io: CommandIo;

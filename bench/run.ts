@@ -10,13 +10,14 @@ import { processIo } from "../cmd/output/command-io.ts";
 import { consequences } from "../importer/contract/outcome.ts";
 import { NO_CLOUD_METADATA } from "../test/support/isolation.ts";
 import { backgroundLoad } from "./background-load.ts";
-import { cacheFolder, Corpus, FULL, QUICK } from "./corpus.ts";
+import { cacheFolder, Corpus, FULL, LONG, QUICK } from "./corpus.ts";
 import type { CorpusSize } from "./corpus.ts";
 import { mergeResults, readResults, resultFile, revision, writeResults } from "./result-file.ts";
 import type { Results } from "./result-file.ts";
+import { IN_MEMORY } from "./race.ts";
 import { measureWithRepeats, showRatio } from "./ratio.ts";
 import type { Row, RowResult, RunContext } from "./row.ts";
-import { chooseRows } from "./rows.ts";
+import { chooseRows, LONG_ROWS, SHORT_ROWS } from "./rows.ts";
 import { withServers } from "./servers.ts";
 import { judge } from "./verdict.ts";
 import { VSPHERE_LOGIN } from "./vsphere.ts";
@@ -26,10 +27,11 @@ const USAGE = `Usage: npm run bench -- [options]
 
 Measures decant against the fastest other tools, and compares the ratios with a baseline.
 
+  --long             the published jobs: gigabytes, written to the filesystem of ~/.cache
   --only nbd,volume  the rows with these ids, or whose ids contain one of them
   --quick            smaller images, with a baseline of their own
   --runs 3           the number of rounds; with --save, a scattered row gets two more
-  --baseline FILE    default bench/results/full.json, or quick.json
+  --baseline FILE    default bench/results/full.json, long.json or quick.json
   --save             make this run the baseline
 
 Exits with 1 if a row failed or got worse, and with 3 if a row has no baseline from this setup.
@@ -74,6 +76,7 @@ function readSettings(args: string[]): Settings {
     args,
     options: {
       only: { type: "string", default: "" },
+      long: { type: "boolean", default: false },
       quick: { type: "boolean", default: false },
       runs: { type: "string", default: "3" },
       baseline: { type: "string" },
@@ -82,9 +85,12 @@ function readSettings(args: string[]): Settings {
   });
   const rounds = Number(values.runs);
   if (!Number.isInteger(rounds) || rounds < 1) throw new Error("--runs must be a positive integer");
-  const size = values.quick ? QUICK : FULL;
+  if (values.long && values.quick) throw new Error("--long and --quick exclude each other");
+  const shortSize = values.quick ? QUICK : FULL;
+  const size = values.long ? LONG : shortSize;
+  const rows = chooseRows(values.only.split(","), values.long ? LONG_ROWS : SHORT_ROWS);
   const baselineFile = values.baseline ?? resultFile(size.name);
-  return { rows: chooseRows(values.only.split(",")), size, rounds, baselineFile, saves: values.save };
+  return { rows, size, rounds, baselineFile, saves: values.save };
 }
 
 /** @returns the exit code */
@@ -95,13 +101,14 @@ async function main({ rows, size, rounds, baselineFile, saves }: Settings): Prom
   const corpus = new Corpus(size, cacheFolder(process.env), say);
   const sources = rows.flatMap(({ source }) => source ?? []);
   for (const { image } of sources) corpus.make(image);
-  const setup = { ...describeSetup(size), ...useZlibNg(corpus) };
+  const targets = size === LONG ? corpus.folder : IN_MEMORY;
+  const setup = { ...describeSetup(size, targets), ...useZlibNg(corpus) };
   const measured: Record<string, RowResult> = {};
   const run = { started: new Date().toISOString(), revision: revision(), setup, rows: measured };
 
   const io = processIo();
   const { signal } = io; // installs the signal handlers before there is anything to clean up
-  using folder = fs.mkdtempDisposableSync("/dev/shm/decant-bench-");
+  using folder = fs.mkdtempDisposableSync(path.join(targets, "decant-bench-"));
   await withServers(
     corpus.folder,
     corpus.registryFolder,
@@ -140,11 +147,13 @@ async function measureRow({ id, measure }: Row, context: RunContext, saves: bool
 }
 
 /** Only the number of a version is kept, so that a distribution's security update does not outdate a baseline. */
-function describeSetup({ name }: CorpusSize): Results["setup"] {
+function describeSetup({ name }: CorpusSize, targets: string): Results["setup"] {
   const { cpu, cores, cpuLimit } = describeMachine(undefined);
+  const findmnt = ["--noheadings", "--first-only", "--output=FSTYPE", "--target", targets];
+  const filesystem = execFileSync("findmnt", findmnt, { encoding: "utf8" }).trim();
   const versions = Object.entries(describeVersions(PEER_TOOLS, process.env["PATH"] ?? ""));
   const numbers = Object.fromEntries(versions.map(([tool, text]) => [tool, versionIn(text)]));
-  return { cpu: String(cpu), cores: String(cpuLimit ?? cores), corpus: name, ...numbers };
+  return { cpu: String(cpu), cores: String(cpuLimit ?? cores), corpus: name, filesystem, ...numbers };
 }
 
 /** Makes every later qemu-img use the library that $ZLIB_NG names. @returns its part of the setup */

@@ -12,7 +12,7 @@ import type { Row, RowResult } from "./row.ts";
 const EXIT_CODES = { FAILED: 1, SLOWER: 1, "MORE MEMORY": 1, "not compared": 3, ok: 0 };
 type Verdict = keyof typeof EXIT_CODES;
 
-const TITLES = ["", "seconds", "MB", "ratio", "baseline", "goal", "to the goal", ""];
+const TITLES = ["", "seconds", "MB", "ratio", "baseline", ""];
 
 /** @param rows those that were asked for; one that `run` lacks has failed */
 export function judge(
@@ -24,7 +24,7 @@ export function judge(
   const judged = rows.map((row) => {
     const [now, before] = [run.rows[row.id], baseline?.rows[row.id]];
     const verdict = verdictOf(now, obstacles.length > 0 ? undefined : before);
-    return { verdict, cells: [row.id, ...figureCells(row, now, before), verdict] };
+    return { verdict, cells: [row.id, ...figureCells(now, before), verdict] };
   });
   const verdicts = new Set<string>(judged.map(({ verdict }) => verdict));
   const lines = alignColumns([TITLES, ...judged.map(({ cells }) => cells)]);
@@ -48,15 +48,8 @@ function peerNames({ peers }: RowResult): string {
   return peers.map(({ name }) => name).join();
 }
 
-function figureCells({ goal }: Row, now: RowResult | undefined, before: RowResult | undefined): string[] {
-  const expected = [before === undefined ? "-" : showRatio(before), goal.toFixed(2)];
-  if (now === undefined) return ["-", "-", "-", ...expected, "-"];
-  const ratio = ratioOf(now);
-  return [
-    medianSeconds(now.decant).toFixed(2),
-    String(peakMegabytes(now.decant) ?? "-"),
-    showRatio(now),
-    ...expected,
-    ratio >= goal ? "reached" : `${Math.ceil((1 - ratio / goal) * 100)} % short`,
-  ];
+function figureCells(now: RowResult | undefined, before: RowResult | undefined): string[] {
+  const baseline = before === undefined ? "-" : showRatio(before);
+  if (now === undefined) return ["-", "-", "-", baseline];
+  return [medianSeconds(now.decant).toFixed(2), String(peakMegabytes(now.decant) ?? "-"), showRatio(now), baseline];
 }

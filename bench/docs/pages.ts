@@ -6,24 +6,21 @@ import path from "node:path";
 import type { ManyImports } from "../../test/cluster/load/many-imports.ts";
 import { readResults, resultFile } from "../result-file.ts";
 import type { Results } from "../result-file.ts";
+import { LONG_ROWS, SHORT_ROWS } from "../rows.ts";
 import { speedChart } from "./speed-chart.ts";
-import { CHART_ROWS, COMMON_ROWS, controllerTable, fullTable, sizingTable, slowerRows, speedTable } from "./tables.ts";
+import { controllerTable, fullTable, sizingTable, speedTable } from "./tables.ts";
 
 const ROOT = path.join(import.meta.dirname, "../..");
 const MARKED_PART = /<!-- bench:docs (\w+) -->.*?<!-- end -->/gs;
 
 /** The content that each file should have, by its path in the repository. */
 export function generatedFiles(): Record<string, string> {
-  const results = readResults(resultFile("full"));
-  if (results === undefined) throw new Error("there are no results: run npm run bench -- --save");
-  const slower = slowerRows(results);
-  const machine = machineSentence(results);
+  const [long, short] = [savedRun("long"), savedRun("full")];
   const parts: Record<string, string> = {
-    machine,
-    sizing: sizingTable(results),
-    common: speedTable(results, [...new Set([...COMMON_ROWS, ...slower])]),
+    long: `${speedTable(long, LONG_ROWS)}\n\n${origin(long)}`,
+    short: `${fullTable(short, SHORT_ROWS)}\n\n${origin(short)}`,
+    sizing: sizingTable({ ...short.rows, ...long.rows }),
     controller: controllerTable({ imports: controllerRun("controller"), clones: controllerRun("clones") }),
-    all: `${machine} The revision was ${results.revision}.\n\n${fullTable(results)}`,
   };
   const filled = (page: string): string =>
     fs.readFileSync(path.join(ROOT, page), "utf8").replaceAll(MARKED_PART, (_, name: string) => {
@@ -32,14 +29,23 @@ export function generatedFiles(): Record<string, string> {
     });
   return {
     ...Object.fromEntries(["docs/reference/performance.md", "bench/README.md"].map((page) => [page, filled(page)])),
-    // The chart includes the largest losses, so that it does not flatter.
-    "docs/images/speed.svg": speedChart(results, [...new Set([...CHART_ROWS, ...slower.slice(0, 2)])], machine),
+    "docs/images/speed.svg": speedChart(long, LONG_ROWS, machineSentence(long)),
   };
+}
+
+function savedRun(name: string): Results {
+  const results = readResults(resultFile(name));
+  if (results === undefined) throw new Error(`${resultFile(name)} is missing: run the benchmark with --save`);
+  return results;
+}
+
+function origin(results: Results): string {
+  return `${machineSentence(results)} The revision was ${results.revision}.`;
 }
 
 function machineSentence({ setup }: Results): string {
   const zlib = "zlib-ng" in setup ? "zlib-ng" : "the system's zlib";
-  return `The machine had ${setup["cores"]} cores (${setup["cpu"]}), and qemu-img ${setup["qemu-img"]} used ${zlib}.`;
+  return `The machine had ${setup["cores"]} cores (${setup["cpu"]}), files were written to ${setup["filesystem"]}, and qemu-img ${setup["qemu-img"]} used ${zlib}.`;
 }
 
 function controllerRun(name: string): ManyImports {

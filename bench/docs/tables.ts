@@ -3,34 +3,16 @@
  */
 import { median } from "../../cmd/bench/bench-report.ts";
 import type { ManyImports } from "../../test/cluster/load/many-imports.ts";
-import { ratioOf, showFigure, showRatio } from "../ratio.ts";
+import { showFigure, showRatio } from "../ratio.ts";
 import type { Results } from "../result-file.ts";
 import { fastestPeer, medianSeconds, peakMegabytes } from "../row.ts";
 import type { Timings, Row, RowResult } from "../row.ts";
-import { chooseRows, ROWS } from "../rows.ts";
-
-/** The rows of the README's chart, which all end in a raw disk. */
-export const CHART_ROWS = chooseRows([
-  "https-zlib",
-  "https-plain",
-  "http-gzip",
-  "http-zstd",
-  "http-xz",
-  "registry",
-  "vsphere",
-  "volume-100-pod",
-  "local-zlib",
-  "local-plain",
-]);
-
-/** The rows of the performance page, which include every lead that the README claims. */
-export const COMMON_ROWS = [...CHART_ROWS, ...chooseRows(["used", "volume-fragmented", "ova", "clone", "clone-block"])];
 
 /** The rows by which a worker is sized. All ran under its default CPU limit. */
 const SIZING = {
-  "pod-plain": "Uncompressed qcow2",
-  "pod-zlib": "Compressed qcow2",
-  "pod-zstd": "Raw disk in zstd",
+  "long-pod-plain": "Uncompressed qcow2",
+  "long-pod-zlib": "Compressed qcow2",
+  "long-pod-zstd": "Raw disk in zstd",
   "pod-gzip": "Raw disk in gzip",
   "pod-xz": "Raw disk in xz",
 };
@@ -49,33 +31,26 @@ const COLUMNS = {
   "Fastest peer": (result) => `\`${fastestPeer(result).name.replaceAll("|", String.raw`\|`)}\``,
   Seconds: ({ decant }) => medianSeconds(decant).toFixed(1),
   Ratio: showRatio,
-  Goal: (_, { goal }) => goal.toFixed(2),
   "decant, MB": ({ decant }) => megabytes(decant),
   "Peer, MB": (result) => megabytes(fastestPeer(result)),
   "Extents: decant, peer": (result) => [result.decant, fastestPeer(result)].flatMap(extents).join(", ") || "-",
-} satisfies Record<string, (result: RowResult, row: Row) => string>;
+} satisfies Record<string, (result: RowResult) => string>;
 type Column = keyof typeof COLUMNS;
 
 export function speedTable(results: Results, rows: readonly Row[]): string {
-  return markdown(2, cellsOf(results, rows, ["Fastest peer", "Seconds", "Ratio"]));
+  return markdown(2, cellsOf(results, rows, ["Fastest peer", "Seconds", "Ratio", "decant, MB", "Peer, MB"]));
 }
 
-export function fullTable(results: Results): string {
-  const ids = ["Id", ...ROWS.map(({ id }) => `\`${id}\``)];
-  const cells = cellsOf(results, ROWS, Object.keys(COLUMNS) as Column[]);
+export function fullTable(results: Results, rows: readonly Row[]): string {
+  const ids = ["Id", ...rows.map(({ id }) => `\`${id}\``)];
+  const cells = cellsOf(results, rows, Object.keys(COLUMNS) as Column[]);
   return markdown(
     3,
     cells.map((row, at) => [ids[at] ?? "", ...row]),
   );
 }
 
-/** The rows whose ratio is shown as less than 1, the slowest first. */
-export function slowerRows({ rows }: Results): Row[] {
-  const ratio = ({ id }: Row): number => (rows[id] === undefined ? Infinity : Number(ratioOf(rows[id]).toFixed(2)));
-  return ROWS.filter((row) => ratio(row) < 1).sort((a, b) => ratio(a) - ratio(b));
-}
-
-export function sizingTable({ rows }: Results): string {
+export function sizingTable(rows: Results["rows"]): string {
   const cells = Object.entries(SIZING).map(([id, image]) => {
     const [result, startUp] = [rows[id], rows[START_UP]];
     if (result === undefined || startUp === undefined) return [image, "not measured"];
@@ -108,10 +83,7 @@ export function controllerTable(runs: Readonly<Record<string, ManyImports>>): st
 function cellsOf(results: Results, rows: readonly Row[], columns: readonly Column[]): string[][] {
   const cells = rows.map((row) => {
     const result = results.rows[row.id];
-    return [
-      row.title,
-      ...(result === undefined ? ["not measured"] : columns.map((name) => COLUMNS[name](result, row))),
-    ];
+    return [row.title, ...(result === undefined ? ["not measured"] : columns.map((name) => COLUMNS[name](result)))];
   });
   return [["Job", ...columns], ...cells];
 }

@@ -5,8 +5,8 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { measure } from "../../cmd/bench/measure.ts";
-import { GIB, MIB } from "../../formats/helpers/bytes.ts";
 import { makeSparseDisk } from "../../test/support/builders/sparse-disk.ts";
+import type { SparseDiskSize } from "../../test/support/builders/sparse-disk.ts";
 import { CLONE_COMPLETE, assertEnding, withTransferSite } from "../../test/support/process/transfer-workers.ts";
 import type { TransferSite } from "../../test/support/process/transfer-workers.ts";
 import { withLoopDevice } from "../../test/support/system/loop-device.ts";
@@ -14,16 +14,16 @@ import { PeakMemory, race, secondsOf } from "../race.ts";
 import { runOf } from "../row.ts";
 import type { RowResult, Run, RunContext, Workload } from "../row.ts";
 
-const SIZE = { virtualSize: 16 * GIB, dataBytes: 256 * MIB };
 const QEMU = `qemu-img convert -W -m 16 -T none -f raw "$DEVICE" disk.img && sync disk.img`;
 
-export const cloneBlock: Workload = {
-  measure: (context) => withTransferSite((site) => raceAt(site, context), context.folder),
-};
+export function cloneBlock(size: SparseDiskSize): Workload {
+  return { measure: (context) => withTransferSite((site) => raceAt(site, size, context), context.folder) };
+}
 
-function raceAt(site: TransferSite, context: RunContext): Promise<RowResult> {
-  return withLoopDevice({ size: SIZE.virtualSize, fill: "zeros", folder: site.directory() }, (DEVICE, backing) => {
-    makeSparseDisk(backing, SIZE);
+function raceAt(site: TransferSite, size: SparseDiskSize, context: RunContext): Promise<RowResult> {
+  return withLoopDevice({ size: size.virtualSize, fill: "zeros", folder: site.directory() }, (DEVICE, backing) => {
+    makeSparseDisk(backing, size);
+    execFileSync("sync", [backing]); // or the first contender would share the disk with its writeback
     const target = site.place();
     const checked = (run: Run): Run => {
       const copy = path.join(target.data, "disk.img");

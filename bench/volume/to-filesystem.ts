@@ -7,7 +7,7 @@ import path from "node:path";
 import { measure } from "../../cmd/bench/measure.ts";
 import { GIB } from "../../formats/helpers/bytes.ts";
 import { withTemporaryFolder } from "../../test/support/system/temporary-folder.ts";
-import { DECANT, race } from "../race.ts";
+import { DECANT, IN_MEMORY, race } from "../race.ts";
 import { runOf } from "../row.ts";
 import type { RowResult, Run, RunContext, Workload } from "../row.ts";
 import { buildModel, MODEL, withModelledDevice } from "./modelled-device.ts";
@@ -17,7 +17,7 @@ const IMAGE = "used.qcow2";
 /** @param cache flags of qemu-img convert, which both contenders get */
 export function toFilesystem(type: "ext4" | "xfs", cache = ""): Workload {
   const raceIn = async (folder: string, context: RunContext): Promise<RowResult> => {
-    using memory = fs.mkdtempDisposableSync(path.join(context.folder, "volume-"));
+    using memory = fs.mkdtempDisposableSync(path.join(IN_MEMORY, "decant-volume-"));
     const names = { DECANT, IMAGE: context.corpus.make(IMAGE) };
     const sh = (line: string): string =>
       execFileSync("sh", ["-ec", line], { cwd: folder, env: { ...process.env, ...names }, encoding: "utf8" });

@@ -11,7 +11,7 @@ import { makeAuthority } from "../../test/support/servers/certificates.ts";
 import { tlsDirectives, withNginx } from "../../test/support/servers/nginx.ts";
 import { withTemporaryFolder } from "../../test/support/system/temporary-folder.ts";
 import { openCpuQuota } from "../cpu-quota.ts";
-import { DECANT, race } from "../race.ts";
+import { DECANT, IN_MEMORY, race } from "../race.ts";
 import { runOf } from "../row.ts";
 import type { RowResult, Run, RunContext, Workload } from "../row.ts";
 import { buildModel, MODEL, withModelledDevice } from "./modelled-device.ts";
@@ -42,7 +42,7 @@ interface Conditions {
 export function toVolume(image: Image, gibibytes: number, conditions: Conditions = {}): Workload {
   const { cpuLimit } = conditions;
   const raceIn = async (folder: string, url: string, context: RunContext): Promise<RowResult> => {
-    using memory = fs.mkdtempDisposableSync(path.join(context.folder, "volume-"));
+    using memory = fs.mkdtempDisposableSync(path.join(IN_MEMORY, "decant-volume-"));
     using quota = cpuLimit === undefined ? undefined : openCpuQuota(cpuLimit);
     const backing = path.join(memory.path, "volume");
     const checked = (command: string) => async (): Promise<Run> => {

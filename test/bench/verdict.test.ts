@@ -11,8 +11,8 @@ const ROWS = chooseRows(["registry"]);
 
 describe("judge", () => {
   for (const [title, registry, exitCode, ending] of [
-    ["passes a missed goal, and shows the distance", USUAL, 0, /2\.00 +2\.50 +20 % short +ok$/m],
-    ["passes a gain", rowResult([1, 1, 1], [4, 4, 4]), 0, /reached +ok$/m],
+    ["passes the same ratio", USUAL, 0, /2\.00 +2\.00 +ok$/m],
+    ["passes a gain", rowResult([1, 1, 1], [4, 4, 4]), 0, /4\.00 +2\.00 +ok$/m],
     ["passes a day on which both are slow", rowResult([6, 6, 6], [12, 12, 12]), 0, /ok$/m],
     ["passes a loss within the noise", rowResult([2.45, 2.45, 2.45], [4, 4, 4]), 0, /ok$/m],
     ["passes disturbed rounds", rowResult([9, 2, 9], [4, 4, 4]), 0, /ok$/m],
