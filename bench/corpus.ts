@@ -24,7 +24,7 @@ export const FULL: CorpusSize = {
   contentBytes: 600e6,
 };
 export const QUICK: CorpusSize = { name: "quick", virtualSize: 2 ** 30, contentBytes: 75e6 };
-export const LONG: CorpusSize = { name: "long", virtualSize: 12 * 2 ** 30, contentBytes: 3e9 };
+export const LONG: CorpusSize = { name: "long", virtualSize: 8 * 2 ** 30, contentBytes: 2.4e9 };
 
 export class Corpus {
   readonly folder: string;
