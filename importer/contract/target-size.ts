@@ -99,6 +99,9 @@ export function sizeWarning(volume: Volume, isBlank = false): string | undefined
   return `available space ${volume.free} is less than the requested size ${volume.requested}: the disk will be smaller`;
 }
 
+/** How well a disk's size is known: from the source, from what a wrapper states, or from the bytes read so far. */
+export type SizeKnown = "exactly" | "at least" | "so far";
+
 /**
  * Throws unless a disk of `virtualSize` fits the volume.
  * @param known how exact `virtualSize` is: `at least` for a stream whose length is announced, `so far` for a stream
@@ -109,7 +112,7 @@ export function sizeWarning(volume: Volume, isBlank = false): string | undefined
 export function requireRoom(
   virtualSize: number,
   volume: Volume,
-  known: "exactly" | "at least" | "so far" = "exactly",
+  known: SizeKnown = "exactly",
 ): void {
   const available = availableSpace(volume);
   if (virtualSize <= available) return;

@@ -1,4 +1,5 @@
 /** The settings of one conversion, made by the library's API or by the worker pod. */
+import type { SizeKnown } from "../contract/target-size.ts";
 import type { Budget } from "../../formats/codecs/budget.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
@@ -54,9 +55,8 @@ export interface RunOptions extends Budget {
   readonly spillFolder: SpillLocation;
   /**
    * Called with a lower bound of the disk size, for a stream whose size is unknown until its end.
-   * @param known `"so far"` if `leastSize` is the number of bytes read so far, `"at least"` if a wrapper states it, and
-   *   absent if it follows from the source's size
+   * @param known `"exactly"` if it is the size of the source, less a possible VHD footer
    * @throws TargetError TARGET_TOO_SMALL as soon as the disk cannot fit
    */
-  readonly checkRoom?: (leastSize: number, known?: "so far" | "at least") => void;
+  readonly checkRoom?: (leastSize: number, known: SizeKnown) => void;
 }

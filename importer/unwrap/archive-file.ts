@@ -15,6 +15,7 @@ import { checkFulfilled, checkNeed } from "../io/drive-parser.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { FileSegments } from "../io/random-access.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import { WatchedStream } from "../io/watched-stream.ts";
 import { MemberDigests } from "./member-digests.ts";
 import { selectMember } from "./select-member.ts";
 import type { SelectOptions, Selection } from "./select-member.ts";
@@ -51,7 +52,7 @@ export async function openMember(
   if (selection === undefined) return undefined;
   const { chosen, members, split } = selection;
   const file = memberFile(await joinedMembers(members, archive, outer), outer);
-  const checkedStream = chosen.digest === undefined ? undefined : new CheckedStream(file, chosen);
+  const checkedStream = checkedStreamOf(file, chosen);
   return { name: chosen.name, file, warnings: chosen.warnings, capacity: chosen.capacity, checkedStream, split };
 }
 
@@ -118,30 +119,14 @@ function* inOutermostFile({ extents }: Content, outer: PackedExtents): Generator
   }
 }
 
-class CheckedStream implements ByteStream {
-  readonly #stream: FileStream;
-  readonly #chosen: ChosenMember;
-  readonly #digests: MemberDigests;
-  #checked = false;
-
-  constructor(file: RandomAccess, chosen: ChosenMember) {
-    this.#stream = new FileStream(file);
-    this.#chosen = chosen;
-    this.#digests = new MemberDigests(chosen.digest === undefined ? [] : [chosen.digest.algorithm]);
-  }
-
-  async read(into: Uint8Array): Promise<number> {
-    const count = await this.#stream.read(into);
-    if (count > 0) {
-      this.#digests.update(into.subarray(0, count));
-    } else if (!this.#checked) {
-      this.#checked = true;
-      checkDigest(this.#chosen, this.#digests.finish());
-    }
-    return count;
-  }
-
-  close(): void {
-    this.#stream.close();
-  }
+function checkedStreamOf(file: RandomAccess, chosen: ChosenMember): ByteStream | undefined {
+  if (chosen.digest === undefined) return undefined;
+  const digests = new MemberDigests([chosen.digest.algorithm]);
+  let isChecked = false;
+  return new WatchedStream(new FileStream(file), (bytes) => {
+    if (bytes.length > 0) return digests.update(bytes);
+    if (isChecked) return;
+    isChecked = true;
+    checkDigest(chosen, digests.finish());
+  });
 }

@@ -125,7 +125,8 @@ function policyOf(
       diskSize = finalDiskSize(virtualSize, volume);
       return diskSize;
     },
-    checkRoom: (leastSize, known) => requireFit(leastSize, volume, known ?? "at least"),
+    // The source's last sector may turn out to be part of the disk.
+    checkRoom: (leastSize, known) => requireFit(leastSize, volume, known === "exactly" ? "at least" : known),
     onPhase: (phase) => log.info("phase started", { phase }),
     spillFolder() {
       // A restart, with scratch space or with range requests, wastes least at the start of the download. So a worker

@@ -70,7 +70,7 @@ async function measure(worker: Worker, config: WorkerRequest): Promise<number> {
       throw new SizeFound(virtualSize);
     },
     checkRoom(leastSize, known) {
-      if (known === undefined) throw new SizeFound(size ?? leastSize);
+      if (known === "exactly") throw new SizeFound(size ?? leastSize);
       if (leastSize > limit) throw new SizeFound(leastSize);
     },
   });
