@@ -149,6 +149,11 @@ export const SELECT_MEMBER = orUnderCdi(
   "Publish the disk alone, and import that.",
 );
 
+/** 7-Zip's own builds and Debian 12 call the program 7zz. */
+export function extractWith7z(file: string): string {
+  return `7z x ${file} (or 7zz)`;
+}
+
 /** Where a Job gives the credentials that a DataVolume has in `secretRef`. */
 export const JOB_CREDENTIALS = "IMPORTER_ACCESS_KEY_ID and IMPORTER_SECRET_KEY";
 

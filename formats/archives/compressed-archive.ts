@@ -1,6 +1,7 @@
 /**
  * Archives whose members are compressed (zip, 7z). Unlike a tar's, a member is a stream and not a range of the file.
  */
+import { extractWith7z } from "../remedy.ts";
 import type { ByteStream, SeekableFile } from "../helpers/byte-stream.ts";
 import type { Codec, DecodeOptions } from "../codecs/codec.ts";
 import { FormatError } from "../errors.ts";
@@ -67,5 +68,7 @@ export function checkEntryCount(format: string, count: number): number {
 }
 
 export function extractFirst(message: string): FormatError {
-  return new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Extract the disk first: 7z x FILE." });
+  return new FormatError("FORMAT_UNSUPPORTED", message, {
+    remedy: `Extract the disk first: ${extractWith7z("FILE")}.`,
+  });
 }

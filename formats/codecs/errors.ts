@@ -2,11 +2,19 @@
  * The errors that codecs and archives share.
  */
 import { FormatError, REMEDY } from "../errors.ts";
+import { MIB } from "../helpers/bytes.ts";
 import { advise, OPTION } from "../remedy.ts";
+import type { Remedy } from "../remedy.ts";
 
 const DOWNLOAD_AGAIN = { remedy: REMEDY.truncated };
 
-export const MEMORY_REMEDY = advise`Recompress the image with a smaller dictionary or window, or ${{ local: advise`raise ${OPTION.memoryLimit}`, pod: "decompress it first" }}.`;
+const RECOMPRESS = "Recompress the image with a smaller dictionary or window";
+
+/** The figure has a spare MiB, since a decoder needs a little more than its header shows. */
+export function memoryRemedy(required: number): Remedy {
+  const local = advise`raise ${OPTION.memoryLimit} to ${String(Math.ceil(required / MIB) + 1)}Mi`;
+  return advise`${RECOMPRESS}, or ${{ local, pod: "decompress it first" }}.`;
+}
 
 export function closedStream(): Error {
   return new Error("the stream was closed while it was read");
@@ -33,7 +41,10 @@ export function truncatedOrTrailingData(name: string): FormatError {
 
 export function memoryLimitExceeded(name: string, required: number, allowed: number): FormatError {
   const message = `the ${name} data needs ${required} bytes of memory to decompress, which exceeds the limit of ${allowed}`;
-  return new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: MEMORY_REMEDY, context: { required, allowed } });
+  return new FormatError("FORMAT_OUT_OF_BOUNDS", message, {
+    remedy: memoryRemedy(required),
+    context: { required, allowed },
+  });
 }
 
 /** @param library the Debian package */

@@ -1,7 +1,7 @@
 /**
  * Signatures of files that are not raw disks and that decant cannot read. Readable formats are in the registries.
  */
-import { advise, OPTION } from "../remedy.ts";
+import { advise, OPTION, extractWith7z } from "../remedy.ts";
 import type { Remedy } from "../remedy.ts";
 
 export interface FileType {
@@ -25,7 +25,7 @@ const container = (name: string, pattern: RegExp, command: string): Signature =>
 });
 const qemu = (name: string, pattern: RegExp, format: string): Signature =>
   container(name, pattern, `qemu-img convert -f ${format} -O raw FILE disk.raw`);
-const archive = (name: string, pattern: RegExp, command = "7z x FILE"): Signature => ({
+const archive = (name: string, pattern: RegExp, command = extractWith7z("FILE")): Signature => ({
   name,
   pattern,
   remedy: `Extract the disk first: ${command}.`,
@@ -74,7 +74,11 @@ export const SHIFTED_IMAGE: Signature = framed(
 export const HEAD_SIGNATURES: readonly Signature[] = [
   qemu("a QED image", /^QED\0/, "qed"),
   qemu("a Bochs image", /^Bochs Virtual HD Image/, "bochs"),
-  container("a Bochs sparse image", /^\xce\x8a\x46\x02[\x01\x02]\0\0\0/, "bximage -func=convert -imgmode=flat FILE"),
+  container(
+    "a Bochs sparse image",
+    /^\xce\x8a\x46\x02[\x01\x02]\0\0\0/,
+    "bximage -q -func=convert -imgmode=flat FILE disk.raw",
+  ),
   qemu("a cloop image", /^#!\/bin\/sh\n#[VLZ]\d\.0 Format/, "cloop"),
   container("a VMA (Proxmox backup) archive", /^VMA\0/, "vma extract FILE DIRECTORY"),
   container("a virtnbdbackup stream", /^meta [\da-f]{16} [\da-f]{16}\r\n/, "virtnbdrestore -i DIRECTORY -o OUTPUT"),
@@ -84,7 +88,7 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
     "export the disk with Veeam's extract utility",
   ),
   container("an Android sparse image", /^\x3a\xff\x26\xed/, "simg2img FILE disk.raw"),
-  container("an EWF (E01) image", /^(?:[EL]VF\t\r\n\xff\0|(?:EVF|LEF)2\r\n\x81\0)/, "ewfexport -f raw FILE"),
+  container("an EWF (E01) image", /^(?:[EL]VF\t\r\n\xff\0|(?:EVF|LEF)2\r\n\x81\0)/, "ewfexport -u -f raw -t disk FILE"),
   container("an AFF image", /^AFF10\r\n\0/, "affconvert -r FILE"),
   container("a Partclone image", /^partclone-image/, "partclone.restore --restore_raw_file -s FILE -o disk.raw"),
   container("a Partimage image", /^PaRtImAgE-VoLuMe/, "partimage restore DEVICE FILE"),
@@ -117,11 +121,15 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   container("data in a pre-1.0 zstd format", /^[\x1e\x22-\x27]\xb5\x2f\xfd/, "zstd -d FILE"),
   container("uuencoded data", /^begin(?:-base64)? [0-7]{3,4} [^\0\n]+\n/, "uudecode FILE"),
   container("OpenSSL-encrypted data", /^Salted__/, "openssl enc -d -CIPHER -in FILE -out disk"),
-  container("age-encrypted data", /^age-encryption\.org\/v1\n/, "age -d FILE"),
+  container(
+    "age-encrypted data",
+    /^age-encryption\.org\/v1\n/,
+    "age -d -o disk FILE, with -i KEY unless it has a passphrase",
+  ),
   container(
     "OpenPGP-encrypted data",
     /^(?:\x8c[\x0d\x2e]\x04[\x02-\x0d]\x03|\x85[\x01\x02][\x0c\x8c]\x03|\x84\x5e\x03.{8}\x12)/s,
-    "gpg -d FILE",
+    "gpg -d -o disk FILE",
   ),
 
   archive("a Rockchip firmware update", /^RK(?:FW|AF)/, "unpack it with Rockchip's afptool"),
@@ -139,8 +147,8 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   archive("an LHA archive", /^..-l[hz][\dds]-/s),
   archive("an ARJ archive", /^\x60\xea.[\0-\x0a][\x1e-\x2e].{5}\x02/s),
   archive("a ZPAQ archive", /^7kSt\xa0\x31\x83\xd3/, "zpaq x FILE"),
-  archive("a WARC archive", /^WARC\/[01]\.\d/, "bsdtar -xf FILE"),
 
+  other("a WARC archive", /^WARC\/[01]\.\d/),
   other("a saved HTTP response", /^HTTP\/[123](?:\.[01])? \d{3}/, "Download it again without the response headers."),
   other("a BitTorrent file", /^d(?:8:announce|13:announce-list|7:comment|10:created by|4:info)/),
   other("a zsync control file", /^zsync: \d/),
@@ -151,7 +159,7 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   other(
     "a Windows or EFI executable",
     /^MZ.{62,1024}PE\0\0/s,
-    "If it is a self-extracting archive, extract it: 7z x FILE.",
+    `If it is a self-extracting archive, extract it: ${extractWith7z("FILE")}.`,
   ),
   other("a script", /^#! ?\/(?:usr\/)?bin\//),
   other("a PDF document", /^%PDF-\d/),
@@ -223,7 +231,7 @@ export const BROTLI_STREAM: FileType = container("Brotli-compressed data", /^/, 
 export const ZLIB_STREAM: FileType = container(
   "zlib-compressed data or an Apple DMG image",
   /^/,
-  "pigz -dz < FILE, or qemu-img convert -f dmg -O raw FILE disk.raw",
+  "pigz -dz < FILE > disk, or qemu-img convert -f dmg -O raw FILE disk.raw",
 );
 
 /** Magic numbers of supported wrappers, to recognise a file whose first bytes are corrupt. `?` is any byte. */

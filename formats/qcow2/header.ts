@@ -36,6 +36,7 @@ export interface Header {
 }
 
 export const QCOW2_MAGIC = "QFI\xfb";
+const V1_CRYPT_METHOD = 36;
 
 const V2_LENGTH = 72;
 export const V3_LENGTH = 104;
@@ -70,6 +71,7 @@ export function* readHeader(allowsBacking = false): Parsing<Header> {
   }
   requireLength(first, V2_LENGTH);
   const version = viewOf(first).getUint32(4);
+  if (version === 1 && viewOf(first).getUint32(V1_CRYPT_METHOD) === 1) throw refuseEncryption(1, "qcow");
   if (version !== 2 && version !== 3) throw refuseVersion(version);
   const clusterBits = viewOf(first).getUint32(20);
   checkLimit("cluster_bits", clusterBits, MIN_CLUSTER_BITS, MAX_CLUSTER_BITS);

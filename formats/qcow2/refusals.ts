@@ -34,11 +34,11 @@ export function refuseBackingFile(name: Uint8Array): FormatError {
   );
 }
 
-export function refuseEncryption(method: number): FormatError {
+export function refuseEncryption(method: number, driver: "qcow" | "qcow2" = "qcow2"): FormatError {
   const name = method === 1 ? "AES" : method === 2 ? "LUKS" : `method ${method}`;
   return unsupported(
     `the image is encrypted (${name}) and cannot be read without its key`,
-    `Decrypt it first: qemu-img convert --object secret,id=key,file=KEY --image-opts driver=qcow2,file.filename=FILE,encrypt.key-secret=key -O qcow2 NEW. The file KEY holds the password, without a newline. ${UNPACK}`,
+    `Decrypt it first: qemu-img convert --object secret,id=key,file=KEY --image-opts driver=${driver},file.filename=FILE,encrypt.key-secret=key -O qcow2 NEW. The file KEY holds the password, without a newline. ${UNPACK}`,
   );
 }
 

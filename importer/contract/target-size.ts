@@ -109,11 +109,7 @@ export type SizeKnown = "exactly" | "at least" | "so far";
  * @throws TargetError TARGET_TOO_SMALL with the figures needed to choose a PVC size; TARGET_NO_SPACE if the PVC is
  *   large enough but its shared filesystem is full
  */
-export function requireRoom(
-  virtualSize: number,
-  volume: Volume,
-  known: SizeKnown = "exactly",
-): void {
+export function requireRoom(virtualSize: number, volume: Volume, known: SizeKnown = "exactly"): void {
   const available = availableSpace(volume);
   if (virtualSize <= available) return;
   const shortfall = virtualSize - available;

@@ -38,8 +38,28 @@ describe("an advised command", { skip }, () => {
     ["qcow version 1", "image qcow FILE", "FILE", QEMU_IMG, "NEW"],
     ["an external data file", "image qcow2 -o data_file=data FILE", "FILE", QEMU_IMG, "NEW"],
     ["an encrypted qcow2", LUKS, "FILE", QEMU_IMG, "NEW"],
-    ["QED", "image qed FILE", "FILE", /qemu-img .* disk\.raw/, "disk.raw"],
-    ["lzop", "lzop disk.img -o FILE.lzo; rm disk.img", "FILE.lzo", /lzop -d FILE/, "FILE"],
+    ["an encrypted qcow version 1", LUKS.replace("qcow2", "qcow"), "FILE", QEMU_IMG, "NEW"],
+    [
+      "a later volume of a tar",
+      "tar -cM -L 600 -f FIRST -f SECOND disk.img; rm disk.img",
+      "SECOND",
+      /tar -xM .*SECOND/,
+      "disk.img",
+    ],
+    [
+      "a 7z with another method",
+      "7zz a -m0=PPMd FILE.7z disk.img; mv FILE.7z FILE; rm disk.img",
+      "FILE",
+      /7z x FILE/,
+      "disk.img",
+    ],
+    [
+      "zstd with a dictionary",
+      "split -b 4k disk.img part; zstd -q --train part* -o DICTIONARY; zstd -q --rm -D DICTIONARY disk.img -o FILE.zst",
+      "FILE.zst",
+      /zstd -d -D DICTIONARY FILE\.zst/,
+      "FILE",
+    ],
     [
       "a zip in several parts",
       "zip -q -s 64k FILE.zip disk.img; rm disk.img",
@@ -58,11 +78,44 @@ describe("an advised command", { skip }, () => {
     it(`gives the disk of ${title}`, async () => {
       const cwd = folderOf(line);
       // Debian 12 calls the program 7zz.
-      const command = (await advised(cwd, file, pattern)).replace(/FILE$/, file).replace(/^7z /, "7zz ");
+      const command = (await advised(cwd, file, pattern)).replace(/^7z /, "7zz ");
       const { status, stderr } = shell(cwd, `${command} && decant convert ${result} result`);
       assert.equal(status, 0, stderr);
       assert.ok(fs.readFileSync(`${cwd}/result`).equals(DISK));
     });
+
+  it("packs a linked disk itself", async () => {
+    const cwd = folderOf("ln -s disk.img link.img; echo text > notes.txt; tar -cf FILE link.img notes.txt");
+    const [command] = /tar -h/.exec(shell(cwd, "decant convert --member link.img FILE result").stderr);
+    const { status, stderr } = shell(cwd, `${command} -cf NEW link.img notes.txt && decant convert NEW result`);
+    assert.equal(status, 0, stderr);
+    assert.ok(fs.readFileSync(`${cwd}/result`).equals(DISK));
+  });
+
+  it("extracts an internal snapshot", async () => {
+    const cwd = folderOf("image qcow2 FILE; qemu-img snapshot -c old FILE; qemu-io -c 'write 0 1M' FILE");
+    const [command] = /qemu-img convert -l/.exec(shell(cwd, "decant convert -l old FILE result").stderr);
+    shell(cwd, `${command} old FILE result`);
+    assert.ok(fs.readFileSync(`${cwd}/result`).equals(DISK));
+  });
+
+  it("reads an archive of docker save", { skip: requireTools("skopeo") }, () => {
+    const cwd = folderOf(`mkdir disk; mv disk.img disk; tar -cf layer.tar disk
+      echo '{"os":"linux","rootfs":{"type":"layers","diff_ids":["sha256:'$(sha256sum < layer.tar | cut -c-64)'"]}}' > config.json
+      echo '[{"Config":"config.json","Layers":["layer.tar"]}]' > manifest.json; tar -cf FILE *.json layer.tar`);
+    const [command] = /skopeo copy .*NEW/.exec(shell(cwd, "decant convert docker-archive:FILE result").stderr);
+    const { status, stderr } = shell(cwd, `${command} && decant convert oci-archive:NEW result`);
+    assert.equal(status, 0, stderr);
+    assert.ok(fs.readFileSync(`${cwd}/result`).equals(DISK));
+  });
+
+  it("opens a client's key that has a passphrase", () => {
+    const cwd = folderOf("openssl req -x509 -newkey ed25519 -passout pass:secret -subj /CN=me -keyout FILE -out CERT");
+    const convert = "decant convert --cert CERT disk.img result";
+    const [key] = /--key <\(.*?\)/.exec(shell(cwd, `${convert} --key FILE`).stderr);
+    const { status, stderr } = shell(cwd, `bash -c '${convert} ${key.replace(")", " -passin pass:secret)")}'`);
+    assert.equal(status, 0, stderr);
+  });
 
   it("fails on a compressed image instead of copying its bytes", async () => {
     const cwd = folderOf(`${OVERLAY}; gzip FILE; mv FILE.gz FILE`);

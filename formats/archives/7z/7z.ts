@@ -18,7 +18,7 @@ import { decodeFolder, usesProgramFilter } from "./coders.ts";
 import { invalidHeader } from "./header-reader.ts";
 import { encodedHeaderFolder, parseHeader, START_HEADER_LENGTH } from "./header.ts";
 import type { Folder, SevenZipHeader } from "./header.ts";
-import { advise, OPTION } from "../../remedy.ts";
+import { advise, OPTION, extractWith7z } from "../../remedy.ts";
 
 /** Applies to the packed and the unpacked header; enough for about 30,000 files. */
 const MAX_HEADER_LENGTH = 4 * MIB;
@@ -107,7 +107,7 @@ function headerLocation(bytes: Buffer): HeaderLocation {
 /** Volumes are plain pieces of one file, so nothing tells the first from a truncated archive. */
 function endsBeforeHeader(): FormatError {
   return new FormatError("FORMAT_CORRUPT", "the 7z archive is truncated, or is the first of several volumes", {
-    remedy: advise`Download it again. ${{ local: advise`Read local volumes with ${OPTION.follow}, or`, pod: "If it has volumes," }} extract them first: 7z x FILE.7z.001.`,
+    remedy: advise`Download it again. ${{ local: advise`Read local volumes with ${OPTION.follow}, or`, pod: "If it has volumes," }} extract them first: ${extractWith7z("FILE.7z.001")}.`,
   });
 }
 
@@ -118,8 +118,8 @@ async function fetchRange(start: number, end: number, file: SeekableFile | undef
       "a 7z archive has its index at the end and cannot be read as a stream",
       {
         remedy: {
-          local: "Use a local file or a server that supports range requests, or extract it first: 7z x FILE.",
-          pod: "Extract it first: 7z x FILE.",
+          local: `Use a local file or a server that supports range requests, or extract it first: ${extractWith7z("FILE")}.`,
+          pod: `Extract it first: ${extractWith7z("FILE")}.`,
         },
       },
     );

@@ -188,7 +188,9 @@ function isRegular(header: TarHeader, name: string): boolean {
 
 function continuedVolume(): FormatError {
   const message = "the archive starts inside a member that is continued from another volume";
-  return new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Join the volumes with tar first." });
+  return new FormatError("FORMAT_UNSUPPORTED", message, {
+    remedy: "Extract it first, with an -f for each volume: tar -xM -f FIRST -f SECOND.",
+  });
 }
 
 function kindOf(header: TarHeader): TarKind {

@@ -3,6 +3,7 @@
  * tool that reads only the directory, as `index` does, sees the same content.
  * @see PKWARE APPNOTE 6.3
  */
+import { extractWith7z } from "../../remedy.ts";
 import type { ByteStream } from "../../helpers/byte-stream.ts";
 import { hasMagic, u64le, viewOf } from "../../helpers/bytes.ts";
 import { bzip2 } from "../../codecs/bzip2/bzip2.ts";
@@ -67,7 +68,7 @@ export const zip: CompressedArchive = {
       await reader.take(DESCRIPTOR.length);
       reader.truncated = () =>
         new FormatError("FORMAT_UNSUPPORTED", "the file is one part of a split zip archive", {
-          remedy: "Extract it first, beside its other parts: 7z x FILE.zip.",
+          remedy: `Extract it first, beside its other parts: ${extractWith7z("FILE.zip")}.`,
         });
     }
     if (await comesNext(reader, SINGLE_SEGMENT)) await reader.take(SINGLE_SEGMENT.length);

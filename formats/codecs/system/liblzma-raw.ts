@@ -2,6 +2,7 @@
  * liblzma's raw decoder: LZMA or LZMA2 without a container, after optional filters, as in .lzma, zip and 7z files.
  * @see lzma/filter.h, lzma/lzma12.h
  */
+import { extractWith7z } from "../../remedy.ts";
 import { viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { DecodeOptions } from "../codec.ts";
@@ -88,7 +89,7 @@ export function openRawLzma(filters: readonly LzmaFilter[], size: number | undef
   if (functions.open(stream, BigUint64Array.from([...chain, END_OF_FILTERS, 0n])) !== LZMA_OK) {
     const names = filters.map(({ name }) => name).join(" + ");
     throw new FormatError("FORMAT_UNSUPPORTED", `liblzma cannot decode ${names} with these parameters`, {
-      remedy: "Decompress the file first: 7z x FILE.",
+      remedy: `Decompress the file first: ${extractWith7z("FILE")}.`,
     });
   }
   const fields = viewOf(stream);

@@ -7,7 +7,7 @@
  */
 import { hex, u64le, viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
-import { MEMORY_REMEDY } from "../errors.ts";
+import { memoryRemedy } from "../errors.ts";
 
 /** ZSTD_WINDOWLOG_MAX: libzstd's hard limit on 64-bit machines. */
 const MAX_WINDOW_LENGTH = 2 ** 31;
@@ -118,7 +118,7 @@ export function checkWindow(frame: ZstdFrame, limit: number): void {
     "FORMAT_OUT_OF_BOUNDS",
     `the zstd frame needs a window of ${frame.windowLength} bytes, which exceeds the limit of ${allowed}`,
     {
-      remedy: MEMORY_REMEDY,
+      remedy: frame.windowLength > MAX_WINDOW_LENGTH ? undefined : memoryRemedy(frame.windowLength),
       context: { required: frame.windowLength, allowed },
     },
   );
@@ -197,7 +197,7 @@ function refuseDictionary(view: DataView, at: number, length: number): void {
   for (let i = length - 1; i >= 0; i--) id = id * 256 + view.getUint8(at + i);
   if (id === 0) return; // an ID of 0 means no dictionary
   throw new FormatError("FORMAT_UNSUPPORTED", `the zstd frame needs the dictionary with id ${id}`, {
-    remedy: "Decompress it first with zstd -d -D and that dictionary.",
+    remedy: "Decompress it first: zstd -d -D DICTIONARY FILE.zst.",
     context: { dictionaryId: id },
   });
 }

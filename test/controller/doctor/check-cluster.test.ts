@@ -116,8 +116,14 @@ describe("checkCluster", () => {
           deletionTimestamp: "2026-09-01T12:00:00Z",
         },
       });
-      const { problems } = await problemsOf(server);
+      const { checks, problems } = await problemsOf(server);
       assert.equal(problems["terminating CRD"], `cdis.${GROUP}, held by finalizers on cdi`);
+      const { remedy } = checks.find(({ name }) => name === "terminating CRD");
+      server.update(
+        server.find("CDI", "cdi"),
+        JSON.parse(/kubectl patch cdis NAME --type merge -p '(.*?)'/.exec(remedy)[1]),
+      );
+      assert.equal((await problemsOf(server)).problems["terminating CRD"], `cdis.${GROUP}`);
     });
   });
 
