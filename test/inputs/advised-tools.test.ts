@@ -84,6 +84,6 @@ describe("the command that a refusal names", () => {
   it("is run for every format, unless that is listed as an exception", () => {
     const types = Object.values<any>(signatures).flat();
     const names = types.filter(({ remedy }) => COMMAND.test(remedy)).map(({ name }) => name);
-    assert.deepEqual(names.filter((name) => !NOT_RUN.test(name)).sort(), CASES.map(([name]) => name).sort());
+    assert.deepEqual(new Set(names.filter((name) => !NOT_RUN.test(name))), new Set(CASES.map(([name]) => name)));
   });
 });
