@@ -85,9 +85,9 @@ describe("an advised command", { skip }, () => {
     });
 
   it("packs a linked disk itself", async () => {
-    const cwd = folderOf("ln -s disk.img link.img; echo text > notes.txt; tar -cf FILE link.img notes.txt");
+    const cwd = folderOf("ln -s disk.img link.img; mkdir old; cp disk.img old/link.img; tar -cf FILE link.img old");
     const [command] = /tar -h/.exec(shell(cwd, "decant convert --member link.img FILE result").stderr);
-    const { status, stderr } = shell(cwd, `${command} -cf NEW link.img notes.txt && decant convert NEW result`);
+    const { status, stderr } = shell(cwd, `${command} -cf NEW link.img && decant convert NEW result`);
     assert.equal(status, 0, stderr);
     assert.ok(fs.readFileSync(`${cwd}/result`).equals(DISK));
   });
