@@ -16,11 +16,14 @@ import type { Place } from "./servers.ts";
 
 export const EXPORT = "curl the export; qemu-img -W -m 16";
 export const NBDCOPY = "nbdcopy";
+export const NBDKIT = "nbdkit curl + qemu-img -W -m 16";
 
 /** The commands of the peers that cmd/bench/peers.ts does not have. */
 const MORE_PEERS = {
   // It needs no session and no lease, which favours it.
   [EXPORT]: `curl -sSfg --url "$EXPORT" -o "$SCRATCH/image" && qemu-img convert -W -m 16 -f vmdk -O raw "$SCRATCH/image" "$TARGET"`,
+  // nbdkit does not take the server's CA from the environment.
+  [NBDKIT]: `nbdkit -r -U - curl url="$SOURCE" cainfo="$CURL_CA_BUNDLE" --run 'qemu-img convert -W -m 16 -f qcow2 -O raw "$uri" "$TARGET"'`,
   [NBDCOPY]: `nbdcopy "$SOURCE" "$TARGET"`,
 };
 
