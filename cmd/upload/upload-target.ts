@@ -75,7 +75,8 @@ export class UploadTarget {
   }
 
   /** @throws UsageError if it exists and does not wait for this kind of upload */
-  async exists({ archive, size, scratchSize, strict, link }: StorageFlags): Promise<boolean> {
+  async exists(flags: StorageFlags): Promise<boolean> {
+    const { archive, size, scratchSize, strict, link } = flags;
     const objects = await this.#read().catch((error: unknown) =>
       Promise.reject(clusterError(`read ${this.#name}`, error)),
     );
@@ -104,6 +105,8 @@ export class UploadTarget {
     }
     if (size !== undefined)
       this.#waiting.notify(`${this.#name} exists, so --size does not apply; for another size, choose another name`);
+    for (const flag of unmetFlags(flags, objects))
+      this.#waiting.notify(`${this.#name} exists, so ${flag} does not apply; to change that, choose another name`);
     if (scratchSize !== undefined) {
       const remedy = `set its annotation ${ANNOTATIONS.scratchSize} instead`;
       this.#waiting.notify(`${this.#name} exists, so --scratch-size does not apply; ${remedy}`);
@@ -245,6 +248,17 @@ export class UploadTarget {
     const [dataVolume, claim] = await Promise.all(found);
     return { dataVolume, claim } as Objects;
   }
+}
+
+/** The options for a new DataVolume that the existing target does not meet. */
+function unmetFlags({ storageClass, accessMode, volumeMode }: StorageFlags, { dataVolume, claim }: Objects): string[] {
+  const spec = { ...(dataVolume?.spec.storage ?? dataVolume?.spec.pvc), ...claim?.spec };
+  const isUnmet = {
+    "--storage-class": storageClass !== undefined && storageClass !== spec.storageClassName,
+    "--access-mode": accessMode !== undefined && spec.accessModes?.includes(accessMode) !== true,
+    "--volume-mode": volumeMode !== undefined && volumeMode !== spec.volumeMode,
+  };
+  return Object.entries(isUnmet).flatMap(([flag, applies]) => (applies ? [flag] : []));
 }
 
 function hasSucceeded({ dataVolume, claim }: Objects): boolean {

@@ -120,7 +120,11 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   container("zchunk-compressed data", /^\0ZCK1/, "unzck FILE"),
   container("data in a pre-1.0 zstd format", /^[\x1e\x22-\x27]\xb5\x2f\xfd/, "zstd -d FILE"),
   container("uuencoded data", /^begin(?:-base64)? [0-7]{3,4} [^\0\n]+\n/, "uudecode FILE"),
-  container("OpenSSL-encrypted data", /^Salted__/, "openssl enc -d -CIPHER -in FILE -out disk"),
+  container(
+    "OpenSSL-encrypted data",
+    /^Salted__/,
+    "openssl enc -d -CIPHER -in FILE -out disk, with -pbkdf2 if it was encrypted with that",
+  ),
   container(
     "age-encrypted data",
     /^age-encryption\.org\/v1\n/,

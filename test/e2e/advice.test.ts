@@ -84,6 +84,17 @@ describe("an advised command", { skip }, () => {
       assert.ok(fs.readFileSync(`${cwd}/result`).equals(DISK));
     });
 
+  for (const options of ["--format=gnu", "--format=gnu --label=backup", "--format=posix"])
+    it(`replaces --join for the volumes of tar ${options}, whose headers would end up in the disk`, () => {
+      const cwd = folderOf(
+        `truncate -s 1100k disk.img; tar -cM ${options} -L 600 -f a.tar.001 -f a.tar.002 disk.img; mv disk.img original`,
+      );
+      const { status, stderr } = shell(cwd, "decant convert --join a.tar.001 result");
+      assert.equal(status, 3, stderr);
+      const command = /tar -xM .*SECOND/.exec(stderr)[0].replace("FIRST", "a.tar.001").replace("SECOND", "a.tar.002");
+      assert.equal(shell(cwd, `${command} && cmp disk.img original`).status, 0);
+    });
+
   it("packs a linked disk itself", async () => {
     const cwd = folderOf("ln -s disk.img link.img; mkdir old; cp disk.img old/link.img; tar -cf FILE link.img old");
     const [command] = /tar -h/.exec(shell(cwd, "decant convert --member link.img FILE result").stderr);
@@ -141,6 +152,15 @@ describe("decant upload", { skip }, () => {
         for (const [flag] of stderr.matchAll(/(?<!decant convert )--[a-z-]+/g))
           assert.ok(help.includes(`${flag} `), stderr);
       }
+    }));
+
+  it("says which options an existing DataVolume does not meet", () =>
+    withUploadCluster(async (cluster) => {
+      const upload = (file, ...flags) =>
+        cluster.decant("upload", "--volume-mode", "block", ...flags, make(file), NAME).ended;
+      await upload("image qcow2 out; truncate -s -64k out");
+      const { stderr } = await upload("cp disk.img out", "--storage-class", "other");
+      assert.deepEqual(stderr.match(/--[a-z-]+(?= does not apply)/g), ["--storage-class"], stderr);
     }));
 
   it("takes virtctl's --force-bind and --volume-mode block", () =>

@@ -41,4 +41,4 @@ export function rejectionText({ message }: Rejection, needs: string): string {
 }
 
 export const NEEDS_TEMPORARY_CLAIM =
-  "Until it is filled, a disk has temporary PVCs as well: it needs room for twice its size, or three times to copy a snapshot";
+  "Until it is filled, a disk has temporary PVCs as well: it needs room for twice its size with the overhead, or three times to copy a snapshot";

@@ -38,7 +38,7 @@ const NUMERIC = [[100, 8], [108, 8], [116, 8], SIZE, [136, 12]] as const;
 const V7_TYPES = "\0" + "01234567";
 
 /** GNU tar writes no magic in a volume label or in the header of a continued member. */
-const VOLUME_TYPES = "VM";
+export const VOLUME_TYPES = "VM";
 
 /**
  * True if `head` starts with a tar header. With the ustar magic a well-formed checksum field is enough, so that a

@@ -8,6 +8,7 @@
  *
  * Headers cannot reveal a truncated member, so drivers check for that (member-end.ts).
  */
+import { continuedVolume, VOLUME_OFFSET } from "./volumes.ts";
 import type { Asking } from "../../parsing/ask.ts";
 import { alignUp, isZero } from "../../helpers/bytes.ts";
 import type { Need } from "../../disk-format.ts";
@@ -95,7 +96,7 @@ export function* tarEntries(maxEntries = MAX_ENTRIES): Generator<Need | TarEntry
     let end = content + header.size;
     if (header.type === "g") {
       global = mergePax(global, { ...(yield* readPax(content, header)), sparse: undefined });
-      if (global.values.has("GNU.volume.offset")) throw continuedVolume();
+      if (global.values.has(VOLUME_OFFSET)) throw continuedVolume();
     } else if (header.type === "x" || header.type === "X") {
       pending = { ...pending, pax: yield* readPax(content, header) };
     } else if (header.type === "L") {
@@ -184,13 +185,6 @@ function isRegular(header: TarHeader, name: string): boolean {
     );
   }
   return REGULAR.includes(header.type) && !name.endsWith("/");
-}
-
-function continuedVolume(): FormatError {
-  const message = "the archive starts inside a member that is continued from another volume";
-  return new FormatError("FORMAT_UNSUPPORTED", message, {
-    remedy: "Extract it first, with an -f for each volume: tar -xM -f FIRST -f SECOND.",
-  });
 }
 
 function kindOf(header: TarHeader): TarKind {

@@ -184,12 +184,15 @@ describe("a followed remedy for a PVC on an existing volume", () => {
       await cluster.api.create(ADMIN, cdiObject("DataVolume", TEAM, "vm", spec));
       const [key, value, other, word, field] = await advice(
         cluster,
-        /annotate the PVC with (\S+)=(\w+)\..* annotation (\S+): "(\w+)".* remove the PV's (\w+)/,
+        /annotate the PVC with (\S+)=(\w+)\..* annotation (\S+): "(\w+)".* remove only the (\w+) from the PV's claimRef/,
       );
       if (keeps) await cluster.annotate(target(cluster), { [key]: value });
       else {
         await recreate(cluster, spec, { [other]: word });
-        await cluster.patch(cluster.find("PersistentVolume", undefined, "old"), { spec: { [field]: null } });
+        await cluster.patch(cluster.find("PersistentVolume", undefined, "old"), {
+          spec: { claimRef: { [field]: null } },
+        });
+        assert.equal(cluster.find("PersistentVolume", undefined, "old").spec.claimRef.namespace, TEAM);
       }
       await assertCured(cluster, keeps ? "own data" : OS);
     });

@@ -123,7 +123,7 @@ describe("qcow2 header", () => {
 
   for (const [name, image, code, message] of [
     ["a wrong magic", withField(0, 4, 1), "FORMAT_UNRECOGNISED", /is not a qcow2 image/],
-    ["version 1", withField(4, 4, 1), "FORMAT_UNSUPPORTED", /^qcow version 1 /],
+    ["version 1", withField(4, 4, 1).fill(0, 36, 40), "FORMAT_UNSUPPORTED", /^qcow version 1 /],
     ["version 4", withField(4, 4, 4), "FORMAT_UNSUPPORTED", /^qcow2 version 4 /],
     ["cluster_bits 99", withField(20, 4, 99), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 99/],
     ["cluster_bits 8", withField(20, 4, 8), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 8/],

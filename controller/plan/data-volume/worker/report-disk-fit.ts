@@ -32,6 +32,6 @@ export function reportDiskFit(draft: DataVolumeDraft, claim: Claim, fit: DiskFit
   const sizes = `The disk has ${diskSize} bytes instead of ${expected}`;
   const message = sharedFilesystem
     ? `${sizes}. ${SHARED_ADVICE}`
-    : `${sizes}, because the filesystem takes part of the volume. For the full size, request ${enough}Mi of storage`;
+    : `${sizes}, because the filesystem takes part of the volume. For a disk of ${expected} bytes, request ${enough}Mi of storage`;
   draft.event(subject, "Normal", "DiskSmallerThanRequested", message);
 }

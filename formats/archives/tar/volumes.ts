@@ -1,0 +1,27 @@
+/**
+ * The volumes that GNU tar writes with -M. Each later one starts with headers of its own, so they are not pieces of one file.
+ */
+import { FormatError } from "../../errors.ts";
+import { ascii } from "../../helpers/bytes.ts";
+import { BLOCK, startsAsTar, typeOf, VOLUME_TYPES } from "./header.ts";
+
+/** The pax format has this record in a global header. */
+export const VOLUME_OFFSET = "GNU.volume.offset";
+
+export const VOLUME_HEAD_LENGTH = 8 * BLOCK;
+
+export function startsAsVolume(head: Uint8Array): boolean {
+  if (!startsAsTar(head)) return false;
+  const type = typeOf(head);
+  return type === "g" ? ascii(head, BLOCK).includes(VOLUME_OFFSET) : VOLUME_TYPES.includes(type);
+}
+
+export function continuedVolume(subject = "the archive"): FormatError {
+  return new FormatError(
+    "FORMAT_UNSUPPORTED",
+    `${subject} starts inside a member that is continued from another volume`,
+    {
+      remedy: "Extract it first, with an -f for each volume: tar -xM -f FIRST -f SECOND.",
+    },
+  );
+}
