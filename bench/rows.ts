@@ -32,7 +32,7 @@ export const LONG_ROWS: readonly Row[] = [
   row("long-used", "Used qcow2 file to a modelled volume, direct I/O",
     toFilesystem("ext4", DIRECT)),
   row("long-pod-plain", "Uncompressed qcow2 over HTTPS, 0.75 cores",
-    conversion("plain.qcow2", "https", [CURL, NBDKIT], POD)),
+    conversion("plain.qcow2", "https", [NBDKIT], POD)),
   row("long-pod-zlib", "Compressed qcow2 over HTTPS, 0.75 cores",
     conversion("zlib.qcow2", "https", [CURL], POD)),
   row("long-pod-zstd", "Raw disk in zstd over HTTPS, 0.75 cores",
