@@ -75,7 +75,7 @@ export class UploadTarget {
   }
 
   /** @throws UsageError if it exists and does not wait for this kind of upload */
-  async exists(flags: StorageFlags): Promise<boolean> {
+  async exists(flags: StorageFlags, warn: (text: string) => void): Promise<boolean> {
     const { archive, size, scratchSize, strict, link } = flags;
     const objects = await this.#read().catch((error: unknown) =>
       Promise.reject(clusterError(`read ${this.#name}`, error)),
@@ -106,7 +106,7 @@ export class UploadTarget {
     if (size !== undefined)
       this.#waiting.notify(`${this.#name} exists, so --size does not apply; for another size, choose another name`);
     for (const flag of unmetFlags(flags, objects))
-      this.#waiting.notify(`${this.#name} exists, so ${flag} does not apply; to change that, choose another name`);
+      warn(`warning: ${this.#name} exists, so ${flag} does not apply; to change that, choose another name`);
     if (scratchSize !== undefined) {
       const remedy = `set its annotation ${ANNOTATIONS.scratchSize} instead`;
       this.#waiting.notify(`${this.#name} exists, so --scratch-size does not apply; ${remedy}`);

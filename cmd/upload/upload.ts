@@ -190,7 +190,7 @@ async function upload(
       remedy: `Pass --proxy-url, or set uploadProxyURLOverride ${IN_SETTINGS}.`,
     });
   }
-  if (!(await target.exists(flags))) {
+  if (!(await target.exists(flags, warn))) {
     const size = flags.size ?? defaultSize(await image?.virtualSize(notify, signal), flags);
     if (size === undefined) throw new UsageError(`--size is required to create the DataVolume ${name}`);
     await target.create({ ...flags, size }, image?.maxSpill);

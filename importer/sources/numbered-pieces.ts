@@ -3,8 +3,6 @@
  */
 import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import { startsAsTar } from "../../formats/archives/tar/header.ts";
-import { continuedVolume, startsAsVolume, VOLUME_HEAD_LENGTH } from "../../formats/archives/tar/volumes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
@@ -15,10 +13,11 @@ import { JoinedFiles } from "../io/joined-files.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { readHead } from "../unwrap/detect-image.ts";
 import { ImageDirectory, nameOf } from "../unwrap/image-directory.ts";
-import type { FollowOptions, ImageFilePart } from "../unwrap/image-directory.ts";
+import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { judgePieces } from "./piece-evidence.ts";
 import { piecesAround } from "./pieces-around.ts";
 import type { Source } from "./source.ts";
+import { refuseTarVolumes } from "./tar-volumes.ts";
 
 /**
  * @param first the path of `source`
@@ -67,6 +66,7 @@ export async function joinPieces(
   }
   const directory = new ImageDirectory(first, options);
   const pieces = names.map((name) => directory.open(`./${name}`, first));
+  await refuseTarVolumes(pieces);
   if (gap !== undefined) throw incomplete(`the piece ${quoted(gap.missing)} is missing`);
   // All pieces but the last must be as long as the first, give or take one byte: if the size does not divide evenly,
   // `split -n` makes some pieces one byte longer.
@@ -77,9 +77,7 @@ export async function joinPieces(
   const name = `${source.name} to ${names.at(-1)}`;
   const size = pieces.reduce((sum, piece) => sum + piece.size, 0);
   const joined = new JoinedFiles({ name, size, parts: directory.parts }, directory.parts);
-  const head = await readHead(joined);
-  if (startsAsTar(head)) refuseTarVolumes(joined, pieces.slice(1));
-  const required = requiredSize(head);
+  const required = requiredSize(await readHead(joined));
   // The image's header describes more bytes than the pieces have. Blame a missing piece only if the last file is as
   // long as the first, since a shorter file would be the final piece.
   if (required !== undefined && required.minSize > size && pieces.at(-1)?.size === file.size)
@@ -94,13 +92,6 @@ export async function joinPieces(
         `${name} were joined`,
         advise`; use ${OPTION.noJoin} if they are separate disks, else ${OPTION.join}`,
       );
-}
-
-/** Their headers would end up in the disk. */
-function refuseTarVolumes(joined: JoinedFiles, later: readonly ImageFilePart[]): void {
-  const head = new Uint8Array(VOLUME_HEAD_LENGTH);
-  const volume = later.find(({ start }) => startsAsVolume(head.subarray(0, joined.readAt(head, start))));
-  if (volume !== undefined) throw continuedVolume(nameOf(volume));
 }
 
 function withDoubt(source: Source, message: string, advice: Remedy): Source {

@@ -95,6 +95,13 @@ describe("an advised command", { skip }, () => {
       assert.equal(shell(cwd, `${command} && cmp disk.img original`).status, 0);
     });
 
+  for (const codec of ["gzip", "xz", "zstd"])
+    it(`replaces --join for volumes that were each compressed with ${codec}`, () => {
+      const volumes = "truncate -s 1100k disk.img; tar -cM -L 600 -f 1 -f 2 disk.img";
+      const cwd = folderOf(`${volumes}; for n in 1 2; do ${codec} < $n > a.00$n; done`);
+      assert.match(shell(cwd, "decant convert --join a.001 result").stderr, /each uncompressed volume: tar -xM/);
+    });
+
   it("packs a linked disk itself", async () => {
     const cwd = folderOf("ln -s disk.img link.img; mkdir old; cp disk.img old/link.img; tar -cf FILE link.img old");
     const [command] = /tar -h/.exec(shell(cwd, "decant convert --member link.img FILE result").stderr);
@@ -159,7 +166,7 @@ describe("decant upload", { skip }, () => {
       const upload = (file, ...flags) =>
         cluster.decant("upload", "--volume-mode", "block", ...flags, make(file), NAME).ended;
       await upload("image qcow2 out; truncate -s -64k out");
-      const { stderr } = await upload("cp disk.img out", "--storage-class", "other");
+      const { stderr } = await upload("cp disk.img out", "--storage-class", "other", "--progress", "none");
       assert.deepEqual(stderr.match(/--[a-z-]+(?= does not apply)/g), ["--storage-class"], stderr);
     }));
 
