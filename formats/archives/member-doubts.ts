@@ -51,6 +51,6 @@ export function refuseXvaPiece(name: string): void {
   if (!/^Ref:\d+\/\d{8,}$/.test(name)) return;
   throw new FormatError("FORMAT_UNSUPPORTED", "the archive is an XVA (XenServer export), which decant cannot read", {
     remedy:
-      "Extract it and join the pieces: xva-img -p disk-export Ref:N/ disk.raw. Or export the disk alone: xe vdi-export.",
+      "Extract it and join the pieces: xva-img -p disk-export Ref:N/ NEW. Or export the disk alone: xe vdi-export.",
   });
 }

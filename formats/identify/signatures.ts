@@ -24,7 +24,7 @@ const container = (name: string, pattern: RegExp, command: string): Signature =>
   mayHoldDisk: true,
 });
 const qemu = (name: string, pattern: RegExp, format: string): Signature =>
-  container(name, pattern, `qemu-img convert -f ${format} -O raw FILE disk.raw`);
+  container(name, pattern, `qemu-img convert -f ${format} -O raw FILE NEW`);
 const archive = (name: string, pattern: RegExp, command = extractWith7z("FILE")): Signature => ({
   name,
   pattern,
@@ -77,7 +77,7 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   container(
     "a Bochs sparse image",
     /^\xce\x8a\x46\x02[\x01\x02]\0\0\0/,
-    "bximage -q -func=convert -imgmode=flat FILE disk.raw",
+    "bximage -q -func=convert -imgmode=flat FILE NEW",
   ),
   qemu("a cloop image", /^#!\/bin\/sh\n#[VLZ]\d\.0 Format/, "cloop"),
   container("a VMA (Proxmox backup) archive", /^VMA\0/, "vma extract FILE DIRECTORY"),
@@ -87,21 +87,21 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
     /^[^\0]\0\0\0[\0\x01]\0\0\0(?:\x03\0\0\0md5|\x04\0\0\0sha1|\x06\0\0\0sha256)\0/,
     "export the disk with Veeam's extract utility",
   ),
-  container("an Android sparse image", /^\x3a\xff\x26\xed/, "simg2img FILE disk.raw"),
-  container("an EWF (E01) image", /^(?:[EL]VF\t\r\n\xff\0|(?:EVF|LEF)2\r\n\x81\0)/, "ewfexport -u -f raw -t disk FILE"),
+  container("an Android sparse image", /^\x3a\xff\x26\xed/, "simg2img FILE NEW"),
+  container("an EWF (E01) image", /^(?:[EL]VF\t\r\n\xff\0|(?:EVF|LEF)2\r\n\x81\0)/, "ewfexport -u -f raw -t NEW FILE"),
   container("an AFF image", /^AFF10\r\n\0/, "affconvert -r FILE"),
-  container("a Partclone image", /^partclone-image/, "partclone.restore --restore_raw_file -s FILE -o disk.raw"),
+  container("a Partclone image", /^partclone-image/, "partclone.restore --restore_raw_file -s FILE -o NEW"),
   container("a Partimage image", /^PaRtImAgE-VoLuMe/, "partimage restore DEVICE FILE"),
-  container("an ntfsclone image", /^\0ntfsclone-image/, "ntfsclone --restore-image -o disk.raw FILE"),
+  container("an ntfsclone image", /^\0ntfsclone-image/, "ntfsclone --restore-image -o NEW FILE"),
   container("an FSArchiver archive", /^FsA2/, "fsarchiver restfs FILE id=0,dest=DEVICE"),
-  container("an Apple sparse image", /^sprs\0\0\0/, "hdiutil convert -format UDTO -o disk FILE"),
-  container("an Apple ASIF image", /^shdw\0\0\0/, "diskutil image create from --format RAW FILE disk.raw"),
-  container("an encrypted Apple DMG image", /^encrcdsa/, "hdiutil convert -format UDTO -o disk FILE"),
-  container("a User-mode Linux COW image", /^OOOM\0\0\0/, "uml_moo FILE disk.raw"),
-  container("a CHD image", /^MComprHD/, "chdman extractraw -i FILE -o disk.raw"),
+  container("an Apple sparse image", /^sprs\0\0\0/, "hdiutil convert -format UDTO -o NEW FILE"),
+  container("an Apple ASIF image", /^shdw\0\0\0/, "diskutil image create from --format RAW FILE NEW"),
+  container("an encrypted Apple DMG image", /^encrcdsa/, "hdiutil convert -format UDTO -o NEW FILE"),
+  container("a User-mode Linux COW image", /^OOOM\0\0\0/, "uml_moo FILE NEW"),
+  container("a CHD image", /^MComprHD/, "chdman extractraw -i FILE -o NEW"),
   container("a compressed ISO (CSO) image", /^[CZ]ISO[\0\x18]\0\0\0/, "maxcso --decompress FILE"),
   container("a compressed ISO (ISZ) image", /^IsZ!/, "isz2iso FILE"),
-  container("a CD image with 2352-byte sectors", /^\0\xff{10}\0\0\x02\0[\x01\x02]/, "bchunk FILE FILE.cue disk"),
+  container("a CD image with 2352-byte sectors", /^\0\xff{10}\0\0\x02\0[\x01\x02]/, "bchunk FILE FILE.cue NEW"),
   container("a Ceph RBD export", /^rbd (?:image|diff) v\d\n/, "rbd import or import-diff, then rbd export"),
   container("a ZFS send stream", /^\0{4}.{4}\xac\xcb\xba\xf5\x02\0\0\0/s, "zfs receive VOLUME < FILE"),
   container("a Btrfs send stream", /^btrfs-stream\0/, "btrfs receive -f FILE DIRECTORY"),
@@ -116,24 +116,24 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   container("bzip3-compressed data", /^BZ3v1/, "bzip3 -d FILE"),
   container("compress (.Z) data", /^\x1f\x9d[\x09-\x10\x89-\x90]/, "uncompress FILE"),
   container("Snappy-compressed data", /^\xff\x06\0\0(?:sNaPpY|S2sTwO)/, "s2d FILE"),
-  container("LZFSE-compressed data", /^bvx[12n-]/, "lzfse -decode -i FILE -o disk"),
+  container("LZFSE-compressed data", /^bvx[12n-]/, "lzfse -decode -i FILE -o NEW"),
   container("zchunk-compressed data", /^\0ZCK1/, "unzck FILE"),
   container("data in a pre-1.0 zstd format", /^[\x1e\x22-\x27]\xb5\x2f\xfd/, "zstd -d FILE"),
   container("uuencoded data", /^begin(?:-base64)? [0-7]{3,4} [^\0\n]+\n/, "uudecode FILE"),
   container(
     "OpenSSL-encrypted data",
     /^Salted__/,
-    "openssl enc -d -CIPHER -in FILE -out disk, with -pbkdf2 if it was encrypted with that",
+    "openssl enc -d -CIPHER -in FILE -out NEW, with -pbkdf2 if it was encrypted with that",
   ),
   container(
     "age-encrypted data",
     /^age-encryption\.org\/v1\n/,
-    "age -d -o disk FILE, with -i KEY unless it has a passphrase",
+    "age -d -o NEW FILE, with -i KEY unless it has a passphrase",
   ),
   container(
     "OpenPGP-encrypted data",
     /^(?:\x8c[\x0d\x2e]\x04[\x02-\x0d]\x03|\x85[\x01\x02][\x0c\x8c]\x03|\x84\x5e\x03.{8}\x12)/s,
-    "gpg -d -o disk FILE",
+    "gpg -d -o NEW FILE",
   ),
 
   archive("a Rockchip firmware update", /^RK(?:FW|AF)/, "unpack it with Rockchip's afptool"),
@@ -190,7 +190,7 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
 /** In the last 512 bytes. */
 export const TAIL_SIGNATURES: readonly Signature[] = [
   qemu("an Apple DMG image", /^koly\0\0\0\x04\0\0\x02\0/, "dmg"),
-  container("a Nero image", /NER5\0\0\0.{5}$/s, "nrg2iso FILE disk.iso"),
+  container("a Nero image", /NER5\0\0\0.{5}$/s, "nrg2iso FILE NEW"),
 ];
 
 /** Matched against the last 512 bytes, only if the file's length is not a whole number of sectors. */
@@ -235,7 +235,7 @@ export const BROTLI_STREAM: FileType = container("Brotli-compressed data", /^/, 
 export const ZLIB_STREAM: FileType = container(
   "zlib-compressed data or an Apple DMG image",
   /^/,
-  "pigz -dz < FILE > disk, or qemu-img convert -f dmg -O raw FILE disk.raw",
+  "pigz -dz < FILE > NEW, or qemu-img convert -f dmg -O raw FILE NEW",
 );
 
 /** Magic numbers of supported wrappers, to recognise a file whose first bytes are corrupt. `?` is any byte. */

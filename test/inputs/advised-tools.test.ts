@@ -18,21 +18,15 @@ const GPG = 'export GNUPGHOME=$PWD; gpg() { command gpg --batch --no-autostart -
 
 /** The format, a tool that it needs, the file's name, how to make it, and the disk's name afterwards. */
 const CASES = [
-  ["a QED image", "qemu-img", "a.qed", "image qed $F", "disk.raw"],
-  ["a Bochs image", "bximage", "a.img", "bximage -q -func=convert -imgmode=growing disk.img $F", "disk.raw"],
-  ["a Bochs sparse image", "bximage", "a.img", "bximage -q -func=convert -imgmode=sparse disk.img $F", "disk.raw"],
-  ["a cloop image", "create_compressed_fs", "a.cloop", "create_compressed_fs -B 64K disk.img $F", "disk.raw"],
-  ["an Android sparse image", "simg2img", "a.simg", "img2simg disk.img $F", "disk.raw"],
-  ["an EWF (E01) image", "ewfexport", "a.E01", "ewfacquire -u -t a disk.img", "disk.raw"],
+  ["a QED image", "qemu-img", "a.qed", "image qed $F", "NEW"],
+  ["a Bochs image", "bximage", "a.img", "bximage -q -func=convert -imgmode=growing disk.img $F", "NEW"],
+  ["a Bochs sparse image", "bximage", "a.img", "bximage -q -func=convert -imgmode=sparse disk.img $F", "NEW"],
+  ["a cloop image", "create_compressed_fs", "a.cloop", "create_compressed_fs -B 64K disk.img $F", "NEW"],
+  ["an Android sparse image", "simg2img", "a.simg", "img2simg disk.img $F", "NEW"],
+  ["an EWF (E01) image", "ewfexport", "a.E01", "ewfacquire -u -t a disk.img", "NEW.raw"],
   ["an AFF image", "affconvert", "a.aff", "cp disk.img b.raw; affconvert -o $F b.raw", "a.raw"],
-  [
-    "a Partclone image",
-    "partclone.restore",
-    "a.pcl",
-    `${EXT4}; partclone.ext4 -L log -c -s disk.img -o $F`,
-    "disk.raw",
-  ],
-  ["a CHD image", "chdman", "a.chd", "chdman createhd -i disk.img -o $F", "disk.raw"],
+  ["a Partclone image", "partclone.restore", "a.pcl", `${EXT4}; partclone.ext4 -L log -c -s disk.img -o $F`, "NEW"],
+  ["a CHD image", "chdman", "a.chd", "chdman createhd -i disk.img -o $F", "NEW"],
   ["lzop-compressed data", "lzop", "a.lzo", "lzop < disk.img > $F", "a"],
   ["lzip-compressed data", "lzip", "a.lz", "lzip < disk.img > $F", "a"],
   ["lrzip-compressed data", "lrzip", "a.lrz", "lrzip -o $F disk.img", "a"],
@@ -41,11 +35,11 @@ const CASES = [
   ["compress (.Z) data", "uncompress.real", "a.Z", "compress < disk.img > $F", "a"],
   ["zchunk-compressed data", "unzck", "a.zck", "zck -o $F disk.img", "a"],
   ["Brotli-compressed data", "brotli", "a.br", "brotli -1 < disk.img > $F", "a"],
-  ["zlib-compressed data or an Apple DMG image", "pigz", "a.zz", "pigz -z < disk.img > $F", "disk"],
+  ["zlib-compressed data or an Apple DMG image", "pigz", "a.zz", "pigz -z < disk.img > $F", "NEW"],
   ["uuencoded data", "uudecode", "a.uu", "uuencode a < disk.img > $F", "a"],
-  ["OpenSSL-encrypted data", "openssl", "a.enc", "openssl enc -aes256 -k x -in disk.img -out $F", "disk"],
-  ["age-encrypted data", "age-keygen", "a.age", "age-keygen -o KEY; age -e -i KEY -o $F disk.img", "disk"],
-  ["OpenPGP-encrypted data", "gpg", "a.gpg", `${GPG} gpg --s2k-count 65536 -c -o $F disk.img`, "disk"],
+  ["OpenSSL-encrypted data", "openssl", "a.enc", "openssl enc -aes256 -k x -in disk.img -out $F", "NEW"],
+  ["age-encrypted data", "age-keygen", "a.age", "age-keygen -o KEY; age -e -i KEY -o $F disk.img", "NEW"],
+  ["OpenPGP-encrypted data", "gpg", "a.gpg", `${GPG} gpg --s2k-count 65536 -c -o $F disk.img`, "NEW"],
   ["a cpio archive", "cpio", "a.cpio", "echo disk.img | cpio -o -H newc > $F", "disk.img"],
   ["an ar archive or Debian package", "ar", "a.a", "ar r $F disk.img", "disk.img"],
   ["a CAB (cabinet) archive", "gcab", "a.cab", "gcab -cz $F disk.img", "disk.img"],
@@ -76,7 +70,11 @@ describe("the command that a refusal names", () => {
         .replace(/^7z /, "7zz ")
         .replace(/^age/, "age -i KEY")
         .replace("-CIPHER", "-aes256 -k x");
+      const bystanders = ["disk", "disk.raw"].map((one) => path.join(cwd, one));
+      for (const one of bystanders) fs.writeFileSync(one, "another disk");
       execFileSync("sh", ["-ec", `${GPG} ${command}`], { cwd, stdio: ["ignore", "pipe", "pipe"] });
+      for (const one of bystanders)
+        assert.ok(fs.readFileSync(one, "latin1") === "another disk", `${one} was overwritten`);
       const [disk, original] = [result, "original"].map((one) => fs.readFileSync(path.join(cwd, one)));
       assert.ok(disk.equals(original), `${command} gave another disk, of ${disk.length} bytes`);
     });
