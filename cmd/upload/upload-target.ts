@@ -104,12 +104,12 @@ export class UploadTarget {
       });
     }
     if (size !== undefined)
-      this.#waiting.notify(`${this.#name} exists, so --size does not apply; for another size, choose another name`);
+      warn(`${this.#name} exists, so --size does not apply; for another size, choose another name`);
     for (const flag of unmetFlags(flags, objects))
       warn(`warning: ${this.#name} exists, so ${flag} does not apply; to change that, choose another name`);
     if (scratchSize !== undefined) {
       const remedy = `set its annotation ${ANNOTATIONS.scratchSize} instead`;
-      this.#waiting.notify(`${this.#name} exists, so --scratch-size does not apply; ${remedy}`);
+      warn(`${this.#name} exists, so --scratch-size does not apply; ${remedy}`);
     }
     return true;
   }
