@@ -28,7 +28,7 @@ const qemu = (name: string, pattern: RegExp, format: string): Signature =>
 const archive = (name: string, pattern: RegExp, command = extractWith7z("FILE")): Signature => ({
   name,
   pattern,
-  remedy: `Extract the disk first: ${command}.`,
+  remedy: `In an empty directory, extract the disk first: ${command}.`,
   mayHoldDisk: false,
 });
 const other = (
@@ -119,7 +119,7 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   container("LZFSE-compressed data", /^bvx[12n-]/, "lzfse -decode -i FILE -o NEW"),
   container("zchunk-compressed data", /^\0ZCK1/, "unzck FILE"),
   container("data in a pre-1.0 zstd format", /^[\x1e\x22-\x27]\xb5\x2f\xfd/, "zstd -d FILE"),
-  container("uuencoded data", /^begin(?:-base64)? [0-7]{3,4} [^\0\n]+\n/, "uudecode FILE"),
+  container("uuencoded data", /^begin(?:-base64)? [0-7]{3,4} [^\0\n]+\n/, "uudecode -o NEW FILE"),
   container(
     "OpenSSL-encrypted data",
     /^Salted__/,

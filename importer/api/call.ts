@@ -235,7 +235,7 @@ export class Call {
       if (join === true) throw new UsageError(advise`${OPTION.join} needs local files, which ${source.name} is not`);
       return source;
     }
-    const { resources, follows, followDirs: folders } = this;
+    const { resources, follows, followDirs: folders, decoding } = this;
     const { member, configuration } = this.options;
     const options = { resources, target: this.#target, directReads, folders, member, configuration, join, allDisks };
     const described =
@@ -243,6 +243,7 @@ export class Call {
         ? await (await import("../sources/ovf-files.ts")).openOvfFiles(source, path, file, options)
         : undefined;
     if (described !== undefined || !(join ?? follows)) return described ?? source;
-    return (await (await import("../sources/numbered-pieces.ts")).joinPieces(source, path, file, options)) ?? source;
+    const { joinPieces } = await import("../sources/numbered-pieces.ts");
+    return (await joinPieces(source, path, file, { ...options, decoding })) ?? source;
   }
 }

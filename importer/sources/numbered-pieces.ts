@@ -3,6 +3,7 @@
  */
 import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
@@ -31,7 +32,7 @@ export async function joinPieces(
   source: Source,
   first: string,
   file: RandomAccess,
-  options: FollowOptions & { readonly join?: boolean | undefined },
+  options: FollowOptions & { readonly join?: boolean | undefined; readonly decoding: DecodeOptions },
 ): Promise<Source | undefined> {
   const found = piecesAround(first);
   if (found === undefined && options.join === true)
@@ -66,12 +67,16 @@ export async function joinPieces(
   }
   const directory = new ImageDirectory(first, options);
   const pieces = names.map((name) => directory.open(`./${name}`, first));
-  await refuseTarVolumes(pieces);
+  await refuseTarVolumes(pieces, options.decoding);
   if (gap !== undefined) throw incomplete(`the piece ${quoted(gap.missing)} is missing`);
   // All pieces but the last must be as long as the first, give or take one byte: if the size does not divide evenly,
   // `split -n` makes some pieces one byte longer.
   const odd = pieces.slice(0, -1).find(({ size }) => size === 0 || Math.abs(size - file.size) > 1);
-  if (odd !== undefined) throw incomplete(`${nameOf(odd)} has ${odd.size} bytes, but the first piece has ${file.size}`);
+  if (odd !== undefined)
+    throw incomplete(
+      `${nameOf(odd)} has ${odd.size} bytes, but the first piece has ${file.size}`,
+      " If each piece was compressed by itself, join them first: cat PIECES > NEW.",
+    );
   if (directory.parts.length < pieces.length) throw incomplete("two of the pieces are the same file");
 
   const name = `${source.name} to ${names.at(-1)}`;
@@ -99,8 +104,8 @@ function withDoubt(source: Source, message: string, advice: Remedy): Source {
   return { ...source, warnings: () => [...(source.warnings?.() ?? []), doubt] };
 }
 
-function incomplete(message: string): SourceError {
+function incomplete(message: string, otherRemedy = ""): SourceError {
   return new SourceError("SOURCE_TRUNCATED", message, {
-    remedy: advise`Put every piece, whole, into the same directory, or use ${OPTION.noJoin} to read one file alone.`,
+    remedy: advise`Put every piece, whole, into the same directory, or use ${OPTION.noJoin} to read one file alone.${otherRemedy}`,
   });
 }

@@ -4,7 +4,7 @@
 import { startsAsTar } from "../../formats/archives/tar/header.ts";
 import { continuedVolume, startsAsVolume, VOLUME_HEAD_LENGTH } from "../../formats/archives/tar/volumes.ts";
 import { SERIAL } from "../../formats/codecs/budget.ts";
-import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { readFully } from "../../formats/helpers/byte-stream.ts";
 import { detectWrapper } from "../../formats/wrappers.ts";
@@ -15,21 +15,28 @@ import { nameOf } from "../unwrap/image-directory.ts";
 import type { ImageFilePart } from "../unwrap/image-directory.ts";
 
 /** @throws FormatError FORMAT_UNSUPPORTED */
-export async function refuseTarVolumes([first, ...later]: readonly ImageFilePart[]): Promise<void> {
+export async function refuseTarVolumes(
+  [first, ...later]: readonly ImageFilePart[],
+  decoding: DecodeOptions,
+): Promise<void> {
   for (const piece of later) {
-    if (startsAsVolume(await decodedHead(piece)) && first !== undefined && startsAsTar(await decodedHead(first)))
+    if (
+      startsAsVolume(await decodedHead(piece, decoding)) &&
+      first !== undefined &&
+      startsAsTar(await decodedHead(first, decoding))
+    )
       throw continuedVolume(nameOf(piece));
   }
 }
 
 /** Each volume may have been compressed by itself. */
-async function decodedHead(piece: ImageFilePart): Promise<Uint8Array> {
+async function decodedHead(piece: ImageFilePart, decoding: DecodeOptions): Promise<Uint8Array> {
   const parts = [{ ...piece, start: 0 }];
   const file = new JoinedFiles({ name: nameOf(piece), size: piece.size, parts }, parts);
   const head = await readHead(file, VOLUME_HEAD_LENGTH);
   const wrapper = detectWrapper(head);
   if (wrapper === undefined || !("decode" in wrapper)) return head;
-  const stream = wrapper.decode(new FileStream(file), { ...DEFAULT_DECODING, ...SERIAL });
+  const stream = wrapper.decode(new FileStream(file), { ...decoding, ...SERIAL });
   const decoded = new Uint8Array(VOLUME_HEAD_LENGTH);
   try {
     return decoded.subarray(0, await readFully(stream, decoded));

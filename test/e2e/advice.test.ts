@@ -43,7 +43,7 @@ describe("an advised command", { skip }, () => {
       "a later volume of a tar",
       "tar -cM -L 600 -f FIRST -f SECOND disk.img; rm disk.img",
       "SECOND",
-      /tar -xM .*SECOND/,
+      /tar -xkM .*SECOND/,
       "disk.img",
     ],
     [
@@ -91,16 +91,27 @@ describe("an advised command", { skip }, () => {
       );
       const { status, stderr } = shell(cwd, "decant convert --join a.tar.001 result");
       assert.equal(status, 3, stderr);
-      const command = /tar -xM .*SECOND/.exec(stderr)[0].replace("FIRST", "a.tar.001").replace("SECOND", "a.tar.002");
-      assert.equal(shell(cwd, `${command} && cmp disk.img original`).status, 0);
+      const command = /tar -xkM .*SECOND/.exec(stderr)[0].replace("FIRST", "a.tar.001").replace("SECOND", "a.tar.002");
+      assert.equal(shell(cwd, `echo other > disk.img; ${command}; cat disk.img`).stdout, "other\n");
+      assert.equal(shell(cwd, `rm disk.img; ${command} && cmp disk.img original`).status, 0);
     });
 
-  for (const codec of ["gzip", "xz", "zstd"])
+  for (const codec of ["gzip", "xz", "zstd", "zstd --long=30"])
     it(`replaces --join for volumes that were each compressed with ${codec}`, () => {
       const volumes = "truncate -s 1100k disk.img; tar -cM -L 600 -f 1 -f 2 disk.img";
-      const cwd = folderOf(`${volumes}; for n in 1 2; do ${codec} < $n > a.00$n; done`);
-      assert.match(shell(cwd, "decant convert --join a.001 result").stderr, /each uncompressed volume: tar -xM/);
+      const cwd = folderOf(`${volumes}; for n in 1 2; do cat $n | ${codec} > a.00$n; done`);
+      assert.match(
+        shell(cwd, "decant convert --join --memory-limit 1025Mi a.001 result").stderr,
+        /each uncompressed volume: tar -xkM/,
+      );
     });
+
+  it("joins pieces that were each compressed", () => {
+    const cwd = folderOf("truncate -s 2M disk.img; split -d -b 100k --filter='gzip > $FILE.gz' disk.img p.");
+    const [command] = /cat PIECES > NEW/.exec(shell(cwd, "decant convert --join p.00.gz result").stderr);
+    const line = `${command.replace("PIECES", "p.*.gz")} && decant convert NEW result && cmp result disk.img`;
+    assert.equal(shell(cwd, line).status, 0);
+  });
 
   it("packs a linked disk itself", async () => {
     const cwd = folderOf("ln -s disk.img link.img; mkdir old; cp disk.img old/link.img; tar -cf FILE link.img old");
@@ -166,8 +177,15 @@ describe("decant upload", { skip }, () => {
       const upload = (file, ...flags) =>
         cluster.decant("upload", "--volume-mode", "block", ...flags, make(file), NAME).ended;
       await upload("image qcow2 out; truncate -s -64k out");
-      const { stderr } = await upload("cp disk.img out", "--storage-class", "other", "--progress", "none");
-      assert.deepEqual(stderr.match(/--[a-z-]+(?= does not apply)/g), ["--storage-class"], stderr);
+      const { stderr } = await upload(
+        "cp disk.img out",
+        ..."--size 1Gi --storage-class other --scratch-size 1Gi --progress none".split(" "),
+      );
+      assert.deepEqual(
+        stderr.match(/--[a-z-]+(?= does not apply)/g),
+        ["--size", "--storage-class", "--scratch-size"],
+        stderr,
+      );
     }));
 
   it("takes virtctl's --force-bind and --volume-mode block", () =>

@@ -36,7 +36,7 @@ const CASES = [
   ["zchunk-compressed data", "unzck", "a.zck", "zck -o $F disk.img", "a"],
   ["Brotli-compressed data", "brotli", "a.br", "brotli -1 < disk.img > $F", "a"],
   ["zlib-compressed data or an Apple DMG image", "pigz", "a.zz", "pigz -z < disk.img > $F", "NEW"],
-  ["uuencoded data", "uudecode", "a.uu", "uuencode a < disk.img > $F", "a"],
+  ["uuencoded data", "uudecode", "a.uu", "uuencode disk < disk.img > $F", "NEW"],
   ["OpenSSL-encrypted data", "openssl", "a.enc", "openssl enc -aes256 -k x -in disk.img -out $F", "NEW"],
   ["age-encrypted data", "age-keygen", "a.age", "age-keygen -o KEY; age -e -i KEY -o $F disk.img", "NEW"],
   ["OpenPGP-encrypted data", "gpg", "a.gpg", `${GPG} gpg --s2k-count 65536 -c -o $F disk.img`, "NEW"],

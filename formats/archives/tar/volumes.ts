@@ -21,7 +21,7 @@ export function continuedVolume(subject = "the archive"): FormatError {
     "FORMAT_UNSUPPORTED",
     `${subject} starts inside a member that is continued from another volume`,
     {
-      remedy: "Extract it first, with an -f for each uncompressed volume: tar -xM -f FIRST -f SECOND.",
+      remedy: "Extract it first, with an -f for each uncompressed volume: tar -xkM -f FIRST -f SECOND.",
     },
   );
 }
