@@ -72,11 +72,7 @@ export async function joinPieces(
   // All pieces but the last must be as long as the first, give or take one byte: if the size does not divide evenly,
   // `split -n` makes some pieces one byte longer.
   const odd = pieces.slice(0, -1).find(({ size }) => size === 0 || Math.abs(size - file.size) > 1);
-  if (odd !== undefined)
-    throw incomplete(
-      `${nameOf(odd)} has ${odd.size} bytes, but the first piece has ${file.size}`,
-      " If each piece was compressed by itself, join them first: cat PIECES > NEW.",
-    );
+  if (odd !== undefined) throw incomplete(`${nameOf(odd)} has ${odd.size} bytes, but the first piece has ${file.size}`);
   if (directory.parts.length < pieces.length) throw incomplete("two of the pieces are the same file");
 
   const name = `${source.name} to ${names.at(-1)}`;
@@ -104,8 +100,8 @@ function withDoubt(source: Source, message: string, advice: Remedy): Source {
   return { ...source, warnings: () => [...(source.warnings?.() ?? []), doubt] };
 }
 
-function incomplete(message: string, otherRemedy = ""): SourceError {
+function incomplete(message: string): SourceError {
   return new SourceError("SOURCE_TRUNCATED", message, {
-    remedy: advise`Put every piece, whole, into the same directory, or use ${OPTION.noJoin} to read one file alone.${otherRemedy}`,
+    remedy: advise`Put every piece, whole, into the same directory, or use ${OPTION.noJoin} to read one file alone.`,
   });
 }

@@ -106,11 +106,13 @@ describe("an advised command", { skip }, () => {
       );
     });
 
-  it("joins pieces that were each compressed", () => {
-    const cwd = folderOf("truncate -s 2M disk.img; split -d -b 100k --filter='gzip > $FILE.gz' disk.img p.");
-    const [command] = /cat PIECES > NEW/.exec(shell(cwd, "decant convert --join p.00.gz result").stderr);
-    const line = `${command.replace("PIECES", "p.*.gz")} && decant convert NEW result && cmp result disk.img`;
-    assert.equal(shell(cwd, line).status, 0);
+  it("is not cat for uneven pieces, which may be volumes of a tar or be joined out of order", () => {
+    const cwd = folderOf(
+      "tar -cM -L 400 -f 1 -f 2 -f 3 disk.img; for n in 1 2 3; do cat $n | zstd --long=30 > a.00$n; done",
+    );
+    const { stderr } = shell(cwd, "decant convert --join a.001 result");
+    assert.match(stderr, /but the first piece has/);
+    assert.doesNotMatch(stderr, /\bcat\b/);
   });
 
   it("packs a linked disk itself", async () => {
