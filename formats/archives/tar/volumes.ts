@@ -21,7 +21,8 @@ export function continuedVolume(subject = "the archive"): FormatError {
     "FORMAT_UNSUPPORTED",
     `${subject} starts inside a member that is continued from another volume`,
     {
-      remedy: "Extract it first, with an -f for each uncompressed volume: tar -xkM -f FIRST -f SECOND.",
+      remedy:
+        "In an empty directory, extract it first, with an -f for each uncompressed volume: tar -xkM -f FIRST -f SECOND.",
     },
   );
 }
