@@ -235,7 +235,9 @@ export class UploadTarget {
       if (!(objects instanceof Error) && isReached(objects)) return objects;
       const state = objects instanceof Error ? objects.message : describe(objects);
       if (performance.now() > deadline || (!(objects instanceof Error) && hasFailed(objects))) {
-        throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`);
+        throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`, {
+          remedy: state.includes("no accessMode") ? "Upload to another name, with --access-mode." : undefined,
+        });
       }
       if (state !== told && state !== "") notify(`Waiting: ${state}`);
       told = state;

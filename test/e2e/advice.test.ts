@@ -190,6 +190,18 @@ describe("decant upload", { skip }, () => {
       );
     }));
 
+  it("names its option for the access mode that a storage profile lacks", () =>
+    withUploadCluster(async (cluster) => {
+      const file = make("cp disk.img out");
+      const message = "Cannot create the PVC: no accessMode specified in StorageProfile standard";
+      const conditions = [{ status: "False", reason: "ErrClaimNotValid", message }];
+      cluster.dataVolume = { spec: { source: { upload: {} } }, status: { conditions } };
+      const [flag] = /--access-mode/.exec((await cluster.decant("upload", file, NAME).ended).stderr);
+      cluster.dataVolume = undefined; // stands for another name
+      assert.equal((await cluster.decant("upload", flag, "ReadWriteOnce", file, NAME).ended).status, 0);
+      assert.deepEqual(cluster.dataVolume.spec.storage.accessModes, ["ReadWriteOnce"]);
+    }));
+
   it("takes virtctl's --force-bind and --volume-mode block", () =>
     withUploadCluster(async (cluster) => {
       const args = ["--force-bind", "--volume-mode", "block", make("cp disk.img out"), NAME];
