@@ -52,6 +52,8 @@ interface Objects {
   readonly claim: Claim | undefined;
 }
 
+const OTHER_STORAGE = "To change --storage-class, --access-mode or --volume-mode, upload to another name.";
+
 const POLL_MS = 500;
 const TOKEN_API = `upload.${GROUP}/v1beta1`;
 const TOKEN_TIMEOUT_MS = 30_000;
@@ -106,7 +108,7 @@ export class UploadTarget {
     if (size !== undefined)
       warn(`${this.#name} exists, so --size does not apply; for another size, choose another name`);
     for (const flag of unmetFlags(flags, objects))
-      warn(`warning: ${this.#name} exists, so ${flag} does not apply; to change that, choose another name`);
+      warn(`${this.#name} exists, so ${flag} does not apply; to change that, choose another name`);
     if (scratchSize !== undefined) {
       const remedy = `set its annotation ${ANNOTATIONS.scratchSize} instead`;
       warn(`${this.#name} exists, so --scratch-size does not apply; ${remedy}`);
@@ -236,7 +238,7 @@ export class UploadTarget {
       const state = objects instanceof Error ? objects.message : describe(objects);
       if (performance.now() > deadline || (!(objects instanceof Error) && hasFailed(objects))) {
         throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`, {
-          remedy: state.includes("no accessMode") ? "Upload to another name, with --access-mode." : undefined,
+          remedy: objects instanceof Error || !isClaimInvalid(objects) ? undefined : OTHER_STORAGE,
         });
       }
       if (state !== told && state !== "") notify(`Waiting: ${state}`);
@@ -270,8 +272,11 @@ function hasSucceeded({ dataVolume, claim }: Objects): boolean {
 
 function hasFailed({ dataVolume, claim }: Objects): boolean {
   if (dataVolume === undefined) return claim === undefined;
-  const { phase, conditions = [] } = dataVolume.status ?? {};
-  return phase === "Failed" || conditions.some(({ reason }) => reason === "ErrClaimNotValid");
+  return dataVolume.status?.phase === "Failed" || isClaimInvalid({ dataVolume, claim });
+}
+
+function isClaimInvalid({ dataVolume }: Objects): boolean {
+  return dataVolume?.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotValid") === true;
 }
 
 function describe({ dataVolume, claim }: Objects): string {

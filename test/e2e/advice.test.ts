@@ -190,10 +190,10 @@ describe("decant upload", { skip }, () => {
       );
     }));
 
-  it("names its option for the access mode that a storage profile lacks", () =>
+  it("names its options for a PVC that cannot be created", () =>
     withUploadCluster(async (cluster) => {
       const file = make("cp disk.img out");
-      const message = "Cannot create the PVC: no accessMode specified in StorageProfile standard";
+      const message = "Cannot create the PVC: PVC spec is missing accessMode and no storageClass to choose profile";
       const conditions = [{ status: "False", reason: "ErrClaimNotValid", message }];
       cluster.dataVolume = { spec: { source: { upload: {} } }, status: { conditions } };
       const [flag] = /--access-mode/.exec((await cluster.decant("upload", file, NAME).ended).stderr);
