@@ -18,7 +18,7 @@ import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { judgePieces } from "./piece-evidence.ts";
 import { piecesAround } from "./pieces-around.ts";
 import type { Source } from "./source.ts";
-import { refuseTarVolumes } from "./tar-volumes.ts";
+import { firstTarVolume } from "./tar-volumes.ts";
 
 /**
  * @param first the path of `source`
@@ -32,7 +32,11 @@ export async function joinPieces(
   source: Source,
   first: string,
   file: RandomAccess,
-  options: FollowOptions & { readonly join?: boolean | undefined; readonly decoding: DecodeOptions },
+  options: FollowOptions & {
+    readonly join?: boolean | undefined;
+    readonly member?: string | undefined;
+    readonly decoding: DecodeOptions;
+  },
 ): Promise<Source | undefined> {
   const found = piecesAround(first);
   if (found === undefined && options.join === true)
@@ -67,7 +71,13 @@ export async function joinPieces(
   }
   const directory = new ImageDirectory(first, options);
   const pieces = names.map((name) => directory.open(`./${name}`, first));
-  await refuseTarVolumes(pieces, options.decoding);
+  const volume = await firstTarVolume(pieces, options);
+  if (volume !== undefined)
+    return withDoubt(
+      { ...source, size: volume.size, file: volume, stream: () => new FileStream(volume) },
+      `only ${source.name} was read`,
+      "; it holds that member, and later volumes of a tar are not joined",
+    );
   if (gap !== undefined) throw incomplete(`the piece ${quoted(gap.missing)} is missing`);
   // All pieces but the last must be as long as the first, give or take one byte: if the size does not divide evenly,
   // `split -n` makes some pieces one byte longer.

@@ -69,7 +69,7 @@ export async function* fileEntries(
   }
 }
 
-async function* walk(archive: Archive, outer: RandomAccess, onLink?: OnLink): AsyncGenerator<Member> {
+export async function* walk(archive: Archive, outer: RandomAccess, onLink?: OnLink): AsyncGenerator<Member> {
   const members = archive.members(onLink);
   let buffer = new Uint8Array(0);
   let step = members.next();

@@ -106,6 +106,16 @@ describe("an advised command", { skip }, () => {
       );
     });
 
+  it("is not needed for a named member that ends in the first volume of a tar", () => {
+    const disks = "cp disk.img b.img; truncate -s +1M b.img; size=$(($(stat -c %s disk.img) / 1024))";
+    const cwd = folderOf(`${disks}; tar -cM -L $((size * 3 / 2 + 600)) -f a.001 -f a.002 disk.img b.img`);
+    const whole = shell(cwd, "decant convert --join --member disk.img a.001 result && cmp result disk.img");
+    assert.equal(whole.status, 0, whole.stderr);
+    assert.match(whole.stderr, /only a.001 was read/);
+    assert.match(shell(cwd, "decant convert --join --member b.img a.001 other").stderr, /tar -xkM/);
+    assert.match(shell(cwd, "decant convert --join a.001 other").stderr, /tar -xkM/);
+  });
+
   it("is not cat for uneven pieces, which may be volumes of a tar or be joined out of order", () => {
     const cwd = folderOf(
       "tar -cM -L 400 -f 1 -f 2 -f 3 disk.img; for n in 1 2 3; do cat $n | zstd --long=30 > a.00$n; done",
