@@ -52,7 +52,8 @@ interface Objects {
   readonly claim: Claim | undefined;
 }
 
-const OTHER_STORAGE = "To change --storage-class, --access-mode or --volume-mode, upload to another name.";
+const OTHER_STORAGE =
+  "To change --size, --storage-class, --access-mode or --volume-mode, use another name, or first delete this DataVolume, which has no PVC.";
 
 const POLL_MS = 500;
 const TOKEN_API = `upload.${GROUP}/v1beta1`;
@@ -238,7 +239,10 @@ export class UploadTarget {
       const state = objects instanceof Error ? objects.message : describe(objects);
       if (performance.now() > deadline || (!(objects instanceof Error) && hasFailed(objects))) {
         throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`, {
-          remedy: objects instanceof Error || !isClaimInvalid(objects) ? undefined : OTHER_STORAGE,
+          remedy:
+            objects instanceof Error || objects.claim !== undefined || !isClaimInvalid(objects)
+              ? undefined
+              : OTHER_STORAGE,
         });
       }
       if (state !== told && state !== "") notify(`Waiting: ${state}`);

@@ -206,10 +206,15 @@ describe("decant upload", { skip }, () => {
       const message = "Cannot create the PVC: PVC spec is missing accessMode and no storageClass to choose profile";
       const conditions = [{ status: "False", reason: "ErrClaimNotValid", message }];
       cluster.dataVolume = { spec: { source: { upload: {} } }, status: { conditions } };
-      const [flag] = /--access-mode/.exec((await cluster.decant("upload", file, NAME).ended).stderr);
-      cluster.dataVolume = undefined; // stands for another name
+      const { stderr } = await cluster.decant("upload", file, NAME).ended;
+      const [, flag] = /--size.*(--access-mode).*delete this DataVolume/.exec(stderr);
+      cluster.dataVolume = undefined;
       assert.equal((await cluster.decant("upload", flag, "ReadWriteOnce", file, NAME).ended).status, 0);
       assert.deepEqual(cluster.dataVolume.spec.storage.accessModes, ["ReadWriteOnce"]);
+
+      cluster.createClaim();
+      cluster.dataVolume.status = { conditions };
+      assert.doesNotMatch((await cluster.decant("upload", file, NAME).ended).stderr, /delete/, "a PVC may hold a disk");
     }));
 
   it("takes virtctl's --force-bind and --volume-mode block", () =>
