@@ -79,7 +79,7 @@ export interface Overrides extends Partial<HttpOptions>, Pick<ImageOptions, "ser
 
 export class Call {
   readonly access: SourceAccess | undefined;
-  readonly options: ImageOptions;
+  readonly options: ImageOptions & Pick<ConvertOptions, "checksum" | "checksumFile">;
   readonly resources: Resources;
   readonly signal: AbortSignal;
   readonly decoding: DecodeOptions;
@@ -236,7 +236,7 @@ export class Call {
       return source;
     }
     const { resources, follows, followDirs: folders, decoding } = this;
-    const { member, configuration } = this.options;
+    const { member, configuration, checksum, checksumFile } = this.options;
     const options = { resources, target: this.#target, directReads, folders, member, configuration, join, allDisks };
     const described =
       follows || (allDisks && this.options.follow !== false)
@@ -244,6 +244,7 @@ export class Call {
         : undefined;
     if (described !== undefined || !(join ?? follows)) return described ?? source;
     const { joinPieces } = await import("../sources/numbered-pieces.ts");
-    return (await joinPieces(source, path, file, { ...options, decoding })) ?? source;
+    const hasChecksum = (checksum ?? checksumFile) !== undefined;
+    return (await joinPieces(source, path, file, { ...options, hasChecksum, decoding })) ?? source;
   }
 }

@@ -3,7 +3,7 @@
  */
 import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import type { DecodeOptions } from "../../formats/codecs/codec.ts";
+import { EXTRACT_VOLUMES } from "../../formats/archives/tar/volumes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
 import { advise, OPTION } from "../../formats/remedy.ts";
@@ -19,6 +19,7 @@ import { judgePieces } from "./piece-evidence.ts";
 import { piecesAround } from "./pieces-around.ts";
 import type { Source } from "./source.ts";
 import { firstTarVolume } from "./tar-volumes.ts";
+import type { VolumeOptions } from "./tar-volumes.ts";
 
 /**
  * @param first the path of `source`
@@ -32,11 +33,7 @@ export async function joinPieces(
   source: Source,
   first: string,
   file: RandomAccess,
-  options: FollowOptions & {
-    readonly join?: boolean | undefined;
-    readonly member?: string | undefined;
-    readonly decoding: DecodeOptions;
-  },
+  options: FollowOptions & VolumeOptions & { readonly join?: boolean | undefined },
 ): Promise<Source | undefined> {
   const found = piecesAround(first);
   if (found === undefined && options.join === true)
@@ -76,7 +73,7 @@ export async function joinPieces(
     return withDoubt(
       { ...source, size: volume.size, file: volume, stream: () => new FileStream(volume) },
       `only ${source.name} was read`,
-      "; it holds that member, and later volumes of a tar are not joined",
+      `; the tar's later volumes may hold a snapshot or a newer copy. To see them, ${EXTRACT_VOLUMES}`,
     );
   if (gap !== undefined) throw incomplete(`the piece ${quoted(gap.missing)} is missing`);
   // All pieces but the last must be as long as the first, give or take one byte: if the size does not divide evenly,

@@ -20,19 +20,26 @@ import { readHead } from "../unwrap/detect-image.ts";
 import { nameOf } from "../unwrap/image-directory.ts";
 import type { ImageFilePart } from "../unwrap/image-directory.ts";
 
+export interface VolumeOptions {
+  readonly member: string | undefined;
+  /** No checksum would match a volume that is cut. */
+  readonly hasChecksum: boolean;
+  readonly decoding: DecodeOptions;
+}
+
 /**
  * @returns undefined unless the pieces are such volumes; otherwise the first one, cut after its last whole member
  * @throws FormatError FORMAT_UNSUPPORTED unless `member` is the full name of one of those members
  */
 export async function firstTarVolume(
   [first, ...later]: readonly ImageFilePart[],
-  { member, decoding }: { readonly member?: string | undefined; readonly decoding: DecodeOptions },
+  { member, hasChecksum, decoding }: VolumeOptions,
 ): Promise<RandomAccess | undefined> {
   if (first === undefined) return undefined;
   for (const piece of later) {
     if (!startsAsVolume(await decodedHead(piece, decoding)) || !startsAsTar(await decodedHead(first, decoding)))
       continue;
-    const size = member === undefined ? undefined : await wholeMembersEnd(fileOf(first), member);
+    const size = member === undefined || hasChecksum ? undefined : await wholeMembersEnd(fileOf(first), member);
     if (size === undefined) throw continuedVolume(nameOf(piece));
     return fileOf({ ...first, size });
   }

@@ -111,9 +111,10 @@ describe("an advised command", { skip }, () => {
     const cwd = folderOf(`${disks}; tar -cM -L $((size * 3 / 2 + 600)) -f a.001 -f a.002 disk.img b.img`);
     const whole = shell(cwd, "decant convert --join --member disk.img a.001 result && cmp result disk.img");
     assert.equal(whole.status, 0, whole.stderr);
-    assert.match(whole.stderr, /only a.001 was read/);
-    assert.match(shell(cwd, "decant convert --join --member b.img a.001 other").stderr, /tar -xkM/);
-    assert.match(shell(cwd, "decant convert --join a.001 other").stderr, /tar -xkM/);
+    assert.match(whole.stderr, /only a.001 was read.* snapshot.*tar -xkM/);
+    const checksum = "--member disk.img --checksum $(cat a.00? | sha256sum | cut -c -64)";
+    for (const flags of ["", "--member b.img", checksum])
+      assert.match(shell(cwd, `decant convert --join ${flags} a.001 other`).stderr, /continued from .*tar -xkM/);
   });
 
   it("is not cat for uneven pieces, which may be volumes of a tar or be joined out of order", () => {

@@ -16,13 +16,10 @@ export function startsAsVolume(head: Uint8Array): boolean {
   return type === "g" ? ascii(head, BLOCK).includes(VOLUME_OFFSET) : VOLUME_TYPES.includes(type);
 }
 
+export const EXTRACT_VOLUMES =
+  "extract it in an empty directory, with an -f for each uncompressed volume: tar -xkM -f FIRST -f SECOND";
+
 export function continuedVolume(subject = "the archive"): FormatError {
-  return new FormatError(
-    "FORMAT_UNSUPPORTED",
-    `${subject} starts inside a member that is continued from another volume`,
-    {
-      remedy:
-        "In an empty directory, extract it first, with an -f for each uncompressed volume: tar -xkM -f FIRST -f SECOND.",
-    },
-  );
+  const message = `${subject} starts inside a member that is continued from another volume`;
+  return new FormatError("FORMAT_UNSUPPORTED", message, { remedy: `First ${EXTRACT_VOLUMES}.` });
 }
