@@ -52,9 +52,6 @@ interface Objects {
   readonly claim: Claim | undefined;
 }
 
-const OTHER_STORAGE =
-  "To change --size, --storage-class, --access-mode or --volume-mode, use another name, or first delete this DataVolume, which has no PVC.";
-
 const POLL_MS = 500;
 const TOKEN_API = `upload.${GROUP}/v1beta1`;
 const TOKEN_TIMEOUT_MS = 30_000;
@@ -239,10 +236,7 @@ export class UploadTarget {
       const state = objects instanceof Error ? objects.message : describe(objects);
       if (performance.now() > deadline || (!(objects instanceof Error) && hasFailed(objects))) {
         throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`, {
-          remedy:
-            objects instanceof Error || objects.claim !== undefined || !isClaimInvalid(objects)
-              ? undefined
-              : OTHER_STORAGE,
+          remedy: objects instanceof Error ? undefined : remedyFor(objects),
         });
       }
       if (state !== told && state !== "") notify(`Waiting: ${state}`);
@@ -276,11 +270,17 @@ function hasSucceeded({ dataVolume, claim }: Objects): boolean {
 
 function hasFailed({ dataVolume, claim }: Objects): boolean {
   if (dataVolume === undefined) return claim === undefined;
-  return dataVolume.status?.phase === "Failed" || isClaimInvalid({ dataVolume, claim });
+  return dataVolume.status?.phase === "Failed" || isClaimInvalid(dataVolume);
 }
 
-function isClaimInvalid({ dataVolume }: Objects): boolean {
+function isClaimInvalid(dataVolume: DataVolume | undefined): boolean {
   return dataVolume?.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotValid") === true;
+}
+
+/** Deletion is advised only without a PVC, since one may hold a disk. */
+function remedyFor({ dataVolume, claim }: Objects): string | undefined {
+  if (claim !== undefined || !isClaimInvalid(dataVolume)) return undefined;
+  return "To change --size, --storage-class, --access-mode or --volume-mode, use another name, or first delete this DataVolume, which has no PVC.";
 }
 
 function describe({ dataVolume, claim }: Objects): string {
