@@ -117,7 +117,7 @@ describe("an advised command", { skip }, () => {
       assert.match(shell(cwd, `decant convert --join ${flags} a.001 other`).stderr, /continued from .*tar -xkM/);
   });
 
-  it("is not cat for uneven pieces, which may be volumes of a tar or be joined out of order", () => {
+  it("never joins uneven pieces with cat, since they may be volumes of a tar or sort out of order", () => {
     const cwd = folderOf(
       "tar -cM -L 400 -f 1 -f 2 -f 3 disk.img; for n in 1 2 3; do cat $n | zstd --long=30 > a.00$n; done",
     );
