@@ -277,10 +277,10 @@ function isClaimInvalid(dataVolume: DataVolume | undefined): boolean {
   return dataVolume?.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotValid") === true;
 }
 
-/** Deletion is advised only without a PVC, since one may hold a disk. */
+/** A DataVolume that reuses the name may inherit this one's rejection, until the controller retries. */
 function remedyFor({ dataVolume, claim }: Objects): string | undefined {
   if (claim !== undefined || !isClaimInvalid(dataVolume)) return undefined;
-  return "To change --size, --storage-class, --access-mode or --volume-mode, use another name, or first delete this DataVolume, which has no PVC.";
+  return "To change --size, --storage-class, --access-mode or --volume-mode, upload to another name.";
 }
 
 function describe({ dataVolume, claim }: Objects): string {

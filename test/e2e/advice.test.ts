@@ -208,8 +208,9 @@ describe("decant upload", { skip }, () => {
       const conditions = [{ status: "False", reason: "ErrClaimNotValid", message }];
       cluster.dataVolume = { spec: { source: { upload: {} } }, status: { conditions } };
       const { stderr } = await cluster.decant("upload", file, NAME).ended;
-      const [, flag] = /--size.*(--access-mode).*delete this DataVolume/.exec(stderr);
-      cluster.dataVolume = undefined;
+      const [, flag] = /--size.*(--access-mode).*upload to another name/.exec(stderr);
+      assert.doesNotMatch(stderr, /delete/);
+      cluster.dataVolume = undefined; // stands for another name
       assert.equal((await cluster.decant("upload", flag, "ReadWriteOnce", file, NAME).ended).status, 0);
       assert.deepEqual(cluster.dataVolume.spec.storage.accessModes, ["ReadWriteOnce"]);
 
