@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 14000-95a2d0ea93e2
+    decant.dev/schema: 15000-95a2d0ea93e2
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

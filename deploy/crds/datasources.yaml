@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 14000-6c8de3320667
+    decant.dev/schema: 15000-6c8de3320667
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 14000-8f0dc434b4ca
+    decant.dev/schema: 15000-8f0dc434b4ca
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
