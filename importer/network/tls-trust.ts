@@ -61,15 +61,13 @@ const SYSTEM_BUNDLES = [
 
 /**
  * Reads the certificates in the given files and directories. An unusable path or a damaged certificate causes a warning,
- * not an error. Those that the system has are left out, because parsing them again takes 70 ms.
+ * not an error.
  */
 export function readOwnCertificates(places: Pick<TrustSettings, "folders" | "files">): OwnCertificates {
   const certificates: string[] = [];
   const warnings: string[] = [];
-  let known: ReadonlySet<string> | undefined;
   for (const { file, bytes } of filesAt(places, warnings)) {
-    known ??= new Set(systemCertificates().flatMap((text) => text.match(PEM_BLOCK) ?? []));
-    const parsed = parseCertificates(bytes, known);
+    const parsed = parseCertificates(bytes);
     certificates.push(...parsed.filter((one) => typeof one === "string"));
     const faults = parsed.filter(isError);
     const which = parsed.length === 1 ? "the certificates" : `${faults.length} of the certificates`;
@@ -86,7 +84,7 @@ export function tlsOptions(
 ): tls.ConnectionOptions {
   if (settings.insecure) return { rejectUnauthorized: false, ...client };
   const shared = readOwnCertificates({ folders: settings.sharedFolders ?? [] }).certificates;
-  return trusting([...systemCertificates(), ...own, ...new Set(shared), ...(settings.certificates ?? [])], client);
+  return trusting([...systemCertificates(), ...new Set([...own, ...shared]), ...(settings.certificates ?? [])], client);
 }
 
 /** The options for connections to a known server. */
@@ -153,15 +151,15 @@ function checkServerIdentity(host: string, certificate: tls.PeerCertificate): Er
   });
 }
 
-/** Yields each file once, and not the system's bundle: a hashed directory has several names for each file. */
+/** Yields each file once: a hashed directory has several names for each file. */
 function* filesAt({ files = [], folders }: Pick<TrustSettings, "folders" | "files">, warnings: string[]) {
-  const bundle = systemBundle();
-  const seen = new Set(bundle === undefined ? [] : [idOf(fs.statSync(bundle, { bigint: true }))]);
+  const seen = new Set<string>();
   for (const file of [...files, ...folders.flatMap((folder) => namesIn(folder, warnings))]) {
     try {
       const stat = fs.statSync(file, { bigint: true });
-      if (seen.has(idOf(stat)) || !(stat.isFile() || files.includes(file))) continue;
-      seen.add(idOf(stat));
+      const id = `${stat.dev} ${stat.ino}`;
+      if (seen.has(id) || !(stat.isFile() || files.includes(file))) continue;
+      seen.add(id);
       if (stat.size > MAX_FILE_BYTES)
         throw new Error(`the file has ${stat.size} bytes, more than the limit of ${MAX_FILE_BYTES}`);
       yield { file, bytes: fs.readFileSync(file) };
@@ -169,10 +167,6 @@ function* filesAt({ files = [], folders }: Pick<TrustSettings, "folders" | "file
       warnings.push(`skipped the certificates in ${file}: ${reason(error)}`);
     }
   }
-}
-
-function idOf({ dev, ino }: fs.BigIntStats): string {
-  return `${dev} ${ino}`;
 }
 
 function namesIn(folder: string, warnings: string[]): string[] {
@@ -189,10 +183,10 @@ function namesIn(folder: string, warnings: string[]): string[] {
 const PEM_BLOCK = /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[^-]*(?:-----END \1?CERTIFICATE-----)?/g;
 
 /** @returns each certificate in PEM, or its fault; skipping it silently would cause a confusing failure later */
-function parseCertificates(bytes: Buffer, known: ReadonlySet<string>): (string | Error)[] {
+function parseCertificates(bytes: Buffer): (string | Error)[] {
   const blocks = decodeText(bytes).match(PEM_BLOCK);
   if (blocks === null) return [bytes[0] === 0x30 ? parseCertificate(bytes) : new Error("no certificate found")];
-  return blocks.filter((block) => !known.has(block)).map((block) => parseCertificate(withTrimmedLines(block)));
+  return blocks.map((block) => parseCertificate(withTrimmedLines(block)));
 }
 
 /** PEM that was copied out of YAML is indented. */

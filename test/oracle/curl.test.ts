@@ -4,10 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import fs from "node:fs";
 import { describe, it } from "node:test";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
+import { ROOT } from "../support/process/run-decant.ts";
 import { basicLogin, DECANT, REMOTE, withRecordingNetwork } from "../support/servers/recording-network.ts";
-import { requireTools } from "../support/tools.ts";
+import { requireNamespaces, requireTools } from "../support/tools.ts";
 
 const DISK = Buffer.alloc(4096);
 const READY = { "cdi.kubevirt.io/storage.upload.target": "", "cdi.kubevirt.io/storage.pod.ready": "true" };
@@ -93,6 +95,74 @@ describe("as in curl", { skip: requireTools("curl", "openssl") }, () => {
         ])
           assert.equal(basicLogin((await run(client, TRUST)).requests[0].headers.authorization?.[0]), sent);
       }));
+  }
+});
+
+/** Where the CA is, and whether the system has it too. */
+const AUTHORITIES = {
+  "a private CA": ["ca.pem", false],
+  "a directory with a private CA": ["certs", false],
+  "a CA that is also installed": ["ca.pem", true],
+  "a directory with a CA that is also installed": ["certs", true],
+  "the system's bundle": ["/etc/ssl/certs/ca-certificates.crt", true],
+  "the system's directory": ["/etc/ssl/certs", true],
+};
+
+describe("as in curl, the user can name", { skip: requireTools("curl", "openssl") || requireNamespaces() }, () => {
+  for (const [name, [place, isInstalled]] of Object.entries(AUTHORITIES)) {
+    it(name, () =>
+      withServer(async ({ run, origin, upload, write, authority, folder }) => {
+        const url = `${origin("127.0.0.1")}/disk`;
+        const isFolder = place.endsWith("certs");
+        write("system/ca-certificates.crt", authority.certificate);
+        write("system/ca.pem", authority.certificate);
+        write("data/.keep", "");
+        execFileSync("openssl", ["rehash", `${folder}/system`], { stdio: "ignore" });
+        const system = isInstalled
+          ? ["unshare", "-m", "sh", "-ec", 'mount --bind system /etc/ssl/certs; exec "$@"', "-"]
+          : [];
+        const curl = ["curl", "-q", "-o", "out", url];
+        const script = `await (await import("${ROOT}/importer/index.ts")).inspect("${url}", JSON.parse(process.argv[1]))`;
+        const library = (options) => [process.execPath, "--input-type=module", "-e", script, JSON.stringify(options)];
+        const [command, job] = [
+          [...DECANT, "convert", url, "null:"],
+          [...DECANT, "import", "--standalone"],
+        ];
+        const pod = {
+          IMPORTER_SOURCE: "http",
+          IMPORTER_ENDPOINT: url,
+          IMPORTER_CONTENTTYPE: "kubevirt",
+          PREALLOCATION: "false",
+          DECANT_DATA_DIR: `${folder}/data`,
+          DECANT_BLOCK_DEVICE: "/none",
+          DECANT_METRICS_PORT: "0",
+          DECANT_TERMINATION_LOG: `${folder}/message`,
+        };
+        const variables = isFolder ? ["SSL_CERT_DIR"] : ["SSL_CERT_FILE", "CURL_CA_BUNDLE"];
+        const clients = [
+          [[...curl, isFolder ? "--capath" : "--cacert", place]],
+          [library({ cacert: place })],
+          ...[command, upload("127.0.0.1")].map((client) => [[...client, "--cacert", place]]),
+          [[...job, "--cacert", place], pod],
+          ...variables.flatMap((variable) => [
+            ...[curl, library({}), command, upload("127.0.0.1")].map((client) => [client, { [variable]: place }]),
+            [job, { ...pod, [variable]: place }],
+          ]),
+          ...(isFolder
+            ? [job, [...DECANT, "import"]].map((client) => [client, { ...pod, IMPORTER_CERT_DIR: place }])
+            : []),
+        ];
+        for (const [client, env] of clients) {
+          fs.rmSync(`${folder}/data/disk.img`, { force: true });
+          const { requests, stderr } = await run([...system, ...client], env);
+          assert.ok(
+            requests.some((request) => !request.url.startsWith("/api")),
+            `${client.join(" ")}: ${stderr}`,
+          );
+          assert.doesNotMatch(stderr, /IMPORTER_CERT_DIR|no usable certificate/);
+        }
+      }),
+    );
   }
 });
 

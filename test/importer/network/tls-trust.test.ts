@@ -2,9 +2,8 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import tls from "node:tls";
 import { describe, it } from "node:test";
-import { readOwnCertificates, systemBundle, tlsOptions } from "../../../importer/network/tls-trust.ts";
+import { readOwnCertificates, tlsOptions } from "../../../importer/network/tls-trust.ts";
 import { withTrustVariables } from "../../../importer/network/trust-variables.ts";
 import { makeAuthority } from "../../support/servers/certificates.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
@@ -77,19 +76,6 @@ describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {
       const { certificates, warnings } = readOwnCertificates({ folders: [], files: [file] });
       assert.deepEqual(certificates, [certificate, certificate]);
       assert.match(warnings.join("\n"), /^skipped 2 of the certificates in \S+\/bundle: [^\n]+$/);
-    });
-  });
-
-  it("leaves out the system's own certificates", async () => {
-    await withTemporaryFolder(async (folder) => {
-      const { certificate } = makeAuthority(folder);
-      const bundle = systemBundle();
-      const system = bundle ? fs.readFileSync(bundle, "utf8") : tls.rootCertificates.join("\n");
-      const files = [system, `${system}\n${certificate}`].map((text, index) => {
-        fs.writeFileSync(path.join(folder, `bundle-${index}`), text);
-        return path.join(folder, `bundle-${index}`);
-      });
-      assert.deepEqual(readOwnCertificates({ folders: [], files }), { certificates: [certificate], warnings: [] });
     });
   });
 
