@@ -29,7 +29,7 @@ export class Warnings {
 
   /** Adds a note that cannot wait, since the call may never get to its result. A repetition is ignored. */
   readonly announce = (note: Warning): void => {
-    if (this.all.some(({ message }) => message === note.message)) return;
+    if (this.all.some((known) => this.#textOf(known) === this.#textOf(note))) return;
     this.add({ ...note, severity: "note" });
     for (const shown of wordWarnings([note], this.audience)) this.onNote?.(shown);
   };
@@ -53,10 +53,10 @@ export class Warnings {
     this.add(...all);
   }
 
-  /** Each item once. */
+  /** Each item once. Two are the same only if their reader would see the same text. */
   get all(): Warning[] {
     const all = [...this.#lists.flatMap((list) => [...list()]), ...this.#scopes.flatMap((scope) => scope.all)];
-    return [...new Map(all.map((one) => [`${one.code} ${severityOf(one)} ${one.message}`, one])).values()];
+    return [...new Map(all.map((one) => [`${one.code} ${severityOf(one)} ${this.#textOf(one)}`, one])).values()];
   }
 
   shown(): { warnings: ShownWarning[]; notes: ShownWarning[] } {
@@ -74,5 +74,9 @@ export class Warnings {
       remedy: advise`Without ${OPTION.strict} this is a warning.`,
       context: { warnings: this.shown().warnings.map(({ code }) => code) },
     });
+  }
+
+  #textOf(item: Warning): string | undefined {
+    return wordWarnings([item], this.audience)[0]?.message;
   }
 }

@@ -28,6 +28,21 @@ describe("the collector", () => {
     });
   });
 
+  it("tells items apart by their worded texts", () => {
+    const [warnings, announced] = [new Warnings(), []];
+    warnings.onNote = ({ message }) => announced.push(message);
+    const notes = ["a", "b", ["a"]].map((advice) => ({ code: "OPTION_UNUSED", message: "", advice }));
+    warnings.add(...notes);
+    for (const advice of ["c", "d", "c"]) warnings.announce({ ...notes[0], advice });
+    assert.deepEqual(
+      [warnings.shown().notes.map(({ message }) => message), announced],
+      [
+        ["a", "b", "c", "d"],
+        ["c", "d"],
+      ],
+    );
+  });
+
   it("refuses in strict mode what the table or the item calls a warning about the disk", () => {
     const warnings = new Warnings();
     warnings.add(item("TARGET_NOTE"), item("RAW_UNRECOGNISED"), item("QCOW2_DIRTY", { severity: "note" }));
@@ -78,6 +93,14 @@ it(
       }
     }),
 );
+
+it("each unused option gets its note", async () => {
+  const { notes } = await convert("blank:1M", "null:", { region: "a", insecure: true, assumeZero: true });
+  assert.deepEqual(
+    notes.map(({ message }) => /^the option (\w+) has no effect/.exec(message)?.[1]),
+    ["region", "insecure", "assumeZero"],
+  );
+});
 
 it("the library's errors name its own options", () =>
   withTemporaryFolder(async (folder) => {
