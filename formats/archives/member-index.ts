@@ -99,6 +99,6 @@ export function ambiguous(
   members: readonly IndexedMember[],
   context: FormatErrorContext = {},
 ): FormatError {
-  const names = members.map(({ name }) => name);
-  return severalFiles(what, names, SELECT_MEMBER, context);
+  const kinds = new Map(members.map(({ name, kind }) => [name, kind]));
+  return severalFiles(what, [...kinds.keys()], SELECT_MEMBER, context, (name) => kinds.get(name));
 }

@@ -4,6 +4,7 @@
 import { FormatError, type FormatErrorContext } from "../errors.ts";
 import { piecesAmong } from "../identify/piece-names.ts";
 import { advise, orUnderCdi, USE_MEMBER, type Remedy } from "../remedy.ts";
+import { isDiskName, type MemberClass } from "./classify-member.ts";
 import { listed, quoted } from "./shown-names.ts";
 
 /** The maximum number of names that an error keeps. */
@@ -14,16 +15,23 @@ const IF_SEPARATE = orUnderCdi(
   "Publish the disk as one file, and import that.",
 );
 
-/** @param select how to choose one. It is not given for numbered pieces, each of which is only a part of the disk. */
+/**
+ * @param select how to choose one. It is not given for numbered pieces, each of which is only a part of the disk.
+ * @param kindOf what a file's first bytes show, if they were read
+ */
 export function severalFiles(
   what: string,
   names: readonly string[],
   select: Remedy,
   more: FormatErrorContext = {},
+  kindOf: (name: string) => MemberClass["kind"] | undefined = () => undefined,
 ): FormatError {
   const [all, members] = [new Set(names), names.slice(0, MAX_LISTED)];
-  const styles = members.map((name) => piecesAmong(name, (other) => all.has(other))?.style ?? "other");
-  const piece = members[styles.indexOf("split")];
+  const numbered = members
+    .filter((name) => kindOf(name) !== "image")
+    .map((name) => ({ name, ...piecesAmong(name, (other) => all.has(other)) }))
+    .filter(({ style = "other" }) => style !== "other");
+  const piece = numbered.find(({ name, style }) => style === "split" && !mayBeWhole(name, kindOf(name)))?.names?.[0];
   const [message, context] = [`${what}: ${listed(names)}`, { members, ...more }];
   if (piece !== undefined)
     return new FormatError(
@@ -31,6 +39,12 @@ export function severalFiles(
       `${message}; ${quoted(piece)} is named like a piece of a split file, and only local files can be joined`,
       { context },
     );
-  const remedy = styles.every((style) => style === "other") ? select : IF_SEPARATE;
-  return new FormatError("FORMAT_UNSUPPORTED", message, { remedy, context });
+  return new FormatError("FORMAT_UNSUPPORTED", message, {
+    remedy: numbered.length > 0 ? IF_SEPARATE : select,
+    context,
+  });
+}
+
+function mayBeWhole(name: string, kind: MemberClass["kind"] | undefined): boolean {
+  return kind === "raw" || (kind !== "unknown" && isDiskName(name));
 }
