@@ -38,35 +38,56 @@ const CLOCK_MARGIN_MS = 5 * 60 * 1000;
 
 /** Whether the URL may expire before `size` bytes are read. Also true if its expiry time cannot be parsed. */
 export function mayExpire(url: URL, size: number, nowMs: number): boolean {
-  return !(expiryOf(url) > nowMs + CLOCK_MARGIN_MS + size / SLOWEST_RATE);
+  return !(expiryOf(queryOf(url)) > nowMs + CLOCK_MARGIN_MS + size / SLOWEST_RATE);
 }
 
 /** When a signed URL expired; undefined if it has not, or does not say. */
 export function expiredAt(url: URL, nowMs: number): Date | undefined {
-  // Without a signature, a parameter such as `expires` may mean anything.
-  const isSigned = [...url.searchParams.keys()].some((name) => /sig(?:nature)?$/i.test(name));
-  const expiryMs = expiryOf(url);
-  return isSigned && expiryMs >= 0 && expiryMs <= nowMs ? new Date(expiryMs) : undefined;
+  // Outside a known signature, a parameter such as `expires` may mean anything.
+  const [query, own] = [queryOf(url), signatureOf(url) ?? []];
+  const expiryMs = expiryOf(new Map([...query].filter(([name]) => own.includes(name))));
+  return expiryMs >= 0 && expiryMs <= nowMs ? new Date(expiryMs) : undefined;
 }
 
 /** What stays the same when a link is renewed; undefined if the URL has no known kind of signature. */
-export function withoutSignature({ origin, pathname, search }: URL): string | undefined {
-  const fields = search.slice(1).split("&");
-  const nameOf = (field: string): string => field.replace(/=.*/, "").toLowerCase();
-  const names = new Set(fields.map(nameOf));
-  const kind = SIGNATURES.find(({ required }) => required.every((name) => names.has(name)));
-  return kind && `${origin}${pathname}?${fields.filter((field) => !kind.all.includes(nameOf(field))).join("&")}`;
+export function withoutSignature(url: URL): string | undefined {
+  const [fields, own] = [fieldsOf(url), signatureOf(url)];
+  return own && `${url.origin}${url.pathname}?${fields.filter((field) => !own.includes(nameOf(field))).join("&")}`;
 }
 
-function expiryOf({ searchParams }: URL): number {
-  const query = new Map([...searchParams].map(([name, value]) => [name.toLowerCase(), value]));
+/** The names of all parameters of the URL's kind of signature. */
+function signatureOf(url: URL): readonly string[] | undefined {
+  const names = new Set(fieldsOf(url).map(nameOf));
+  return SIGNATURES.find(({ required }) => required.every((name) => names.has(name)))?.all;
+}
+
+function fieldsOf({ search }: URL): string[] {
+  return search.slice(1).split("&");
+}
+
+function nameOf(field: string): string {
+  return field.replace(/=.*/, "").toLowerCase();
+}
+
+function queryOf({ searchParams }: URL): ReadonlyMap<string, string> {
+  return new Map([...searchParams].map(([name, value]) => [name.toLowerCase(), value]));
+}
+
+function expiryOf(query: ReadonlyMap<string, string>): number {
   for (const prefix of ["x-amz", "x-goog", "x-oss"]) {
     const lifetime = query.get(`${prefix}-expires`);
     const date = query.get(`${prefix}-date`)?.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)/, "$1-$2-$3:$4:");
-    if (lifetime !== undefined) return Date.parse(date ?? "") + Number(lifetime) * 1000;
+    if (lifetime !== undefined) return parseUtc(date ?? "") + Number(lifetime) * 1000;
   }
-  // `expires` is used by CloudFront and version 2 signatures, `temp_url_expires` by OpenStack Swift, `se` by Azure.
-  const time = query.get("expires") ?? query.get("temp_url_expires") ?? query.get("se");
-  if (time === undefined) return Infinity;
-  return /^\d+$/.test(time) ? Number(time) * 1000 : Date.parse(time);
+  // `expires` is used by CloudFront and version 2 signatures, and `temp_url_expires` by OpenStack Swift. Azure has `se`,
+  // and `ske` for the key that signed the link.
+  const times = [query.get("expires") ?? query.get("temp_url_expires") ?? query.get("se"), query.get("ske")];
+  return Math.min(
+    ...times.flatMap((time) => time ?? []).map((time) => (/^\d+$/.test(time) ? Number(time) * 1000 : parseUtc(time))),
+  );
+}
+
+/** Date.parse would take a time without a zone as local. */
+function parseUtc(time: string): number {
+  return Date.parse(time.replace(/T[\d:.]+$/, "$&Z"));
 }

@@ -24,8 +24,24 @@ it("expiredAt is set only for a signed URL whose time has passed", () => {
   assert.equal(at("temp_url_sig=a&temp_url_expires=2030-01-01T00:00:00Z"), "2030-01-01T00:00:00.000Z");
   assert.equal(at("X-Goog-Date=20300101T000000Z&X-Goog-Expires=60&X-Goog-Signature=a"), "2030-01-01T00:01:00.000Z");
   const hugelyNegative = "X-Amz-Date=20300101T000000Z&X-Amz-Expires=-1e30&X-Amz-Signature=a";
-  for (const query of ["expires=3600", "sig=a", "sig=a&se=x", "sig=a&se=2031-01-01", hugelyNegative])
+  for (const query of ["expires=3600", "sig=a", "sv=1&sig=a&se=x", "sv=1&sig=a&se=2031-01-01", hugelyNegative])
     assert.equal(at(query), undefined, query);
+});
+
+it("expiredAt reads only the parameters of a known signature, and in UTC", (context) => {
+  const zone = process.env.TZ;
+  context.after(() => (zone === undefined ? delete process.env.TZ : (process.env.TZ = zone)));
+  process.env.TZ = "Asia/Tokyo";
+  for (const [query, expected] of [
+    ["expires=3600&signature=a", undefined],
+    ["sv=1&sig=a&se=2031-01-01&expires=3600", undefined],
+    ["sv=1&sig=a&se=2030-01-02T04:00:00", undefined],
+    ["sv=1&sig=a&se=2030-01-02T03:00", "2030-01-02T03:00:00.000Z"],
+    ["sv=1&sig=a&se=2031-01-01&ske=2030-01-01T00:00:00Z", "2030-01-01T00:00:00.000Z"],
+    ["sv=1&sig=a&se=2029-01-01&ske=2030-01-01T00:00:00Z", "2029-01-01T00:00:00.000Z"],
+    ["Expires=86400&Signature=a&Key-Pair-Id=a", "1970-01-02T00:00:00.000Z"],
+  ])
+    assert.equal(expiredAt(new URL(`https://host.test/a?${query}`), NOW)?.toISOString(), expected, query);
 });
 
 const unsigned = (query) => withoutSignature(new URL(`https://host.test/a?${query}`));
