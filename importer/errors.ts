@@ -117,7 +117,8 @@ export class UsageError extends CodedError<"USAGE"> {
 
   /** Internal: the same error with the library's names of the options. Its message may have got a prefix. */
   static forLibrary(error: unknown): unknown {
-    if (!(error instanceof UsageError && #wording in error)) return error;
+    // Naming the class here would make the bundler rename it.
+    if (!(isError(error) && #wording in error)) return error;
     const [flags = "", names = flags] = [wordRemedy(error.#wording, "command"), wordRemedy(error.#wording, "library")];
     return flags === names ? error : amended(error, { message: error.message.replace(flags, () => names) });
   }
