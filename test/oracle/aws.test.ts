@@ -53,6 +53,24 @@ const CASES = {
     { ...KEYS, AWS_PROFILE: "lab", AWS_REGION: "eu-west-1" },
     `${AMAZON} ENV eu-west-1`,
   ],
+  "an empty [profile default] before [default]": [
+    `[profile default]\n[default]\n${store("a")}`,
+    `[default]\n${keys("A")}`,
+    {},
+    "a.test A a-1",
+  ],
+  "only an empty [profile default]": [
+    "[profile default]\n",
+    "",
+    { ...KEYS, AWS_PROFILE: "default", AWS_REGION: "eu-west-1" },
+    `${AMAZON} ENV eu-west-1`,
+  ],
+  "brackets in a name": [
+    `[profile lab[1]] # minio\n${store("b")}`,
+    `[lab[1]]\n${keys("B")}`,
+    { AWS_PROFILE: "lab[1]" },
+    "b.test B b-1",
+  ],
   "variables beside a profile": [
     ...TWO_PROFILES,
     { AWS_ENDPOINT_URL: "https://b.test", AWS_REGION: "c-1" },
@@ -112,6 +130,11 @@ describe("an AWS profile", { skip: requireTools("openssl") }, () => {
       const env = { AWS_REGION: "", AWS_DEFAULT_REGION: "", AWS_PROFILE: "", AWS_DEFAULT_PROFILE: "" };
       assert.equal(observed(await run(CONVERT, env)), "a.test A a-1");
     }));
+
+  it("may have a comment with brackets after its name", () =>
+    withStore(`[default] # see [lab]\n${store("a")}`, "", async (run) =>
+      assert.equal(observed(await run(CONVERT, KEYS)), "a.test ENV a-1"),
+    ));
 
   it("causes a warning if it is unknown, which a refusal keeps", () =>
     withStore(...TWO_PROFILES, async (run) => {

@@ -7,8 +7,8 @@
 import fs from "node:fs/promises";
 import path from "node:path";
 
-/** The command line ignores whatever follows the bracket. */
-const SECTION = /^[ \t]*\[(?:(profile|services|sso-session)[ \t]+)?([^\]\r\n]+)\].*/gm;
+/** A name ends at the last bracket before any comment. The command line ignores whatever follows. */
+const SECTION = /^[ \t]*\[(?:(profile|services|sso-session)[ \t]+)?([^\]\r\n]+(?:\][^#;\r\n]*)?)\].*/gm;
 const SETTING = /^([ \t]*\w+)[ \t]*[:=]/gm;
 const SOURCE_PROFILE = /^([ \t]*source_profile =[ \t]*)([^#;\r\n]*[^#;\s])/gm;
 const QUOTED = /'([^']*)'|"([^"]*)"|\\(.)/g;
@@ -38,13 +38,14 @@ async function textOf(file: string): Promise<string> {
 
 /** The command line ignores the case of a setting's name, and takes a colon for the equals sign. */
 function rewritten(text: string): string {
-  return (
-    text
-      .replaceAll(SETTING, (_, name: string) => `${name.toLowerCase()} =`)
-      .replaceAll(SOURCE_PROFILE, (_, start: string, name: string) => start + sdkProfileName(name))
-      // The SDK drops a section without a setting.
-      .replaceAll(SECTION, (_, kind: string | undefined, name: string) => `[${sectionName(kind, name)}]\nexists = true`)
-  );
+  return text
+    .replaceAll(SETTING, (_, name: string) => `${name.toLowerCase()} =`)
+    .replaceAll(SOURCE_PROFILE, (_, start: string, name: string) => start + sdkProfileName(name))
+    .replaceAll(SECTION, (_, kind: string | undefined, name: string) => {
+      const section = sectionName(kind, name);
+      // The SDK drops a section without a setting. But an empty [profile default] must not hide [default].
+      return `[${section === "profile.default" ? "default" : section}]\nexists = true\n[${section}]`;
+    });
 }
 
 /** The config file quotes names as a shell does. `KIND.NAME` is the SDK's own form, which may have any character. */
