@@ -60,6 +60,8 @@ export interface Kernel {
    * follows.
    */
   seek(fd: number, what: "data" | "hole", offset: number): number | Errno;
+  /** Closes a duplicate of `fd`. That reports the errors of a close, and keeps the file open and locked. */
+  closeDuplicate(fd: number): Errno | undefined;
   /** Takes an exclusive flock without waiting. Returns EAGAIN (EWOULDBLOCK) if it is held elsewhere. */
   lock(fd: number): Errno | undefined;
   unlock(fd: number): Errno | undefined;
@@ -220,6 +222,8 @@ function bindCalls(koffi: Koffi): Kernel {
   const fadvise = libc.func("int posix_fadvise(int fd, int64_t offset, int64_t length, int advice)");
   const preadv2 = libc.func("long preadv2(int fd, const uint8_t *vector, int count, int64_t offset, int flags)");
   const lseek = libc.func("int64_t lseek(int fd, int64_t offset, int whence)");
+  const dup = libc.func("int dup(int fd)");
+  const close = libc.func("int close(int fd)");
   const _exit = libc.func("void _exit(int status)");
   const flock = libc.func("int flock(int fd, int operation)");
   const fcntl = libc.func("int fcntl(int fd, int command, _Inout_ uint8_t *argument)");
@@ -287,6 +291,12 @@ function bindCalls(koffi: Koffi): Kernel {
       return preadv2(fd, iovec, 1, offset, RWF_NOWAIT) === into.length;
     },
     seek: (fd, what, offset) => retried(() => lseek(fd, offset, what === "data" ? SEEK_DATA : SEEK_HOLE)),
+    closeDuplicate(fd) {
+      const copy = retried(() => dup(fd));
+      if (typeof copy === "string") return copy;
+      // Not retried, because a failed close has released the descriptor too.
+      return close(copy) === 0 ? undefined : errnoOf(koffi.errno());
+    },
     lock: (fd) => failure(() => flock(fd, LOCK_EX_NB)),
     unlock: (fd) => failure(() => flock(fd, LOCK_UN)),
     shareByte: (fd, offset) => failure(() => fcntl(fd, F_OFD_SETLK, byteLock(F_RDLCK, offset))),

@@ -14,6 +14,7 @@ import { startDecant, traceDecant } from "../support/process/start-decant.ts";
 import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireMemoryCgroups, withMemoryCgroup } from "../support/system/memory-cgroup.ts";
 import { requireSlowDisks, withSlowDisk } from "../support/system/slow-disk.ts";
+import { fuse } from "../support/system/storage-kinds.ts";
 import { requireLoopDevices, requirePtrace } from "../support/tools.ts";
 
 const SYNCS = "fsync,fdatasync,sync_file_range,syncfs";
@@ -57,6 +58,24 @@ describe("the sync calls", { skip: requirePtrace() || (isLimited && "needs a pro
       );
     }));
 });
+
+const overQuota = fuse("quota");
+
+it("an error at close leaves the old disk, with and without a flush", { skip: overQuota.skip }, () =>
+  overQuota.use(async ({ volume, file }) => {
+    const [stored, source] = [`${volume}/../files/file`, `${volume}/../in`];
+    fs.writeFileSync(stored, "the old disk");
+    fs.writeFileSync(source, noise(0, MIB));
+    for (const args of [[], ["--no-flush"], ["--no-flush", "-O", "qcow2"]]) {
+      const { status, stderr } = await runDecant(["convert", "--force", ...args, source, file]);
+      assert.deepEqual(
+        [status, /quota exceeded/.test(stderr), fs.readFileSync(stored, "utf8")],
+        [4, true, "the old disk"],
+        stderr,
+      );
+    }
+  }),
+);
 
 describe("--no-flush is refused", () => {
   it("with an option that needs the data on the storage", async () => {

@@ -266,7 +266,7 @@ class FileTarget implements Owned<Target> {
     targetCall("finish", this.name, () => {
       if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
       this.#adopt();
-      if (flushes) fs.fsyncSync(this.#fd);
+      this.#settle(flushes);
       // Lock again, because another file may have taken the target's name since the import started.
       this.lockReplaced();
       this.checkpoints?.discard();
@@ -324,6 +324,14 @@ class FileTarget implements Owned<Target> {
       if (piece.bytes !== undefined && !isZero(piece.bytes)) await this.writeAt(piece.bytes.fill(0), piece.offset);
       yield ["cleared", piece.length];
     }
+  }
+
+  /** NFS and FUSE may report a lost write only at a close, and that must come before the old file is replaced. */
+  #settle(flushes: boolean): void {
+    const { kernel } = this.#options;
+    if (flushes || (kernel === undefined && tuningOf(this.writer).flushesEarly !== true)) fs.fsyncSync(this.#fd);
+    const errno = kernel?.closeDuplicate(this.#fd);
+    if (errno !== undefined) throw kernelError(errno, "close");
   }
 
   #unlockReplaced(): void {

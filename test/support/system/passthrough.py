@@ -1,12 +1,17 @@
-"""A FUSE filesystem over one directory: passthrough.py DIRECTORY MOUNTPOINT LOG [direct_io]. It logs each read's length."""
+"""A FUSE filesystem over one directory: passthrough.py DIRECTORY MOUNTPOINT LOG [direct_io] [quota]. It logs each read's length.
+
+With `quota`, closing a file that was written fails, as on NFS.
+"""
+import errno
 import os
 import sys
 
-from fusepy import FUSE, Operations
+from fusepy import FUSE, FuseOSError, Operations
 
 root, mountpoint, log_name, *options = sys.argv[1:]
 log = os.open(log_name, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 STAT_FIELDS = ("st_mode", "st_size", "st_nlink", "st_blocks", "st_mtime")
+written = set()
 
 
 class Passthrough(Operations):
@@ -24,7 +29,12 @@ class Passthrough(Operations):
         return os.open(root + path, os.O_RDWR | os.O_CREAT, mode)
 
     def release(self, path, fd):
+        written.discard(fd)
         os.close(fd)
+
+    def flush(self, path, fd):
+        if "quota" in options and fd in written:
+            raise FuseOSError(errno.EDQUOT)
 
     def read(self, path, length, offset, fd):
         data = os.pread(fd, length, offset)
@@ -32,6 +42,7 @@ class Passthrough(Operations):
         return data
 
     def write(self, path, data, offset, fd):
+        written.add(fd)
         return os.pwrite(fd, data, offset)
 
     def truncate(self, path, length, fd=None):

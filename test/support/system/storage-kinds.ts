@@ -40,7 +40,7 @@ const btrfs = (options) => ({
   hasNocow: true,
 });
 
-const fuse = (options) => ({
+export const fuse = (options) => ({
   skip: requireLibraries("python3-fusepy") || requireFilesystem("fuse") || requireFuse(),
   use: mounted(
     `mkdir files; /usr/bin/python3 -B '${import.meta.dirname}/passthrough.py' "$PWD/files" volume reads ${options}`,
