@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { Environment } from "../contract/config.ts";
 import type { DownloadCopy } from "../download/copy/download-copy.ts";
-import { UsageError } from "../errors.ts";
+import { UsageError, type SourceError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { systemClock } from "../http/timing/clock.ts";
 import { isReconnecting } from "../http/timing/outage.ts";
@@ -93,6 +93,7 @@ export class Call {
   readonly #http: HttpOptions;
   readonly #target: string | undefined;
   readonly #cancel = new AbortController();
+  readonly #refusedLogins = new Map<string, SourceError>();
 
   /** @throws UsageError, Interrupted */
   constructor(
@@ -220,7 +221,7 @@ export class Call {
       resources,
       directReads: this.#directReads,
       s3: { region },
-      registry: { architecture, member, decoding },
+      registry: { architecture, member, decoding, refusedLogins: this.#refusedLogins },
       vsphere: { member, snapshot, thumbprint },
     };
     return this.access?.optionsFor(name, type, options) ?? options;

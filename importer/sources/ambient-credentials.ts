@@ -28,21 +28,26 @@ export async function withAmbientCredentials<C, S extends Source>(
     });
     if (!(found instanceof SourceError)) return await open(found);
     trace(found.message);
-    const source = lookup === 1 ? await open(undefined).catch(unlessRefused) : undefined;
-    if (source !== undefined) {
-      warnings?.add({ code: "CREDENTIALS_UNAVAILABLE", message: `${found.message}; the source was read anonymously` });
-      return source;
+    if (lookup === 1) {
+      const warn = (outcome: string): void =>
+        warnings?.add({ code: "CREDENTIALS_UNAVAILABLE", message: `${found.message}; ${outcome}` });
+      try {
+        const source = await open(undefined);
+        warn("the source was read anonymously");
+        return source;
+      } catch (error) {
+        if (!isRefusal(error)) {
+          warn("anonymous access was tried instead");
+          throw error;
+        }
+      }
     }
     if (found.context.transient !== true || lookup === MAX_LOOKUPS) throw found;
     await sleep(retryDelayMs(lookup, systemClock.random(), undefined), systemClock, signal);
   }
 }
 
-/**
- * Swallows an error that denies access. That includes 404, with which services hide what anonymous users may not see.
- */
-function unlessRefused(error: unknown): undefined {
-  if (error instanceof SourceError && (error.code === "SOURCE_DENIED" || error.code === "SOURCE_NOT_FOUND"))
-    return undefined;
-  throw error;
+/** That includes 404, with which services hide what anonymous users may not see. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof SourceError && (error.code === "SOURCE_DENIED" || error.code === "SOURCE_NOT_FOUND");
 }

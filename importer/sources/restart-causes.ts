@@ -68,12 +68,11 @@ export function showsChange(error: unknown): boolean {
   return error instanceof SourceError && error.code === "SOURCE_CHANGED" && error.context.rangeIgnored !== true;
 }
 
-/** Whether a validator, a VM's revision or a checksum shows that a reopened source is the one that was first read. */
+/** Whether a validator, a revision or a checksum shows that a reopened source is the one that was first read. */
 export function isSameVersion(failed: Source, source: Source, hasChecksum: boolean): boolean {
   const [before, now] = [failed.download, source.download];
   if (failed.size !== source.size || failed.revision !== source.revision) return false;
-  // A registry's blobs have digests, and a hypervisor's export has the revision.
-  if (before === undefined || now === undefined) return true;
-  const isProven = hasChecksum || (before.version ?? source.integrity) !== undefined;
+  if (before === undefined || now === undefined) return hasChecksum || Boolean(source.revision);
+  const isProven = hasChecksum || before.version !== undefined;
   return isProven && before.version === now.version && isSame(before.file.representation, now.file.representation);
 }

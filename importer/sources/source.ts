@@ -30,6 +30,8 @@ export interface Source extends LocalCapability, HttpCapability, ContainerCapabi
    * like any image or archive. With `compressed`, one layer of compression is removed first.
    */
   readonly guestDisk?: "plain" | "compressed" | undefined;
+  /** Identifies the state of a VM, or a container image. If it changes, an interrupted import is of another disk. */
+  readonly revision?: string;
   /**
    * Called before the disk is committed: confirms that the transfer was complete.
    * @returns warnings about other disks that the source offers
@@ -95,11 +97,6 @@ interface HypervisorCapability {
   readonly format?: DiskFormat["name"];
   /** The disk's size in bytes, as a hypervisor states it. An image of another size is an error. */
   readonly capacity?: number;
-  /**
-   * Identifies the state of the VM that the disk belongs to. An interrupted import is resumed only if this value is
-   * unchanged.
-   */
-  readonly revision?: string;
   /** How the source reads the disk, such as "export lease". It is used for the log. */
   readonly transport?: string;
   /**

@@ -176,6 +176,53 @@ describe("a failing", () => {
         await assert.rejects(imported(`docker://${host}/private:1`, { env }), /docker-credential-desktop/);
       });
     }));
+
+  /** podman and docker have the same expired login, and docker's helper fails in a way that is retried. */
+  function withExpiredLogin(anonymous, use) {
+    let sent = 0;
+    const fault = (url, _, { headers }) => {
+      if (url === "/token")
+        return headers.authorization && ++sent
+          ? { status: 401 }
+          : { status: undefined, bytes: Buffer.from('{"token":"t"}') };
+      return headers.authorization ? anonymous(url) : challenge(`Bearer realm="http://${headers.host}/token"`);
+    };
+    return withTemporaryFolder((folder) =>
+      withStubRegistry({ images, fault }, async ({ host }) => {
+        const auths = { [host]: { username: "me", password: "expired" } };
+        fs.mkdirSync(`${folder}/containers`);
+        fs.writeFileSync(`${folder}/containers/auth.json`, JSON.stringify({ auths }));
+        fs.writeFileSync(`${folder}/config.json`, JSON.stringify({ auths, credHelpers: { [host]: "ring" } }));
+        fs.writeFileSync(`${folder}/docker-credential-ring`, "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+        const run = (env) =>
+          imported(`docker://${host}/vm:1`, { env: { PATH: folder, DOCKER_CONFIG: folder, ...env }, outageTimeout: 0 });
+        await use(run, folder);
+        assert.equal(sent, 1);
+      }),
+    );
+  }
+
+  it("refused login is sent once, whichever files have it", () =>
+    withExpiredLogin(
+      () => ({ status: 403 }),
+      (run, folder) => assert.rejects(run({ XDG_RUNTIME_DIR: folder }), /rejected the credentials/),
+    ));
+
+  it("refused login is sent once while a helper is retried", () =>
+    withExpiredLogin(
+      () => ({ status: 403 }),
+      (run) => assert.rejects(run(), /docker-credential-ring failed/),
+    ));
+
+  it("refused login is still reported if anonymous access then fails", () =>
+    withExpiredLogin(
+      () => ({ status: 400 }),
+      async (run, folder) => {
+        const { code, warnings } = await run({ XDG_RUNTIME_DIR: folder }).catch((error) => error);
+        assert.equal(code, "SOURCE_UNAVAILABLE");
+        assert.match(warnings[0].message, /rejected the credentials.*auth\.json; anonymous access was tried/);
+      },
+    ));
 });
 
 it("--verbose shows requests and decisions, and no secret", () => {

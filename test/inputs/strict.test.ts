@@ -10,6 +10,7 @@ import http from "node:http";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { convert } from "../../importer/index.ts";
+import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
 import { noise } from "../support/builders/noise.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -119,6 +120,33 @@ describe("--strict", () => {
         );
       });
     }
+  }
+
+  for (const isMoved of [false, true]) {
+    it(`${isMoved ? "refuses" : "accepts"} a registry's broken download if the tag has ${isMoved ? "" : "not "}moved`, async () => {
+      const [first, other] = [DISK, Buffer.from(DISK).fill(7, 9000, 9100)].map((disk) =>
+        buildImage([buildLayer([file("disk/disk.img", disk)], "none")]),
+      );
+      const [, layer] = [...first.blobs].find(([, bytes]) => bytes.length > DISK.length);
+      let isBroken = false;
+      await using server = http.createServer(({ url }, response) => {
+        const image = isBroken && isMoved ? other : first;
+        const name = url.split("/").at(-1);
+        const bytes =
+          image.manifests.get(name === "1" ? image.digest : name) ?? first.blobs.get(name) ?? other.blobs.get(name);
+        response.writeHead(200, { "content-length": bytes.length });
+        if (bytes !== layer || isBroken) response.end(bytes);
+        else response.write(bytes.subarray(0, 100_000), () => response.destroy());
+        isBroken ||= bytes === layer;
+      });
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      const url = `http://127.0.0.1:${server.address().port}/vm:1`;
+      const ended = await convert(url, "null:", { service: "registry", env: {}, strict: true }).catch((error) => error);
+      assert.deepEqual(
+        [ended.code, ended.warnings.map(({ code }) => code)],
+        [isMoved ? "FORMAT_INVALID" : undefined, ["SOURCE_RESTARTED"]],
+      );
+    });
   }
 
   it(

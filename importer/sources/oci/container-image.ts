@@ -62,6 +62,8 @@ export interface ContainerImageOptions {
   readonly signal?: AbortSignal | undefined;
   readonly warnings?: Warnings | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Shared by a whole call, because sending a refused password again can lock its account. */
+  readonly refusedLogins?: Map<string, SourceError>;
   /** If true, each blob is read with one GET. Set after range requests have failed in an earlier attempt. */
   readonly asOneStream?: boolean;
   /** Makes the download of an artifact's blob, or of an image's largest layer, resumable. */
@@ -91,7 +93,7 @@ export async function openContainerImage(text: string, options: ContainerImageOp
     await openIn(await openRegistry(reference, login, options), text, options);
   if (given !== undefined) return await open(given);
   return await withAmbientCredentials(
-    () => tryStoredLogins(reference, options.env, open),
+    () => tryStoredLogins(reference, options.env, open, options.refusedLogins),
     (accepted) => accepted?.result ?? open(),
     options,
   );
@@ -104,6 +106,7 @@ async function openIn(store: ImageStore, text: string, options: ContainerImageOp
     const source = await openManifest(store, manifest, reference, { ...options, member });
     return {
       ...source,
+      revision: [manifest.config, ...manifest.layers].map(({ digest }) => digest.text).join(),
       selectedBy: member === undefined ? options.member : source.selectedBy,
       confirm: async () => [...warnings, ...((await source.confirm?.()) ?? [])],
       reopen: () => openContainerImage(text, { ...options, asOneStream: true }),

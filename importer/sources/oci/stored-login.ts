@@ -37,6 +37,7 @@ export async function tryStoredLogins<T>(
   reference: RegistryReference,
   env: Environment,
   use: (login: RegistryLogin) => Promise<T>,
+  refusedLogins = new Map<string, SourceError>(),
 ): Promise<{ readonly result: Promise<T> } | undefined> {
   let failure: SourceError | undefined;
   for await (const found of storedLogins(reference, env)) {
@@ -44,9 +45,14 @@ export async function tryStoredLogins<T>(
       failure ??= found;
       continue;
     }
-    const result = use(found.login);
-    const refusal = await result.then(() => undefined, asRefusal);
-    if (refusal === undefined) return { result };
+    const key = JSON.stringify([reference.registry, reference.repository, found.login]);
+    let refusal = refusedLogins.get(key);
+    if (refusal === undefined) {
+      const result = use(found.login);
+      refusal = await result.then(() => undefined, asRefusal);
+      if (refusal === undefined) return { result };
+      refusedLogins.set(key, refusal);
+    }
     failure ??= amended(refusal, { message: `${refusal.message}; the login came from ${found.origin}` });
   }
   if (failure !== undefined) throw failure;
