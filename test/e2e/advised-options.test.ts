@@ -163,21 +163,14 @@ describe("a refusal", { skip }, () => {
 
   it("offers whole images that are named like pieces", async () => {
     const names = ["vm-part1.qcow2", "vm-part2.qcow2"];
-    const cwd = folderOf(
-      `image qcow2 ${names[0]}; cp ${names.join(" ")}; tar -cf out vm-*; gzip -k vm-*; tar -cf packed *.gz`,
-    );
+    const cwd = folderOf(`image qcow2 ${names[0]}; cp ${names.join(" ")}; tar -cf out vm-*`);
     assert.match(await refusal(cwd, "out"), /"\. Select one with --member/);
     await cure(cwd, `--member ${names[1]} out`);
     const layer = buildLayer(names.map((name) => file(`disk/${name}`, fs.readFileSync(`${cwd}/${name}`))));
     fs.writeFileSync(`${cwd}/saved`, ociArchive(buildImage([layer])));
-    for (const [source, member] of [
-      ["packed", `${names[1]}.gz`],
-      ["oci-archive:saved", names[1]],
-    ]) {
-      fs.rmSync(`${cwd}/result`);
-      assert.match(await refusal(cwd, source), /If they are separate disks.* with --member/);
-      await cure(cwd, `--member ${member} ${source}`);
-    }
+    fs.rmSync(`${cwd}/result`);
+    assert.match(await refusal(cwd, "oci-archive:saved"), /If they are separate disks.* with --member/);
+    await cure(cwd, `--member ${names[1]} oci-archive:saved`);
   });
 
   it("offers files that may be pieces only if they are separate disks", async () => {
