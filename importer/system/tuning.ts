@@ -14,12 +14,17 @@ export interface Tuning {
   readonly flushesEarly?: true;
   /** Writing past a file's end allocates space ahead, which then stays in the holes. So the length is set first. */
   readonly extendsFirst?: true;
+  /**
+   * Delayed allocation reserves each block of a write on its own, and one fallocate for all of them is faster. It leaves
+   * more extents, so it is only for a file that is not flushed. On Btrfs it would turn off compression.
+   */
+  readonly allocatesFirst?: true;
 }
 
 const LOCAL_DISK: Tuning = { prefetches: true, readsInline: true, flushesEarly: true };
 
 const TUNING: Partial<Record<FilesystemKind, Tuning>> = {
-  ext4: LOCAL_DISK,
+  ext4: { ...LOCAL_DISK, allocatesFirst: true },
   xfs: { ...LOCAL_DISK, extendsFirst: true },
   btrfs: LOCAL_DISK,
   // A container's root, whose upper layer must be a local filesystem.

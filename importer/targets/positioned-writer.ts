@@ -9,7 +9,8 @@ import fs from "node:fs";
 import { alignDown, alignUp, MIB } from "../../formats/helpers/bytes.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
-import type { Kernel } from "../system/kernel.ts";
+import { loadKernel, type Kernel } from "../system/kernel.ts";
+import { tuningOf } from "../system/tuning.ts";
 import { TargetError, toTargetError } from "../errors.ts";
 import { recheckMark, type Ownership } from "./device/ownership.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";
@@ -60,6 +61,9 @@ const MEMORY_ALIGNMENT = 4096;
 
 const ZERO_LENGTH = MIB;
 
+/** Allocating for shorter writes would fragment the file. */
+const MIN_ALLOCATED_WRITE = MIB;
+
 export class PositionedWriter {
   readonly #spec: WriterSpec;
   readonly #head: Uint8Array;
@@ -68,20 +72,23 @@ export class PositionedWriter {
   #sector: Buffer | undefined;
   #aligned: Buffer | undefined;
   #zeros: Uint8Array | undefined;
+  #allocatesFirst: boolean;
 
   constructor(spec: WriterSpec) {
     this.#spec = spec;
     this.#queue = spec.queue && new WriteQueue(spec.queue);
     this.#head = spec.heldHead === undefined ? new Uint8Array(0) : new Uint8Array(spec.heldHead);
     this.#writeBehind = spec.writeBehind === undefined ? undefined : new WriteBehind(spec.writeBehind);
+    this.#allocatesFirst = spec.unflushedBytes !== undefined && tuningOf(spec).allocatesFirst === true;
   }
 
   /**
    * Writes all of `bytes`, and keeps no reference to them.
+   * @param isSequential no other thread writes, and the offsets ascend
    * @throws TargetError TARGET_TOO_SMALL past the capacity, else by errno
    */
-  write(bytes: Uint8Array, offset: number): void {
-    const { capacity, name, temporary } = this.#spec;
+  write(bytes: Uint8Array, offset: number, isSequential = false): void {
+    const { fd, capacity, name, temporary } = this.#spec;
     if (capacity !== undefined && offset + bytes.length > capacity) {
       throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${name} (${capacity} bytes)`, {
         context: { capacity, offset, length: bytes.length },
@@ -91,6 +98,9 @@ export class PositionedWriter {
     if (held > 0) this.#head.set(bytes.subarray(0, held), offset);
     if (held === bytes.length) return;
     recheckMark(this.#spec.ownership);
+    // A failure only ends these calls: the write reports any error that matters.
+    if (this.#allocatesFirst && isSequential && bytes.length >= MIN_ALLOCATED_WRITE)
+      this.#allocatesFirst = loadKernel()?.fallocate(fd, "keep-size", offset, bytes.length) === undefined;
     try {
       this.#writeSectors(bytes.subarray(held), offset + held);
       this.#spec.ownership?.isDirty.fill(1);

@@ -61,6 +61,7 @@ export class JobExecutor {
   #gatheredOffset = 0;
   #zeroRanges: number[] = [];
   #crc: number | undefined;
+  #isSequential = false;
 
   constructor(spec: ExecutorSpec) {
     this.#spec = spec;
@@ -76,6 +77,7 @@ export class JobExecutor {
   run(job: Job): JobResult {
     this.#zeroRanges = [];
     this.#crc = job.needsCrc === true ? 0 : undefined;
+    this.#isSequential = job.isSequential === true;
     const { bytes, items, positions } = job;
     for (let row = 0; row < items.length / ITEM_FIELDS;) {
       if (Atomics.load(this.#stopped, 0) !== 0) break;
@@ -162,7 +164,8 @@ export class JobExecutor {
 
   #write(bytes: Uint8Array, offset: number): void {
     const { limit, heartbeat } = this.#spec;
-    if (limit === undefined || this.#writer === undefined) return this.#writer?.write(bytes, offset);
+    if (limit === undefined || this.#writer === undefined)
+      return this.#writer?.write(bytes, offset, this.#isSequential);
     for (let at = 0; at < bytes.length; at += limit.pieceLength) {
       const piece = bytes.subarray(at, at + limit.pieceLength);
       waitToWrite(limit, piece.length, this.#stopped, heartbeat);

@@ -39,6 +39,8 @@ export interface Job {
   readonly positions: Uint32Array;
   /** Asks for `crc` in the result. */
   readonly needsCrc?: boolean;
+  /** The jobs come in disk order, and one thread runs them all. */
+  readonly isSequential?: boolean;
 }
 
 /** A job whose input, a contiguous range of the image file, is still to be downloaded. */

@@ -34,11 +34,13 @@ export class JobReader {
   readonly #buffers = new JobBuffers(RUN_LENGTH);
   readonly #queue: ReadQueue;
   readonly #seeks = new SlowSeeks();
+  readonly #fileOrder: boolean;
   readonly #onNote: ReadOptions["onNote"];
 
   constructor({ spec, pace }: RandomAccess, outlet: DiskOutlet, { signal, fileOrder = false, onNote }: ReadOptions) {
     this.#file = throttledFile(openBackgroundAccess(spec), pace);
     this.#outlet = outlet;
+    this.#fileOrder = fileOrder;
     // Parallel reads would reach the storage out of order.
     this.#queue = new ReadQueue(fileOrder ? 1 : MAX_PENDING_READS, signal);
     this.#onNote = fileOrder || pace !== undefined ? undefined : onNote;
@@ -62,7 +64,7 @@ export class JobReader {
       pool.counters.add("bytesRead", length);
       pool.counters.add("reads", reads.length);
       await pool
-        .submit({ bytes: buffer.subarray(0, length), items, positions }, (result) => {
+        .submit({ bytes: buffer.subarray(0, length), items, positions, isSequential: !this.#fileOrder }, (result) => {
           this.#buffers.release(buffer);
           this.#outlet.jobDone(result);
         })

@@ -81,7 +81,7 @@ export class JobPool {
       await this.#changed.next();
     this.#throwIfFailed();
     const runner = this.#runners.reduce((least, one) => (one.load < least.load ? one : least));
-    const running = this.#run(runner, job, done);
+    const running = this.#run(runner, this.threads === 1 ? job : { ...job, isSequential: false }, done);
     if (runner.thread.isRunning) return;
     await running;
     this.#throwIfFailed();
