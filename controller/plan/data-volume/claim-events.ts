@@ -17,7 +17,7 @@ const MAX_WARNING = 1024;
 export function warnOnce(draft: DataVolumeDraft, claim: Claim, reason: Reason, message: string): void {
   if (draft.observed.dataVolume !== undefined) return draft.problem(reason, message);
   const text = truncate(message, MAX_WARNING);
-  if (annotationsOf(claim)[ANNOTATIONS.warned] === text) return;
+  if (draft.isAbandoned || annotationsOf(claim)[ANNOTATIONS.warned] === text) return;
   draft.annotate(claim, { [ANNOTATIONS.warned]: text });
   draft.event(claim, "Warning", reason, text);
 }

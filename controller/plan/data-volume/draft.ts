@@ -4,6 +4,7 @@
  */
 import { keyOf } from "../../api/action.ts";
 import type { KubeObject } from "../../api/kube.ts";
+import { controllerOf } from "../../api/ownership.ts";
 import type { Reason } from "../../api/reasons.ts";
 import { ActionList, sameKey } from "../common/action-list.ts";
 import type { ObservedDataVolume } from "./observed.ts";
@@ -55,6 +56,16 @@ export class DataVolumeDraft extends ActionList {
   override create(object: KubeObject, part?: Part): void {
     super.create(object);
     if (part !== undefined) this.#observed = { ...this.#observed, [part]: object };
+  }
+
+  /** Whether the target's DataVolume is gone, so that the garbage collector is about to delete the target. */
+  get isAbandoned(): boolean {
+    const { dataVolume, target } = this.#observed;
+    return dataVolume === undefined && target !== undefined && controllerOf(target)?.kind === "DataVolume";
+  }
+
+  override event(on: KubeObject, type: "Normal" | "Warning", reason: string, message: string): void {
+    if (!this.isAbandoned || this.#partOf(on) !== "target") super.event(on, type, reason, message);
   }
 
   protected override current(object: KubeObject): KubeObject {
