@@ -117,6 +117,8 @@ export const ANNOTATIONS = {
   permissiveClone: own("permissiveClone"),
   dataSourceNamespace: own("dataSourceNamespace"),
   sourceVolumeMode: storage("import.sourceVolumeMode"),
+  /** On a snapshot that a cron of CDI 1.65 or later took: the size of its import. */
+  advisedRestoreSize: storage("import.advisedRestoreSize"),
   /**
    * These two store, on a clone's source PVC, the measured size of its disk and the PVC's capacity at that time. The
    * misspelling "Kubervirt" is CDI's.
@@ -183,7 +185,7 @@ export const ANNOTATIONS = {
   takenOver: "decant.dev/taken-over",
   /** The storage class of the PVC that a snapshot was taken of. It is set on the snapshots that decant creates. */
   storageClass: "decant.dev/storage-class",
-  /** On the same snapshots: the size of that PVC in bytes. */
+  /** On the same snapshots: the size of that PVC, as a quantity. Users can set it too. */
   sourceSize: "decant.dev/source-size",
   /** On the same snapshots: the labels that a node needed to mount that PVC, as `label=value,…`. Users can set it too. */
   sourceTopology: "decant.dev/source-topology",

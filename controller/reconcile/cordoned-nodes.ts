@@ -2,7 +2,6 @@
  * Keeps new workers off cordoned nodes. A worker that must run on its volume's node tolerates every taint and may set
  * nodeName, so after an eviction it would return to the node that is being drained. If that node is cordoned, the pod
  * is left to the scheduler instead, which finds another node that can reach the volume, or waits for this one.
- * A node that is out of service counts as cordoned.
  */
 import { isDeepStrictEqual } from "node:util";
 import { defined } from "../api/defined.ts";
@@ -14,8 +13,7 @@ import { ANNOTATIONS } from "../api/names.ts";
 import { mountedClaims } from "../api/pods.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { TOLERATE_ALL } from "../plan/data-volume/worker/worker-placement.ts";
-import { isOutOfService } from "./lost-nodes.ts";
-import { findNode, findTiedNode } from "./nodes.ts";
+import { findNode, findTiedNode, isCordoned } from "./nodes.ts";
 
 /** The prefix of the taints that Kubernetes itself sets, for a cordon and for a node's conditions. */
 const BUILT_IN_TAINTS = "node.kubernetes.io/";
@@ -28,7 +26,7 @@ export async function avoidCordonedNode(pod: Pod, client: Pick<ApiClient, "find"
   const { nodeName, tolerations = [] } = pod.spec;
   if (!isDeepStrictEqual(tolerations.at(-1), TOLERATE_ALL)) return pod;
   const node = await (nodeName === undefined ? nodeOfVolumes(pod, client, lookup) : findNode(nodeName, client));
-  if (node?.spec === undefined || (node.spec.unschedulable !== true && !isOutOfService(node))) return pod;
+  if (node?.spec === undefined || !isCordoned(node)) return pod;
   const ownTaints = (node.spec.taints ?? [])
     .filter(({ key }) => !key.startsWith(BUILT_IN_TAINTS))
     .map(({ key, value, effect }) => defined({ key, value, effect }));

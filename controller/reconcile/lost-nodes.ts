@@ -1,22 +1,17 @@
 /** Asks whether a Node exists and responds. */
 import { NODE } from "../api/kinds.ts";
 import type { Node } from "../api/kube.ts";
-import { OUT_OF_SERVICE_TAINT } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import { evictOldest } from "../kube/evict.ts";
 import type { NodeLoss } from "../plan/data-volume/observed.ts";
-import { NODE_NAME } from "./nodes.ts";
+import { NODE_NAME, isOutOfService } from "./nodes.ts";
 
 /**
  * How long a responding Node is cached. Kubernetes removes the pods of a deleted Node after 40 s, which triggers a
  * plan. This time is shorter, so that plan does not see the deleted Node as responding.
  */
 const CACHE_MS = 30_000;
-
-export function isOutOfService(node: Node): boolean {
-  return node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE_TAINT) === true;
-}
 
 export class LostNodes {
   readonly #client: Pick<ApiClient, "find">;

@@ -1,6 +1,7 @@
 /** Fetches Nodes. They are not watched: they are large, and few plans need one. */
 import { NODE } from "../api/kinds.ts";
 import type { Node, StringMap, Volume } from "../api/kube.ts";
+import { OUT_OF_SERVICE_TAINT } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import { evictOldest } from "../kube/evict.ts";
@@ -23,6 +24,15 @@ function ignoreForbidden(error: unknown): undefined {
   throw error;
 }
 
+export function isOutOfService(node: Node): boolean {
+  return node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE_TAINT) === true;
+}
+
+/** A node that is out of service counts as cordoned. */
+export function isCordoned(node: Node): boolean {
+  return node.spec?.unschedulable === true || isOutOfService(node);
+}
+
 /** The name of the node that a volume is tied to, and its Node if that has this name. Nothing is cached. */
 export async function findTiedNode(
   volume: Volume | undefined,
@@ -35,13 +45,20 @@ export async function findTiedNode(
   return name === undefined ? undefined : { name, node: nodes.get(name) };
 }
 
-/** Gives plans the labels of Nodes. A plan cannot wait for an API call, so it is made again once they are fetched. */
-export class NodeLabelCache {
+interface KnownNode {
+  readonly labels: StringMap | undefined;
+  readonly isCordoned: boolean;
+  readonly at: number;
+}
+
+/** Gives plans the labels and cordons of Nodes. A plan cannot wait for an API call, so it is made again once they are fetched. */
+export class NodeCache {
   readonly #client: Client;
   readonly #now: () => number;
   /** Oldest first. */
-  readonly #known = new Map<string, { readonly labels: StringMap | undefined; readonly at: number }>();
+  readonly #known = new Map<string, KnownNode>();
   readonly #missing = new Set<string>();
+  readonly #askedForCordon = new Set<string>();
 
   constructor(client: Client, now: () => number) {
     this.#client = client;
@@ -54,10 +71,20 @@ export class NodeLabelCache {
     return known?.labels;
   }
 
-  /** The Nodes that a plan has asked for in vain. Call it right after the plan. */
-  takeMissing(): readonly string[] {
-    const names = [...this.#missing];
+  isCordoned(name: string): boolean {
+    this.#askedForCordon.add(name);
+    return this.#known.get(name)?.isCordoned === true;
+  }
+
+  /**
+   * The Nodes that a plan has asked for in vain. Call it right after the plan.
+   * @param since the start of the pass. What was known of a cordon before it is outdated.
+   */
+  takeMissing(since: number): readonly string[] {
+    const outdated = [...this.#askedForCordon].filter((name) => (this.#known.get(name)?.at ?? -Infinity) < since);
+    const names = [...new Set([...this.#missing, ...outdated])];
     this.#missing.clear();
+    this.#askedForCordon.clear();
     return names;
   }
 
@@ -66,7 +93,11 @@ export class NodeLabelCache {
     for (const name of names) {
       const node = await findNode(name, this.#client);
       this.#known.delete(name);
-      this.#known.set(name, { labels: node && (node.metadata.labels ?? {}), at: this.#now() });
+      this.#known.set(name, {
+        labels: node && (node.metadata.labels ?? {}),
+        isCordoned: node !== undefined && isCordoned(node),
+        at: this.#now(),
+      });
     }
   }
 

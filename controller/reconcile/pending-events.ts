@@ -12,6 +12,7 @@ import type { ApiClient } from "../kube/api-client.ts";
 import { nextDelayMs } from "../kube/backoff.ts";
 import { CONTROLLER_COMPONENT } from "../kube/event-writer.ts";
 import type { Log } from "../kube/log.ts";
+import { refusalCode } from "../plan/data-volume/clone/refusal.ts";
 
 export interface PendingEventsOptions {
   readonly client: Pick<ApiClient, "list">;
@@ -25,6 +26,13 @@ export interface EventSummary {
   readonly isWarning: boolean;
   readonly reason: string;
   readonly message: string;
+  /** Of the newest warning: the time between the first and the last of the driver's latest refusals. */
+  readonly refusedForMs?: number;
+}
+
+interface TimedEvent extends EventSummary {
+  readonly firstTime: number;
+  readonly time: number;
 }
 
 interface ListedEvents {
@@ -182,7 +190,7 @@ export class PendingEvents {
       // The controller's own events, such as a clone's fallback, would hide the cause.
       const causes = newestFirst(items.filter((one: Event) => one.reportingComponent !== CONTROLLER_COMPONENT));
       listed.newest = causes[0];
-      listed.newestWarning = causes.find(({ isWarning }) => isWarning);
+      listed.newestWarning = newestWarningOf(causes);
       const isPrime = annotations?.[ANNOTATIONS.populatorKind] !== undefined;
       if (isPrime) this.#queueCopies(uid, newestFirst(items).toReversed());
     } catch (error) {
@@ -201,16 +209,37 @@ interface Event extends KubeObject {
   readonly type?: unknown;
   readonly reason?: unknown;
   readonly message?: unknown;
+  readonly firstTimestamp?: unknown;
   readonly lastTimestamp?: unknown;
   readonly eventTime?: unknown;
 }
 
-function newestFirst(events: readonly Event[]): EventSummary[] {
-  const summaries = events.flatMap(({ metadata, type, reason, message, lastTimestamp, eventTime }) => {
+/**
+ * A refusal lasts until its last repetition, not until now: the provisioner backs off, and its next attempt may succeed.
+ * Any other warning, such as a timeout, starts the count again.
+ * @param events newest first
+ */
+function newestWarningOf(events: readonly TimedEvent[]): EventSummary | undefined {
+  const warnings = events.filter(({ isWarning }) => isWarning);
+  const [newest] = warnings;
+  if (newest === undefined || refusalCode(newest.message) === undefined) return newest;
+  const other = warnings.find(({ message }) => refusalCode(message) === undefined);
+  const since = warnings
+    .filter(({ time }) => time >= (other?.time ?? 0))
+    .filter(({ message }) => refusalCode(message) !== undefined)
+    .reduce((earliest, { firstTime }) => Math.min(earliest, firstTime), newest.time);
+  return { ...newest, refusedForMs: newest.time - Math.max(since, other?.time ?? 0) };
+}
+
+function newestFirst(events: readonly Event[]): TimedEvent[] {
+  const summaries = events.flatMap(({ metadata, type, reason, message, firstTimestamp, lastTimestamp, eventTime }) => {
     if (typeof reason !== "string" || typeof message !== "string") return [];
-    const time = [lastTimestamp, eventTime, metadata.creationTimestamp].find((one) => typeof one === "string");
+    const timeOf = (stamp: unknown): number =>
+      Date.parse([stamp, eventTime, metadata.creationTimestamp].find((one) => typeof one === "string") ?? "") || 0;
     const texts = { reason: truncate(reason, MAX_REASON), message: truncate(message, MAX_MESSAGE) };
-    return [{ isWarning: type === "Warning", ...texts, time: Date.parse(time ?? "") || 0 }];
+    return [
+      { isWarning: type === "Warning", ...texts, firstTime: timeOf(firstTimestamp), time: timeOf(lastTimestamp) },
+    ];
   });
   return summaries.sort((a, b) => b.time - a.time);
 }

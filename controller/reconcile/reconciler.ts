@@ -34,7 +34,7 @@ import { claimUsingProxyConfigMap } from "../plan/data-volume/worker/proxy-confi
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
 import { execute, NAMESPACE_TERMINATING, type Execution, type ExecutorOptions } from "./executor.ts";
 import { LostNodes } from "./lost-nodes.ts";
-import { NodeLabelCache } from "./nodes.ts";
+import { NodeCache } from "./nodes.ts";
 import { observeCron, cloningDataVolumes } from "./observe-cron.ts";
 import { clusterFacts, observe, type UncachedFacts } from "./observe.ts";
 import { planWithOmitted, readOmitted } from "./omitted-annotations.ts";
@@ -99,7 +99,7 @@ export class Reconciler {
   readonly #copies: ProxyCopies;
   readonly #turns: Turns;
   readonly #nodes: LostNodes;
-  readonly #nodeLabels: NodeLabelCache;
+  readonly #nodeCache: NodeCache;
   /** Oldest first. */
   readonly #rejections = new Map<string, RecentRejection>();
 
@@ -109,12 +109,13 @@ export class Reconciler {
     this.#executor = { client, cache, events, secrets: new WorkerSecrets(options) };
     this.#turns = new Turns(cache, now);
     this.#nodes = new LostNodes(client, now);
-    this.#nodeLabels = new NodeLabelCache(client, now);
+    this.#nodeCache = new NodeCache(client, now);
     this.#certificates = new ProxyCertificates({ client, log, now, namespace });
     this.#copies = new ProxyCopies({ client, log });
     this.#facts = Object.assign(clusterFacts(cache, settings, this.#certificates, isQueueDeep, this.#turns), {
       warningOf: (object: Claim | Pod) => this.#pending.ask(object),
-      nodeLabels: (name: string) => this.#nodeLabels.labelsOf(name),
+      nodeLabels: (name: string) => this.#nodeCache.labelsOf(name),
+      isCordoned: (name: string) => this.#nodeCache.isCordoned(name),
     });
     this.#pending = new PendingEvents({ client, log, now, isQueueDeep });
   }
@@ -137,14 +138,15 @@ export class Reconciler {
     const isBackingOff = recent !== undefined && recent.until > this.#options.now();
     const rejected = isBackingOff ? recent.rejection : undefined;
     const { plan, refreshInMs } = await this.#prepare(key, parsed, rejected);
+    const plannedAt = this.#options.now();
     let actions = plan();
     // Nothing may be awaited between the last plan and its execution, or another plan could take the same turn.
     for (let isReread = false; ; actions = plan()) {
-      const nodes = this.#nodeLabels.takeMissing();
+      const nodes = this.#nodeCache.takeMissing(plannedAt);
       if (nodes.length === 0 && (isReread || !risksData(parsed, actions))) break;
       isReread = nodes.length === 0;
       try {
-        await (isReread ? reread(parsed, this.#options) : this.#nodeLabels.fetch(nodes));
+        await (isReread ? reread(parsed, this.#options) : this.#nodeCache.fetch(nodes));
       } catch (error) {
         return this.#resultOf(key, { end: "failed", error }, undefined);
       }

@@ -79,7 +79,6 @@ async function sourceSize(
   if (source.kind !== "VolumeSnapshot") return { bytes, isFilesystem: source.spec.volumeMode !== "Block" };
   const content = await find("VolumeSnapshotContent", source.status?.boundVolumeSnapshotContentName);
   const { name } = source.metadata;
-  const mode =
-    content && volumeModeOf({ kind: "snapshot", namespace, name, object: source, content, restoreSize: bytes });
+  const mode = content && volumeModeOf({ kind: "snapshot", namespace, name, object: source, content });
   return { bytes, isFilesystem: mode !== "Block" };
 }

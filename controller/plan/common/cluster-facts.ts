@@ -27,6 +27,8 @@ export interface ClusterFacts {
   readonly copies: CopyCounts;
   /** A Node that is not known yet is fetched after the plan, which is then made again before anything is executed. */
   readonly nodeLabels: NodeLabels;
+  /** The Node is fetched in the same way, but for every plan that asks. */
+  readonly isCordoned?: (name: string) => boolean;
   /**
    * The newest warning event of a Pending PVC or pod, if it is known yet. A call also schedules a lookup of the
    * object's events, after which the plan runs again.

@@ -2,6 +2,7 @@
  * What a snapshot says about the PVC that it was taken of. decant's own snapshots record it, since that PVC may be gone
  * when they are restored. Whoever can write the snapshot can write the record, so it grants nothing.
  */
+import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import { defined } from "../../api/defined.ts";
 import { storageSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
@@ -14,6 +15,8 @@ import { recordedCodes } from "./disk-warnings.ts";
 import { restoreSizeOf } from "./snapshots.ts";
 import { HOST_NAME, topologyOf, type Topology } from "./topology.ts";
 
+/** 1 PiB. A larger record is ignored. */
+const MAX_RECORDED_SIZE = 2 ** 50;
 const MAX_TOPOLOGY_LABELS = 8;
 const LABEL_TEXT = "[A-Za-z0-9](?:[\\w.-]{0,61}[A-Za-z0-9])?";
 const LABEL = new RegExp(`^((?:[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?/)?${LABEL_TEXT})=(${LABEL_TEXT})$`);
@@ -35,15 +38,15 @@ export function sourceRecord(claim: Claim, lookup: Lookup): StringMap {
   };
 }
 
-/** The size of a snapshot's volume in bytes; 0 if unknown. Some drivers report only the bytes in use, or nothing. */
+/**
+ * The size of a snapshot's volume in bytes; 0 if unknown. Some drivers report only the bytes in use, or nothing. The
+ * snapshot's PVC does not tell, since it may have been expanded since.
+ */
 export function sourceSizeOf(snapshot: Snapshot): number {
-  const recorded = annotationsOf(snapshot)[ANNOTATIONS.sourceSize] ?? "";
-  return Math.max(restoreSizeOf(snapshot), /^\d{1,15}$/.test(recorded) ? Number(recorded) : 0);
-}
-
-/** The request for a PVC that restores a snapshot. Many drivers insist on the size that they have reported. */
-export function restoreRequest(snapshot: Snapshot, target: Claim): number {
-  return Math.max(sourceSizeOf(snapshot), restoreSizeOf(snapshot) === 0 ? requestedBytes(target.spec) : 0);
+  const recorded = [ANNOTATIONS.sourceSize, ANNOTATIONS.advisedRestoreSize]
+    .map((name) => quantityInBytes(annotationsOf(snapshot)[name] ?? "") ?? 0)
+    .find((bytes) => bytes > 0 && bytes <= MAX_RECORDED_SIZE);
+  return Math.max(restoreSizeOf(snapshot), recorded ?? 0);
 }
 
 /** Where a snapshot's volume was; empty if that is unknown, or if every node could mount it. */

@@ -48,7 +48,14 @@ export interface ObservedDataVolume {
   readonly users: readonly Pod[];
   /** The newest event of a Pending PVC of this import. */
   readonly pending:
-    | { readonly claim: string; readonly reason: string; readonly message: string; readonly isWarning?: boolean }
+    | {
+        readonly claim: string;
+        readonly reason: string;
+        readonly message: string;
+        readonly isWarning?: boolean;
+        /** The time between the first and the last of the driver's latest refusals. */
+        readonly refusedForMs?: number;
+      }
     | undefined;
   /**
    * The ConfigMap with the worker's copy of the proxy's certificates. "none" if it does not exist; undefined if it was

@@ -155,6 +155,24 @@ describe("a driver", { skip }, () => {
         });
       });
 
+    it("that reports the used bytes restores a user's snapshot once it has the advised annotation", async () => {
+      await withServedImages(cluster, async (served) => {
+        const { imports } = served;
+        await importDisk(served, "used-bytes");
+        const source = await takeSnapshot(imports, "source", "snapshot");
+        await imports.start("clone", source, { ...BLOCK, storageClass: "used-bytes" });
+        await imports.untilConditionFalse("clone", "Bound", "ProvisioningFailed", /OutOfRange.*source-size=SIZE/);
+        const size = (await imports.untilClaim("source", () => true)).status.capacity.storage;
+        const annotation = `${ANNOTATIONS.sourceSize}=${size}`;
+        await cluster.kubectl(["annotate", "-n", imports.namespace, "volumesnapshot", "snapshot", annotation]);
+        await assertCloned(cluster, imports, "clone", "copy");
+
+        await imports.start("small", source, { ...BLOCK, storageClass: "used-bytes", size: "2Mi" });
+        const { spec, status } = await assertCloned(cluster, imports, "small", "snapshot");
+        assert.equal(requestedBytes(spec), requestedBytes({ resources: { requests: status.capacity } }));
+      });
+    });
+
     it("that reports its pool as the capacity has a raised size reported as failed", async () => {
       await withServedImages(cluster, async ({ imports }) => {
         await imports.start("disk", { blank: {} }, { storageClass: "pooled" });

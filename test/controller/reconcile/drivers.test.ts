@@ -5,10 +5,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { findCondition } from "../../../controller/plan/common/condition-times.ts";
-import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
 import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
-import { SNAPSHOT_CLASS, STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
-import { DRIVERS, NODE_LABEL } from "../../support/cluster/drivers.ts";
+import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
+import { DRIVERS } from "../../support/cluster/drivers.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
 import {
@@ -21,56 +20,25 @@ import {
   fromUrl,
   goldenCluster,
   importOf,
-  publish,
   resize,
 } from "../../support/cluster/simulation/objects.ts";
-import { BASE, IMMEDIATE, messages, outcome, start, target, vm } from "../../support/cluster/simulation/one-disk.ts";
-
-const GIB = 1024 ** 3;
-const [HOME, AWAY] = ["node-1b", "node-1"];
-const OWN = { source: { snapshot: { namespace: GOLDEN, name: "own" } } };
-const DONE = ["Succeeded", BASE];
-
-/** `disk` and the cron's snapshot are on HOME. Everything else goes to AWAY if it can. */
-async function clusterWith(driver) {
-  const cluster = await goldenCluster({}, [], "snapshot", driver);
-  cluster.model.chooseNode = (nodes) => nodes.at(-1);
-  const spec = { ...fromUrl("base"), pvc: claimSpec(CSI_CLASS) };
-  await cluster.api.create(ADMIN, cdiObject("DataVolume", GOLDEN, "disk", spec));
-  await publish(cluster, 1);
-  await cluster.settle();
-  cluster.model.chooseNode = (nodes) => nodes[0];
-  return cluster;
-}
-
-async function takeSnapshot(cluster) {
-  await cluster.api.create(ADMIN, snapshotOf({ namespace: GOLDEN, name: "own" }, "disk", SNAPSHOT_CLASS.metadata.name));
-  await cluster.settle();
-}
-
-async function deleteDisk(cluster) {
-  cluster.model.remove(vm(cluster, "disk"));
-  await cluster.settle();
-}
-
-async function startWithStorage(cluster, from, more) {
-  const spec = { ...from, storage: claimSpec(CSI_CLASS, more) };
-  await cluster.api.create(ADMIN, cdiObject("DataVolume", GOLDEN, "vm", spec));
-}
-
-/** Runs the command that ends the DataVolume's message. */
-async function annotateAsAdvised(cluster, placeholder = "", value = "") {
-  const [, namespace, kind, name, key, text] = /kubectl annotate --overwrite -n (\S+) (\S+) (\S+) (\S+?)=(\S+)$/m.exec(
-    messages(cluster),
-  );
-  const object = cluster.find(kind === "pvc" ? PVC : "VolumeSnapshot", namespace, name);
-  await cluster.annotate(object, { [key]: text.replace(placeholder, value) });
-}
-
-const strategyOf = (cluster) => target(cluster).metadata.annotations[ANNOTATIONS.cloneType];
-const goldenContent = (cluster) => cluster.contentOf(cluster.find("VolumeSnapshot", GOLDEN, importOf(1)));
-const created = (cluster, start) => cluster.model.created.filter((one) => one.startsWith(start));
-const onAway = { ...IMMEDIATE, [ANNOTATIONS.placementNodeSelector]: JSON.stringify({ [NODE_LABEL]: AWAY }) };
+import { messages, outcome, start, target, vm } from "../../support/cluster/simulation/one-disk.ts";
+import {
+  AWAY,
+  DONE,
+  GIB,
+  HOME,
+  OWN,
+  annotateAsAdvised,
+  clusterWith,
+  created,
+  deleteDisk,
+  goldenContent,
+  onAway,
+  startWithStorage,
+  strategyOf,
+  takeSnapshot,
+} from "../../support/cluster/simulation/two-nodes.ts";
 
 describe("a driver that restores only on the source's node", () => {
   const local = { ...DRIVERS.restoresLocally, ...DRIVERS.selectsNode };
@@ -302,7 +270,7 @@ for (const name of ["reportsUsedBytes", "reportsNoSize"])
       const cluster = await clusterWith(DRIVERS[name]);
       await startWithStorage(cluster, fromDataSource("os"), { resources: { requests: { storage: "100Mi" } } });
       assert.deepEqual(await outcome(cluster), ["Succeeded", goldenContent(cluster)]);
-      assert.equal(capacityOf(target(cluster)), GIB);
+      assert.deepEqual([capacityOf(target(cluster)), requestedBytes(target(cluster).spec)], [GIB, GIB]);
     });
 
     it("clones a PVC without a copy, although the class cannot expand", async () => {

@@ -100,6 +100,9 @@ describe("advice that can cost a disk", () => {
     cluster.model.remove(vm(cluster, "old"));
     await resize(cluster, vm(cluster), "2Gi");
     await cluster.settle(9);
-    assert.match(messages(cluster), /delete the PVC.*If the source is gone, that destroys the last copy/);
+    assert.match(
+      messages(cluster),
+      /delete the PVC.*If the source is gone or being deleted, that destroys the last copy/,
+    );
   });
 });

@@ -37,6 +37,49 @@ describe("PendingEvents", () => {
     );
   });
 
+  for (const [title, warnings, seconds] of [
+    ["until its last repetition, not until now", [["NotFound", 10, 25]], 15],
+    [
+      "across different messages",
+      [
+        ["NotFound", 10, 20],
+        ["Internal", 41, 41],
+      ],
+      31,
+    ],
+    [
+      "from the last timeout",
+      [
+        ["NotFound", 10, 60],
+        ["DeadlineExceeded", 20, 50],
+      ],
+      10,
+    ],
+    [
+      "without refusals that a timeout has followed",
+      [
+        ["NotFound", 10, 10],
+        ["Aborted", 20, 20],
+        ["Internal", 60, 60],
+      ],
+      0,
+    ],
+  ] as const)
+    it(`counts a refusal ${title}`, async () => {
+      const stamp = (second) => new Date(START + second * 1000).toISOString();
+      const more = warnings.map(([code, first, last]) => ({
+        type: "Warning",
+        reason: "ProvisioningFailed",
+        message: `rpc error: code = ${code}`,
+        firstTimestamp: stamp(first),
+        lastTimestamp: stamp(last),
+      }));
+      const { pending, at } = setUp({ more });
+      at(100_000);
+      await pending.refresh(pendingClaim("a"));
+      assert.equal(pending.newestWarning(pendingClaim("a")).refusedForMs, seconds * 1000);
+    });
+
   it("forgets a PVC's events once it is bound", async () => {
     const { pending, at } = setUp();
     at(6000);

@@ -244,9 +244,25 @@ describe("a driver that clones only within a class", () => {
     return { source: { snapshot: { namespace: GOLDEN, name: "snapshot" } } };
   }
 
-  it("keeps a snapshot's restore through a warning whatever the profile says, until the PVC asks for a copy", async () => {
+  it("copies a snapshot if the profile says so, but only once its refusal has lasted", async () => {
     const cluster = await strictCluster();
     await setStrategy(cluster, CLONING_CLASS, "copy");
+    await start(cluster, await withSnapshot(cluster), CLONING_CLASS);
+    await cluster.runFor(30);
+    assert.match(messages(cluster), /another pool/);
+    assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.cloneType], "snapshot");
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  it("restores a snapshot within its class, although the profile says copy", async () => {
+    const cluster = await strictCluster();
+    await start(cluster, await withSnapshot(cluster), COPY_CLASS);
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+    assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.cloneType], "snapshot");
+  });
+
+  it("keeps a snapshot's refused restore until the PVC asks for a copy", async () => {
+    const cluster = await strictCluster();
     await start(cluster, await withSnapshot(cluster), CLONING_CLASS);
     assert.deepEqual(await outcome(cluster), ["ProvisioningFailed", undefined]);
     await cluster.annotate(target(cluster), { [ANNOTATIONS.cloneType]: "copy" });

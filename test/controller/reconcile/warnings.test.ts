@@ -169,6 +169,17 @@ describe("a clone of a disk with warnings", () => {
     assert.deepEqual([(await outcome(cluster))[0], codesOf(target(cluster))], ["Succeeded", undefined]);
   });
 
+  it("says how to get its DataSource's sound source if that does not fit", async () => {
+    const cluster = await warnedSource("QCOW2_CORRUPT");
+    const dataSource = await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "os", fromClaim("base")));
+    await start(cluster, fromDataSource("os"), CSI_CLASS, { namespace: GOLDEN, annotations: STRICT });
+    await cluster.settle();
+    await cluster.patch(cluster.find(PVC, GOLDEN, "secret"), { spec: { resources: { requests: { storage: "2Gi" } } } });
+    await cluster.patch(dataSource, { spec: fromClaim("secret") });
+    assert.equal((await outcome(cluster))[0], "CloneValidationFailed");
+    assert.match(messages(cluster), /current source, create the DataVolume again/);
+  });
+
   it("does not get them from a newer PVC that has the name of the snapshot's source", async () => {
     const cluster = await goldenCluster();
     await cluster.api.create(ADMIN, snapshotOf({ namespace: GOLDEN, name: "own" }, "base", undefined));
@@ -216,6 +227,44 @@ for (const format of ["pvc", "snapshot"])
       await start(cluster, fromDataSource("os"));
       assert.equal((await outcome(cluster))[0], "Succeeded");
       assert.deepEqual([kept(cluster), target(cluster)].map(codesOf), ["QCOW2_CORRUPT", "QCOW2_CORRUPT"]);
+    });
+
+    async function corrected(namespace, className = CSI_CLASS) {
+      const cluster = await imported([{ code: "QCOW2_CORRUPT" }]);
+      await start(cluster, fromDataSource("os"), className, { namespace, annotations: STRICT });
+      assert.equal((await outcome(cluster))[0], "CloneValidationFailed");
+      assert.doesNotMatch(messages(cluster), /current source/);
+      await publish(cluster, 2);
+      return cluster;
+    }
+
+    async function assertHasCorrection(cluster) {
+      const [state, content] = await outcome(cluster);
+      assert.deepEqual([state, codesOf(target(cluster))], ["Succeeded", undefined]);
+      assert.match(content, /sha256:20/);
+    }
+
+    for (const className of CLASSES)
+      it(`gives its corrected import to a refused strict clone in class ${className}`, async () => {
+        await assertHasCorrection(await corrected(GOLDEN, className));
+      });
+
+    it("has a refused strict clone in another namespace ask for a new grant", async () => {
+      const cluster = await corrected(TEAM);
+      assert.equal((await outcome(cluster))[0], "CloneValidationFailed");
+      assert.match(messages(cluster), /current source, a user with that permission can .* to "renew"/);
+      await cluster.annotate(vm(cluster), { [ANNOTATIONS.cloneGrant]: "renew" });
+      await assertHasCorrection(cluster);
+    });
+
+    it("leaves a waiting clone that is not strict with its source", async () => {
+      const cluster = await imported([{ code: "QCOW2_CORRUPT" }]);
+      await start(cluster, fromDataSource("os"), WAITING_CSI_CLASS, { namespace: GOLDEN });
+      await cluster.settle();
+      await publish(cluster, 2);
+      await cluster.settle();
+      await cluster.annotate(vm(cluster), IMMEDIATE);
+      assert.match((await outcome(cluster))[1], /sha256:10/);
     });
 
     it("keeps serving a sound import when it is created again with another strict setting", async () => {

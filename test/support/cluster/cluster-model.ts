@@ -13,7 +13,7 @@ import { hasEnded, hasPodRole, mountedClaims } from "../../../controller/api/pod
 import { TARGET_VOLUME } from "../../../controller/plan/common/pod/pod-spec.ts";
 import { workerStatus } from "../../../controller/plan/common/pod/running-state.ts";
 import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
-import { LONGHORN, LateCopies, NODE_LABEL, POOL_SIZE, USED_BYTES } from "./drivers.ts";
+import { LONGHORN, LateCopies, NODE_LABEL, PASSING_ERROR, POOL_SIZE, Refusals, USED_BYTES } from "./drivers.ts";
 import { CORDONED, CRASH_LOOP, DONE, NO_NODE, container, isOnNode, nodeFor, resultOf, writes } from "./model-pods.ts";
 import { CSI_PROVISIONER } from "./objects.ts";
 
@@ -53,6 +53,8 @@ export class ClusterModel {
   /** The kubelet does nothing: its pods neither start nor end, and stay Terminating. */
   isNodeLost = false;
   isNodeCordoned = false;
+  /** One of two nodes that is cordoned alone. */
+  cordonedNode: string | undefined;
   /** The lost node has the taint out-of-service, so its Terminating pods are removed. */
   isNodeOutOfService = false;
   /** The first Node. What happens to it happens to the second too. */
@@ -64,6 +66,9 @@ export class ClusterModel {
   chooseNode = (nodes: readonly string[]): string | undefined => nodes[this.#version % nodes.length];
   /** The driver clones and restores only within the class that the data is in. */
   isDriverStrict = false;
+  /** The driver refuses every clone and restore with PASSING_ERROR. */
+  isDriverFailing = false;
+  readonly refusals = new Refusals(this);
   minVolumeSize = 0;
   /** The provisioner's error for a PVC. It then asks the scheduler for another node, as for a full pool. */
   provisioningError: (claim: Claim) => string | undefined = () => undefined;
@@ -89,6 +94,8 @@ export class ClusterModel {
   readonly #pools = new Map<string, string>();
   /** The node of each volume and snapshot content of a class with the parameter `topology`. */
   readonly #homes = new Map<string, string>();
+  /** The size of each snapshot content's volume. */
+  readonly #sizes = new Map<string, number>();
   readonly #late = new LateCopies(this);
   #version = 100;
 
@@ -268,18 +275,11 @@ export class ClusterModel {
       if (volumeBindingMode === "WaitForFirstConsumer" && node === undefined) continue;
       const name = `pvc-${metadata.uid}`;
       if (this.find("PersistentVolume", name) !== undefined) continue;
-      if (
-        this.isDriverStrict &&
-        (this.#pools.get(this.#originOf(claim)) ?? spec.storageClassName) !== spec.storageClassName
-      ) {
-        if (this.#warn(claim, "ProvisioningFailed", "the source is in another pool")) return true;
-        continue;
-      }
       const home = node ?? this.chooseNode(this.nodeNames);
       if (node === undefined && parameters["selectsNode"])
         return this.#patch(claim, { metadata: { annotations: { [ANNOTATIONS.selectedNode]: home } } });
-      if (parameters["restoresOn"] && (this.#homeOf(this.#originOf(claim)) ?? home) !== home) {
-        if (this.#warn(claim, "ProvisioningFailed", "rpc error: code = NotFound desc = no such source")) return true;
+      if (this.#refusalOf(claim, home) !== undefined) {
+        if (this.refusals.report(claim, () => this.#refusalOf(claim, home))) return true;
         continue;
       }
       const error = this.provisioningError(claim);
@@ -318,6 +318,21 @@ export class ClusterModel {
       return true;
     }
     return false;
+  }
+
+  /** Why the driver does not clone or restore into this PVC on this node. */
+  #refusalOf(claim: Claim, node: string): string | undefined {
+    const { parameters = {}, metadata } = this.#classOf(claim);
+    const origin = this.#originOf(claim);
+    // Other programs' restores succeed, since nothing that decant does could finish them.
+    if (origin === undefined || !claim.metadata.name.startsWith("tmp-")) return undefined;
+    if (this.isDriverFailing) return PASSING_ERROR;
+    if (this.isDriverStrict && (this.#pools.get(origin) ?? metadata.name) !== metadata.name)
+      return "rpc error: code = InvalidArgument desc = the source is in another pool";
+    if (parameters["checksSize"] && requestedBytes(claim.spec) < this.#sizes.get(origin))
+      return "rpc error: code = OutOfRange desc = the source is larger";
+    const isAway = parameters["restoresOn"] && (this.#homeOf(origin) ?? node) !== node;
+    return isAway ? "rpc error: code = NotFound desc = no such source" : undefined;
   }
 
   /** The disks of a deleted node stay reachable from everywhere, so that deleting a node loses none. */
@@ -370,6 +385,7 @@ export class ClusterModel {
       };
       this.#disks.set(name, this.contentOf(claim.spec.volumeName));
       this.#pools.set(name, claim.spec.storageClassName);
+      this.#sizes.set(name, Math.min(requestedBytes(claim.spec), capacityOf(claim)));
       this.#homes.set(name, this.#homes.get(claim.spec.volumeName));
       this.#create({
         apiVersion: snapshot.apiVersion,

@@ -10,6 +10,8 @@ export const DRIVERS = {
   pooled: { capacity: "pool" },
   reportsUsedBytes: { restoreSize: "used" },
   reportsNoSize: { restoreSize: "none" },
+  /** A restore that is smaller than the snapshot's volume is refused. */
+  checksSize: { checksSize: "true" },
   /** In an Immediate class, the provisioner writes the selected-node annotation itself. */
   selectsNode: { selectsNode: "true" },
   /** A clone is bound while it is empty, and only attaching it waits for the data. */
@@ -22,6 +24,54 @@ export const LONGHORN = "driver.longhorn.io";
 export const NODE_LABEL = "topology";
 export const POOL_SIZE = "1Ti";
 export const USED_BYTES = "584Ki";
+
+export const PASSING_ERROR = "rpc error: code = Internal desc = the backend is restarting";
+
+/** The provisioner's events for the PVCs that the driver refuses. It retries, so each event lasts as long as its cause. */
+export class Refusals {
+  readonly #model;
+  /** By the PVC's UID: its newest event, and how the driver would answer now. */
+  readonly #last = new Map<string, { readonly event: any; readonly answer: () => string | undefined }>();
+
+  constructor(model) {
+    this.#model = model;
+  }
+
+  /** @returns false if the PVC has this event already */
+  report({ metadata }, answer: () => string | undefined): boolean {
+    const message = answer();
+    const isNew = this.#last.get(metadata.uid)?.event.message !== message;
+    if (!isNew) return false;
+    const { namespace, uid } = metadata;
+    const now = this.#model.now.toISOString();
+    const event = {
+      apiVersion: "v1",
+      kind: "Event",
+      metadata: { namespace, name: `refusal-${uid}-${this.#model.version}` },
+      involvedObject: metadata,
+      type: "Warning",
+      reason: "ProvisioningFailed",
+      message,
+      firstTimestamp: now,
+      lastTimestamp: now,
+    };
+    this.#last.set(uid, { event, answer });
+    this.#model.do({ do: "create", object: event });
+    return true;
+  }
+
+  /** Nothing watches events, so this changes them in place, and counts as no step. */
+  repeat(): void {
+    for (const [uid, { event, answer }] of this.#last) {
+      const { namespace, name } = event.involvedObject;
+      const claim = this.#model.find("PersistentVolumeClaim", name, namespace);
+      const stored = this.#model.find("Event", event.metadata.name, namespace);
+      if (stored === undefined || claim?.metadata.uid !== uid || claim.status.phase !== "Pending")
+        this.#last.delete(uid);
+      else if (answer() === event.message) stored.lastTimestamp = this.#model.now.toISOString();
+    }
+  }
+}
 
 /** The model's volumes that are bound, and still wait for their data. */
 export class LateCopies {

@@ -23,6 +23,9 @@ export const CORDONED = {
   message: "1 node(s) were unschedulable, 1 node(s) didn't match PersistentVolume's node affinity.",
 };
 
+/** Of the second node, if that is tainted. */
+export const TAINT = { key: "reserved", effect: "NoSchedule" };
+
 export const NO_NODE = {
   ...CORDONED,
   message: "0/2 nodes are available: untolerated taint, or volume node affinity conflict.",
@@ -60,10 +63,11 @@ export function resultOf(pod: Pod, content: string, size: number, claim: Claim |
 export function nodeFor(pod: Pod, tiedTo: readonly (string | undefined)[], model): string | undefined {
   const { tolerations = [], nodeSelector, affinity }: any = pod.spec;
   const { nodeNames } = model;
-  const isTolerant = !hasPodRole(pod) || tolerations.some(({ key }) => key === undefined);
+  const isTolerant = !hasPodRole(pod) || tolerations.some(({ key }) => key === undefined || key === TAINT.key);
   const required = [...tiedTo, nodeSelector?.[NODE_LABEL]].filter((node) => nodeNames.includes(node));
   const fitting = nodeNames
     .filter((node) => node === model.nodeName || isTolerant || !model.isSecondNodeTainted)
+    .filter((node) => node !== model.cordonedNode || tolerations.some(({ key }) => key === undefined))
     .filter((node) => required.every((one) => one === node));
   const preferred = affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution?.at(-1)?.preference;
   return fitting.find((node) => node === preferred?.matchExpressions[0].values[0]) ?? model.chooseNode(fitting);

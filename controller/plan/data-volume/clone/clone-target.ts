@@ -11,7 +11,7 @@ import {
   type CloneSource,
 } from "../../../api/clone-source.ts";
 import type { Lookup } from "../../../api/kinds.ts";
-import type { ClaimSpec, StringMap } from "../../../api/kube.ts";
+import type { ClaimSpec, Snapshot, StringMap } from "../../../api/kube.ts";
 import { filterKeys } from "../../../api/metadata.ts";
 import { ANNOTATIONS, INSTANCETYPE_LABELS } from "../../../api/names.ts";
 import { operationOf } from "../../common/claim-state.ts";
@@ -23,10 +23,17 @@ import type { DataVolumeDraft } from "../draft.ts";
 import { recordedSize } from "../size/size-edit.ts";
 import { requestedBytes, volumeSizeOf, withOverhead } from "../target/claim-size.ts";
 import { contentTypeOf, renderClaim, type RenderedClaim, type SourceSize } from "../target/render-claim.ts";
+import { roundedUp, sizeWithin } from "./restore-size.ts";
 import { detectSize } from "./size-detection.ts";
-import { checkPopulated, contentOf, findSource, requestedSource, volumeModeOf, type FoundSource } from "./source.ts";
-
-const GIB = 1024 ** 3;
+import {
+  checkPopulated,
+  contentOf,
+  findSource,
+  requestedSource,
+  volumeModeOf,
+  type ClaimSource,
+  type FoundSource,
+} from "./source.ts";
 
 export interface CloneTarget {
   readonly source: FoundSource;
@@ -45,15 +52,19 @@ export function renderCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume
   const size = takesSourceSize(dataVolume) ? sourceSize(draft, source) : undefined;
   if (size !== undefined && "reason" in size) return size;
   const unrounded = renderClaim(dataVolume, draft.observed.cluster, size);
-  const rendered =
-    storage !== undefined && "spec" in unrounded
-      ? { spec: raiseToSource(source, unrounded.spec, requestedBytes(storage), draft.observed.cluster) }
-      : unrounded;
   // A filesystem source's storage request includes overhead, so it is larger than the disk. If the target is a block
   // volume, skip the size check and let the worker find out whether the disk fits.
   const dropsFilesystem =
-    "spec" in rendered && rendered.spec.volumeMode === "Block" && volumeModeOf(source) === "Filesystem";
-  const isPermissive = size !== undefined || (storage !== undefined && dropsFilesystem);
+    storage !== undefined &&
+    "spec" in unrounded &&
+    unrounded.spec.volumeMode === "Block" &&
+    volumeModeOf(source) === "Filesystem";
+  const isPermissive = size !== undefined || dropsFilesystem;
+  const raise = (spec: ClaimSpec): ClaimSpec => {
+    if (source.kind === "snapshot") return raiseToSnapshot(source.object, spec, dropsFilesystem);
+    return storage === undefined ? spec : raiseToClaim(source, spec, requestedBytes(storage), draft.observed.cluster);
+  };
+  const rendered = "spec" in unrounded ? { spec: raise(unrounded.spec) } : unrounded;
   const blocker =
     "spec" in rendered ? checkFit(source, rendered.spec, contentTypeOf(dataVolume), isPermissive) : undefined;
   if (blocker !== undefined) return blocker;
@@ -92,11 +103,25 @@ export function checkFit(
       message: `source contentType (${contentOf(source.object)}) and target contentType (${content}) do not match`,
     };
   }
-  const needed = source.kind === "pvc" ? requestedBytes(source.object.spec) : source.restoreSize;
+  const needed = source.kind === "pvc" ? requestedBytes(source.object.spec) : sizeWithin(source.object, target);
   const available = requestedBytes(target);
   if (isPermissive || needed <= available) return undefined;
   const sizes = `target resources requests storage size is smaller than the source: ${available} < ${needed} bytes`;
   return { reason, message: `${sizes}. Request ${Math.ceil(needed / MIB)}Mi` };
+}
+
+function raisedTo(spec: ClaimSpec, bytes: number): ClaimSpec {
+  const resources = { ...spec.resources, requests: { storage: String(bytes) } };
+  return bytes > requestedBytes(spec) ? { ...spec, resources } : spec;
+}
+
+/**
+ * Raises the target's request to the snapshot's size, so that a quota counts the whole restored volume.
+ * @param dropsFilesystem only the disk is copied, so the request is at most rounded up, as a driver may have done
+ */
+function raiseToSnapshot(snapshot: Snapshot, spec: ClaimSpec, dropsFilesystem: boolean): ClaimSpec {
+  const bytes = sourceSizeOf(snapshot);
+  return dropsFilesystem && bytes > roundedUp(requestedBytes(spec)) ? spec : raisedTo(spec, bytes);
 }
 
 /**
@@ -104,28 +129,20 @@ export function checkFit(
  * user asks for the source disk's exact size: drivers round volumes up, and decant adds spare room to the PVC of an
  * import that requests no size.
  */
-function raiseToSource(source: FoundSource, spec: ClaimSpec, diskSize: number, facts: ClusterFacts): ClaimSpec {
-  const request = requestedBytes(spec);
-  const raisedTo = (bytes: number): ClaimSpec =>
-    bytes > request ? { ...spec, resources: { ...spec.resources, requests: { storage: String(bytes) } } } : spec;
+function raiseToClaim(source: ClaimSource, spec: ClaimSpec, diskSize: number, facts: ClusterFacts): ClaimSpec {
   const roomOn = (claim: ClaimSpec): number =>
     diskSize > 0 && volumeModeOf(source) !== "Block" && claim.volumeMode !== "Block"
       ? withOverhead(facts, claim, filesystemFor(diskSize))
       : 0;
-  if (source.kind === "snapshot") {
-    const largest = Math.max(request, roomOn(spec));
-    const unit = largest > GIB ? GIB : MIB;
-    return source.restoreSize > Math.ceil(largest / unit) * unit ? spec : raisedTo(source.restoreSize);
-  }
   const { object } = source;
   const bytes = requestedBytes(object.spec);
   const isSizeless = recordedSize(object) === 0;
   if (!(isSizeless || operationOf(object) === "upload") || bytes > roomOn(object.spec)) return spec;
-  if (spec.volumeMode !== "Block") return raisedTo(bytes);
+  if (spec.volumeMode !== "Block") return raisedTo(spec, bytes);
   // The target is a block volume. If the source's size was measured, raise the request to the source's usable space.
   // Otherwise the source is an upload, whose PVC a user may have made much larger than the disk: keep the request, and
   // let the worker find out whether the disk fits.
-  return isSizeless ? raisedTo(usableSpace(Number(overheadOf(facts, object.spec)), bytes)) : spec;
+  return isSizeless ? raisedTo(spec, usableSpace(Number(overheadOf(facts, object.spec)), bytes)) : spec;
 }
 
 export function sourceSize(draft: DataVolumeDraft, source: FoundSource): SourceSize | Blocker {

@@ -4,15 +4,15 @@
  */
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Claim } from "../../../api/kube.ts";
-import { annotationsOf } from "../../../api/metadata.ts";
+import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { sourceSizeOf } from "../../common/snapshot-source.ts";
 import { fillPath } from "../claim-to-fill.ts";
 import { discard } from "../stalled-objects.ts";
 import { dropVolume } from "../temporary-volume.ts";
 import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { renderClaim } from "../target/render-claim.ts";
 import { sourceSize, takesSourceSize } from "./clone-target.ts";
+import { sizeWithin } from "./restore-size.ts";
 import { createTemporaryClaim, type Clone, type CloneProgress } from "./temporary-objects.ts";
 
 /**
@@ -38,9 +38,11 @@ export function provideCopyClaim(clone: Clone, claim: Claim | undefined): CloneP
 function neededBytes({ draft, target, source, names }: Clone): number | Blocker {
   const { dataVolume, cluster } = draft.observed;
   if (!takesSourceSize(dataVolume) || source.name === names.restored) return 0;
-  if (source.kind === "snapshot" && sourceSizeOf(source.object) === 0) return 0;
-  const size = sourceSize(draft, source);
-  if ("reason" in size) return size;
+  const counted = source.kind === "snapshot" ? sizeWithin(source.object, target.spec) : undefined;
+  if (counted === 0) return 0;
+  const found = sourceSize(draft, source);
+  if ("reason" in found) return found;
+  const size = { ...found, bytes: counted ?? found.bytes };
   const rendered = renderClaim({ metadata: target.metadata, spec: { storage: target.spec } }, cluster, size);
   const bytes = "spec" in rendered ? requestedBytes(rendered.spec) : 0;
   return bytes > requestedBytes(target.spec) ? bytes : 0;
@@ -50,9 +52,13 @@ function neededBytes({ draft, target, source, names }: Clone): number | Blocker 
  * Tells the user what to do if the source has outgrown a target that is filled in place. This is reported only after
  * the copy has failed, since storage without a CSI driver often has more room than a PVC requests.
  */
-function reportOutgrownTarget({ draft, target }: Clone): void {
+function reportOutgrownTarget({ draft, target, source, names }: Clone): void {
   const { [ANNOTATIONS.terminal]: code, [ANNOTATIONS.runningMessage]: cause } = annotationsOf(target);
   if (code !== "TARGET_TOO_SMALL" || !takesSourceSize(draft.observed.dataVolume)) return;
-  const remedy = `If the source has grown, delete PVC ${target.metadata.name} to clone it at its new size; that loses only the unfinished copy`;
+  const name = target.metadata.name;
+  const remedy =
+    isTerminating(source.object) || source.name === names.restored
+      ? `The source is deleted, so deleting PVC ${name} may destroy the last copy of the disk`
+      : `If the source has grown, delete PVC ${name} to clone it at its new size; that loses only the unfinished copy`;
   draft.problem("Error", `${cause}. ${remedy}`, { condition: "Running" });
 }

@@ -21,6 +21,7 @@ import type { ObservedDataVolume } from "../observed.ts";
 import { checkFit, takesSourceSize } from "./clone-target.ts";
 import { checkPermission } from "./permission.ts";
 import { contentOf, findSource, fixedSource, requestedSource, volumeModeOf, withoutSource } from "./source.ts";
+import { isRefusedByStrict } from "./source-warnings.ts";
 import { storageCopyOf } from "./storage-clone.ts";
 
 /**
@@ -48,7 +49,8 @@ export function recordSource(draft: DataVolumeDraft, target: Claim): CloneSource
 }
 
 /**
- * The DataSource's current source, to clone instead if the recorded source is gone and no temporary copy of it exists.
+ * The DataSource's current source, to clone instead if the recorded source is gone or refused by strict mode, and no
+ * temporary copy of it exists.
  */
 function replacementSource(
   recorded: CloneSource | undefined,
@@ -57,18 +59,22 @@ function replacementSource(
 ): CloneSource | undefined {
   if (recorded === undefined || dataVolume.spec.sourceRef === undefined || storageCopyOf(observed, recorded))
     return undefined;
+  const { target } = observed;
+  if (target === undefined) return undefined;
   const found = findSource(recorded, observed);
-  if (!("reason" in found) || found.reason !== "CloneWithoutSource") return undefined;
+  const isMissing =
+    "reason" in found ? found.reason === "CloneWithoutSource" : isRefusedByStrict(found, target, observed);
+  if (!isMissing) return undefined;
   const requested = requestedSource(dataVolume, observed);
   const next = "reason" in requested ? requested : findSource(requested, observed);
-  if ("reason" in next || observed.target === undefined) return undefined;
+  if ("reason" in next) return undefined;
   // The target may have been sized for the old source, so check that the new source fits. A filesystem source is larger
   // than the disk on it, so if the target is a block volume, the size check may be left to the worker.
-  const { spec } = observed.target;
+  const { spec } = target;
   const dropsFilesystem = spec.volumeMode === "Block" && volumeModeOf(next) === "Filesystem";
-  const isPermissive = dropsFilesystem && annotationsOf(observed.target)[ANNOTATIONS.permissiveClone] === "true";
-  const canGrow = takesSourceSize(dataVolume) && fillPath(observed.target) === "populator";
-  return checkFit(next, spec, contentOf(observed.target), isPermissive || canGrow) ? undefined : asSource(next.object);
+  const isPermissive = dropsFilesystem && annotationsOf(target)[ANNOTATIONS.permissiveClone] === "true";
+  const canGrow = takesSourceSize(dataVolume) && fillPath(target) === "populator";
+  return checkFit(next, spec, contentOf(target), isPermissive || canGrow) ? undefined : asSource(next.object);
 }
 
 function sourceFromRequest(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {

@@ -9,13 +9,8 @@ import { ANNOTATIONS } from "../../../api/names.ts";
 import { sourceTopologyOf } from "../../common/snapshot-source.ts";
 import { isOutside, tiedNode, topologyOf, type Topology } from "../../common/topology.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { hasLastingRefusal, isSizeRefused } from "./refusal.ts";
 import type { FoundSource } from "./source.ts";
-
-/**
- * A provisioner's event with the driver's final answer. With the excluded codes, the driver may still be at work, or
- * the scheduler tries another node.
- */
-const REFUSAL = /rpc error: code = (?!Canceled|DeadlineExceeded|Unavailable|Aborted|ResourceExhausted)/;
 
 /** The highest weight that Kubernetes allows for a preference. */
 const MAX_WEIGHT = 100;
@@ -34,15 +29,22 @@ export function nodeOfSource(source: FoundSource, observed: ObservedDataVolume):
   return node !== undefined && nodeLabels(node) !== undefined ? node : undefined;
 }
 
-export function isRefused({ metadata, status }: Claim, { pending }: ObservedDataVolume): boolean {
-  if (status?.phase !== "Pending" || pending?.claim !== metadata.name) return false;
-  return pending.isWarning === true && REFUSAL.test(pending.message);
+/** The source's node, if it is cordoned. No pod could read a volume there. */
+export function cordonedNodeOf(source: FoundSource, observed: ObservedDataVolume): string | undefined {
+  const node = nodeOfSource(source, observed);
+  return node !== undefined && observed.cluster.isCordoned?.(node) === true ? node : undefined;
 }
 
-/** Whether the driver has refused to provision the PVC on a node that cannot reach the source's volume. */
+/** Whether the driver keeps refusing the PVC, and trying the source's place instead may help. */
+export function mayNeedSourcePlace(source: FoundSource, claim: Claim, observed: ObservedDataVolume): boolean {
+  if (!hasLastingRefusal(claim, observed) || isSizeRefused(claim, observed)) return false;
+  return cordonedNodeOf(source, observed) === undefined;
+}
+
+/** Whether the driver keeps refusing the PVC on a node that cannot reach the source's volume. */
 export function isRefusedAwayFrom(source: FoundSource, claim: Claim, observed: ObservedDataVolume): boolean {
   const node = annotationsOf(claim)[ANNOTATIONS.selectedNode];
-  if (node === undefined || !isRefused(claim, observed)) return false;
+  if (node === undefined || !mayNeedSourcePlace(source, claim, observed)) return false;
   return isOutside(topologyOfSource(source, observed), node, observed.cluster.nodeLabels);
 }
 

@@ -20,7 +20,7 @@ import { ANNOTATIONS } from "../../../api/names.ts";
 import { endTime, hasEnded, writtenClaims } from "../../../api/pods.ts";
 import { bindRestoredClaim } from "../../common/binding-pod.ts";
 import { claimProblem, diskState, isPopulated } from "../../common/claim-state.ts";
-import { restoreSizeOf, snapshotNotReady } from "../../common/snapshots.ts";
+import { snapshotNotReady } from "../../common/snapshots.ts";
 import { claimBlocker } from "../../common/helper-objects.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
@@ -39,8 +39,6 @@ export interface SnapshotSource extends CloneSource {
   readonly kind: "snapshot";
   readonly object: Snapshot;
   readonly content: SnapshotContent;
-  /** In bytes; 0 if the driver does not report it. */
-  readonly restoreSize: number;
 }
 
 export type FoundSource = ClaimSource | SnapshotSource;
@@ -76,11 +74,9 @@ export function findSource(source: CloneSource, observed: ObservedDataVolume): F
   const { kind, namespace, name } = source;
   const denied = checkPermission(source, observed);
   if (denied !== undefined) return denied;
-  const renewal = hasMoved(source, observed)
-    ? `. To clone the DataSource's current source, a user with that permission can ${RENEWAL}`
-    : "";
+  const renewal = observed.grant === undefined ? undefined : movedRemedy(source, observed);
   const missing = withoutSource(
-    `The source ${kind} ${name} doesn't exist in namespace ${namespace}: the clone starts when it does${renewal}`,
+    `The source ${kind} ${name} doesn't exist in namespace ${namespace}: the clone starts when it does${renewal ? `. ${renewal}` : ""}`,
   );
   if (kind === "pvc") {
     const object = lookup.get("PersistentVolumeClaim", namespace, name);
@@ -103,15 +99,20 @@ export function snapshotSource(object: Snapshot, lookup: Lookup): SnapshotSource
       object,
       "The clone starts when it is. If it has failed, create a DataVolume from another source",
     );
-  return { kind: "snapshot", namespace, name, object, content, restoreSize: restoreSizeOf(object) };
+  return { kind: "snapshot", namespace, name, object, content };
 }
 
-/** True if the DataVolume has a grant, and its DataSource now points to something other than `source`. */
-function hasMoved(source: CloneSource, { dataVolume, grant, lookup }: ObservedDataVolume): boolean {
-  const ref = grant && dataVolume && referencedDataSource(dataVolume);
+/** How to get the current source of the DataVolume's DataSource; undefined unless that differs from `source`. */
+export function movedRemedy(
+  source: CloneSource,
+  { dataVolume, grant, lookup }: ObservedDataVolume,
+): string | undefined {
+  const ref = dataVolume && referencedDataSource(dataVolume);
   const dataSource = ref && lookup.get("DataSource", ref.namespace, ref.name);
   const current = dataSource && lookUpDataSource(dataSource, lookup);
-  return current !== undefined && !("reason" in current) && !isSameSource(current, source);
+  if (current === undefined || "reason" in current || isSameSource(current, source)) return undefined;
+  const step = grant === undefined ? "create the DataVolume again" : `a user with that permission can ${RENEWAL}`;
+  return `To clone the DataSource's current source, ${step}`;
 }
 
 export function claimSource(object: Claim, lookup: Lookup): ClaimSource {

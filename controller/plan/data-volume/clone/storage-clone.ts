@@ -13,7 +13,7 @@ import { ageMs, isOlder } from "../../../api/time.ts";
 import { createHelper, podBlocker } from "../../common/helper-objects.ts";
 import { isUnschedulable, stopped } from "../../common/pod/running-state.ts";
 import { taskPod, type TaskPod } from "../../common/pod/task-pod.ts";
-import { restoreRequest, sourceRecord } from "../../common/snapshot-source.ts";
+import { sourceRecord } from "../../common/snapshot-source.ts";
 import { snapshotNotReady, snapshotOf, snapshotReference } from "../../common/snapshots.ts";
 import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts";
 import { capabilitiesOf } from "../../storage-profile/capabilities.ts";
@@ -22,18 +22,19 @@ import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { isOnDeletedNode } from "../prime/deleted-node.ts";
 import { awaitsNodeExpansion, capacityOf, requestedBytes, volumeSizeOf, resizeFailure } from "../target/claim-size.ts";
+import { discard } from "../stalled-objects.ts";
 import { recordState } from "../worker/record-state.ts";
 import { targetAttachment } from "../worker/transfer-pod.ts";
 import { pinnedNode, workerPlacement } from "../worker/worker-placement.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { restartWithoutSnapshot } from "./clean-up.ts";
+import { copyRemedy, lastCopyWarning, originOf, provisioningError } from "./remedies.ts";
+import { hasWrongSize, restoreRequest } from "./restore-size.ts";
 import { checkNoWriter, checkNotDeleted, snapshotSource, type ClaimSource, type SnapshotSource } from "./source.ts";
 import { snapshotClassFor } from "./strategy.ts";
 import {
-  copyRemedy,
   createTemporaryClaim,
   temporaryMetadata,
-  provisioningError,
   replaceMisplacedPod,
   type Clone,
   type CloneProgress,
@@ -53,13 +54,13 @@ export type StorageStrategy = Exclude<CloneStrategy, "copy">;
 export function storageCopyOf(observed: ObservedDataVolume, source: CloneSource): CloneStrategy | undefined {
   const { lookup, target } = observed;
   const names = cloneObjectNames(target?.metadata.uid ?? "");
-  const originOf = (name: string): CloneSource | undefined => {
+  const sourceOf = (name: string): CloneSource | undefined => {
     const claim = lookup.get("PersistentVolumeClaim", source.namespace, name);
     return claim?.status?.phase === "Bound" && !isTerminating(claim) ? storageSource(claim) : undefined;
   };
-  if (originOf(names.restored) !== undefined) return "copy";
+  if (sourceOf(names.restored) !== undefined) return "copy";
   if (target === undefined || fillPath(target) !== "populator") return undefined;
-  const origin = originOf(names.claim);
+  const origin = sourceOf(names.claim);
   if (origin !== undefined) return origin.kind === "pvc" ? "csi-clone" : "snapshot";
   return readySnapshot(observed, source) && "snapshot";
 }
@@ -95,14 +96,19 @@ function takeSnapshot(clone: Clone, source: ClaimSource): Blocker | undefined {
 }
 
 export function restoreSnapshot(clone: Clone<CloneSource>, snapshot: Snapshot): CloneProgress {
+  const { draft, target } = clone;
   const { status } = snapshot;
   if (status?.readyToUse === true && !isTerminating(snapshot)) {
-    const from = { reference: snapshotReference(snapshot), bytes: restoreRequest(snapshot, clone.target) };
+    const from = {
+      reference: snapshotReference(snapshot),
+      bytes: restoreRequest(snapshot, target, draft.observed.cluster),
+    };
     return { phase: "SnapshotClone", blocker: createTemporaryClaim(clone, from) };
   }
-  const isRoutine = status?.error === undefined && ageMs(snapshot, clone.draft.observed.now) < SLOW_SNAPSHOT_MS;
-  if (isRoutine) clone.draft.requeue(SLOW_SNAPSHOT_MS);
-  return { phase: "Snapshot", blocker: isRoutine ? undefined : snapshotNotReady(snapshot, copyRemedy(clone.target)) };
+  const isRoutine = status?.error === undefined && ageMs(snapshot, draft.observed.now) < SLOW_SNAPSHOT_MS;
+  if (isRoutine) draft.requeue(SLOW_SNAPSHOT_MS);
+  const remedy = lastCopyWarning(snapshot, draft.observed) ?? copyRemedy(target);
+  return { phase: "Snapshot", blocker: isRoutine ? undefined : snapshotNotReady(snapshot, remedy) };
 }
 
 /**
@@ -124,16 +130,23 @@ export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy:
   const provisioning = strategy === "snapshot" ? "SnapshotClone" : "CSIClone";
   const phase = isBound ? "PrepClaim" : provisioning;
 
+  if (mustRestoreAgain(clone, claim)) {
+    discard(draft, claim);
+    return { phase };
+  }
   if (isBound && !isCopying && !isLargeEnough && requestedBytes(claim.spec) < wanted) {
     draft.patch(claim, { spec: { resources: { requests: { storage: String(wanted) } } } });
   }
-  const refused = provisioningError(draft, claim, copyRemedy(target));
+  const refused = provisioningError(claim, copyRemedy(target), draft.observed);
   if (pod !== undefined) {
     if (needsPod && !hasEnded(pod)) {
       const parsed = workerPlacement(draft.observed, claim);
       if ("placement" in parsed) replaceMisplacedPod(draft, pod, parsed.placement);
       const blocker = refused ?? podBlocker(draft, pod, draft.observed);
-      return { phase, blocker: blocker && isCopying && !isUnschedulable(pod) ? stillCopying(claim, blocker) : blocker };
+      return {
+        phase,
+        blocker: blocker && isCopying && !isUnschedulable(pod) ? stillCopying(claim, blocker, draft.observed) : blocker,
+      };
     }
     removeWorker(draft, pod);
     return { phase };
@@ -150,6 +163,13 @@ export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy:
   return { phase: "Rebind" };
 }
 
+function mustRestoreAgain({ draft: { observed }, target }: Clone<CloneSource>, claim: Claim): boolean {
+  const origin = originOf(claim, observed);
+  // A terminating snapshot stays only as long as the PVC that waits for it.
+  if (origin?.kind !== "VolumeSnapshot" || isTerminating(origin)) return false;
+  return hasWrongSize(claim, restoreRequest(origin, target, observed.cluster), observed);
+}
+
 /**
  * Whether a bound PVC may still lack its data. Some drivers copy it later, and only attaching the volume waits for
  * that. The snapshot must stay until then, so this records when the prep pod has started.
@@ -164,9 +184,12 @@ function awaitsData(draft: DataVolumeDraft, claim: Claim, pod: Pod | undefined):
   return false;
 }
 
-function stillCopying({ metadata }: Claim, { reason, message }: Blocker): Blocker {
+function stillCopying(claim: Claim, { reason, message }: Blocker, observed: ObservedDataVolume): Blocker {
+  const { metadata } = claim;
   const command = `kubectl delete -n ${metadata.namespace} pvc ${metadata.name}`;
-  const remedy = `Only if the driver reports that the copy has failed, discard it and start again: ${command}`;
+  const remedy =
+    lastCopyWarning(claim, observed) ??
+    `Only if the driver reports that the copy has failed, discard it and start again: ${command}`;
   return { reason, message: `The storage may still be copying. ${message}. ${remedy}` };
 }
 

@@ -9,7 +9,6 @@ import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
-import { restoreRequest } from "../../common/snapshot-source.ts";
 import { chooseSnapshotClass, findClass, profileOf } from "../../common/storage-class.ts";
 import { isCloneStrategy } from "../../storage-profile/plan-profile.ts";
 import { claimToFill, fillPath } from "../claim-to-fill.ts";
@@ -17,6 +16,8 @@ import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { checkFit } from "./clone-target.ts";
+import { hasLastingRefusal, refusalCode } from "./refusal.ts";
+import { restoreRequest } from "./restore-size.ts";
 import { RESTORE_AT_SOURCE, isRefusedAwayFrom } from "./source-place.ts";
 import { volumeModeOf, contentOf, type ClaimSource, type FoundSource } from "./source.ts";
 
@@ -45,7 +46,7 @@ export function chooseStrategy(source: FoundSource, target: Claim, facts: Cluste
 
   const hasOtherDriver =
     (isSnapshot ? source.content.spec.driver : driverOf(source, facts)) !== targetClass?.provisioner;
-  const size = isSnapshot ? restoreRequest(source.object, target) : volumeSizeOf(source.object);
+  const size = isSnapshot ? restoreRequest(source.object, target, facts) : volumeSizeOf(source.object);
   const cannotGrow = size < requestedBytes(target.spec) && targetClass?.allowVolumeExpansion !== true;
   const hasOtherMode = (volumeModeOf(source) ?? "Filesystem") !== (target.spec.volumeMode ?? "Filesystem");
   const obstacles = [
@@ -86,11 +87,16 @@ function reconsiderStrategy(
     source.kind === "pvc" &&
     (claim ?? snapshot) === undefined &&
     snapshotClassFor(source, target, cluster) === undefined;
-  const hasFailed =
-    snapshot?.status?.error !== undefined || (pending?.isWarning === true && pending.claim === claim?.metadata.name);
+  const isRefused = claim !== undefined && hasLastingRefusal(claim, observed);
+  const hasOtherWarning =
+    pending?.isWarning === true && pending.claim === claim?.metadata.name && refusalCode(pending.message) === undefined;
+  const hasFailed = snapshot?.status?.error !== undefined || isRefused || hasOtherWarning;
   const isOurChoice =
     observed.dataVolume !== undefined &&
     (annotationsOf(observed.dataVolume)[ANNOTATIONS.cloneType] ?? stored) === stored;
+  // A snapshot is restored whatever strategy is preferred, unless the driver keeps refusing that.
+  if (isRefused && isOurChoice && preferredStrategy(target.spec.storageClassName, cluster) === "copy")
+    return { strategy: "copy" };
   const choice = lacksClass || (hasFailed && isOurChoice) ? chooseStrategy(source, target, cluster) : undefined;
   return choice?.strategy === stored ? undefined : choice;
 }

@@ -8,7 +8,6 @@ import type { Claim, DataReference, ObjectMeta, Pod } from "../../../api/kube.ts
 import { annotationsOf, filterKeys } from "../../../api/metadata.ts";
 import { ANNOTATIONS, LABELS, POPULATOR_KINDS } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
-import { externalReason } from "../../../api/reasons.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { createHelper } from "../../common/helper-objects.ts";
 import { temporaryLabels } from "../../common/own-labels.ts";
@@ -126,20 +125,6 @@ function warnOfIgnoredSettings({ draft, target, source }: Clone<CloneSource>): v
   draft.event(owner, "Warning", "CloneSettingsIgnored", message);
 }
 
-/** The provisioner's warning about a pending temporary PVC. */
-export function provisioningError(
-  { observed: { pending } }: DataVolumeDraft,
-  claim: Claim,
-  remedy: string,
-): Blocker | undefined {
-  const { namespace, name } = claim.metadata;
-  if (pending?.claim !== name || pending.isWarning !== true || claim.status?.phase !== "Pending") return undefined;
-  return {
-    reason: externalReason(pending.reason),
-    message: `PVC ${namespace}/${name} is Pending: ${pending.message}. ${remedy}`,
-  };
-}
-
 /**
  * The placement of a pod that mounts a clone's source. The placement that the user requested for the target is ignored,
  * since the source's volume may be on other nodes.
@@ -157,10 +142,4 @@ export function replaceMisplacedPod(draft: DataVolumeDraft, pod: Pod, placement:
   const { placementHash } = ANNOTATIONS;
   if (isUnschedulable(pod) && annotationsOf(pod)[placementHash] !== placementAnnotation(placement)[placementHash])
     removeWorker(draft, pod);
-}
-
-/** The remedy for a clone that the storage does not finish. */
-export function copyRemedy({ metadata }: Claim): string {
-  const command = `kubectl annotate --overwrite -n ${metadata.namespace} pvc ${metadata.name} ${ANNOTATIONS.cloneType}=copy`;
-  return `If the driver cannot make this clone, let pods copy it: ${command}`;
 }

@@ -71,7 +71,9 @@ export function deferredSizeText(observed: ObservedDataVolume, isRunning: boolea
   }
   if (isRunning || !(isRaised || loweredSize(observed) !== undefined)) return undefined;
   const risk =
-    operationOf(target) === "clone" ? ". If the source is gone, that destroys the last copy of its disk" : "";
+    operationOf(target) === "clone"
+      ? ". If the source is gone or being deleted, that destroys the last copy of its disk"
+      : "";
   return `PVC ${name} still has the earlier size. If that size is the obstacle, delete the PVC: it is created again at the new size, and filled from the source again${risk}`;
 }
 

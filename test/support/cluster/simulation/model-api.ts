@@ -10,6 +10,7 @@ import { capacityOf, requestedBytes } from "../../../../controller/plan/data-vol
 import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { review } from "../../../../controller/server/webhook.ts";
 import { Conflict, type ClusterModel } from "../cluster-model.ts";
+import { TAINT } from "../model-pods.ts";
 import { settings } from "../objects.ts";
 
 export const ADMIN = "admin";
@@ -57,8 +58,11 @@ export class ModelApi {
               kind,
               metadata: { name, labels: { topology: name, "kubernetes.io/hostname": name } },
               spec: {
-                unschedulable: model.isNodeCordoned,
-                taints: model.isNodeOutOfService ? [{ key: "node.kubernetes.io/out-of-service" }] : [],
+                unschedulable: model.isNodeCordoned || name === model.cordonedNode,
+                taints: [
+                  ...(model.isNodeOutOfService ? [{ key: "node.kubernetes.io/out-of-service" }] : []),
+                  ...(model.isSecondNodeTainted && name !== model.nodeName ? [TAINT] : []),
+                ],
               },
               status: { conditions: [{ type: "Ready", status: model.isNodeLost ? "Unknown" : "True" }] },
             }

@@ -215,6 +215,7 @@ export class SimulatedCluster {
 
   /** One plan and one step of the model. @returns whether either had anything to do */
   async step(): Promise<boolean> {
+    this.model.refusals.repeat();
     const hasWorked = await this.#work();
     this.onStep();
     const turn = this.#steps++;
@@ -251,6 +252,14 @@ export class SimulatedCluster {
       if (steps === 0) writes = -1;
       do assert.ok(++steps < MOST_STEPS, `it does not come to rest: ${this.writes.slice(-6).join(", ")}`);
       while (await this.step());
+    }
+  }
+
+  /** So many seconds, in which timers fire on time. */
+  async runFor(seconds: number): Promise<void> {
+    for (let left = seconds; left > 0; left--) {
+      this.skipTime(0);
+      await this.step();
     }
   }
 

@@ -188,10 +188,10 @@ describe("a clone's source", () => {
     ["30Gi", "32Gi", "34359738368"],
     ["32Mi", "35569664", "35569664"],
     ["29Gi", "32Gi", "34359738368"],
-    ["26Gi", "32Gi", undefined],
-    ["500Mi", "1Gi", undefined],
+    ["26Gi", "32Gi", "34359738368"],
+    ["500Mi", "1Gi", "1073741824"],
   ] as const) {
-    it(`${request ? "fits" : "does not fit"} a DataVolume of ${size} if it is a snapshot with restoreSize ${restoreSize}`, () => {
+    it(`raises a DataVolume of ${size} if it is a snapshot with restoreSize ${restoreSize}`, () => {
       const cluster = clusterWithSource(NAMESPACE);
       patch(cluster, cluster.find("VolumeSnapshot", "snapshot"), { status: { restoreSize } });
       const storage = { ...dataVolume().spec.pvc, resources: { requests: { storage: size } } };

@@ -1,0 +1,61 @@
+/** The size at which a clone restores a snapshot, and what follows if the driver refuses that size. */
+import { MIB } from "../../../../importer/contract/target-size.ts";
+import { cloneTargetUid } from "../../../api/clone-objects.ts";
+import type { Claim, ClaimSpec, Snapshot } from "../../../api/kube.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { sourceSizeOf } from "../../common/snapshot-source.ts";
+import { restoreSizeOf } from "../../common/snapshots.ts";
+import { findClass } from "../../common/storage-class.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+import { requestedBytes } from "../target/claim-size.ts";
+import { isSizeRefused, refusalOf } from "./refusal.ts";
+
+const GIB = 1024 ** 3;
+
+/**
+ * The snapshot's size, for a volume that an existing target gets; 0 if unknown. A quota counts only the target's request,
+ * and a tenant can write the snapshot's record, so a record never raises the size above that request.
+ */
+export function sizeWithin(snapshot: Snapshot, target: ClaimSpec): number {
+  const [bytes, request] = [sourceSizeOf(snapshot), requestedBytes(target)];
+  // A record may be a capacity, which the driver has rounded up from the same request.
+  return Math.max(restoreSizeOf(snapshot), bytes <= roundedUp(request) ? Math.min(bytes, request) : 0);
+}
+
+/** The size to which a driver may round a request. */
+export function roundedUp(request: number): number {
+  const unit = request > GIB ? GIB : MIB;
+  return Math.ceil(request / unit) * unit;
+}
+
+/** The request of the restored PVC whose volume the target gets. Many drivers insist on the snapshot's size. */
+export function restoreRequest(snapshot: Snapshot, { spec }: Claim, facts: ClusterFacts): number {
+  // A driver that reports no size also restores into a larger volume, which saves a copy if the class cannot expand.
+  const skipsExpansion =
+    restoreSizeOf(snapshot) === 0 && findClass(facts, spec.storageClassName)?.allowVolumeExpansion !== true;
+  return (skipsExpansion ? 0 : sizeWithin(snapshot, spec)) || requestedBytes(spec);
+}
+
+/** Whether a refused restore has to be made again with the request `bytes`. */
+export function hasWrongSize(restore: Claim, bytes: number, observed: ObservedDataVolume): boolean {
+  const request = requestedBytes(restore.spec);
+  return request < bytes
+    ? refusalOf(restore, observed) !== undefined
+    : request > bytes && isSizeRefused(restore, observed);
+}
+
+/** The remedy for a restore whose size the driver refuses. */
+export function sizeRemedy(snapshot: Snapshot, restore: Claim, { dataVolume, name }: ObservedDataVolume): string {
+  const bytes = sourceSizeOf(snapshot);
+  if (bytes > requestedBytes(restore.spec)) {
+    const step =
+      dataVolume === undefined ? "Create it again with that size" : "Delete it to have it created with that size";
+    const isTemporary = cloneTargetUid(snapshot) !== undefined;
+    const risk = isTemporary ? ". If the source is gone or being deleted, that destroys the last copy of its disk" : "";
+    return `PVC ${name} requests less than the snapshot's ${Math.ceil(bytes / MIB)}Mi, and has no disk yet. ${step}${risk}`;
+  }
+  const { metadata } = snapshot;
+  const command = `kubectl annotate --overwrite -n ${metadata.namespace} volumesnapshot ${metadata.name}`;
+  return `Give the size that the snapshot's volume had, such as 20Gi: ${command} ${ANNOTATIONS.sourceSize}=SIZE`;
+}
