@@ -74,6 +74,23 @@ describe("the controller among backups, KubeVirt and tenants", () => {
     }
   });
 
+  it("lets a quota count a small clone of a golden snapshot, whatever size the driver reports", async () => {
+    for (const drivers of [[], ["reportsUsedBytes", "checksSize"], ["reportsNoSize"]])
+      await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "snapshot", isPermitted: true, drivers }, [
+        ["setStorageQuota", 1, 1, 0],
+        ...[0, 1, 4].map((className) => ["cloneSmall", 0, className, 200]),
+      ]);
+  });
+
+  it("finishes clones by itself after passing errors of the driver, also with a cordoned node", async () => {
+    const drivers = ["local", "selectsNode"];
+    for (const node of [0, 1, 2])
+      await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "snapshot", isPermitted: true, drivers }, [
+        ["cordon", node, 0, 0],
+        ...[16, 17, 18, 19].map((length) => ["failDriver", length, length % 3, 200]),
+      ]);
+  });
+
   it("does not advise deleting a restored disk whose size is edited while it waits for its VM", async () => {
     await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "pvc", isPermitted: true }, [
       ["import", 0, 4, 200],

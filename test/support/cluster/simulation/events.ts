@@ -2,6 +2,7 @@
  * What users and other programs do in a simulation. Each event takes two numbers that choose among its objects and variants.
  */
 import { cloneObjectNames } from "../../../../controller/api/clone-objects.ts";
+import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS, POPULATOR_KINDS } from "../../../../controller/api/names.ts";
 import { controllerReference } from "../../../../controller/api/ownership.ts";
 import { mountedClaims } from "../../../../controller/api/pods.ts";
@@ -27,6 +28,7 @@ import {
   publish,
   recreateCron,
   resize,
+  sizePatch,
   userPod,
 } from "./objects.ts";
 import {
@@ -41,6 +43,7 @@ import {
   restoreNamespace,
   restoreOverExisting,
 } from "./other-programs.ts";
+import { untilRefused } from "./random-sequences.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 
 export interface World {
@@ -85,6 +88,13 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
   },
   async cloneGoldenImage(world, _, b) {
     await request(world, fromDataSource("os"), pick(CLASSES, b));
+  },
+  /** Asks for half of the golden image's size. */
+  async cloneSmall(world, _, b) {
+    const { cluster, invariants, name, annotations } = world;
+    const dataVolume = dataVolumeIn(TEAM, name, fromDataSource("os"), pick(CLASSES, b), annotations);
+    await cluster.api.create(TENANT, applyPatch(dataVolume, { spec: { pvc: sizePatch("512Mi") } }));
+    invariants.tickets.set(name, "");
   },
   async cloneFutureDataSource(world, a, b) {
     await request(world, fromDataSource("future", pick([GOLDEN, TEAM], a)), pick(CLASSES, b));
@@ -271,6 +281,21 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
   setQuota({ cluster }, a, b) {
     cluster.api.podQuotas.set(pick([GOLDEN, TEAM], a), pick([0, 1, 2, 3, Infinity], b));
   },
+  setStorageQuota({ cluster }, a, b) {
+    cluster.api.claimQuotas.set(pick([GOLDEN, TEAM], a), pick([1, 2, 4, 6, 8, Infinity], b) * 2 ** 30);
+  },
+  cordon({ cluster: { model } }, a) {
+    model.cordonedNode = model.hasSecondNode ? pick([...model.nodeNames, undefined], a) : undefined;
+  },
+  /** The driver refuses for less than 30 s, while a clone starts. */
+  async failDriver(world, a, b) {
+    const { cluster } = world;
+    await untilRefused(() => EVENTS[pick(["cloneClaim", "cloneGoldenImage"], a)](world, a, b));
+    cluster.model.isDriverFailing = true;
+    await cluster.runFor(10 + a);
+    cluster.model.isDriverFailing = false;
+    await cluster.runFor(30);
+  },
   async loseNode({ cluster }, a) {
     await (a % 3 === 0 ? loseNode : regainNode)(cluster);
   },
@@ -290,6 +315,7 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
     const isRestoring = ({ metadata, status }) => metadata.name.startsWith("velero-") && status === undefined;
     if (cluster.all("VolumeSnapshot", namespace).some(isRestoring)) return;
     await regainNode(cluster);
+    cluster.api.claimQuotas.clear();
     for (const object of cluster.model.all()) if (object.metadata.namespace === namespace) invariants.excuse(object);
     // A DataVolume that had not finished goes on as it was admitted.
     for (const [name, ticket] of invariants.tickets)
@@ -304,6 +330,7 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
       !metadata.deletionTimestamp;
     const claim = pick(disks(cluster, TEAM).filter(isFinished), a);
     if (claim === undefined) return;
+    cluster.api.claimQuotas.clear();
     await restoreDisk(cluster, claim, name);
     // KubeVirt restores from a snapshot that is ready.
     while (!cluster.find("VolumeSnapshot", TEAM, name).status) cluster.model.step(1);

@@ -6,6 +6,8 @@ import assert from "node:assert/strict";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
 import { isControlledBy } from "../../../../controller/api/ownership.ts";
 import { findCondition } from "../../../../controller/plan/common/condition-times.ts";
+import { capacityOf, requestedBytes } from "../../../../controller/plan/data-volume/target/claim-size.ts";
+import { POOL_SIZE } from "../drivers.ts";
 import { GOLDEN, PVC, TEAM, stateOf } from "./objects.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 
@@ -22,6 +24,8 @@ export class Invariants {
   readonly tickets = new Map<string, string>();
   /** The PVCs of TEAM that have existed while it had the permission. */
   readonly #permitted = new Set<string>();
+  /** The UIDs of the restored temporary PVCs so far. */
+  readonly #restores = new Set<string>();
   /** A restore has put old annotations on existing PVCs, so they no longer show what a disk was made from. */
   hasForeignAnnotations = false;
   readonly #cluster: SimulatedCluster;
@@ -56,6 +60,8 @@ export class Invariants {
   check(): void {
     this.#checkCrossings();
     this.#checkSuccesses();
+    this.#checkQuotas();
+    this.#checkPlaces();
     const cluster = this.#cluster;
     for (const object of [...cluster.all(PVC), ...cluster.all("VolumeSnapshot")]) {
       const { uid, deletionTimestamp } = object.metadata;
@@ -79,6 +85,32 @@ export class Invariants {
     for (const { name, meantFor } of cluster.model.destroyed.splice(0)) {
       const target = cluster.all(PVC).find(({ metadata }) => meantFor?.endsWith(`/${metadata.uid}`));
       assert.ok(!target || target.metadata.deletionTimestamp, `volume ${name} was destroyed during its handover`);
+    }
+  }
+
+  /** A quota counts requests, so no namespace may have a volume that is larger than its PVC's. */
+  #checkQuotas(): void {
+    for (const claim of this.#cluster.all(PVC)) {
+      const isCounted = claim.status.capacity?.storage === POOL_SIZE || capacityOf(claim) <= requestedBytes(claim.spec);
+      assert.ok(isCounted, `${label(claim)} has more storage than a quota counts`);
+    }
+  }
+
+  /** Only a driver that restores on one node ties a clone to that node, and never while it is cordoned. */
+  #checkPlaces(): void {
+    const cluster = this.#cluster;
+    const isLocal =
+      cluster.model.isDriverStrict || cluster.all("StorageClass").some((one) => one.parameters?.restoresOn);
+    for (const claim of cluster.all(PVC)) {
+      const { uid, name, annotations = {} } = claim.metadata;
+      assert.ok(
+        isLocal || !annotations[ANNOTATIONS.restoreAtSource],
+        `a passing error has tied ${label(claim)} to a node`,
+      );
+      if (!name.startsWith("tmp-source") || this.#restores.has(uid)) continue;
+      this.#restores.add(uid);
+      const node = annotations[ANNOTATIONS.selectedNode];
+      assert.ok(!node || node !== cluster.model.cordonedNode, `${label(claim)} is pinned to a cordoned node`);
     }
   }
 

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
 import { findCondition } from "../../../../controller/plan/common/condition-times.ts";
+import { PASSING_ERROR } from "../drivers.ts";
 import { CSI_CLASS } from "../objects.ts";
 import type { World } from "./events.ts";
 import { ADMIN } from "./model-api.ts";
@@ -74,6 +75,7 @@ export const CLUSTER_REMEDIES: readonly Remedy[] = [
     ({ cluster }, { metadata }, name) => cluster.model.remove(cluster.find(PVC, metadata.namespace, name)),
   ],
   [/^NodeNotReady: .* is tied to node (\S+), .*Bring the node back/, ({ cluster }) => regainNode(cluster)],
+  [/^ErrExceededQuota: .*exceeded quota: storage/, ({ cluster }) => cluster.api.claimQuotas.clear()],
   [
     /^ErrExceededQuota: .*exceeded quota: (\w+)/,
     ({ cluster: { api } }, _, namespace) => api.podQuotas.get(namespace) < 2 && api.podQuotas.set(namespace, 2),
@@ -122,6 +124,7 @@ export const REMEDIES: readonly Remedy[] = [
     /^CloneWithoutSource: .* so (\w+) (\w+)\/(\S+) may hold another disk.* delete it to start again/,
     ({ cluster }, _, kind, namespace, name) => cluster.model.remove(cluster.find(kind, namespace, name)),
   ],
+  [/^ProvisioningFailed: .* requests less than the snapshot's .* Delete it to have it created/, deleteClaim],
   [/^Error: .*not replaced: create another DataVolume/, deleteClaim],
   [/^Error: \[TARGET_TOO_SMALL]$/, async ({ cluster }, dataVolume) => await resize(cluster, dataVolume, "100Gi")],
   [
@@ -192,6 +195,7 @@ export async function applyRemedies(world: World, remedies: readonly Remedy[]): 
     let isApplied = false;
     for (const dataVolume of waiting()) {
       for (const text of explanations(dataVolume)) {
+        assert.ok(!text.includes(PASSING_ERROR), `${dataVolume.metadata.name} still waits after a passing error`);
         const [pattern, apply] = remedies.find(([one]) => one.test(text)) ?? [];
         await apply?.(world, dataVolume, ...pattern.exec(text).slice(1));
         isApplied ||= apply !== undefined;

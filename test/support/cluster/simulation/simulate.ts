@@ -31,6 +31,7 @@ export async function simulate(
     else await cluster.run(200, () => cluster.writes.slice(from).some((write) => write.startsWith(pause)));
   }
   cluster.model.maxExpandedSize = Infinity;
+  cluster.model.cordonedNode = undefined;
   await EVENTS.stopPods(world, 0, 0);
   const removeUserPods = () => {
     for (const pod of cluster.all("Pod")) if (pod.metadata.name.startsWith("vm-")) cluster.model.remove(pod);
@@ -40,6 +41,7 @@ export async function simulate(
   const stuck = (await applyRemedies(world, CLUSTER_REMEDIES)).filter((one) => !waitsForUser(one));
   assertNoneWaits(stuck);
   cluster.api.podQuotas.clear();
+  cluster.api.claimQuotas.clear();
   await configure(cluster, { importProxy: null });
   await regainNode(cluster);
   await cluster.settle();
