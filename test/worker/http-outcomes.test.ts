@@ -297,7 +297,10 @@ describe("the worker over HTTP", { concurrency: 3 }, () => {
   it("says when a link expired, under either controller", () =>
     withServer({ bytes: image, fault: () => ({ status: 403 }) }, ({ origin }) =>
       withTemporaryFolder(async (folder) => {
-        const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/image?sv=2022-11-02&se=2020-01-01&sig=hunter2` };
+        const env = {
+          IMPORTER_SOURCE: "http",
+          IMPORTER_ENDPOINT: `${origin}/image?sv=2022-11-02&se=2020-01-01&sig=hunter2`,
+        };
         for (const controller of [{}, { DECANT_CONTROLLER: "1" }]) {
           const { message } = await runWorker(workerPlace(folder), { env: { ...env, ...controller } });
           assert.match(message, /the link expired at 2020-01-01 00:00:00 UTC\. Create the DataVolume again/);
