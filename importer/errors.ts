@@ -168,8 +168,9 @@ interface Translation {
 }
 
 /** A device that is in use is often the wrong one. */
-export const FREE_TARGET =
-  "Check with lsblk that it is the right target, since its content will be lost. Only then unmount it, or stop whatever uses it (see fuser).";
+export function freeTarget(release = "unmount it, or stop whatever uses it (see fuser)"): string {
+  return `Check with lsblk that it is the right target, since its content will be lost. Only then ${release}.`;
+}
 
 const NO_SPACE = {
   local: "Free up space in its filesystem or pool, or choose another target.",
@@ -212,7 +213,7 @@ const TRANSLATIONS: Readonly<Record<string, Translation>> = {
   EBUSY: {
     code: "TARGET_BUSY",
     because: "device or resource busy",
-    remedy: FREE_TARGET,
+    remedy: freeTarget(),
   },
 };
 

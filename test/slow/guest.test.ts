@@ -11,6 +11,7 @@ const BOOT = path.join(import.meta.dirname, "guest", "boot.sh");
 
 for (const [title, script, ...options] of [
   ["writes to NFS, SMB, dm-thin and RAID1 in a guest", "cases.ts"],
+  ["follows the manual's recipe for a rescue system in a guest", "rescue.ts"],
   ["keeps to the limits of cgroup v2 in a guest", "limits.ts", "-smp", "2", "-m", "4096"],
 ]) {
   it(title, { skip: requireGuest() }, (context) => {

@@ -1,5 +1,5 @@
 /**
- * Finds what uses a block device, for error messages: mounts of it or its partitions, and devices stacked on it.
+ * Finds what uses a block device, for error messages: mounts, swap areas and stacked devices, on it or its partitions.
  *
  * The exclusive open is the authoritative check; this module only names what uses the device.
  */
@@ -7,24 +7,64 @@ import fs from "node:fs";
 import { deviceFolder, deviceNumber } from "../../system/kernel.ts";
 import { listOrEmpty, readOrEmpty } from "../../system/kernel-files.ts";
 
+export interface DeviceUse {
+  /** A phrase such as `mounted at /data`. */
+  readonly state: string;
+  /** How to end a use by the kernel, which fuser does not show. */
+  readonly release?: string;
+}
+
+const RELEASE_HOLDER =
+  "stop that, after whatever lsblk shows on top of it: mdadm --stop for an array, vgchange -an for a volume group, or cryptsetup close";
+
 /**
- * Returns a phrase such as `mounted at /data`, or undefined if no use is found.
+ * Returns undefined if no use is found.
  * @param rdev from fs.Stats
  */
-export function deviceUse(rdev: number): string | undefined {
+export function deviceUse(rdev: number): DeviceUse | undefined {
   const folder = deviceFolder(rdev);
-  const numbers = [deviceNumber(rdev), ...partitionsOf(folder)];
-  const mounted = mountPointOf(numbers);
-  if (mounted !== undefined) return `mounted at ${mounted}`;
-  const holder = listOrEmpty(`${folder}/holders`)[0];
-  return holder === undefined ? undefined : `part of ${holder}`;
+  const partitions = partitionFolders(folder);
+  const mounted = mountPointOf([deviceNumber(rdev), ...partitions.map(numberOf)]);
+  if (mounted !== undefined) return { state: `mounted at ${mounted}` };
+  const disk = fs.existsSync(`${folder}/partition`) ? [`${folder}/..`] : [];
+  const holders = new Set([folder, ...partitions, ...disk].flatMap(holdersOf));
+  if (holders.size > 0) return { state: `part of ${[...holders].join(" and ")}`, release: RELEASE_HOLDER };
+  const swap = swapAmong([folder, ...partitions]);
+  return swap === undefined ? undefined : { state: "in use as swap space", release: `run swapoff ${swap}` };
 }
 
 /** The `major:minor` of each partition that the kernel knows. @param folder the device's directory in sysfs */
 export function partitionsOf(folder: string): string[] {
+  return partitionFolders(folder).map(numberOf);
+}
+
+function partitionFolders(folder: string): string[] {
   return listOrEmpty(folder)
-    .filter((name) => fs.existsSync(`${folder}/${name}/partition`))
-    .map((name) => fs.readFileSync(`${folder}/${name}/dev`, "latin1").trim());
+    .map((name) => `${folder}/${name}`)
+    .filter((entry) => fs.existsSync(`${entry}/partition`));
+}
+
+function numberOf(folder: string): string {
+  return readOrEmpty(`${folder}/dev`).trim();
+}
+
+/** The devices that are stacked on this one. lsblk shows a mapped device only by the name in parentheses. */
+function holdersOf(folder: string): string[] {
+  return listOrEmpty(`${folder}/holders`).map((holder) => {
+    const mapped = readOrEmpty(`${folder}/holders/${holder}/dm/name`).trim();
+    return mapped === "" ? holder : `${holder} (${mapped})`;
+  });
+}
+
+/** The path of a swap area on one of these devices. Each line of /proc/swaps starts with such a path. */
+function swapAmong(folders: readonly string[]): string | undefined {
+  const paths = folders.map((folder) => {
+    const [, name] = /^DEVNAME=(.*)$/m.exec(readOrEmpty(`${folder}/uevent`)) ?? [];
+    return `/dev/${name}`;
+  });
+  return readOrEmpty("/proc/swaps")
+    .match(/^\S+/gm)
+    ?.find((area) => paths.includes(area));
 }
 
 /** From /proc/self/mountinfo (proc(5)): field 3 is the device, field 5 the mount point. */

@@ -2,12 +2,12 @@
  * Opens a block device exclusively, or says what prevents that.
  */
 import fs from "node:fs";
-import { errnoName, FREE_TARGET, TargetError, toTargetError } from "../../errors.ts";
+import { errnoName, freeTarget, TargetError, toTargetError } from "../../errors.ts";
 import { canUseDirectIo } from "../../system/direct-io.ts";
 import { deviceNumber } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
 import { BlockDeviceTarget, type BlockDeviceOptions } from "./block-device.ts";
-import { deviceUse } from "./device-use.ts";
+import { deviceUse, type DeviceUse } from "./device-use.ts";
 import { lockTarget } from "../target-locks.ts";
 import type { Owned, Target } from "../target.ts";
 import { poolZeroesChunks } from "./thin-pool.ts";
@@ -67,7 +67,7 @@ function openDescriptor(name: string, wantsDirect: boolean, warnings: Warnings):
     return { fd: fs.openSync(osPath(name), O_RDWR | O_EXCL | (direct ? O_DIRECT : 0)), direct };
   } catch (error) {
     const errno = errnoName(error);
-    if (errno === "EBUSY") throw busy(name, "in use by the system or another process", error);
+    if (errno === "EBUSY") throw busy(name, { state: "in use by the system or another process" }, error);
     if (errno === "EINVAL" && direct) {
       const message = `${name} does not support O_DIRECT; writing through the page cache`;
       warnings.add({ code: "TARGET_NOTE", message });
@@ -78,9 +78,9 @@ function openDescriptor(name: string, wantsDirect: boolean, warnings: Warnings):
   }
 }
 
-function busy(name: string, use: string, cause: unknown): TargetError {
-  return new TargetError("TARGET_BUSY", `${name} is ${use}`, {
-    remedy: FREE_TARGET,
+function busy(name: string, { state, release }: DeviceUse, cause: unknown): TargetError {
+  return new TargetError("TARGET_BUSY", `${name} is ${state}`, {
+    remedy: freeTarget(release),
     context: { path: name },
     cause,
   });

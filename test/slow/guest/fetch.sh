@@ -5,7 +5,7 @@ mkdir -p "$1" && cd "$1"
 [ ! -e ready ] || exit 0
 mkdir -p debs/partial extra/usr/{bin,sbin,lib} tools initrd/{bin,modules}
 apt-get -qq -o DPkg::Lock::Timeout=600 -o Dir::Cache::archives="$PWD/debs" install -y --reinstall --download-only \
-  --no-install-recommends nfs-kernel-server samba dmsetup xfsprogs kmod netbase libtirpc-common
+  --no-install-recommends nfs-kernel-server samba dmsetup mdadm lvm2 gdisk xfsprogs kmod netbase libtirpc-common
 (cd debs && apt-get -qq download busybox-static "$(apt-cache depends linux-image-amd64 | awk '/Depends: linux-image/ {print $2}')")
 for folder in bin sbin lib; do ln -sfn usr/$folder extra/$folder; done
 for deb in debs/*.deb; do

@@ -11,8 +11,8 @@ export function sh(script: string): string {
   return execSync(`set -e\n${script}`, { encoding: "utf8", stdio: "pipe" }).trim();
 }
 
-function loopDevice(mib: number): string {
-  return sh(`modprobe loop; file=$(mktemp); truncate -s ${mib}M $file; losetup -f --show $file`);
+export function loopDevice(mib: number): string {
+  return sh(`modprobe loop; file=$(mktemp); truncate -s ${mib}M $file; losetup -fP --show $file`);
 }
 
 /** Serves /srv/nfs at /mnt/nfs and /srv/smb at /mnt/smb. NFS 4.1 has no fallocate, and here maps all users to nobody. */

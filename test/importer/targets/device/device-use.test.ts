@@ -15,13 +15,13 @@ describe("deviceUse", { skip }, () => {
   it("names the mount point, also if it contains a space", async () => {
     await withLoopDevice({ size: MIB }, (device) => assert.equal(deviceUse(fs.statSync(device).rdev), undefined));
     await withExt4(16 * MIB, async (mounted, device) => {
-      assert.equal(deviceUse(fs.statSync(device).rdev), `mounted at ${mounted}`);
+      assert.equal(deviceUse(fs.statSync(device).rdev)?.state, `mounted at ${mounted}`);
       execFileSync("umount", [mounted]);
       const blank = path.join(mounted, "a b\\c");
       fs.mkdirSync(blank);
       execFileSync("mount", [device, blank]);
       try {
-        assert.equal(deviceUse(fs.statSync(device).rdev), `mounted at ${blank}`);
+        assert.equal(deviceUse(fs.statSync(device).rdev)?.state, `mounted at ${blank}`);
       } finally {
         execFileSync("umount", [blank]);
         execFileSync("mount", [device, mounted]);
