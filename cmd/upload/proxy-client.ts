@@ -11,6 +11,7 @@ import { TOKEN_HEADER, TUS_PATH } from "../../importer/contract/upload-http.ts";
 import { TargetError, asError } from "../../importer/errors.ts";
 import type { ProxyRoute } from "./proxy-route.ts";
 import { Outage, printable } from "./remote-error.ts";
+import { unwrapAggregate } from "../../importer/network/aggregate-error.ts";
 
 export interface TusRequest {
   readonly method: "GET" | "HEAD" | "POST" | "PATCH" | "DELETE";
@@ -102,7 +103,7 @@ export class ProxyClient {
       }
       let sent = 0;
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-        sending.on("response", resolve).on("error", reject);
+        sending.on("response", resolve).on("error", (error) => reject(unwrapAggregate(error)));
         sending.on("timeout", () => {
           const isEstablished = sent > 0 || sending.writableFinished;
           sending.destroy(new (isEstablished ? IdleTimeout : Outage)(`no response for ${IDLE_TIMEOUT_MS / 1000} s`));

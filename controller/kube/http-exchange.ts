@@ -4,6 +4,7 @@
  */
 import http from "node:http";
 import https from "node:https";
+import { unwrapAggregate } from "../../importer/network/aggregate-error.ts";
 
 export interface HttpRequest {
   readonly url: string;
@@ -52,7 +53,7 @@ export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     });
-    request.on("error", fail);
+    request.on("error", (error) => fail(unwrapAggregate(error)));
     request.on("response", (message) => {
       const { statusCode: status = 0 } = message;
       resolve({

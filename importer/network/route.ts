@@ -9,6 +9,7 @@ import { PROXY_REASON, refusedTunnelCode } from "./tunnel-failure.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { codeOf, SocketError } from "./redact.ts";
 import { connectPinned } from "./thumbprint.ts";
+import { unwrapAggregate } from "./aggregate-error.ts";
 
 /**
  * A server may send nothing for hours in the middle of a response. TCP keep-alive probes stop firewalls from dropping
@@ -80,7 +81,9 @@ function tunnel({ url }: Route, proxy: Proxy, signal: AbortSignal): Promise<net.
   const giveUp = (): void => void request.destroy(new SocketError(`no answer within ${timeoutMs} ms`, "ETIMEDOUT"));
   const timer = timeoutMs === undefined ? undefined : setTimeout(giveUp, timeoutMs);
   return new Promise<net.Socket>((resolve, reject) => {
-    request.on("error", (error) => reject(new SocketError(PROXY_REASON + error.message, codeOf(error))));
+    request.on("error", (error) =>
+      reject(new SocketError(PROXY_REASON + unwrapAggregate(error).message, codeOf(error))),
+    );
     request.on("connect", ({ statusCode, headers: answer }, socket) => {
       if (statusCode === 200) return resolve(socket);
       socket.destroy();

@@ -3,12 +3,13 @@
  */
 import { once } from "node:events";
 import net from "node:net";
-import { Interrupted, SourceError } from "../../errors.ts";
+import { asError, Interrupted, SourceError } from "../../errors.ts";
 import type { Throttle } from "../../http/response/body-reader.ts";
 import { CONNECT_OPTIONS } from "../../network/local-lookup.ts";
 import { codeOf, plainText } from "../../network/redact.ts";
 import { ExactSocket } from "./exact-socket.ts";
 import type { NbdServer } from "./uri.ts";
+import { unwrapAggregate } from "../../network/aggregate-error.ts";
 
 export interface WireOptions {
   /** The idle timeout. */
@@ -58,7 +59,7 @@ export class Wire {
       const message = `cannot connect to ${wire.name}`;
       throw new SourceError("SOURCE_UNAVAILABLE", message, {
         context: { ...server, errno: codeOf(error) },
-        cause: error,
+        cause: unwrapAggregate(asError(error)),
       });
     }
     return wire;
