@@ -91,6 +91,8 @@ export interface DataVolumeStatus {
   readonly restartCount?: number;
   /** The size in bytes that the PVC was created or last expanded for. Set only while the spec asks for another size. */
   readonly appliedSize?: string;
+  /** What `kubectl get` shows. CDI has no such field. */
+  readonly reason?: string;
   readonly conditions?: readonly Condition[];
 }
 

@@ -122,6 +122,7 @@ export const dataVolumeStatusSchema: Schema = object(
     appliedSize: text("While the spec's size is not applied, the size in bytes that the PVC was sized for.", {
       maxLength: 16,
     }),
+    reason: text("What holds the DataVolume up, or else the worker's state. The conditions have the message."),
     conditions: conditionsOf("Ready, Bound or Running"),
   },
   { description: "The phase, progress and conditions." },
@@ -148,8 +149,8 @@ export const dataVolumeDefinition = define({
     {
       name: "Reason",
       type: "string",
-      jsonPath: '.status.conditions[?(@.type=="Running")].reason',
-      description: "Why the worker is running or not",
+      jsonPath: ".status.reason",
+      description: "What holds it up, or else the worker's state",
     },
   ],
   spec: withChangeAdvice(

@@ -4,7 +4,7 @@
  */
 import { countOf, present } from "./cel.ts";
 import { dataVolumeSpecSchema, dataVolumeStatusSchema } from "./data-volume.ts";
-import { define, hasShortName } from "./definition.ts";
+import { AGE, define, hasShortName, type PrinterColumn } from "./definition.ts";
 import { MAX_LABEL, list, map, timestamp, nameSchema, object, oneOf, text, integer, type Rule } from "./schema.ts";
 import { referenceTo } from "./source-schemas.ts";
 import { conditionsOf } from "./status-schemas.ts";
@@ -20,12 +20,19 @@ const cloneSources = {
 };
 const references = { ...cloneSources, dataSource: referenceTo("a DataSource", 0) };
 
+function conditionColumn(name: string, type: string, field: "status" | "reason"): PrinterColumn {
+  const jsonPath = `.status.conditions[?(@.type=="${type}")].${field}`;
+  return { name, type: "string", jsonPath, description: `The ${field} of the condition ${type}` };
+}
+
 export const dataSourceDefinition = define({
   kind: "DataSource",
   plural: "datasources",
   description: "A stable name for a PVC or VolumeSnapshot that DataVolumes clone.",
   shortNames: ["das"],
   inAll: true,
+  // Age is first, because it is all that kubectl shows for CDI's definition.
+  columns: [AGE, conditionColumn("Ready", "Ready", "status"), conditionColumn("Reason", "Ready", "reason")],
   spec: object(
     {
       source: object(references, {
@@ -135,6 +142,14 @@ export const dataImportCronDefinition = define({
       jsonPath: ".status.sourceFormat",
       description: "The format of imports: pvc or snapshot",
     },
+    conditionColumn("Up-To-Date", "UpToDate", "status"),
+    {
+      name: "Last-Import",
+      type: "date",
+      jsonPath: ".status.lastImportTimestamp",
+      description: "The time since the last finished import",
+    },
+    conditionColumn("Reason", "UpToDate", "reason"),
   ],
   rules: [hasShortName],
   spec: withChangeAdvice(

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 15000-95a2d0ea93e2
+    decant.dev/schema: 15000-f6e2c82db753
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -29,6 +29,18 @@ spec:
           type: string
           jsonPath: .status.sourceFormat
           description: "The format of imports: pvc or snapshot"
+        - name: Up-To-Date
+          type: string
+          jsonPath: .status.conditions[?(@.type=="UpToDate")].status
+          description: The status of the condition UpToDate
+        - name: Last-Import
+          type: date
+          jsonPath: .status.lastImportTimestamp
+          description: The time since the last finished import
+        - name: Reason
+          type: string
+          jsonPath: .status.conditions[?(@.type=="UpToDate")].reason
+          description: The reason of the condition UpToDate
       schema:
         openAPIV3Schema:
           title: decant
@@ -847,6 +859,10 @@ spec:
                           type: string
                           description: While the spec's size is not applied, the size in bytes that the PVC was sized for.
                           maxLength: 16
+                        reason:
+                          type: string
+                          description: What holds the DataVolume up, or else the worker's state. The conditions have the message.
+                          maxLength: 4096
                         conditions:
                           type: array
                           description: The current conditions.

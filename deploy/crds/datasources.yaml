@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 15000-6c8de3320667
+    decant.dev/schema: 15000-fa7b22c8d59b
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -23,6 +23,18 @@ spec:
     - name: v1beta1
       served: true
       storage: true
+      additionalPrinterColumns:
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+        - name: Ready
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].status
+          description: The status of the condition Ready
+        - name: Reason
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+          description: The reason of the condition Ready
       schema:
         openAPIV3Schema:
           title: decant

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 15000-8f0dc434b4ca
+    decant.dev/schema: 15000-d81961aedb11
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -44,8 +44,8 @@ spec:
           jsonPath: .metadata.creationTimestamp
         - name: Reason
           type: string
-          jsonPath: .status.conditions[?(@.type=="Running")].reason
-          description: Why the worker is running or not
+          jsonPath: .status.reason
+          description: What holds it up, or else the worker's state
       schema:
         openAPIV3Schema:
           title: decant
@@ -811,6 +811,10 @@ spec:
                   type: string
                   description: While the spec's size is not applied, the size in bytes that the PVC was sized for.
                   maxLength: 16
+                reason:
+                  type: string
+                  description: What holds the DataVolume up, or else the worker's state. The conditions have the message.
+                  maxLength: 4096
                 conditions:
                   type: array
                   description: The current conditions.

@@ -32,7 +32,7 @@ describe("clients of the CRDs", { skip }, () => {
     assert.deepEqual(object.status, { conditions: [{ type: "Ready", status: "False" }] });
     const condition = { type: "Running", status: "True", reason: "Pod is running", lastTransitionTime: null };
     const status = { claimName: "fedora", phase: "ImportInProgress", progress: "45.31%", restartCount: 2 };
-    const body = changed(object, { status: { ...status, conditions: [condition] } });
+    const body = changed(object, { status: { ...status, reason: condition.reason, conditions: [condition] } });
     await api.request("PUT", `${path}/fedora/status`, body);
     for (const name of ["dv", "dvs", "datavolume", "all"]) {
       const lines = kubectl("get", name);

@@ -68,6 +68,42 @@ describe("kubectl", { skip }, () => {
     });
   });
 
+  it("get shows the reason of a stuck DataVolume, a broken cron and its DataSource", async () => {
+    await withServedImages(cluster, async ({ imports }) => {
+      const { namespace } = imports;
+      const storage = {
+        accessModes: ["ReadWriteOnce"],
+        storageClassName: "misspelt",
+        resources: { requests: { storage: "16Mi" } },
+      };
+      const template = { spec: { source: { pvc: { namespace, name: "missing" } }, storage } };
+      for (const [kind, name, spec] of [
+        ["DataVolume", "no-class", { source: { blank: {} }, storage }],
+        ["DataImportCron", "os", { schedule: "0 3 * * *", managedDataSource: "os", template }],
+      ]) {
+        const path = `/apis/cdi.kubevirt.io/v1beta1/namespaces/${namespace}/${kind.toLowerCase()}s`;
+        await cluster.api.request("POST", path, {
+          apiVersion: "cdi.kubevirt.io/v1beta1",
+          kind,
+          metadata: { name },
+          spec,
+        });
+      }
+      const shows = async (kind: string, table: RegExp) => {
+        let text = "";
+        for (const deadline = Date.now() + 60_000; !table.test(text) && Date.now() < deadline; await sleep(200))
+          text = await cluster.kubectl(["get", kind, "-n", namespace]);
+        assert.match(text, table);
+      };
+      await shows("dv", /^no-class .* (?:ErrClaimNotValid|ProvisioningFailed)$/m);
+      await shows(
+        "dataimportcron",
+        /^NAME +FORMAT +UP-TO-DATE +LAST-IMPORT +REASON\nos +pvc +False +(?:PollFailed|NoDigest)$/m,
+      );
+      await shows("datasource", /^NAME +AGE +READY +REASON\nos +\d+s +False +NoSource$/m);
+    });
+  });
+
   /** @returns what it wrote, without empty lines */
   async function whileWatching(namespace: string, use: () => Promise<void>): Promise<string[]> {
     const args = ["--kubeconfig", cluster.kubeconfig, "get", "dv", "-w", "-n", namespace];

@@ -10,6 +10,7 @@ import { reportDueInMs } from "./bound-condition.ts";
 import { conditionsOf } from "./conditions.ts";
 import { eventsOf } from "./events.ts";
 import { handoverDelayMs } from "./handover-delay.ts";
+import { mainReason } from "./main-reason.ts";
 import { phaseOf, type DataVolumePhase } from "./phase.ts";
 import { progressOf, restartsOf } from "./progress.ts";
 import { throttleDelayMs } from "./status-throttle.ts";
@@ -35,6 +36,7 @@ export function planStatus(draft: DataVolumeDraft): void {
     progress: progressOf(view, phase) ?? null,
     restartCount: restartsOf(view) ?? null,
     appliedSize: appliedSizeOf(view, phase)?.toString() ?? null,
+    reason: mainReason(view, phase, conditions) ?? null,
     conditions,
   };
   draft.patch(dataVolume, { status: after }, { status: true });
