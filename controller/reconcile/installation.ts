@@ -47,6 +47,8 @@ import { hostOf, proxyUrls } from "../plan/cdi-config/proxy-urls.ts";
 
 const PROXY_SECRET = "decant-upload-proxy";
 const GATEWAY_CA = "decant-upload-proxy-ca";
+/** The names by which a client reaches `kubectl port-forward`. */
+const LOOPBACK = ["localhost", "127.0.0.1", "::1"];
 
 export interface InstallationOptions {
   readonly client: ApiClient;
@@ -123,7 +125,7 @@ async function publishProxySecret(
 ): Promise<void> {
   const secret = (await client.find(SECRET, PROXY_SECRET, namespace)) as Secret | undefined;
   const { "tls.key": key, "tls.crt": cert } = decodeSecretData(secret);
-  const names = [PROXY_IDENTITY, ...serviceNames(UPLOAD_PROXY_SERVICE, namespace), ...hosts];
+  const names = [PROXY_IDENTITY, ...serviceNames(UPLOAD_PROXY_SERVICE, namespace), ...LOOPBACK, ...hosts];
   const pair = await keyring.servingCertificate(key && cert ? { key, cert } : undefined, names);
   const { bundle, verifyingKey } = keyring.keys;
   const profile = cache.configs.get(undefined, CONFIG_NAME)?.spec.tlsSecurityProfile;

@@ -5,6 +5,9 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { describe, it } from "node:test";
+import { decodeSecretData, issueCertificate, serviceNames } from "../../../controller/pki/certificates.ts";
+import { storeSecret } from "../../../controller/pki/keyring.ts";
+import { PROXY_IDENTITY } from "../../../importer/contract/transfer.ts";
 import {
   API_SERVICE,
   CONFIG_MAP,
@@ -79,6 +82,37 @@ describe("uploadProxyURL", () => {
       });
     });
   }
+});
+
+describe("the upload proxy's certificate", () => {
+  it("gains the names of a port-forward at an upgrade, under the same CA, and is then kept", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const texts = (name: string) => decodeSecretData(server.find("Secret", name, "decant"));
+      const restart = async () => {
+        const controller = startController(server.connect());
+        await controller.started;
+        await controller.stop();
+        return texts("decant-upload-proxy");
+      };
+      const before = await restart();
+      const ca = { key: texts("decant-ca")["ca.key"], cert: texts("decant-ca")["ca.crt"] };
+      const old = await issueCertificate(
+        ca,
+        [PROXY_IDENTITY, ...serviceNames("cdi-uploadproxy", "decant")],
+        new Date(),
+      );
+      const ref = { namespace: "decant", name: "decant-upload-proxy" };
+      const stored = server.find("Secret", ref.name, ref.namespace);
+      await storeSecret(server.connect(), stored, ref, { ...before, "tls.key": old.key, "tls.crt": old.cert });
+
+      const after = await restart();
+      const cert = new X509Certificate(after["tls.crt"]);
+      const names = [cert.checkHost("localhost"), cert.checkIP("127.0.0.1"), cert.checkIP("::1")];
+      assert.deepEqual(names, ["localhost", "127.0.0.1", "::1"]);
+      assert.deepEqual([after["ca.crt"], after["token.pub"]], [before["ca.crt"], before["token.pub"]]);
+      assert.deepEqual(await restart(), after);
+    });
+  });
 });
 
 describe("a Gateway's CA ConfigMap", () => {
