@@ -19,6 +19,7 @@ import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { exitCodesHelp, memoryLimitOption, threadsOption } from "./options/image-options.ts";
 import { addSourceOptions, addVerificationOptions } from "./options/source-options.ts";
+import { printDigest } from "./output/digest-line.ts";
 import { progressDisplay, type ProgressStyle } from "./output/progress-display.ts";
 import { summaryText } from "./output/summary.ts";
 import { CommonOption } from "./options/short-help.ts";
@@ -194,7 +195,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     const notes = disk.notes.filter(({ message }) => !shown.has(message));
     if (quiet) printWarnings(disk.warnings, io);
     else io.stderr.write(summaryText({ ...disk, notes }, io.maxRss(), flags.verbose, options));
-    if (disk.digest !== undefined) io.stdout.write(`${disk.digest}  ${disk.target}\n`);
+    printDigest(disk, io);
   }
   if ("disks" in result) {
     for (const { code, message } of quiet ? [] : result.notes) io.stderr.write(`note: ${message} [${code}]\n`);

@@ -16,6 +16,7 @@ export const WARNING_CODES = {
   ARCHIVE_NOTE: "disk-warning",
   CERTIFICATES_LEFT_OUT: "warning",
   CREDENTIALS_UNAVAILABLE: "warning",
+  DIGEST_NOT_OF_TARGET: "warning",
   DISK_GROWN: "note",
   IMAGEIO_TRANSFER_LEFT: "warning",
   IMAGE_DISK_IGNORED: "disk-warning",

@@ -116,6 +116,11 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   container("compress (.Z) data", /^\x1f\x9d[\x09-\x10\x89-\x90]/, "uncompress FILE"),
   container("Snappy-compressed data", /^\xff\x06\0\0(?:sNaPpY|S2sTwO)/, "s2d -c FILE > NEW"),
   container("LZFSE-compressed data", /^bvx[12n-]/, "lzfse -decode -i FILE -o NEW"),
+  container(
+    "LZ4 data in Apple's framing",
+    /^bv4[1-]/,
+    "compression_tool -decode -a lz4 -i FILE -o NEW on macOS. A layer of Tart is only a piece of a disk: run tart clone, and use the VM's disk.img",
+  ),
   container("zchunk-compressed data", /^\0ZCK1/, "unzck -c FILE > NEW"),
   container("data in a pre-1.0 zstd format", /^[\x1e\x22-\x27]\xb5\x2f\xfd/, "zstd -d FILE"),
   container("uuencoded data", /^begin(?:-base64)? [0-7]{3,4} [^\0\n]+\n/, "uudecode -o NEW FILE"),

@@ -9,6 +9,7 @@ import { ascii } from "../helpers/bytes.ts";
 import type { Identity, SnapshotLink } from "../disk-format.ts";
 import { followOr, FormatError } from "../errors.ts";
 import { decodeText, toUtf8 } from "../helpers/text.ts";
+import { isDeviceName } from "../identify/device-name.ts";
 
 export const MAX_DESCRIPTOR_LENGTH = 256 * 1024; // usual: 10 KiB
 
@@ -16,6 +17,10 @@ const NO_PARENT = "ffffffff";
 /** The content ID that VMware gives every new disk. */
 const NEW_DISK_CID = "fffffffe";
 const READABLE_TYPES = ["monolithicSparse", "streamOptimized"];
+/** A physical disk of VirtualBox or Workstation. qemu-img reads neither type. */
+const DEVICE_TYPES = ["fullDevice", "partitionedDevice"];
+/** The extents of a raw device mapping on ESXi, which cannot be followed. */
+const MAPPING_TYPES = ["VMFSRAW", "VMFSRDM"];
 /** Of vSphere, and of Workstation and Fusion. */
 const KEY_FIELDS = ["encryptionkeys", "encryption.keysafe", "encryption.data"];
 const MAX_NAMES_SHOWN = 8;
@@ -24,6 +29,8 @@ const MAX_NAME_LENGTH = 100;
 const EXTENT_LINE =
   /^(?:RW|RDONLY|NOACCESS)[ \t]+(\d{1,15})[ \t]+([A-Za-z0-9]{1,20})(?:[ \t]+"([^"]*)"(?:[ \t]+(\d+))?)?/;
 const VALUE_LINE = /^([A-Za-z.]{1,40})[ \t]*=[ \t]*(.*)$/;
+
+export const CLONE_FIRST = "Clone the disk first: vmkfstools -i <disk> <new disk>.";
 
 const AS_ONE_FILE = followOr(
   "merge the extents into one file: vmware-vdiskmanager -r <descriptor> -t 0 <new file>, or qemu-img convert -f vmdk -O qcow2 <descriptor> <new file>.",
@@ -160,10 +167,12 @@ function decoded(name: Uint8Array, encoding: string | undefined): string | undef
  */
 export function refuseDescriptorFile(descriptor: Descriptor): never {
   refuseParent(descriptor);
+  refuseDevice(descriptor);
+  const isMapping = descriptor.extents.some(({ type }) => MAPPING_TYPES.includes(type));
   throw new FormatError(
     "FORMAT_UNSUPPORTED",
     `this VMDK is only a descriptor${typeText(descriptor)}: the disk is in ${namesText(descriptor)}`,
-    { remedy: AS_ONE_FILE, context: { format: "vmdk", extents: shownNames(descriptor) } },
+    { remedy: isMapping ? CLONE_FIRST : AS_ONE_FILE, context: { format: "vmdk", extents: shownNames(descriptor) } },
   );
 }
 
@@ -196,6 +205,21 @@ export function refuseLoneExtent(): never {
     "FORMAT_UNSUPPORTED",
     "this VMDK is one extent of a split disk: its descriptor is in another file",
     { remedy: AS_ONE_FILE },
+  );
+}
+
+/** A descriptor of these types that names a regular file can be followed like any other. */
+export function refuseDevice(descriptor: Descriptor): void {
+  const device = descriptor.extents.find(({ fileName }) => isDeviceName(fileName));
+  if (device === undefined || !DEVICE_TYPES.includes(descriptor.createType ?? "")) return;
+  throw new FormatError(
+    "FORMAT_UNSUPPORTED",
+    `this VMDK is only a descriptor${typeText(descriptor)}: the disk is on the device ${shown(device.fileName)}`,
+    {
+      remedy:
+        "Convert the whole device instead, on a Linux machine that has it: decant convert --format raw --no-unwrap DEVICE NEW.",
+      context: { format: "vmdk", extents: shownNames(descriptor) },
+    },
   );
 }
 

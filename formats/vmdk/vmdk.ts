@@ -14,10 +14,12 @@ import { followOr, FormatError, REMEDY } from "../errors.ts";
 import { namedRaw } from "../raw.ts";
 import {
   checkEmbeddedDescriptor,
+  CLONE_FIRST,
   isDescriptorFile,
   MAX_DESCRIPTOR_LENGTH,
   parseDescriptor,
   refuseDescriptorFile,
+  refuseDevice,
   refuseLoneExtent,
   refuseParent,
   shown,
@@ -105,7 +107,9 @@ function parseDescriptorFile(bytes: Uint8Array, size: number): Descriptor {
   return parseDescriptor(bytes, true);
 }
 
-function extentsOf({ extents, parent }: Descriptor): ExtentLink[] {
+function extentsOf(descriptor: Descriptor): ExtentLink[] {
+  refuseDevice(descriptor);
+  const { extents, parent } = descriptor;
   const types = parent === undefined ? EXTENT_TYPES : SNAPSHOT_EXTENT_TYPES;
   const links = extents.filter(({ sizeInSectors }) => sizeInSectors > 0).map((one) => linkTo(one, types[one.type]));
   if (links.length === 0) throw new FormatError("FORMAT_INVALID", "the VMDK descriptor lists no extent");
@@ -120,7 +124,7 @@ function linkTo(
   if (type === "ZERO") return { size, file: undefined };
   if (openExtent === undefined) {
     throw new FormatError("FORMAT_UNSUPPORTED", `the VMDK extent ${shown(name)} has the unsupported type ${type}`, {
-      remedy: "Clone the disk first: vmkfstools -i <disk> <new disk>.",
+      remedy: CLONE_FIRST,
     });
   }
   const open = function* (hostSize: number): Parsing<DiskImage> {

@@ -4,7 +4,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
-import { advise } from "../../formats/remedy.ts";
+import { advise, type Remedy } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { asError, UsageError } from "../errors.ts";
 import type { Progress } from "../phases.ts";
@@ -29,7 +29,12 @@ import type { Warnings } from "../warnings.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
-const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
+/** Suffixes that promise something other than a raw disk, and how to get that. */
+const NOT_RAW_SUFFIXES: readonly (readonly [RegExp, Remedy])[] = [
+  [/\.qcow2?$/i, advise`; ${OPTION.qcow2} writes a qcow2`],
+  [/\.(?:qed|vmdk|vdi|vhdx?|vpc)$/i, "; qemu-img convert can turn it into that format"],
+  [/\.(?:ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i, "; rename it, and then compress or pack it yourself"],
+];
 
 /** Hooks that convertAllDisks() uses when the disk is one of several. */
 export interface ConvertHooks {
@@ -217,11 +222,12 @@ async function runWithProgress(
 
 function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call): Policy {
   warnings.add(...storageNameWarnings(targetName));
-  if (options.outputFormat !== "qcow2" && NOT_RAW_SUFFIX.test(targetName)) {
+  const [, advice] = NOT_RAW_SUFFIXES.find(([suffix]) => suffix.test(targetName)) ?? [];
+  if (options.outputFormat !== "qcow2" && advice !== undefined) {
     warnings.add({
       code: "TARGET_IS_RAW",
       message: `${targetName} is a raw disk despite its name`,
-      advice: advise`; ${OPTION.qcow2} writes a qcow2`,
+      advice,
     });
   }
   return {

@@ -2,6 +2,7 @@
  * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD, OpenSSL and PowerShell, plain or
  * clearsigned.
  */
+import { basename, extname } from "node:path";
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
@@ -29,6 +30,18 @@ const MAX_ENTRIES = 50_000;
 const BUILD_OR_ALIAS = /(?:build|snapshot)[._-]?\d|current|latest/i;
 
 const PIECE_SUFFIX = /(?:[._-]part)?[._-]?(?:\d+|aa+)$/i;
+
+/** By the suffix of a packed file, the command that writes its content to a pipe. */
+const UNPACKERS: ReadonlyMap<string, string> = new Map([
+  [".gz", "gzip -dc"],
+  [".bz2", "bzip2 -dc"],
+  [".xz", "xz -dc"],
+  [".lzma", "xz -dc"],
+  [".zst", "zstd -dc"],
+  [".lz4", "lz4 -dc"],
+  [".zip", "unzip -p"],
+  [".7z", "7z x -so"],
+]);
 
 const SEPARATOR = /[/\\]/;
 
@@ -81,16 +94,48 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
   // sha256sum prints the name "-" for input from a pipe.
   const isRenamed = names.length === 1 && BUILD_OR_ALIAS.test(`${names[0]} ${wanted[0]}`);
   const isForAny = file === undefined || isRenamed || names.every((name) => name === "" || name === "-");
-  const matches = isForAny ? entries : best(entries, ({ name }) => closeness(name, wanted));
-  const [first, ...others] = best(matches, ({ hex }) => hex.length);
+  const [first, ...others] = isForAny ? strongest(entries) : entriesFor(entries, wanted);
   const shown = file === undefined ? "the source" : quoted(wanted[0] ?? "");
   if (first === undefined) {
-    throw new UsageError(`${listName} has no checksum for ${shown}, only for ${listed(names)}`, { remedy });
+    const only = `${listName} has no checksum for ${shown}, only for`;
+    refuseIfListedUnpacked(entries, wanted, only);
+    throw new UsageError(`${only} ${listed(names)}`, {
+      remedy: advise`${remedy} It must be that of this very file, not of a packed or unpacked copy.`,
+    });
   }
   if (others.some(({ hex }) => hex !== first.hex)) {
     throw new UsageError(`${listName} has different checksums for ${shown}`, { remedy });
   }
   return { algorithm: first.algorithm, hex: first.hex };
+}
+
+/** @param wanted the parts of a path, last first */
+function entriesFor(entries: readonly ChecksumEntry[], wanted: readonly string[]): ChecksumEntry[] {
+  return strongest(best(entries, ({ name }) => closeness(name, wanted)));
+}
+
+function strongest(entries: readonly ChecksumEntry[]): ChecksumEntry[] {
+  return best(entries, ({ hex }) => hex.length);
+}
+
+/** The unpacked file's checksum would mismatch only after the import. @param only the start of the message */
+function refuseIfListedUnpacked(
+  entries: readonly ChecksumEntry[],
+  [name = "", ...folders]: readonly string[],
+  only: string,
+): void {
+  const suffix = extname(name);
+  const unpack = UNPACKERS.get(suffix.toLowerCase());
+  const [entry] = entriesFor(entries, [basename(name, suffix), ...folders]);
+  if (unpack === undefined || entry === undefined) return;
+  const sum = `${entry.algorithm}:${entry.hex}`;
+  throw new UsageError(`${only} the unpacked file ${quoted(entry.name)}`, {
+    remedy: {
+      command: `Unpack it in a pipe: ${unpack} FILE | decant convert --checksum ${sum} - TARGET.`,
+      library: advise`Unpack it into a stream, and convert that with ${sum} as ${OPTION.checksum}.`,
+      pod: "Import the unpacked file, or list the checksum of the packed one.",
+    },
+  });
 }
 
 /**

@@ -6,6 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { FormatError, type ErrorDetails } from "../../formats/errors.ts";
+import { isDeviceName } from "../../formats/identify/device-name.ts";
 import { errnoName, SourceError, UsageError } from "../errors.ts";
 import { openLocalAccess, type FilePart, type RandomAccess } from "../io/random-access.ts";
 import { Resources } from "../system/resources.ts";
@@ -155,7 +156,9 @@ export class ImageDirectory {
     if (++this.#opened > MAX_FILES)
       throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image names more than ${MAX_FILES} files`);
     const outside = (): Error =>
-      new FormatError("FORMAT_UNSUPPORTED", `${shown} is outside the image's directory`, allowing(folderOf(named)));
+      isDeviceName(path.normalize(named))
+        ? notAllowed(`${shown} is outside the image's directory, in /dev`)
+        : new FormatError("FORMAT_UNSUPPORTED", `${shown} is outside the image's directory`, allowing(folderOf(named)));
     try {
       const real = fs.realpathSync.native(named);
       if (!this.#contains(real)) throw outside();

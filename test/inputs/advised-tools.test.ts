@@ -63,7 +63,7 @@ const CASES = [
 
 /** No test runs their commands: Debian has no tool to make them, or they need a device or another operating system. */
 const NOT_RUN =
-  /VMA|virtnbdbackup|Veeam|ntfsclone|Partimage|FSArchiver|Apple (?:sparse|ASIF)|^an (?:encrypted )?Apple DMG|User-mode|compressed ISO|2352|Ceph|send stream|Windows|grzip|Snappy|LZFSE|pre-1\.0|firmware|RAR|RPM|LHA|Nero/;
+  /VMA|virtnbdbackup|Veeam|ntfsclone|Partimage|FSArchiver|Apple (?:sparse|ASIF)|^an (?:encrypted )?Apple DMG|User-mode|compressed ISO|2352|Ceph|send stream|Windows|grzip|Snappy|LZFSE|Apple's framing|pre-1\.0|firmware|RAR|RPM|LHA|Nero/;
 
 describe("the command that a refusal names", () => {
   for (const [name, tool, file, line, result] of CASES)

@@ -26,6 +26,8 @@ const EMPTY = "application/vnd.oci.empty.v1+json";
 /** Media types of layers: `…image.layer.v1.tar+gzip`, `…image.rootfs.diff.tar.gzip`. */
 const LAYER = /\btar\b/;
 
+const IF_WHOLE = "Export such a disk with the program that pushed it. If each is a whole disk, select one";
+
 /** The limit on names listed in an error's context. */
 const MAX_NAMES = 20;
 
@@ -99,10 +101,22 @@ export function chooseBlob(manifest: ImageManifest, selector: string | undefined
   const [only] = blobs;
   if (only !== undefined && blobs.length === 1) return only;
   if (first === undefined) throw noSuchFile(selector ?? "", names);
-  const select =
+  const how =
     selector === undefined
-      ? advise`Select one with ${OPTION.member}, which also accepts a digest or an annotation value.`
-      : "Select one by its name or digest.";
-  const remedy = orUnderCdi(select, "Push an artifact with a single disk.");
-  throw severalFiles(`the artifact contains ${fitting.length} files`, fitting.map(descriptorName), remedy);
+      ? advise`with ${OPTION.member}, which also accepts a digest or an annotation value`
+      : "by its name or digest";
+  const alike = countUnnamedAlike(fitting);
+  const [doubt, select] =
+    alike > 1
+      ? [`, of which ${alike} are unnamed layers of one media type, and may be pieces of one disk`, IF_WHOLE]
+      : ["", "Select one"];
+  const remedy = orUnderCdi(advise`${select} ${how}.`, "Push an artifact with a single disk.");
+  throw severalFiles(`the artifact contains ${fitting.length} files${doubt}`, fitting.map(descriptorName), remedy);
+}
+
+/** The most blobs without a title that share a media type. Tart stores a disk as such layers. */
+function countUnnamedAlike(blobs: readonly Descriptor[]): number {
+  const unnamed = blobs.filter(({ annotations }) => annotations[TITLE] === undefined);
+  const groups = Map.groupBy(unnamed, ({ mediaType }) => mediaType);
+  return groups.values().reduce((most, { length }) => Math.max(most, length), 0);
 }

@@ -78,6 +78,10 @@ const NAME_IT = orUnderCdi(
   "Build an image with a single disk.",
 );
 
+const IN_FOLDER = `The disk must be in the image's /${FOLDER} directory.`;
+const AS_PATH = { command: " /PATH", library: ", as /PATH", pod: ", as /PATH" };
+const NAME_PATH = advise`To use a file elsewhere, name it with ${OPTION.member}${AS_PATH}.`;
+
 /** The search target: any file in a directory, or one file, in the layer `from` or below. */
 interface Wanted {
   readonly kind: "folder" | "file";
@@ -323,10 +327,12 @@ function joined(path: string, rest: string): string {
 function missing(wanted: Wanted, named: string | undefined): FormatError {
   if (wanted.kind === "folder" || named === undefined) {
     return new FormatError("FORMAT_UNRECOGNISED", "Failed to find VM disk image file in the container image", {
-      remedy: `The disk must be in the image's /${FOLDER} directory.`,
+      remedy: orUnderCdi(advise`${IN_FOLDER} ${NAME_PATH}`, IN_FOLDER),
     });
   }
-  return new FormatError("FORMAT_UNRECOGNISED", `the container image has no file ${quoted(named)}`);
+  const message = `the container image has no file ${quoted(named)}`;
+  if (named.includes("/")) return new FormatError("FORMAT_UNRECOGNISED", message);
+  return new FormatError("FORMAT_UNRECOGNISED", `${message} in its /${FOLDER} directory`, { remedy: NAME_PATH });
 }
 
 function ambiguous(names: readonly string[]): FormatError {

@@ -40,6 +40,26 @@ describe("isArtifact", () => {
   });
 });
 
+describe("unnamed layers", () => {
+  const choose =
+    (...blobs: BuiltLayer[]) =>
+    () =>
+      chooseBlob(manifestOf(buildArtifact(blobs)), undefined);
+
+  it("are called possible pieces if they share a media type", () => {
+    assert.throws(choose(blob("a"), blob("b"), blob("c", undefined, "application/x-nvram")), {
+      message: /3 files, of which 2 are unnamed layers of one media type, and may be pieces of one disk: /,
+      remedy: /If each is a whole disk, select one with the option member/,
+    });
+  });
+
+  it("are not if their types differ, and neither are files with names", () => {
+    const plain = { message: /contains 2 files: /, remedy: /^Select one with/ };
+    assert.throws(choose(blob("a"), blob("b", undefined, "application/x-nvram")), plain);
+    assert.throws(choose(blob("a", "root.img"), blob("b", "data.img")), plain);
+  });
+});
+
 describe("chooseBlob", () => {
   const two = manifestOf(buildArtifact([blob("a", "a.qcow2"), blob("b", "b.qcow2")]));
   const refusal = (manifest: ImageManifest, selector?: string): string => {

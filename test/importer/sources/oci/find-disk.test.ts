@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { wordRemedy } from "../../../../formats/remedy.ts";
 import type { ByteStream } from "../../../../formats/helpers/byte-stream.ts";
 import { FormatError, type FormatErrorCode } from "../../../../formats/errors.ts";
 import { parseContentDigest } from "../../../../importer/sources/oci/content-digest.ts";
@@ -118,7 +119,18 @@ describe("findDisk", () => {
       assert.equal((await search(layers, member)).content, "two", member);
     }
     assert.equal((await search([[file("images/c.img", "three")]], "images/c.img")).content, "three");
-    await refused(layers, "FORMAT_UNRECOGNISED", /has no file "c.img"$/, "c.img");
+    await refused(layers, "FORMAT_UNRECOGNISED", /has no file "c.img" in its \/disk directory$/, "c.img");
+  });
+
+  it("advises the full path of a file outside /disk, to whoever can give it", async () => {
+    const layers = [[file("vm.img", "yes")]];
+    for (const member of [undefined, "vm.img"]) {
+      const { advice } = await refused(layers, "FORMAT_UNRECOGNISED", /container image/, member);
+      assert.match(wordRemedy(advice, "command"), /with --member \/PATH\.$/);
+      assert.match(wordRemedy(advice, "cluster"), /with the annotation decant.dev\/member, as \/PATH\.$/);
+      assert.doesNotMatch(wordRemedy(advice, "underCdi") ?? "", /PATH/);
+    }
+    assert.equal((await search(layers, "/vm.img")).content, "yes");
   });
 
   it("searches from the top layer and stops at the one with the disk", async () => {

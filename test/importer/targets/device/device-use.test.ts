@@ -1,15 +1,16 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { deviceUse } from "../../../../importer/targets/device/device-use.ts";
 import { openTarget } from "../../../../importer/targets/open-target.ts";
+import { ROOT } from "../../../support/process/run-decant.ts";
 import { addPartition, withExt4, withFolder, withLoopDevice } from "../../../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../../support/tools.ts";
 
 const MIB = 1024 * 1024;
-const skip = requireLoopDevices() || requireTools("mount", "umount", "mke2fs");
+const skip = requireLoopDevices() || requireTools("mount", "umount", "mke2fs", "unshare");
 
 describe("deviceUse", { skip }, () => {
   it("names the mount point, also if it contains a space", async () => {
@@ -41,6 +42,23 @@ describe("deviceUse", { skip }, () => {
           execFileSync("umount", [mounted]);
         }
       });
+    });
+  });
+
+  it("names the holders of a disk's partitions, and of a partition's disk", async () => {
+    await withLoopDevice({ size: 32 * MIB }, (disk) => {
+      const partition = addPartition(disk, 1, MIB, 16 * MIB);
+      for (const [held, target] of [
+        [partition, disk],
+        [disk, partition],
+      ]) {
+        // This kernel may lack md, so its entry is imitated. The slow tier has real arrays.
+        const holders = `/sys/class/block/${path.basename(held)}/holders`;
+        const script = `mount -t tmpfs none ${holders} && mkdir ${holders}/md127 && exec "$@"`;
+        const command = [path.join(ROOT, "bin/decant"), "convert", "blank:1Mi", target];
+        const { stderr } = spawnSync("unshare", ["-m", "sh", "-c", script, "-", ...command], { encoding: "utf8" });
+        assert.match(stderr, /is part of md127\. .*mdadm --stop.*\[TARGET_BUSY\]/);
+      }
     });
   });
 
