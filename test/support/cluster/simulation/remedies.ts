@@ -21,6 +21,7 @@ import {
   userPod,
 } from "./objects.ts";
 import { endPod, regainNode } from "./other-programs.ts";
+import { assertShowsReason } from "./shown-reason.ts";
 
 type Remedy = readonly [RegExp, (world: World, dataVolume, ...named: string[]) => unknown];
 
@@ -197,6 +198,7 @@ export async function applyRemedies(world: World, remedies: readonly Remedy[]): 
       for (const text of explanations(dataVolume)) {
         assert.ok(!text.includes(PASSING_ERROR), `${dataVolume.metadata.name} still waits after a passing error`);
         const [pattern, apply] = remedies.find(([one]) => one.test(text)) ?? [];
+        if (apply !== undefined) assertShowsReason(dataVolume, text);
         await apply?.(world, dataVolume, ...pattern.exec(text).slice(1));
         isApplied ||= apply !== undefined;
       }
