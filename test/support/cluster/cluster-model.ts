@@ -100,6 +100,8 @@ export class ClusterModel {
   #version = 100;
 
   constructor(objects: readonly KubeObject[]) {
+    // UIDs come from the version, and must not repeat those of stored objects.
+    for (const { metadata } of objects) this.#version = Math.max(this.#version, Number(metadata.resourceVersion ?? 0));
     for (const object of objects) this.#create(object);
   }
 
