@@ -45,13 +45,16 @@ describe("an upgrade from 0.1.0", () => {
         ofFinished
           .map(({ name, body }) => [
             name,
-            body["status"]?.conditions[0].type ?? Object.keys(body["spec"] ?? body["metadata"].annotations).join(),
+            body["status"]?.conditions?.[0].type ??
+              Object.keys(body["status"] ?? body["spec"] ?? body["metadata"].annotations).join(),
           ])
           .sort((a, b) => String(a).localeCompare(String(b))),
         [
           ["finished-in-place", "decant.dev/Populated"],
           ["finished-in-place", ANNOTATIONS.sizedFor],
+          ["finished-in-place", "reason"],
           ["finished", ANNOTATIONS.sizedFor],
+          ["finished", "reason"],
         ],
       );
       assert.equal(

@@ -5,8 +5,12 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { describe, it } from "node:test";
-import { decodeSecretData, issueCertificate, serviceNames } from "../../../controller/pki/certificates.ts";
-import { storeSecret } from "../../../controller/pki/keyring.ts";
+import {
+  decodeSecretData,
+  encodeSecretData,
+  issueCertificate,
+  serviceNames,
+} from "../../../controller/pki/certificates.ts";
 import { PROXY_IDENTITY } from "../../../importer/contract/transfer.ts";
 import {
   API_SERVICE,
@@ -101,9 +105,8 @@ describe("the upload proxy's certificate", () => {
         [PROXY_IDENTITY, ...serviceNames("cdi-uploadproxy", "decant")],
         new Date(),
       );
-      const ref = { namespace: "decant", name: "decant-upload-proxy" };
-      const stored = server.find("Secret", ref.name, ref.namespace);
-      await storeSecret(server.connect(), stored, ref, { ...before, "tls.key": old.key, "tls.crt": old.cert });
+      const data = encodeSecretData({ "tls.key": old.key, "tls.crt": old.cert });
+      server.update(server.find("Secret", "decant-upload-proxy", "decant"), { data });
 
       const after = await restart();
       const cert = new X509Certificate(after["tls.crt"]);

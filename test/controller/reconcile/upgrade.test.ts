@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { ApiError } from "../../../controller/kube/api-error.ts";
@@ -57,7 +58,19 @@ async function upgradedFrom(release: string, prepare: (cluster) => unknown = () 
   cluster.restart();
   await prepare(cluster);
   await cluster.settle();
+  omitAddedReasons(cluster, storedBy(release));
   return cluster;
+}
+
+/** A DataVolume from before 0.15.0 gets one patch for status.reason. It is not counted if nothing else has changed. */
+function omitAddedReasons(cluster, stored) {
+  const rest = ({ metadata, spec, status }) => [metadata.annotations, metadata.labels, spec, { ...status, reason: "" }];
+  for (const before of stored.filter(({ kind }) => kind === "DataVolume")) {
+    const { namespace, name } = before.metadata;
+    const after = cluster.find("DataVolume", namespace, name);
+    const at = cluster.writes.indexOf(`patch DataVolume ${name}`);
+    if (at >= 0 && after?.status?.reason && isDeepStrictEqual(rest(before), rest(after))) cluster.writes.splice(at, 1);
+  }
 }
 
 const outcome = (cluster, name) => [

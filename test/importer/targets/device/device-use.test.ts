@@ -7,10 +7,10 @@ import { deviceUse } from "../../../../importer/targets/device/device-use.ts";
 import { openTarget } from "../../../../importer/targets/open-target.ts";
 import { ROOT } from "../../../support/process/run-decant.ts";
 import { addPartition, withExt4, withFolder, withLoopDevice } from "../../../support/system/loop-device.ts";
-import { requireLoopDevices, requireTools } from "../../../support/tools.ts";
+import { requireLoopDevices, requireNamespaces, requireTools } from "../../../support/tools.ts";
 
 const MIB = 1024 * 1024;
-const skip = requireLoopDevices() || requireTools("mount", "umount", "mke2fs", "unshare");
+const skip = requireLoopDevices() || requireTools("mount", "umount", "mke2fs");
 
 describe("deviceUse", { skip }, () => {
   it("names the mount point, also if it contains a space", async () => {
@@ -45,7 +45,7 @@ describe("deviceUse", { skip }, () => {
     });
   });
 
-  it("names the holders of a disk's partitions, and of a partition's disk", async () => {
+  it("names the holders of a disk's partitions, and of a partition's disk", { skip: requireNamespaces() }, async () => {
     await withLoopDevice({ size: 32 * MIB }, (disk) => {
       const partition = addPartition(disk, 1, MIB, 16 * MIB);
       for (const [held, target] of [

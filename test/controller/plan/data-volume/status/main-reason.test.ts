@@ -36,7 +36,7 @@ describe("status.reason", () => {
     ["a running import", pending(RUNNING), undefined, "Pod is running"],
     ["a finished import", ownClaim({ status: { phase: "Bound" }, annotations: DONE }), undefined, "Completed"],
     ["a PVC that is merely pending", pending(), undefined, undefined],
-  ]) {
+  ] as const) {
     it(`is ${reason ?? "absent"} for ${what}`, () => {
       const { status } = statusPass({ target }, { problem: problem && { reason: problem, message: "why" } });
       assert.equal(status.reason, reason);

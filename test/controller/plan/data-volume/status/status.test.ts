@@ -193,12 +193,13 @@ describe("planStatus", () => {
     });
   });
 
-  it("writes the same final status as CDI", () => {
+  it("writes the same final status as CDI, and a reason", () => {
     const annotations = { ...ENDED, [ANNOTATIONS.podRestarts]: "0" };
     assert.deepEqual(statusPass({ target: ownClaim({ annotations, status: BOUND }) }).status, {
       claimName: "fedora",
       phase: "Succeeded",
       progress: "100.0%",
+      reason: "Completed",
       conditions: [
         { type: "Bound", status: "True", reason: "Bound", message: "PVC fedora Bound", ...TIMES },
         { type: "Ready", status: "True", ...TIMES },
