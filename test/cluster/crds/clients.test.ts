@@ -101,7 +101,7 @@ describe("clients of the CRDs", { skip }, () => {
         );
     }
     assert.match(kubectl("get", "cdis")[0] ?? "", /^NAME +AGE +PHASE$/);
-    assert.match(kubectl("get", "dic")[0] ?? "", /^NAME +FORMAT$/);
+    assert.match(kubectl("get", "dic")[0] ?? "", /^NAME +FORMAT +UP-TO-DATE +LAST-IMPORT +REASON$/);
     assert.match(kubectl("explain", "dv.spec.source.http.url").join("\n"), /The image's URL/);
   });
 
