@@ -192,9 +192,8 @@ export class ClusterModel {
     this.created.push(`${object.kind} ${object.metadata.name}`);
     const uid = object.metadata.uid ?? `uid-${++this.#version}`;
     const born = { status: { phase: "Pending" }, ...object };
-    const hasStatus = object.kind === "PersistentVolumeClaim" || object.kind === "Pod";
     const metadata = { creationTimestamp: this.now.toISOString(), ...object.metadata, uid };
-    this.#store({ ...(hasStatus ? born : object), metadata });
+    this.#store({ ...(["PersistentVolumeClaim", "Pod"].includes(object.kind) ? born : object), metadata });
   }
 
   #store(object: Mutable): void {
