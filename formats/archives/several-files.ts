@@ -46,5 +46,5 @@ export function severalFiles(
 }
 
 function mayBeWhole(name: string, kind: MemberClass["kind"] | undefined): boolean {
-  return kind === "raw" || (kind !== "unknown" && isDiskName(name));
+  return kind === "raw" || ((kind === undefined || kind === "wrapped") && isDiskName(name));
 }
