@@ -216,8 +216,14 @@ export function refuseDevice(descriptor: Descriptor): void {
     "FORMAT_UNSUPPORTED",
     `this VMDK is only a descriptor${typeText(descriptor)}: the disk is on the device ${shown(device.fileName)}`,
     {
-      remedy:
-        "Convert the whole device instead, on a Linux machine that has it: decant convert --format raw --no-unwrap DEVICE NEW.",
+      remedy: [
+        "Convert the whole device instead, on a Linux machine that has it",
+        {
+          command: ": decant convert --format raw --no-unwrap DEVICE NEW.",
+          library: ', with the options format: "raw" and unwrap: false.',
+          pod: ", and import the result.",
+        },
+      ],
       context: { format: "vmdk", extents: shownNames(descriptor) },
     },
   );

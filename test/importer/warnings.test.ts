@@ -95,7 +95,7 @@ it(
 );
 
 it("each unused option gets its note", async () => {
-  const { notes } = await convert("blank:1M", "null:", { region: "a", insecure: true, assumeZero: true });
+  const { notes } = await convert("blank:1Mi", "null:", { region: "a", insecure: true, assumeZero: true });
   assert.deepEqual(
     notes.map(({ message }) => /^the option (\w+) has no effect/.exec(message)?.[1]),
     ["region", "insecure", "assumeZero"],
