@@ -4,6 +4,7 @@
 import type { Environment } from "../../importer/contract/config.ts";
 import { basicHeader } from "../../importer/network/basic-auth.ts";
 import type { ClientCertificate } from "../../importer/network/tls-trust.ts";
+import { isMap } from "../api/merge-patch.ts";
 import {
   fileOrData,
   readTextFile,
@@ -43,15 +44,15 @@ export class Credentials {
     this.#user = user;
     this.#cluster = cluster;
     this.#env = env;
-    this.#usesPlugin = (user.token ?? user.tokenFile ?? user.username ?? user.certFile ?? user.certData) === undefined;
+    this.#usesPlugin = !hasStoredLogin(user);
   }
 
   /** @param fresh the server refused the last credentials, so files are reread and a plug-in is rerun */
   async identity(fresh: boolean): Promise<Identity> {
-    const { plugin, authProvider, username, password = "", impersonation } = this.#user;
+    const { plugin, username, password = "", impersonation } = this.#user;
     if (fresh) [this.#usesPlugin, this.#login, this.#fromFile] = [true, undefined, undefined];
     const login = plugin !== undefined && this.#usesPlugin ? await this.#pluginLogin(plugin) : undefined;
-    const token = login?.token ?? (authProvider && (await oidcToken(authProvider))) ?? this.#storedToken();
+    const token = login?.token ?? this.#oidcToken() ?? this.#storedToken();
     const authorization = token ? `Bearer ${token.trim()}` : username && basicHeader({ user: username, password });
     return {
       headers: { ...(authorization && { authorization }), ...(impersonation && impersonationHeaders(impersonation)) },
@@ -72,6 +73,18 @@ export class Credentials {
     return (this.#login = await this.#running);
   }
 
+  /** @throws Refusal if the token has expired, and the user has no other login */
+  #oidcToken(): string | undefined {
+    const config = this.#user.authProvider?.["config"];
+    const token = isMap(config) ? config["id-token"] : undefined;
+    if (typeof token !== "string" || token === "") return undefined;
+    if (expiryOf(token) >= Date.now()) return token;
+    if (hasStoredLogin(this.#user)) return undefined;
+    throw new Refusal(
+      "the kubeconfig's id-token has expired; run kubectl once to renew it, as in: kubectl get --raw /api",
+    );
+  }
+
   /** As in kubectl, `tokenFile` wins over `token` if it can be read. */
   #storedToken(): string | undefined {
     const { token, tokenFile } = this.#user;
@@ -88,20 +101,26 @@ export class Credentials {
   }
 }
 
+function hasStoredLogin({ token, tokenFile, username, certFile, certData }: User): boolean {
+  return (token ?? tokenFile ?? username ?? certFile ?? certData) !== undefined;
+}
+
 export function clientCertificateOf(user: User): ClientCertificate | undefined {
   const [cert, key] = [fileOrData(user.certFile, user.certData), fileOrData(user.keyFile, user.keyData)];
   return cert === undefined || key === undefined ? undefined : { cert, key };
 }
 
-/** The library stores a renewed token in `authProvider`. */
-async function oidcToken(authProvider: object): Promise<string | undefined> {
-  const { OpenIDConnectAuth } = await import("@kubernetes/client-node/dist/oidc_auth.js");
-  const headers: Record<string, string> = {};
-  await new OpenIDConnectAuth().applyAuthentication({ name: "", authProvider }, { headers }).catch((error: unknown) => {
-    // A parser's message quotes the token.
-    throw error instanceof SyntaxError ? new Refusal("the kubeconfig's id-token is not a JSON web token") : error;
-  });
-  return headers["Authorization"]?.slice("Bearer ".length);
+/** In milliseconds. @throws Refusal */
+function expiryOf(token: string): number {
+  const [, payload = "", ...signature] = token.split(".");
+  if (signature.length !== 1) return 0;
+  try {
+    const { exp = Infinity } = JSON.parse(Buffer.from(payload, "base64url").toString()) as { exp?: number };
+    return exp * 1000;
+  } catch {
+    // The parser's message quotes the token.
+    throw new Refusal("the kubeconfig's id-token is not a JSON web token");
+  }
 }
 
 function impersonationHeaders({ user, uid, groups, extra }: Impersonation): Identity["headers"] {

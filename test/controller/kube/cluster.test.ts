@@ -200,11 +200,11 @@ describe("connect", () => {
     });
   }
 
-  it("sends an OIDC provider's token, and does not quote a damaged one", async () => {
-    const access = (payload, use) => {
+  it("sends an OIDC provider's token, refuses an expired one, and does not quote a damaged one", async () => {
+    const access = (payload, use, other = {}) => {
       const token = `e30.${Buffer.from(payload).toString("base64url")}.x`;
       return withKubeconfig(
-        { "auth-provider": { name: "oidc", config: { "id-token": token } } },
+        { "auth-provider": { name: "oidc", config: { "id-token": token } }, ...other },
         async (kubeconfig) => {
           await use((await connect({ kubeconfig, env: {} })).access(), token);
         },
@@ -213,6 +213,10 @@ describe("connect", () => {
     await access('{"exp":99999999999}', async (got, token) =>
       assert.equal((await got).headers.authorization, `Bearer ${token}`),
     );
+    await access('{"exp":1}', (got) => assert.rejects(got, /id-token has expired; run kubectl once/));
+    await access('{"exp":1}', async (got) => assert.equal((await got).headers.authorization, "Bearer t"), {
+      token: "t",
+    });
     await access("s3cret", (got) =>
       assert.rejects(got, { message: "the kubeconfig's id-token is not a JSON web token" }),
     );
