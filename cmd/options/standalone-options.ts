@@ -10,14 +10,9 @@ import { pathOrUrl } from "../../importer/api/call.ts";
 import { MAX_STALL_SECONDS } from "../../importer/api/check-options.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import type { ConvertOptions } from "../../importer/api/types.ts";
-import {
-  readHeaders,
-  readTruth,
-  urlSecrets,
-  type Environment,
-  type ParsedSettings,
-} from "../../importer/contract/config.ts";
+import { readHeaders, urlSecrets, type Environment, type ParsedSettings } from "../../importer/contract/config.ts";
 import { settings, type SettingName } from "../../importer/contract/settings.ts";
+import { SHARED_OPTIONS, type SharedOptions } from "../../importer/contract/shared-options.ts";
 import { IMAGE_FILE_NAME } from "../../importer/contract/without-secrets.ts";
 import { UsageError } from "../../importer/errors.ts";
 import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
@@ -35,14 +30,21 @@ interface StandaloneFlags extends ConvertOptions, ConnectionFlags {
   readonly overlay?: readonly string[];
 }
 
+/** A Job's variable takes every spelling that its flag takes. The other options have the same spellings in both forms. */
+const AS_FLAG: { readonly [Option in keyof SharedOptions]: (text: string) => SharedOptions[Option] } = {
+  format: (text) => parseFormat(text.trim().toLowerCase()),
+  checksum: normalSum,
+  stallTimeout: (text) => seconds(text) || undefined,
+  outageTimeout: seconds,
+};
+
 /** @param command has parsed the arguments @throws UsageError */
 export function standaloneOptions(
   command: Command,
   io: CommandIo,
 ): Omit<WorkerArguments, "secrets"> & { env: Environment; warnings: string[] } {
   // The worker sends the lines of --verbose to its log.
-  const { overlay, o: creation = [], size, verbose: _, ...given } = command.opts<StandaloneFlags>();
-  const { format, checksum, member, architecture, ...flags } = given;
+  const { overlay, o: creation = [], size, verbose: _, ...flags } = command.opts<StandaloneFlags>();
   const { attributes, others } = takeAttributes(creation);
   if (others.length > 0) throw new UsageError(`-o takes only these options: ${ATTRIBUTES_HELP}`);
   const env = standaloneEnvironment(io.env);
@@ -71,23 +73,17 @@ export function standaloneOptions(
     imageSize: either("--size", bytes, "IMPORTER_IMAGE_SIZE", (text) =>
       parseQuantity(text, size === undefined ? ofSize : undefined),
     ),
-    format: either("--format", format, "DECANT_FORMAT", (text) => parseFormat(text.trim().toLowerCase())),
-    member: either("--member", member, "DECANT_MEMBER", String),
     snapshot: either("--snapshot", flags.snapshot, "IMPORTER_CURRENT_CHECKPOINT", String),
-    checksum: either("--checksum", checksum && normalSum(checksum), "IMPORTER_CHECKSUM", normalSum),
-    architecture: either("--architecture", architecture, "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", String),
-    thumbprint: either("--thumbprint", flags.thumbprint, "IMPORTER_THUMBPRINT", String),
-    insecureTls: either("--insecure", flags.insecure, "INSECURE_TLS", readTruth),
-    stallSeconds: either(
-      "--stall-timeout",
-      flags.stallTimeout,
-      "DECANT_STALL_SECONDS",
-      (text) => seconds(text) || undefined,
-    ),
-    outageSeconds: either("--outage-timeout", flags.outageTimeout, "DECANT_OUTAGE_SECONDS", seconds),
   };
+  const typed = { ...flags, checksum: flags.checksum && normalSum(flags.checksum) };
+  const options: SharedOptions = Object.fromEntries(
+    SHARED_OPTIONS.map(({ option, variable, parse }) => {
+      const flag = `--${option.replaceAll(/[A-Z]/g, "-$&").toLowerCase()}`;
+      return [option, either<unknown>(flag, typed[option], variable, AS_FLAG[option] ?? parse)];
+    }),
+  );
   compareLists(command.opts<StandaloneFlags>(), env);
-  const { checksumFile } = orUndefined(() => checksumOptions(parsed.checksum)) ?? {};
+  const { checksumFile } = orUndefined(() => checksumOptions(options.checksum)) ?? {};
   if (checksumFile !== undefined) {
     // It names a list, which only the library's option takes.
     env["IMPORTER_CHECKSUM"] = undefined;
@@ -96,7 +92,7 @@ export function standaloneOptions(
   return {
     env,
     givenAs,
-    settings: checksumFile === undefined ? parsed : { ...parsed, checksum: undefined },
+    settings: { ...parsed, options: checksumFile === undefined ? options : { ...options, checksum: undefined } },
     options: { ...libraryOptions(flags, { ...io, env }), ...attributes, checksumFile, overlays: overlay },
     warnings: ofSize.all.map(({ message }) => message),
   };
@@ -145,7 +141,6 @@ function normalSum(text: string): string {
   return sum === undefined ? text : `${sum.algorithm}:${sum.hex}`;
 }
 
-/** Takes every spelling of a number that the flag takes. */
 function seconds(text: string): number | undefined {
   const value = Number(text);
   return value >= 0 && value <= MAX_STALL_SECONDS ? value : undefined;

@@ -38,6 +38,8 @@ export interface ImportPlan {
   /** Runs the import, and reports its progress meanwhile. */
   readonly run: (running: Import) => Promise<Report>;
   readonly role?: Role | undefined;
+  /** The options that get no note if they have no effect. */
+  readonly unnoted?: readonly string[];
 }
 
 export interface Imported {
@@ -87,7 +89,7 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
     if (!isPiece || !(error instanceof FormatError) || isStrictRefusal(error)) throw error;
     throw amended(error, { remedy: JOIN_PIECES });
   });
-  const conversion = { source: pending, wrappers: report.wrappers, target: target.kind };
+  const conversion = { source: pending, wrappers: report.wrappers, target: target.kind, unnoted: plan.unnoted };
   call.warnings.settle();
   // The disks of an archive share its options, which are judged once.
   if (role?.followedBy !== "other disks") call.warnings.add(...unusedOptionNotes(options, conversion, call.access));

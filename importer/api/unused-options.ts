@@ -39,20 +39,19 @@ const RULES: readonly Rule[] = [
   [["direct", "preallocate"], "a target other than null:", ["to file", "to block-device"]],
 ];
 
-/** A worker has variables for these, and reports them with its other settings. */
-const WORKER_SETTINGS = ["service", "architecture", "thumbprint"];
-
 const ARCHIVES = ["tar", "zip", "7z"];
 
 interface Conversion {
   readonly source: PendingSource;
   readonly wrappers: readonly string[];
   readonly target: BaseTarget["kind"];
+  /** The options that get no note. */
+  readonly unnoted?: readonly string[] | undefined;
 }
 
 export function unusedOptionNotes(
   options: ConvertOptions,
-  { source, wrappers, target }: Conversion,
+  { source, wrappers, target, unnoted = [] }: Conversion,
   access?: Call["access"],
 ): Warning[] {
   const { overlays = [], checksumFile, service } = options;
@@ -70,7 +69,7 @@ export function unusedOptionNotes(
   ]);
   if (wrappers.some((name) => ARCHIVES.includes(name))) traits.add("archive");
   const isGiven = (key: Key): boolean => {
-    if (access !== undefined && WORKER_SETTINGS.includes(key)) return false;
+    if (unnoted.includes(key)) return false;
     const value = options[key] ?? false;
     return typeof value === "object" ? Object.keys(value).length > 0 : value !== false && value !== "off";
   };

@@ -12,7 +12,9 @@ import { STRICT_SUFFIX } from "./disk-warnings.ts";
 import { LAYER_SUFFIX } from "./layer-selector.ts";
 import { OVERLAYS_SUFFIX } from "./overlay-list.ts";
 import { quantityInBytes } from "./quantity.ts";
+import { readTruth } from "./setting-values.ts";
 import { settings, type SettingName } from "./settings.ts";
+import { readSharedOptions, SHARED_OPTIONS, type SharedOptions } from "./shared-options.ts";
 
 /** An extra HTTP header for the image request. Secret values are never logged. */
 export interface ExtraHeader {
@@ -32,7 +34,6 @@ export interface WorkerConfig {
   /** Value of the progress metric's label. */
   readonly ownerUid: string | undefined;
   readonly filesystemOverhead: number;
-  readonly insecureTls: boolean;
   readonly preallocation: boolean;
   /** Bypass the page cache if the target supports it. */
   readonly directIo: boolean;
@@ -54,22 +55,16 @@ export interface WorkerConfig {
   };
   /** Headers from the environment, then those from files, each in their original order. */
   readonly extraHeaders: readonly ExtraHeader[];
-  readonly checksum: string | undefined;
-  /** Unvalidated; the import checks it. */
-  readonly format: string | undefined;
-  readonly member: string | undefined;
   /** The paths of the overlay images to apply on top of the source image, as one string that is not yet validated. */
   readonly overlays: string | undefined;
   /** The annotations that select one layer of an OCI artifact, as JSON that is not yet validated. */
   readonly layer: string | undefined;
-  readonly architecture: string | undefined;
   readonly nodePull: boolean;
   readonly readyFile: string | undefined;
   readonly doneFile: string | undefined;
   readonly diskId: string | undefined;
   readonly uuid: string | undefined;
   readonly backingFile: string | undefined;
-  readonly thumbprint: string | undefined;
   readonly checkpoint: {
     readonly current: string | undefined;
     readonly previous: string | undefined;
@@ -77,27 +72,17 @@ export interface WorkerConfig {
   };
   /** The socket of an nbdkit that serves a VMware disk. */
   readonly nbdkitSocket: string | undefined;
-  /** The idle timeout of a connection. */
-  readonly stallMs: number;
-  readonly outageSeconds: number;
+  readonly options: SharedOptions;
 }
 
 /** The settings that a standalone worker also takes as arguments. Its command parses them, in either form. */
-export type ParsedSettings = {
-  readonly [
-    Name in
-      | "source"
-      | "endpoint"
-      | "imageSize"
-      | "format"
-      | "member"
-      | "checksum"
-      | "architecture"
-      | "thumbprint"
-      | "insecureTls"
-      | "outageSeconds"
-  ]?: WorkerConfig[Name] | undefined;
-} & { readonly snapshot?: string | undefined; readonly stallSeconds?: number | undefined };
+export interface ParsedSettings {
+  readonly source?: string | undefined;
+  readonly endpoint?: string | undefined;
+  readonly imageSize?: number | undefined;
+  readonly snapshot?: string | undefined;
+  readonly options?: SharedOptions;
+}
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -106,22 +91,6 @@ const SECRET_NAME = /auth|cookie|token|secret|key/i;
 
 export const EXTRA_HEADER_PREFIX = "IMPORTER_EXTRA_HEADER_";
 const DIRECT_IO = "TRYNONE";
-
-/** The values that Go's strconv.ParseBool accepts. */
-const TRUTHS: Readonly<Record<string, boolean>> = {
-  "1": true,
-  t: true,
-  T: true,
-  TRUE: true,
-  true: true,
-  True: true,
-  "0": false,
-  f: false,
-  F: false,
-  FALSE: false,
-  false: false,
-  False: false,
-};
 
 /**
  * @param env the process's environment, in its original order
@@ -156,7 +125,6 @@ export function readConfig(
     imageSize: parsed.imageSize ?? readSize(text("IMPORTER_IMAGE_SIZE")),
     ownerUid: given("OWNER_UID"),
     filesystemOverhead: readOverhead(text("FILESYSTEM_OVERHEAD")) ?? 0,
-    insecureTls: parsed.insecureTls ?? readTruth(text("INSECURE_TLS")) ?? false,
     preallocation: readPreallocation(env["PREALLOCATION" satisfies SettingName]),
     directIo: text("CACHE_MODE") === DIRECT_IO,
     unwrittenIsZero: readTruth(text("DECANT_UNWRITTEN_IS_ZERO")) ?? false,
@@ -173,33 +141,21 @@ export function readConfig(
       none: eitherCase("no_proxy"),
     }),
     extraHeaders: Object.freeze(readHeaders(env, secretHeaders)),
-    checksum: parsed.checksum ?? given("IMPORTER_CHECKSUM"),
-    format: parsed.format ?? given("DECANT_FORMAT")?.trim().toLowerCase(),
-    member: parsed.member ?? given("DECANT_MEMBER"),
     overlays,
     layer,
-    architecture: parsed.architecture ?? given("IMPORTER_REGISTRY_IMAGE_ARCHITECTURE"),
     nodePull: text("IMPORTER_PULL_METHOD") === "node",
     readyFile: given("IMPORTER_READY_FILE"),
     doneFile: given("IMPORTER_DONE_FILE"),
     diskId: given("IMPORTER_DISK_ID"),
     uuid: given("IMPORTER_UUID"),
     backingFile: given("IMPORTER_BACKING_FILE"),
-    thumbprint: parsed.thumbprint ?? given("IMPORTER_THUMBPRINT"),
     checkpoint: Object.freeze({
       current: parsed.snapshot ?? given("IMPORTER_CURRENT_CHECKPOINT"),
       previous: given("IMPORTER_PREVIOUS_CHECKPOINT"),
       final: given("IMPORTER_FINAL_CHECKPOINT"),
     }),
     nbdkitSocket: given("DECANT_NBDKIT_SOCKET"),
-    stallMs:
-      (parsed.stallSeconds ||
-        readSeconds(text("DECANT_STALL_SECONDS")) ||
-        Number(settings.DECANT_STALL_SECONDS.default)) * 1000,
-    outageSeconds:
-      parsed.outageSeconds ??
-      readSeconds(text("DECANT_OUTAGE_SECONDS")) ??
-      Number(settings.DECANT_OUTAGE_SECONDS.default),
+    options: Object.freeze(readSharedOptions(env, parsed.options)),
   };
   return Object.freeze(config);
 }
@@ -207,11 +163,9 @@ export function readConfig(
 /** The variables whose value `readConfig` does not understand, and replaces with the default. */
 export function malformedSettings(env: Environment): string[] {
   const readers: Partial<Record<SettingName, (text: string) => unknown>> = {
-    INSECURE_TLS: readTruth,
+    ...Object.fromEntries(SHARED_OPTIONS.map(({ variable, parse }) => [variable, parse])),
     DECANT_UNWRITTEN_IS_ZERO: readTruth,
     FILESYSTEM_OVERHEAD: readOverhead,
-    DECANT_STALL_SECONDS: (text) => readSeconds(text) || undefined,
-    DECANT_OUTAGE_SECONDS: readSeconds,
     CACHE_MODE: (text) => text === DIRECT_IO || undefined,
   };
   return Object.keys(env).filter((name) => {
@@ -291,15 +245,6 @@ function readPreallocation(text: string | undefined): boolean {
   throw new UsageError(
     text === undefined ? "PREALLOCATION is not set" : `PREALLOCATION "${text.slice(0, 100)}" is neither true nor false`,
   );
-}
-
-/** Returns undefined for a malformed value, or for more than one day. */
-function readSeconds(text: string): number | undefined {
-  return /^\d{1,5}(\.\d{1,3})?$/.test(text) && Number(text) <= 86_400 ? Number(text) : undefined;
-}
-
-export function readTruth(text: string): boolean | undefined {
-  return Object.hasOwn(TRUTHS, text) ? TRUTHS[text] : undefined;
 }
 
 export function readHeaders(env: Environment, secretHeaders: readonly string[]): ExtraHeader[] {

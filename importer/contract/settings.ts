@@ -1,6 +1,6 @@
 /**
- * Every variable that the worker reads, with its meaning and default. config.ts reads only these names, and the table
- * in docs/worker.md mirrors them.
+ * Every variable that the worker reads, with its meaning and default. The table in docs/worker.md mirrors them. A row
+ * only declares a variable: shared-options.ts or config.ts must parse it.
  */
 
 interface Setting {

@@ -80,6 +80,7 @@ export function reportableThroughput(value: unknown): Throughput | undefined {
     bytesFilled,
     seconds,
     bottleneck,
+    limitRate,
     pauseSeconds,
     cpuUse: given,
   } = (value ?? {}) as Readonly<Record<string, unknown>>;
@@ -92,6 +93,7 @@ export function reportableThroughput(value: unknown): Throughput | undefined {
     ...(isAmount(bytesFilled) && { bytesFilled }),
     seconds,
     ...(isBottleneck(bottleneck) && { bottleneck }),
+    ...(isAmount(limitRate) && { limitRate }),
     ...(isAmount(pauseSeconds) && { pauseSeconds }),
     ...(cpuUse && { cpuUse }),
   };

@@ -62,7 +62,7 @@ export function requireEndpoint({ endpoint }: WorkerConfig): string {
  * Returns undefined if no checksum is configured.
  * @throws UsageError
  */
-export function requireChecksum({ checksum }: WorkerConfig): Checksum | undefined {
+export function requireChecksum({ options: { checksum } }: WorkerConfig): Checksum | undefined {
   if (checksum === undefined) return undefined;
   const parsed = checksumOrRefusal(checksum);
   if (!(parsed instanceof UsageError)) return parsed;

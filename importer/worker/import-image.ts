@@ -6,6 +6,7 @@ import { unpacksArchive } from "../contract/config.ts";
 import { consequences, errorCode } from "../contract/outcome.ts";
 import type { PendingSource } from "../api/call.ts";
 import { importSource, type Imported, type Policy } from "../api/import-source.ts";
+import { SHARED_OPTIONS } from "../contract/shared-options.ts";
 import type { Throughput } from "../contract/throughput.ts";
 import { plainText } from "../network/redact.ts";
 import { importOf, type Import } from "../processor/overlays/chain-import.ts";
@@ -51,6 +52,7 @@ export async function importInto(
     ...request,
     targetName: diskPath(volume.kind, paths, config),
     openTarget,
+    unnoted: unnotedOptions(settings),
     // A registry starts to write the copy as it is opened, which needs the target's lock.
     opensTargetFirst: request.options.resume === true,
     saving: {
@@ -76,6 +78,14 @@ export async function importInto(
   logRest();
   logReport(imported, settings);
   return { ...imported, throughput };
+}
+
+/** A note names a flag, so a variable gets none, except for the member. unused-settings.ts reports the first three in either form. */
+function unnotedOptions({ args }: Worker): string[] {
+  const ofVariables = SHARED_OPTIONS.map(({ option }) => option).filter(
+    (option) => option !== "member" && args?.options[option] === undefined,
+  );
+  return ["service", "architecture", "thumbprint", ...ofVariables];
 }
 
 /** Whether the worker removes its unfinished disk, because no retry can succeed. */

@@ -4,7 +4,8 @@
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
-import { readTruth, unpacksArchive, type WorkerConfig } from "../contract/config.ts";
+import { unpacksArchive, type WorkerConfig } from "../contract/config.ts";
+import { readTruth } from "../contract/setting-values.ts";
 import { requireSource, SOURCE_KINDS } from "../contract/validate-config.ts";
 import { UsageError } from "../errors.ts";
 import { sourceTypeOf, type SourceTypeName } from "../sources/registry.ts";
@@ -12,16 +13,19 @@ import type { Mode } from "./modes/mode.ts";
 import { readSourceConfig } from "./source/source-secret.ts";
 import type { Worker, WorkerArguments } from "./worker.ts";
 
-export type WorkerRequest = WorkerConfig & Pick<WorkerArguments, "options">;
+export interface WorkerRequest extends WorkerConfig {
+  readonly options: WorkerConfig["options"] & Omit<WorkerArguments["options"], keyof WorkerConfig["options"]>;
+}
 
 /** @throws UsageError, SourceError SOURCE_DENIED */
 export function readRequest(worker: Worker): WorkerRequest {
   const { mode, args } = worker;
   const env = mode.withDefaults?.(worker.env, args?.settings) ?? worker.env;
   // A tenant gets no option that reads local files, such as `follow`, and no login from a netrc file in the container.
-  const options = mode.trustsInput ? { ...args?.options } : { env: { ...env, NETRC: "" } };
+  const flags = mode.trustsInput ? args?.options : { env: { ...env, NETRC: "" } };
   const strictness = isStrict(env["DECANT_STRICT"]) && { strict: true };
-  return { ...readSourceConfig({ ...worker, env }), options: { ...options, ...strictness } };
+  const config = readSourceConfig({ ...worker, env });
+  return { ...config, options: { ...flags, ...config.options, ...strictness } };
 }
 
 /** A mistyped value is refused, since it would otherwise let a disk with warnings pass. @throws UsageError */

@@ -14,8 +14,8 @@ export interface WorkerArguments {
   readonly settings: ParsedSettings;
   /** By variable, how the user gave each of `settings`: as a flag, or as that variable. */
   readonly givenAs: ReadonlyMap<string, string>;
-  /** The other flags, as options of `convert`. */
-  readonly options: Omit<ConvertOptions, "format" | "checksum" | "member" | "architecture">;
+  /** The flags, as options of `convert`. Those in `settings.options` take precedence. */
+  readonly options: ConvertOptions;
   readonly secrets: readonly string[];
 }
 

@@ -62,7 +62,11 @@ const RULES: readonly Rule[] = [
     "DECANT_SECRET_DIR to be unset",
     (run) => run.secretDir === undefined,
   ],
-  [["IMPORTER_CERT_DIR"], "a server whose certificate is verified", (run) => hasServer(run) && !run.insecureTls],
+  [
+    ["IMPORTER_CERT_DIR"],
+    "a server whose certificate is verified",
+    (run) => hasServer(run) && run.options.insecure !== true,
+  ],
   [
     ["IMPORTER_CERT_DIR"],
     "certificates in PEM or DER format",

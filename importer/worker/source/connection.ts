@@ -1,45 +1,50 @@
 /**
- * Translates the worker's configuration into HTTP client options, and checks that the certificate directories exist.
+ * The HTTP settings that only a worker has: CDI's variables for proxies, CAs, logins and headers.
  */
 import fs from "node:fs";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { UsageError } from "../../errors.ts";
 import type { TrustSettings } from "../../network/tls-trust.ts";
 import type { Credentials } from "../../http/request/authorization.ts";
-import { defaultHttpOptions, type HttpOptions } from "../../http/http-options.ts";
-import { outagePolicy } from "../../http/timing/outage.ts";
+import type { HttpOptions } from "../../http/http-options.ts";
 
 /** CDI's user agent, because server and proxy rules match on it. */
 const WORKER_USER_AGENT = "cdi-golang-importer";
 
+/** What a worker knows beyond the library's options. */
+export interface WorkerConnection extends Pick<
+  HttpOptions,
+  "proxies" | "userAgent" | "tunnelUserAgent" | "auth" | "headers" | "allowsDowngrade" | "firstLength"
+> {
+  readonly trust: Pick<TrustSettings, "files" | "folders">;
+}
+
 /** @throws UsageError if the configured certificate directory does not exist */
-export function connectionOf(config: WorkerConfig): HttpOptions {
+export function connectionOf(config: WorkerConfig): WorkerConnection {
   return {
-    ...defaultHttpOptions,
     trust: trustOf(config),
     proxies: { http: config.proxy.http, https: config.proxy.https, except: config.proxy.none ?? "" },
     userAgent: WORKER_USER_AGENT,
     auth: basicAuth(config),
     headers: config.extraHeaders.map(({ name, value }) => [name, value] as const),
-    stallMs: config.stallMs,
-    outage: outagePolicy(config.outageSeconds),
     // A redirect from HTTPS to plain HTTP is allowed only if a checksum verifies the data.
-    allowsDowngrade: config.checksum !== undefined,
+    allowsDowngrade: config.options.checksum !== undefined,
   };
 }
 
-/** Adds what a standalone worker's options say to what its variables say. */
-export function mergeHttp(own: HttpOptions, given: HttpOptions): HttpOptions {
-  const { clientCertificate, rateLimit, revalidates, headers } = given;
-  const { files = [], folders } = given.trust;
+/** @param given what the library has made of its options */
+export function withConnection(given: HttpOptions, own: WorkerConnection): HttpOptions {
+  const { trust, headers } = given;
   const isGiven = ([name]: readonly string[]): boolean =>
     headers.some(([one]) => one.toLowerCase() === name?.toLowerCase());
   return {
+    ...given,
     ...own,
-    clientCertificate,
-    rateLimit,
-    revalidates,
-    trust: { ...own.trust, files: [...(own.trust.files ?? []), ...files], folders: [...own.trust.folders, ...folders] },
+    trust: {
+      ...trust,
+      files: [...(own.trust.files ?? []), ...(trust.files ?? [])],
+      folders: [...own.trust.folders, ...trust.folders],
+    },
     auth: own.auth ?? given.auth,
     headers: [...own.headers.filter((header) => !isGiven(header)), ...headers],
     allowsDowngrade: own.allowsDowngrade || given.allowsDowngrade,
@@ -53,19 +58,15 @@ function basicAuth({ accessKey, secretKey }: WorkerConfig): Credentials | undefi
 }
 
 /** The proxy's certificate directory is optional: it is mounted only if there are certificates. */
-function trustOf(config: WorkerConfig): TrustSettings {
-  const { certDir, proxyCertDir, insecureTls } = config;
-  if (certDir !== undefined && !insecureTls && !fs.existsSync(certDir)) {
+function trustOf(config: WorkerConfig): WorkerConnection["trust"] {
+  const { certDir, proxyCertDir, options } = config;
+  if (certDir !== undefined && options.insecure !== true && !fs.existsSync(certDir)) {
     throw new UsageError(`the certificate directory ${certDir} does not exist`, {
       remedy: "Mount it, or unset IMPORTER_CERT_DIR.",
     });
   }
   const own = ownCertificates(config);
-  return {
-    ...own,
-    folders: [...(fs.existsSync(proxyCertDir) ? [proxyCertDir] : []), ...own.folders],
-    insecure: insecureTls,
-  };
+  return { ...own, folders: [...(fs.existsSync(proxyCertDir) ? [proxyCertDir] : []), ...own.folders] };
 }
 
 /** Like --cacert, IMPORTER_CERT_DIR may name one file. */

@@ -1,13 +1,14 @@
 /**
  * Gets the PVC labels of the disk's container image. They are optional, so a failure does not fail the import.
  */
+import { httpOptionsOf } from "../../api/connection.ts";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { labelsFromEnvironment, type ImageLabels } from "../../contract/labels.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import type { Source } from "../../sources/source.ts";
 import { orInterrupted } from "../../system/or-interrupted.ts";
 import type { Log } from "../log.ts";
-import { connectionOf } from "./connection.ts";
+import { connectionOf, withConnection } from "./connection.ts";
 import { readImageLabels } from "./image-info.ts";
 
 /**
@@ -20,7 +21,7 @@ const LABELS_STALL_MS = 5000;
 export function labelReader({ environment }: Source, config: WorkerConfig): (() => Promise<ImageLabels>) | undefined {
   if (environment !== undefined) return () => Promise.resolve(labelsFromEnvironment(environment));
   if (config.source !== "http" || !config.nodePull) return undefined;
-  return () => nodePullLabels(config.endpoint, connectionOf(config));
+  return () => nodePullLabels(config.endpoint, withConnection(httpOptionsOf(config.options, {}), connectionOf(config)));
 }
 
 async function nodePullLabels(endpoint: string, http: HttpOptions): Promise<ImageLabels> {

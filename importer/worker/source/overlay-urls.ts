@@ -11,7 +11,7 @@ import { MAX_OVERLAY_LIST_LENGTH, MAX_OVERLAYS } from "../../contract/overlay-li
 import { UsageError } from "../../errors.ts";
 import { encodeKey, splitUrl } from "../../sources/object-path.ts";
 
-type Settings = Pick<WorkerConfig, "source" | "endpoint" | "overlays" | "checksum" | "contentType" | "nodePull">;
+type Settings = Pick<WorkerConfig, "source" | "endpoint" | "overlays" | "options" | "contentType" | "nodePull">;
 
 interface Location {
   /** Scheme and authority. */
@@ -30,7 +30,7 @@ export function overlayUrls(config: Settings): string[] {
   if (overlays === undefined) return [];
   if (!["http", "s3", "gcs"].includes(source) || config.nodePull || unpacksArchive(config))
     throw refusal("needs a disk image from HTTP, S3 or GCS");
-  if (config.checksum !== undefined) throw refusal("excludes a checksum, which would cover only the base");
+  if (config.options.checksum !== undefined) throw refusal("excludes a checksum, which would cover only the base");
   if (Buffer.byteLength(overlays) > MAX_OVERLAY_LIST_LENGTH)
     throw refusal(`is longer than ${MAX_OVERLAY_LIST_LENGTH} bytes`);
   const paths = overlays.split(/[\s,]+/).filter((path) => path !== "");

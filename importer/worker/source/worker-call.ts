@@ -14,14 +14,12 @@ import { allowsNodeIdentity, type WorkerConfig } from "../../contract/config.ts"
 import { requireChecksum, requireEndpoint } from "../../contract/validate-config.ts";
 import { parseLayerSelector } from "../../contract/layer-selector.ts";
 import { UsageError } from "../../errors.ts";
-import type { HttpOptions } from "../../http/http-options.ts";
-import { isReconnecting } from "../../http/timing/outage.ts";
 import { URL_KINDS, type SourceOptions, type SourceTypeName } from "../../sources/registry.ts";
 import type { OpenS3Options } from "../../sources/s3/s3.ts";
 import type { Resources } from "../../system/resources.ts";
 import type { Log } from "../log.ts";
 import type { Worker } from "../worker.ts";
-import { connectionOf, mergeHttp } from "./connection.ts";
+import { connectionOf, withConnection, type WorkerConnection } from "./connection.ts";
 import { overlayUrls } from "./overlay-urls.ts";
 import { endpointOfDisk } from "./ready-file.ts";
 import type { WorkerRequest } from "../request.ts";
@@ -62,7 +60,6 @@ export function workerCall(worker: Worker, config: WorkerRequest, use: SourceUse
   const options = { ...importOptions(worker, config), overlays: config.options.overlays ?? overlays };
   const connection = { ...connectionOf(config), firstLength };
   const source = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
-  logOutages(connection, worker.log);
   const configured = [source, ...overlays];
   const images = [source, ...options.overlays.map(String)];
   const access: SourceAccess = {
@@ -72,32 +69,24 @@ export function workerCall(worker: Worker, config: WorkerRequest, use: SourceUse
     optionsFor(name, type, given) {
       onOpen?.(name === source);
       if (!configured.includes(name) && isOtherServer(name, images))
-        return { ...given, http: mergeHttp({ ...connection, auth: undefined, headers: [] }, given.http) };
-      const http = mergeHttp(httpOptionsFor(type, connection), given.http);
+        return { ...given, http: withConnection(given.http, { ...connection, auth: undefined, headers: [] }) };
+      const http = withConnection(given.http, connectionFor(type, connection));
       return { ...given, ...serviceOptions(worker, config, given), http };
     },
   };
   const call = new Call(options, CONVERT_RULES, resources, new Warnings(worker.mode.audience), targetName, access);
+  logOutages(call, worker.log);
   return { source, options, call };
 }
 
 /** The options that decide which disk is read, and how it is checked. @throws UsageError */
 export function importOptions({ signal }: Worker, config: WorkerRequest): ConvertOptions {
   requireChecksum(config);
-  const { checksum, member, architecture } = config;
   const service = URL_KINDS.find((kind) => kind === config.source && /^https?:/i.test(config.endpoint));
-  return {
-    ...config.options,
-    checksum,
-    format: namedFormat(config),
-    member,
-    architecture,
-    service,
-    signal,
-  };
+  return { ...config.options, format: namedFormat(config.options.format), service, signal };
 }
 
-function namedFormat({ format }: WorkerConfig): ConvertOptions["format"] {
+function namedFormat(format: string | undefined): ConvertOptions["format"] {
   const names = diskFormats.map(({ name }) => name);
   const known = names.find((name) => name === format);
   if (format === undefined || known !== undefined) return known;
@@ -110,15 +99,15 @@ function namedFormat({ format }: WorkerConfig): ConvertOptions["format"] {
  * Periodically logs that the source's server is unavailable or being waited for. It polls the shared `outage` state,
  * because the requests are made in other threads.
  */
-function logOutages({ outage }: HttpOptions, log: Log): void {
+function logOutages(call: Call, log: Log): void {
   const check = (): void => {
-    if (isReconnecting(outage)) log.warn("the server is unavailable; retrying");
-    else if (outage?.waitingFor !== undefined) log.info("waiting", { for: outage.waitingFor });
+    if (call.isReconnecting) log.warn("the server is unavailable; retrying");
+    else if (call.waitingFor !== undefined) log.info("waiting", { for: call.waitingFor });
   };
   setInterval(check, OUTAGE_LOG_INTERVAL_MS).unref();
 }
 
-function httpOptionsFor(kind: SourceTypeName, http: HttpOptions): HttpOptions {
+function connectionFor(kind: SourceTypeName, http: WorkerConnection): WorkerConnection {
   if (kind === "http") return http;
   // The user's extra HTTP headers are meant only for an http source, so other kinds of source do not send them.
   return { ...http, headers: [], tunnelUserAgent: kind === "registry" ? REGISTRY_TUNNEL_USER_AGENT : undefined };
@@ -129,7 +118,8 @@ function serviceOptions(
   config: WorkerConfig,
   given: SourceOptions,
 ): Partial<SourceOptions> {
-  const { accessKey, secretKey, checkpoint, thumbprint, uuid = "", backingFile = "", diskId = "" } = config;
+  const { accessKey, secretKey, checkpoint, uuid = "", backingFile = "", diskId = "" } = config;
+  const { member = config.backingFile, thumbprint } = config.options;
   const usesNode = allowsNodeIdentity(env);
   const anonymousRemedy = mode.hidesNodeIdentity && !usesNode ? NO_NODE_IDENTITY : undefined;
   const credentials = awsKeys(config);
@@ -147,12 +137,11 @@ function serviceOptions(
       ...given.registry,
       pullSecret: secretKey,
       layer: config.layer === undefined ? undefined : parseLayerSelector(config.layer),
-      insecure: config.insecureTls,
       decoding: engine,
     },
     imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, checkpoint },
     ...(mode.trustsInput && /^vi:/i.test(config.endpoint)
-      ? { vsphere: { member: config.member ?? config.backingFile, snapshot: checkpoint.current, thumbprint } }
+      ? { vsphere: { member, snapshot: checkpoint.current, thumbprint } }
       : { vddk: { uuid, backingFile, thumbprint, checkpoint, socket: config.nbdkitSocket } }),
   };
 }

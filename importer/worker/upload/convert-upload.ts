@@ -40,14 +40,11 @@ export type Uploaded = Report & { readonly warnings: readonly Warning[] };
 export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<Uploaded> {
   const { paths, log } = worker;
   const base = readRequest(worker);
-  const { checksum, format = base.format, member = base.member } = request;
+  const { checksum, format = base.options.format, member = base.options.member } = request;
   const strict = base.options.strict === true || isStrict(request.strict);
   const config = {
     ...base,
-    options: { ...base.options, strict },
-    format,
-    member,
-    checksum: checksum && withAlgorithm(checksum),
+    options: { ...base.options, strict, format, member, checksum: checksum && withAlgorithm(checksum) },
   };
   const kind = volumeKind(paths);
   const options = importOptions(worker, config);

@@ -7,6 +7,7 @@ import { diskWarningsOf, type ShownWarning } from "../../contract/disk-warnings.
 import type { UploadState } from "../../contract/transfer.ts";
 import type { Worker } from "../worker.ts";
 import { SourceError, TargetError } from "../../errors.ts";
+import { httpOptionsOf } from "../../api/connection.ts";
 import { readConfig } from "../../contract/config.ts";
 import { ScratchLacking, convertUpload, type UploadRequest, type Uploaded } from "./convert-upload.ts";
 import { archiveAdvice, sizeToRequest } from "../../contract/failure-text.ts";
@@ -110,7 +111,7 @@ export class UploadSlot {
     previous?.feed.fail(new SourceError("SOURCE_TRUNCATED", "the upload was replaced by a new one"));
 
     const { env, log, paths } = this.#worker;
-    const feed = new UploadFeed(readConfig(env).stallMs);
+    const feed = new UploadFeed(httpOptionsOf(readConfig(env).options, {}).stallMs);
     const convert = async (): Promise<HttpError | undefined> => {
       await previous?.outcome;
       log.info("upload started", { length: request.length, resumable: id !== undefined });

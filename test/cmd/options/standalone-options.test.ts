@@ -17,17 +17,23 @@ describe("standaloneOptions", () => {
   for (const [args, variable, same, other, expected] of [
     [["/a"], "IMPORTER_ENDPOINT", "file:///a", "/b", { endpoint: "/a" }],
     [["--size", "16Mi"], "IMPORTER_IMAGE_SIZE", "16MiB", "16M", { imageSize: 16_777_216 }],
-    [["--checksum", `md5:${MD5}`], "IMPORTER_CHECKSUM", MD5.toUpperCase(), "b".repeat(32), { checksum: `md5:${MD5}` }],
-    [["-f", "vpc"], "DECANT_FORMAT", "vhd", "raw", { format: "vpc" }],
-    [["--insecure"], "INSECURE_TLS", "1", "false", { insecureTls: true }],
-    [["--outage-timeout=0"], "DECANT_OUTAGE_SECONDS", "0.0", "1", { outageSeconds: 0 }],
-    [["--stall-timeout=100"], "DECANT_STALL_SECONDS", "1e2", "5m", { stallMs: 100_000 }],
-    [["--outage-timeout=1.2345"], "DECANT_OUTAGE_SECONDS", "1.2345", "1", { outageSeconds: 1.2345 }],
+    [
+      ["--checksum", `md5:${MD5}`],
+      "IMPORTER_CHECKSUM",
+      MD5.toUpperCase(),
+      "b".repeat(32),
+      { options: { checksum: `md5:${MD5}` } },
+    ],
+    [["-f", "vpc"], "DECANT_FORMAT", "vhd", "raw", { options: { format: "vpc" } }],
+    [["--insecure"], "INSECURE_TLS", "1", "false", { options: { insecure: true } }],
+    [["--outage-timeout=0"], "DECANT_OUTAGE_SECONDS", "0.0", "1", { options: { outageTimeout: 0 } }],
+    [["--stall-timeout=100"], "DECANT_STALL_SECONDS", "1e2", "5m", { options: { stallTimeout: 100 } }],
+    [["--outage-timeout=1.2345"], "DECANT_OUTAGE_SECONDS", "1.2345", "1", { options: { outageTimeout: 1.2345 } }],
     [["--source=s3"], "IMPORTER_SOURCE", "s3", "gcs", { source: "s3" }],
-    [["--member=a"], "DECANT_MEMBER", "a", "b", { member: "a" }],
+    [["--member=a"], "DECANT_MEMBER", "a", "b", { options: { member: "a" } }],
     [["--snapshot=a"], "IMPORTER_CURRENT_CHECKPOINT", "a", "b", { checkpoint: { current: "a" } }],
-    [["--thumbprint=a"], "IMPORTER_THUMBPRINT", "a", "b", { thumbprint: "a" }],
-    [["--architecture=a"], "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", "a", "b", { architecture: "a" }],
+    [["--thumbprint=a"], "IMPORTER_THUMBPRINT", "a", "b", { options: { thumbprint: "a" } }],
+    [["--architecture=a"], "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", "a", "b", { options: { architecture: "a" } }],
   ] as const) {
     it(`takes ${variable} in either way or in both, unless they differ`, () => {
       const env = { [variable]: `${same}\n` };

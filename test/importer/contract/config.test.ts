@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { defined } from "../../../controller/api/defined.ts";
+import { httpOptionsOf } from "../../../importer/api/connection.ts";
 import {
   hasOwnController,
   readConfig,
@@ -20,6 +22,10 @@ function read(env: Environment = {}, secretHeaders: readonly string[] = []): Wor
   return readConfig({ PREALLOCATION: "false", ...env }, secretHeaders);
 }
 
+function withSetOptions(config) {
+  return { ...config, options: defined(config.options) };
+}
+
 function usageErrorOf(work: () => unknown): string {
   try {
     work();
@@ -33,14 +39,13 @@ function usageErrorOf(work: () => unknown): string {
 describe("readConfig", () => {
   it("has a default for everything except PREALLOCATION", () => {
     const nothing = undefined;
-    assert.deepEqual(read(), {
+    assert.deepEqual(withSetOptions(read()), {
       source: "",
       endpoint: "",
       contentType: "",
       imageSize: nothing,
       ownerUid: nothing,
       filesystemOverhead: 0,
-      insecureTls: false,
       preallocation: false,
       directIo: false,
       unwrittenIsZero: false,
@@ -53,23 +58,17 @@ describe("readConfig", () => {
       proxyCertDir: "/proxycerts/",
       proxy: { http: nothing, https: nothing, none: nothing },
       extraHeaders: [],
-      checksum: nothing,
-      format: nothing,
-      member: nothing,
       layer: nothing,
       overlays: nothing,
-      architecture: nothing,
       nodePull: false,
       readyFile: nothing,
       doneFile: nothing,
       diskId: nothing,
       uuid: nothing,
       backingFile: nothing,
-      thumbprint: nothing,
       checkpoint: { current: nothing, previous: nothing, final: nothing },
       nbdkitSocket: undefined,
-      stallMs: 60_000,
-      outageSeconds: 300,
+      options: {},
     });
   });
 
@@ -120,14 +119,13 @@ describe("readConfig", () => {
       },
       ["X-Secret: s"],
     );
-    assert.deepEqual(config, {
+    assert.deepEqual(withSetOptions(config), {
       source: "http",
       endpoint: "https://host/disk.img",
       contentType: "kubevirt",
       imageSize: 2 ** 30,
       ownerUid: "uid",
       filesystemOverhead: 0.06,
-      insecureTls: true,
       preallocation: true,
       directIo: true,
       unwrittenIsZero: true,
@@ -143,23 +141,26 @@ describe("readConfig", () => {
         { name: "X-Kind", value: "disk", secret: false },
         { name: "X-Secret", value: "s", secret: true },
       ],
-      checksum: "md5:00",
-      format: "raw",
-      member: "a.img",
       layer: '{"a":"b"}',
       overlays: "mon.qcow2",
-      architecture: "arm64",
       nodePull: true,
       readyFile: "/shared/ready",
       doneFile: "/shared/done",
       diskId: "disk",
       uuid: "machine",
       backingFile: "[store] disk.vmdk",
-      thumbprint: "AA:BB",
       checkpoint: { current: "now", previous: "before", final: "true" },
       nbdkitSocket: "/nbd/vddk.sock",
-      stallMs: 12_500,
-      outageSeconds: 0,
+      options: {
+        format: "raw",
+        member: "a.img",
+        checksum: "md5:00",
+        architecture: "arm64",
+        thumbprint: "AA:BB",
+        insecure: true,
+        stallTimeout: 12.5,
+        outageTimeout: 0,
+      },
     });
   });
 
@@ -174,7 +175,8 @@ describe("readConfig", () => {
       ["1e3", 60_000],
       ["soon", 60_000],
     ] as const;
-    for (const [text, ms] of rows) assert.equal(read({ DECANT_STALL_SECONDS: text }).stallMs, ms, text);
+    for (const [text, ms] of rows)
+      assert.equal(httpOptionsOf(read({ DECANT_STALL_SECONDS: text }).options, {}).stallMs, ms, text);
   });
 
   it("treats an empty variable as unset, and rejects an empty or missing PREALLOCATION", () => {
@@ -195,8 +197,8 @@ describe("readConfig", () => {
       [false, ["0", "f", "F", "FALSE", "false", "False"]],
     ] as const) {
       for (const word of words) {
-        const { preallocation, insecureTls } = read({ PREALLOCATION: word, INSECURE_TLS: word });
-        assert.deepEqual([preallocation, insecureTls], [expected, expected], word);
+        const { preallocation, options } = read({ PREALLOCATION: word, INSECURE_TLS: word });
+        assert.deepEqual([preallocation, options.insecure], [expected, expected], word);
       }
     }
     for (const word of ["maybe", "yes", "no", "on", "tRUE", " true", "true ", "2", "constructor"]) {
@@ -204,7 +206,7 @@ describe("readConfig", () => {
         usageErrorOf(() => read({ PREALLOCATION: word })),
         /^PREALLOCATION "/,
       );
-      assert.equal(read({ INSECURE_TLS: word }).insecureTls, false, word);
+      assert.equal(httpOptionsOf(read({ INSECURE_TLS: word }).options, {}).trust.insecure, false, word);
     }
   });
 

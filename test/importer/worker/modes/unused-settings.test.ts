@@ -5,7 +5,8 @@ import { unusedSettings } from "../../../../importer/worker/modes/unused-setting
 
 function warningsOf(more, volume = "filesystem", resume = false) {
   const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: "https://host.test/", PREALLOCATION: "false", ...more };
-  return unusedSettings({ env }, { ...readConfig(env), volume, options: { resume } });
+  const config = readConfig(env);
+  return unusedSettings({ env }, { ...config, volume, options: { ...config.options, resume } });
 }
 
 describe("unusedSettings", () => {

@@ -2,23 +2,25 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { httpOptionsOf } from "../../../../importer/api/connection.ts";
 import { readConfig, type Environment } from "../../../../importer/contract/config.ts";
 import { UsageError } from "../../../../importer/errors.ts";
 import type { HttpOptions } from "../../../../importer/http/http-options.ts";
 import { outagePolicy } from "../../../../importer/http/timing/outage.ts";
-import { connectionOf } from "../../../../importer/worker/source/connection.ts";
+import { connectionOf, withConnection } from "../../../../importer/worker/source/connection.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 
 function connection(env: Environment, secretHeaders: readonly string[] = []): HttpOptions {
-  return connectionOf(
-    readConfig({ PREALLOCATION: "false", IMPORTER_PROXY_CERT_DIR: "/nowhere", ...env }, secretHeaders),
-  );
+  const config = readConfig({ PREALLOCATION: "false", IMPORTER_PROXY_CERT_DIR: "/nowhere", ...env }, secretHeaders);
+  return withConnection(httpOptionsOf(config.options, {}), connectionOf(config));
 }
 
 describe("connectionOf", () => {
   it("defaults to no proxy, no credentials and CDI's User-Agent", () => {
     assert.deepEqual(connection({}), {
-      trust: { folders: [], insecure: false },
+      trust: { files: [], folders: [], insecure: false },
+      clientCertificate: undefined,
+      rateLimit: undefined,
       proxies: { http: undefined, https: undefined, except: "" },
       userAgent: "cdi-golang-importer",
       auth: undefined,
@@ -42,7 +44,9 @@ describe("connectionOf", () => {
       DECANT_STALL_SECONDS: "5",
     };
     assert.deepEqual(connection(env, ["B: 2"]), {
-      trust: { folders: [], insecure: true },
+      trust: { files: [], folders: [], insecure: true },
+      clientCertificate: undefined,
+      rateLimit: undefined,
       proxies: { http: "http://one", https: "http://two", except: "host" },
       userAgent: "cdi-golang-importer",
       auth: { kind: "basic", user: "user", password: "word" },

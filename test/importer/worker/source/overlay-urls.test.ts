@@ -14,7 +14,7 @@ function urls(source: string, endpoint: string, overlays: string, more = {}): st
     source,
     endpoint,
     overlays,
-    checksum: undefined,
+    options: {},
     contentType: "kubevirt",
     nodePull: false,
     ...more,
@@ -69,7 +69,7 @@ describe("overlayUrls", () => {
     assert.throws(() => urls("http", at, "a".repeat(MAX_OVERLAY_LIST_LENGTH + 1)), /longer than/);
     for (const more of [{ source: "registry" }, { source: "none" }, { nodePull: true }, { contentType: "archive" }])
       assert.throws(() => urls("http", at, "a", more), /needs a disk image from HTTP, S3 or GCS/);
-    assert.throws(() => urls("http", at, "a", { checksum: "md5:0" }), /excludes a checksum/);
+    assert.throws(() => urls("http", at, "a", { options: { checksum: "md5:0" } }), /excludes a checksum/);
   });
 
   it("requests only the source's server and bucket, whatever the path", () => {

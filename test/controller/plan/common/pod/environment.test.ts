@@ -115,14 +115,13 @@ describe("the environment of a worker", () => {
       imageSize: 2 ** 30,
       ownerUid: "dv-uid",
       filesystemOverhead: 0.1,
-      insecureTls: true,
       preallocation: true,
       directIo: true,
       accessKey: "user",
       secretKey: "$ecret",
       googleCredentials: undefined,
       certDir: "/certs",
-      checksum: `sha256:${"a".repeat(64)}`,
+      options: { ...config.options, insecure: true, checksum: `sha256:${"a".repeat(64)}` },
       proxy: { http: "http://proxy:3128", https: "http://proxy:3129", none: "*.local" },
       nodePull: false,
     });
@@ -157,7 +156,8 @@ describe("the environment of a worker", () => {
         },
       }),
     );
-    const { source, endpoint, nodePull, readyFile, doneFile, architecture } = config;
+    const { source, endpoint, nodePull, readyFile, doneFile } = config;
+    const { architecture } = config.options;
     assert.deepEqual(
       { source, endpoint, nodePull, readyFile, doneFile, architecture },
       {
@@ -186,7 +186,8 @@ describe("the environment of a worker", () => {
         },
       }),
     );
-    const { diskId, uuid, backingFile, thumbprint, checkpoint } = config;
+    const { diskId, uuid, backingFile, checkpoint } = config;
+    const { thumbprint } = config.options;
     assert.deepEqual(
       { diskId, uuid, backingFile, thumbprint, checkpoint },
       {
@@ -235,7 +236,7 @@ describe("the environment of a worker", () => {
         },
       });
       const cluster = facts({ config: cdiConfig({ insecureRegistries: ["listed.example:5000"] }) });
-      assert.equal(configOf(of, cluster).insecureTls, expected);
+      assert.equal(configOf(of, cluster).options.insecure, expected);
     });
   }
 });

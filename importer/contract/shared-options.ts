@@ -1,0 +1,44 @@
+/**
+ * The worker's variables that stand for an option of the library. Each is parsed straight into that option, and a
+ * standalone worker takes the option's flag as its other form.
+ *
+ * A tenant can set these through a DataVolume, so none may name a local file.
+ */
+import { readSeconds, readTruth } from "./setting-values.ts";
+import type { SettingName } from "./settings.ts";
+
+interface SharedOption {
+  readonly option: string;
+  readonly variable: SettingName;
+  /** Gets a text that is not empty. Returns undefined if it is malformed, which leaves the library's default. */
+  readonly parse: (text: string) => unknown;
+}
+
+export const SHARED_OPTIONS = [
+  // The import refuses an unknown format or a malformed checksum, because a default could give a wrong disk.
+  { option: "format", variable: "DECANT_FORMAT", parse: (text) => text.trim().toLowerCase() },
+  { option: "member", variable: "DECANT_MEMBER", parse: String },
+  { option: "checksum", variable: "IMPORTER_CHECKSUM", parse: String },
+  { option: "architecture", variable: "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", parse: String },
+  { option: "thumbprint", variable: "IMPORTER_THUMBPRINT", parse: String },
+  { option: "insecure", variable: "INSECURE_TLS", parse: readTruth },
+  { option: "stallTimeout", variable: "DECANT_STALL_SECONDS", parse: (text) => readSeconds(text) || undefined },
+  { option: "outageTimeout", variable: "DECANT_OUTAGE_SECONDS", parse: readSeconds },
+] as const satisfies readonly SharedOption[];
+
+export type SharedOptions = {
+  readonly [Row in (typeof SHARED_OPTIONS)[number] as Row["option"]]?: ReturnType<Row["parse"]> | undefined;
+};
+
+/** @param parsed takes the place of the variables */
+export function readSharedOptions(
+  env: Readonly<Record<string, string | undefined>>,
+  parsed: SharedOptions = {},
+): SharedOptions {
+  return Object.fromEntries(
+    SHARED_OPTIONS.map(({ option, variable, parse }) => [
+      option,
+      parsed[option] ?? (env[variable] ? parse(env[variable]) : undefined),
+    ]),
+  );
+}
