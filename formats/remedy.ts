@@ -46,7 +46,7 @@ export function convertWith({ command }: Choice): Remedy {
   return ["decant convert ", { upload: command ?? "" }];
 }
 
-/** Builds a remedy from a template: advise`Raise ${PARSER_OPTION.stallTimeout}.` */
+/** Builds a remedy from a template: advise`Raise ${PARSER_OPTION.memoryLimit}.` */
 export function advise(texts: TemplateStringsArray, ...parts: readonly Remedy[]): Remedy {
   return texts.flatMap((text, at) => [text, parts[at] ?? ""]);
 }

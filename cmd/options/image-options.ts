@@ -14,7 +14,7 @@ import { CommonOption } from "./short-help.ts";
 export function addChoiceOptions(command: Command): Command {
   return command
     .addOption(formatOption())
-    .addOption(memberOption())
+    .addOption(memberOption(", or a vi:// VM's disk by label or file"))
     .addOption(configurationOption())
     .addOption(snapshotOption());
 }
@@ -61,11 +61,11 @@ export function parseFormat(given: string): string {
   throw new InvalidArgumentError(`Allowed choices are ${FORMATS.join(", ")}.`);
 }
 
-export function memberOption(): Option {
+export function memberOption(alternative = ""): Option {
   return (
     new CommonOption(
       "--member <name>",
-      "the archive member that holds the disk, or a vi:// VM's disk by label or file",
+      `the archive member that holds the disk${alternative}`,
       "the archive member that holds the disk",
     )
       // Members' names are decoded with replacement characters.

@@ -62,7 +62,7 @@ export function directOption(): Option {
 export function targetCacheOption(): Option {
   return new Option(
     "-t <cache>",
-    "the first three modes mean --direct; every mode flushes the disk, unlike --no-flush",
+    "the first three modes mean --direct; no mode skips the final flush",
   ).choices(CACHE_MODES);
 }
 

@@ -22,7 +22,6 @@ describe("median", () => {
 describe("figuresOf", () => {
   it("gives median and range, rates at the median, and the ratio to the reference", () => {
     const figures = figuresOf([run(4), run(2), run(3)], [run(1), run(1.5, { own: { bytesRead: 6 } }), run(9)], {
-      storedBytes: 600,
       virtualSize: 60,
     });
     assert.deepEqual(figures?.seconds, { median: 3, min: 2, max: 4 });
@@ -32,11 +31,11 @@ describe("figuresOf", () => {
   });
 
   it("gives null for a figure that some run lacks, and for no runs", () => {
-    const figures = figuresOf([run(1, { bytesWritten: 5 }), run(2)], [], { storedBytes: null, virtualSize: null });
+    const figures = figuresOf([run(1, { bytesWritten: 5 }), run(2)], [], { virtualSize: null });
     assert.equal(figures?.bytesWritten, null);
     assert.equal(figures?.sourceBytesPerSecond, null);
     assert.equal(figures?.ratio, null);
-    assert.equal(figuresOf([], [run(1)], { storedBytes: 1, virtualSize: 1 }), null);
+    assert.equal(figuresOf([], [run(1)], { virtualSize: 1 }), null);
   });
 });
 

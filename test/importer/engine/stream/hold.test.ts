@@ -45,7 +45,6 @@ const command = fc.oneof(
     kind: fc.constant("put" as const),
     gap: fc.nat(20),
     length: fc.integer({ min: 1, max: 50 }),
-    isTail: fc.boolean(),
   }),
   fc.record({ kind: fc.constant("forget" as const), start: fc.nat(600), length: fc.integer({ min: 1, max: 80 }) }),
   fc.record({ kind: fc.constant("late put" as const), at: fc.nat(600), length: fc.integer({ min: 1, max: 30 }) }),
@@ -58,15 +57,15 @@ describe("Hold", () => {
         const hold = new Hold(noSpill);
         const model = new Map<number, number>();
         let end = 0;
-        const put = async (start: number, length: number, isTail: boolean) => {
+        const put = async (start: number, length: number) => {
           const bytes = Uint8Array.from({ length }, (_, i) => (start + i) * 31);
           for (const [i, byte] of bytes.entries()) model.set(start + i, byte);
-          await hold.put(start, bytes, isTail);
+          await hold.put(start, bytes);
           bytes.fill(0xa5); // it must have been copied
         };
         for (const each of commands) {
           if (each.kind === "put") {
-            await put(end + each.gap, each.length, each.isTail);
+            await put(end + each.gap, each.length);
             end += each.gap + each.length;
           } else if (each.kind === "forget") {
             hold.forget(each.start, each.start + each.length);
