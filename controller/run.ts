@@ -10,7 +10,10 @@ import { lead, type LeadOptions, type RunEnd } from "./lead.ts";
 import { Keyring } from "./pki/keyring.ts";
 import { ExtensionServer } from "./server/extension-server.ts";
 
-export interface RunOptions extends Omit<LeadOptions, "keyring" | "metrics" | "onCall" | "onStandby" | "onStarted"> {
+export interface ControllerOptions extends Omit<
+  LeadOptions,
+  "keyring" | "metrics" | "onCall" | "onStandby" | "onStarted"
+> {
   /** 0 picks a free port. */
   readonly metricsPort: number;
   /** The port of the webhook and the token API. If it is undefined, they are not served. */
@@ -23,7 +26,7 @@ export interface RunOptions extends Omit<LeadOptions, "keyring" | "metrics" | "o
 const MAX_OUTAGE_MS = 120_000;
 
 /** @throws Refusal if another installation runs in this cluster */
-export async function runController(options: RunOptions): Promise<RunEnd> {
+export async function runController(options: ControllerOptions): Promise<RunEnd> {
   const { connection, log, clock, namespace, apiPort } = options;
   const metrics = createMetrics();
   const onCall: CallObserver = (verb, kind, subject) => {

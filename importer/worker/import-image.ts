@@ -23,13 +23,13 @@ import { logProgress } from "./progress-log.ts";
 import { runMeasured } from "./throughput-log.ts";
 import { diskPath, workerProgressPaths } from "./volume/worker-target.ts";
 import { WorkerSpill } from "./volume/spill-location.ts";
-import type { WorkerRequest } from "./request.ts";
+import type { ImportRequest } from "./request.ts";
 import { unquotedWarnings } from "../contract/disk-warnings.ts";
 import { Warnings } from "../warnings.ts";
 import type { ShownWarning } from "../../formats/remedy.ts";
 
 export interface ImportSettings extends Worker {
-  readonly config: WorkerRequest;
+  readonly config: ImportRequest;
   readonly volume: Volume;
 }
 
@@ -89,7 +89,7 @@ function unnotedOptions({ args }: Worker): string[] {
 }
 
 /** Whether the worker removes its unfinished disk, because no retry can succeed. */
-export function cleansUpAfter(error: unknown, mode: Worker["mode"], request: WorkerRequest | undefined): boolean {
+export function cleansUpAfter(error: unknown, mode: Worker["mode"], request: ImportRequest | undefined): boolean {
   // A web page may be a network's sign-in page, which a later run gets past.
   const isWebPage = error instanceof FormatError && error.context.isWebPage === true;
   const isFinal = consequences[errorCode(error)].retry === "terminal" && !isWebPage;

@@ -13,23 +13,23 @@ import type { Mode } from "./modes/mode.ts";
 import { readSourceConfig } from "./source/source-secret.ts";
 import type { Worker, WorkerArguments } from "./worker.ts";
 
-export interface WorkerRequest extends WorkerConfig {
+export interface ImportRequest extends WorkerConfig {
   readonly options: WorkerConfig["options"] & Omit<WorkerArguments["options"], keyof WorkerConfig["options"]>;
 }
 
 /** @throws UsageError, SourceError SOURCE_DENIED */
-export function readRequest(worker: Worker): WorkerRequest {
+export function readImportRequest(worker: Worker): ImportRequest {
   const { mode, args } = worker;
   const env = mode.withDefaults?.(worker.env, args?.settings) ?? worker.env;
   // A tenant gets no option that reads local files, such as `follow`, and no login from a netrc file in the container.
   const flags = mode.trustsInput ? args?.options : { env: { ...env, NETRC: "" } };
-  const strictness = isStrict(env["DECANT_STRICT"]) && { strict: true };
+  const strictness = parseStrict(env["DECANT_STRICT"]) && { strict: true };
   const config = readSourceConfig({ ...worker, env });
   return { ...config, options: { ...flags, ...config.options, ...strictness } };
 }
 
 /** A mistyped value is refused, since it would otherwise let a disk with warnings pass. @throws UsageError */
-export function isStrict(text = ""): boolean {
+export function parseStrict(text = ""): boolean {
   const value = text === "" ? false : readTruth(text);
   if (value !== undefined) return value;
   throw new UsageError(`strict mode must be true or false, not ${quoted(text)}`, {
@@ -38,7 +38,7 @@ export function isStrict(text = ""): boolean {
 }
 
 /** Only a trusted request may name the sources that a DataVolume lacks, such as a path. @throws UsageError */
-export function requestedSourceType(request: WorkerRequest, { trustsInput }: Mode): SourceTypeName | "none" {
+export function requestedSourceType(request: ImportRequest, { trustsInput }: Mode): SourceTypeName | "none" {
   if (!trustsInput) return requireSource(request);
   if (request.contentType === "archive" && !unpacksArchive(request))
     throw new UsageError("IMPORTER_CONTENTTYPE=archive needs an http or https URL");

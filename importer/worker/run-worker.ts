@@ -34,7 +34,7 @@ import { workerCall } from "./source/worker-call.ts";
 import { overlayUrls } from "./source/overlay-urls.ts";
 import { makeDoneFile, waitForReadyFile } from "./source/ready-file.ts";
 import { unusedSettings } from "./modes/unused-settings.ts";
-import { readRequest, requestedSourceType, type WorkerRequest } from "./request.ts";
+import { readImportRequest, requestedSourceType, type ImportRequest } from "./request.ts";
 import { checkVolume, dataOn, VolumeKept } from "./volume/used-volume.ts";
 import { syncDisk } from "./volume/sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
@@ -90,7 +90,7 @@ export async function serveMetrics(
 class WorkerRun {
   readonly #worker: Worker;
   #stage: WorkerStep = "start-up";
-  #request: WorkerRequest | undefined;
+  #request: ImportRequest | undefined;
   #import: Import | undefined;
 
   constructor(worker: Worker) {
@@ -109,7 +109,7 @@ class WorkerRun {
 
   async run(): Promise<Ending> {
     const { env, paths, log, mode } = this.#worker;
-    const request = readRequest(this.#worker);
+    const request = readImportRequest(this.#worker);
     this.#request = request;
     log.hide(secretsOf(request));
     const kind = volumeKind(paths);
@@ -167,7 +167,7 @@ class WorkerRun {
   }
 
   /** Whether a failed import keeps its partial disk. A checkpoint covers one image, so overlays exclude that. */
-  #resumes(kind: Volume["kind"], request: WorkerRequest): boolean {
+  #resumes(kind: Volume["kind"], request: ImportRequest): boolean {
     const isOneImage =
       request.source !== "none" &&
       !unpacksArchive(request) &&
@@ -175,7 +175,7 @@ class WorkerRun {
     return isOneImage && (request.options.resume === true || this.#worker.mode.resumesOn.includes(kind));
   }
 
-  #removeLeftovers(kind: Volume["kind"], request: WorkerRequest): void {
+  #removeLeftovers(kind: Volume["kind"], request: ImportRequest): void {
     const { paths, log, mode } = this.#worker;
     const keepsDisk = !mode.volumePolicy.isNew || unpacksArchive(request) || request.checkpoint.previous !== undefined;
     for (const path of removeLeftovers(paths, {
@@ -202,7 +202,7 @@ class WorkerRun {
     }
   }
 
-  async #makeBlank(volume: Volume, request: WorkerRequest): Promise<Ending> {
+  async #makeBlank(volume: Volume, request: ImportRequest): Promise<Ending> {
     const { mode } = this.#worker;
     this.#stage = "blank";
     // Under a controller a block volume is new, so only preallocation zeroes it.
@@ -218,7 +218,7 @@ class WorkerRun {
   async #importImage(
     sourceType: SourceTypeName,
     volume: Volume,
-    request: WorkerRequest,
+    request: ImportRequest,
     overlays: readonly string[],
   ): Promise<Ending> {
     const { paths, log, signal, mode } = this.#worker;
@@ -262,7 +262,7 @@ class WorkerRun {
     });
   }
 
-  #openTarget({ kind }: Volume, request: WorkerRequest, aborted?: AnyTarget): AnyTarget {
+  #openTarget({ kind }: Volume, request: ImportRequest, aborted?: AnyTarget): AnyTarget {
     const target = openWorkerTarget(kind, this.#worker, request, this.#resumes(kind, request), aborted);
     try {
       // Check again now that the target is locked: another pod may have finished while this one was connecting.
@@ -282,7 +282,7 @@ class WorkerRun {
     if (failure !== undefined) this.#worker.log.error("cannot create the done file", failure, { path: doneFile });
   }
 
-  #finish({ kind }: Volume, request: WorkerRequest, { size }: Report): void {
+  #finish({ kind }: Volume, request: ImportRequest, { size }: Report): void {
     const { paths, log, mode } = this.#worker;
     this.#stage = "Complete";
     syncDisk(diskPath(kind, paths, request), log);

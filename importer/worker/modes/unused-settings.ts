@@ -11,10 +11,10 @@ import { settings, type SettingName } from "../../contract/settings.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { readOwnCertificates } from "../../network/tls-trust.ts";
 import { ownCertificates } from "../source/connection.ts";
-import type { WorkerRequest } from "../request.ts";
+import type { ImportRequest } from "../request.ts";
 import type { Worker } from "../worker.ts";
 
-type Run = WorkerRequest & { readonly volume: Volume["kind"] };
+type Run = ImportRequest & { readonly volume: Volume["kind"] };
 type Rule = readonly [names: readonly SettingName[], needs: string, applies: (run: Run) => boolean];
 
 /** Variables of the launcher, of every command, and of the tests' network guard. */

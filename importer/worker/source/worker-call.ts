@@ -22,7 +22,7 @@ import type { Worker } from "../worker.ts";
 import { connectionOf, withConnection, type WorkerConnection } from "./connection.ts";
 import { overlayUrls } from "./overlay-urls.ts";
 import { endpointOfDisk } from "./ready-file.ts";
-import type { WorkerRequest } from "../request.ts";
+import type { ImportRequest } from "../request.ts";
 import { Warnings } from "../../warnings.ts";
 
 const OUTAGE_LOG_INTERVAL_MS = 5000;
@@ -53,7 +53,7 @@ export interface WorkerCall<Pending = string> {
 }
 
 /** Opens nothing yet. @throws UsageError, SourceError, Interrupted */
-export function workerCall(worker: Worker, config: WorkerRequest, use: SourceUse): WorkerCall {
+export function workerCall(worker: Worker, config: ImportRequest, use: SourceUse): WorkerCall {
   const { kind, resources, targetName, servedName, firstLength, onOpen } = use;
   const named = requireEndpoint(config);
   const { overlays = overlayUrls(config) } = use;
@@ -80,7 +80,7 @@ export function workerCall(worker: Worker, config: WorkerRequest, use: SourceUse
 }
 
 /** The options that decide which disk is read, and how it is checked. @throws UsageError */
-export function importOptions({ signal }: Worker, config: WorkerRequest): ConvertOptions {
+export function importOptions({ signal }: Worker, config: ImportRequest): ConvertOptions {
   requireChecksum(config);
   const service = URL_KINDS.find((kind) => kind === config.source && /^https?:/i.test(config.endpoint));
   return { ...config.options, format: namedFormat(config.options.format), service, signal };

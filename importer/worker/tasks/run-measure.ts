@@ -16,7 +16,7 @@ import { NULL_TARGET, openNullTarget } from "../../targets/null.ts";
 import { workerCall } from "../source/worker-call.ts";
 import { makeDoneFile, waitForReadyFile } from "../source/ready-file.ts";
 import type { Worker } from "../worker.ts";
-import { readRequest, type WorkerRequest } from "../request.ts";
+import { readImportRequest, type ImportRequest } from "../request.ts";
 
 /** The length of the first range request. This much of an image contains the headers of most formats. */
 const START_LENGTH = 256 * 1024;
@@ -31,7 +31,7 @@ class SizeFound extends Error {
 }
 
 export async function runMeasure(worker: Worker): Promise<TerminationMessage> {
-  const config = readRequest(worker);
+  const config = readImportRequest(worker);
   let restarts = false;
   try {
     const size = await measure(worker, config);
@@ -45,7 +45,7 @@ export async function runMeasure(worker: Worker): Promise<TerminationMessage> {
   }
 }
 
-async function measure(worker: Worker, config: WorkerRequest): Promise<number> {
+async function measure(worker: Worker, config: ImportRequest): Promise<number> {
   const { engine, signal, mode } = worker;
   const kind = requireSource(config);
   if (kind === "none") throw new UsageError("a blank disk cannot be measured");

@@ -8,14 +8,14 @@ import { UsageError } from "../../errors.ts";
 import { sourceDigest } from "../../sources/registry.ts";
 import { Resources } from "../../system/resources.ts";
 import { workerCall } from "../source/worker-call.ts";
-import { readRequest } from "../request.ts";
+import { readImportRequest } from "../request.ts";
 
 export async function runPoll(worker: Worker): Promise<TerminationMessage> {
   return { message: await pollDigest(worker) };
 }
 
 export async function pollDigest(worker: Worker): Promise<string> {
-  const config = readRequest(worker);
+  const config = readImportRequest(worker);
   const kind = requireSource(config);
   if (kind === "none") throw new UsageError("a blank disk cannot be polled");
   await using resources = new Resources();

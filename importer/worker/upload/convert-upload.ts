@@ -21,7 +21,7 @@ import { FormatError } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { asRead, readSparse, type ByteStream } from "../../../formats/helpers/byte-stream.ts";
-import { isStrict, readRequest } from "../request.ts";
+import { parseStrict, readImportRequest } from "../request.ts";
 import { Warnings } from "../../warnings.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import type { Report } from "../../processor/report.ts";
@@ -39,9 +39,9 @@ export type Uploaded = Report & { readonly warnings: readonly Warning[] };
 /** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
 export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<Uploaded> {
   const { paths, log } = worker;
-  const base = readRequest(worker);
+  const base = readImportRequest(worker);
   const { checksum, format = base.options.format, member = base.options.member } = request;
-  const strict = base.options.strict === true || isStrict(request.strict);
+  const strict = base.options.strict === true || parseStrict(request.strict);
   const config = {
     ...base,
     options: { ...base.options, strict, format, member, checksum: checksum && withAlgorithm(checksum) },

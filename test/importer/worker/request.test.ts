@@ -8,7 +8,7 @@ import { underCdi } from "../../../importer/worker/modes/under-cdi.ts";
 import { underDecant } from "../../../importer/worker/modes/under-decant.ts";
 import { VOLUME_POLICIES } from "../../../importer/worker/modes/volume-policy.ts";
 import { workerPaths } from "../../../importer/worker/paths.ts";
-import { readRequest } from "../../../importer/worker/request.ts";
+import { readImportRequest } from "../../../importer/worker/request.ts";
 import { runWorker } from "../../../importer/worker/run-worker.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { withFolder } from "../../support/system/loop-device.ts";
@@ -65,7 +65,7 @@ for (const modeOf of [underCdi, underDecant]) {
     it("cannot follow a reference", () =>
       withWorker(modeOf({}), ({ workerFor, run, image, data }) =>
         withServer({ bytes: fs.readFileSync(image) }, async (server) => {
-          assert.equal(readRequest(workerFor("http", `${server.origin}/a.vmdk`)).options.follow, undefined);
+          assert.equal(readImportRequest(workerFor("http", `${server.origin}/a.vmdk`)).options.follow, undefined);
           assert.match(await run("http", `${server.origin}/a.vmdk`), /descriptor/);
           assert.deepEqual(fs.readdirSync(data), []);
         }),
