@@ -24,249 +24,282 @@ export const GATE_CLAIM_ADOPTION = "DataVolumeClaimAdoption";
 const own = (name: string): string => `${GROUP}/${name}`;
 const storage = (name: string): string => own(`storage.${name}`);
 
-export const ANNOTATIONS = {
-  usePopulator: storage("usePopulator"),
-  contentType: storage("contentType"),
-  preallocationRequested: storage("preallocation.requested"),
-  preallocation: storage("preallocation"),
-  immediateBind: storage("bind.immediate.requested"),
-  createdForDataVolume: own("createdForDataVolume"),
-  populatedFor: storage("populatedFor"),
-  prePopulated: storage("prePopulated"),
-  checkStaticVolume: storage("checkStaticVolume"),
-  volumeList: storage("persistentVolumeList"),
-  allowClaimAdoption: own("allowClaimAdoption"),
-  externalPopulation: own("externalPopulation"),
+/**
+ * - `state`: a PVC does not inherit it from its DataVolume or template, where it would be a stale copy or a tenant's invention
+ * - `tied to the PVC`: dropped from an unfinished PVC that got it as a copy (recorded-state.ts)
+ * - `mirrored`: copied from the prime to the target, and removed there if the prime lacks it
+ * - `reset`: removed before a worker tries again
+ */
+type Trait = "state" | "tied to the PVC" | "mirrored" | "reset";
 
-  populatorKind: storage("populator.kind"),
-  populatorProgress: storage("populator.progress"),
-  prime: storage("populator.pvcPrime"),
+interface Row<Name extends string> {
+  readonly name: Name;
+  readonly traits: readonly Trait[];
+}
 
-  importSource: storage("import.source"),
-  importEndpoint: storage("import.endpoint"),
-  importSecret: storage("import.secretName"),
-  importCertConfigMap: storage("import.certConfigMap"),
-  importInsecureSkipVerify: storage("import.insecureSkipVerify"),
-  importChecksum: storage("import.checksum"),
+/** A setting that users put on a DataVolume, or on a PVC without one. */
+const users = <Name extends string>(name: Name, ...traits: Trait[]): Row<Name> => ({ name, traits });
+/** What the controller records on a DataVolume's PVCs. */
+const state = <Name extends string>(name: Name, ...traits: Trait[]): Row<Name> => ({
+  name,
+  traits: ["state", ...traits],
+});
+/** The controller writes it on a PVC, but a copy from the DataVolume is kept too. Use `state` for a new one. */
+const inherited = <Name extends string>(name: Name, ...traits: Trait[]): Row<Name> => ({ name, traits });
+/** It is on another kind of object, or belongs to another program. */
+const other = <Name extends string>(name: Name): Row<Name> => ({ name, traits: [] });
+
+const ROWS = {
+  usePopulator: inherited(storage("usePopulator")),
+  contentType: inherited(storage("contentType")),
+  preallocationRequested: inherited(storage("preallocation.requested"), "mirrored"),
+  preallocation: state(storage("preallocation"), "mirrored"),
+  immediateBind: users(storage("bind.immediate.requested")),
+  createdForDataVolume: state(own("createdForDataVolume")),
+  populatedFor: inherited(storage("populatedFor")),
+  prePopulated: users(storage("prePopulated")),
+  checkStaticVolume: users(storage("checkStaticVolume")),
+  volumeList: state(storage("persistentVolumeList")),
+  allowClaimAdoption: users(own("allowClaimAdoption")),
+  externalPopulation: state(own("externalPopulation")),
+
+  populatorKind: state(storage("populator.kind")),
+  populatorProgress: state(storage("populator.progress")),
+  prime: state(storage("populator.pvcPrime")),
+
+  importSource: inherited(storage("import.source")),
+  importEndpoint: inherited(storage("import.endpoint")),
+  importSecret: inherited(storage("import.secretName")),
+  importCertConfigMap: inherited(storage("import.certConfigMap")),
+  importInsecureSkipVerify: inherited(storage("import.insecureSkipVerify")),
+  importChecksum: inherited(storage("import.checksum")),
   /** A prefix: each header has its own annotation, whose name ends in an index from 0. */
-  importExtraHeaders: storage("import.extraHeaders."),
-  importSecretExtraHeaders: storage("import.secretExtraHeaders."),
-  importRegistryMethod: storage("import.registryImportMethod"),
-  importRegistryImageStream: storage("import.registryImageStream"),
-  importRegistryArchitecture: storage("import.registryImageArchitecture"),
-  importDiskId: storage("import.diskId"),
-  importUuid: storage("import.uuid"),
-  importBackingFile: storage("import.backingFile"),
-  importThumbprint: storage("import.vddk.thumbprint"),
-  importPodName: storage("import.importPodName"),
-  importRequiresScratch: storage("import.requiresScratch"),
-  importRequiresDirectIo: storage("import.requiresDirectIo"),
-  importFatalError: storage("import.fatalError"),
+  importExtraHeaders: inherited(storage("import.extraHeaders.")),
+  importSecretExtraHeaders: inherited(storage("import.secretExtraHeaders.")),
+  importRegistryMethod: inherited(storage("import.registryImportMethod")),
+  importRegistryImageStream: inherited(storage("import.registryImageStream")),
+  importRegistryArchitecture: inherited(storage("import.registryImageArchitecture")),
+  importDiskId: inherited(storage("import.diskId")),
+  importUuid: inherited(storage("import.uuid")),
+  importBackingFile: inherited(storage("import.backingFile")),
+  importThumbprint: inherited(storage("import.vddk.thumbprint")),
+  importPodName: state(storage("import.importPodName"), "reset"),
+  importRequiresScratch: state(storage("import.requiresScratch")),
+  importRequiresDirectIo: state(storage("import.requiresDirectIo")),
+  importFatalError: state(storage("import.fatalError"), "mirrored", "reset"),
 
-  podPhase: storage("pod.phase"),
-  podReady: storage("pod.ready"),
-  podRestarts: storage("pod.restarts"),
-  podSchedulable: storage("pod.schedulable"),
-  podRetain: storage("pod.retainAfterCompletion"),
-  podPriorityClass: storage("pod.priorityclassname"),
-  podServiceAccount: storage("pod.serviceAccountName"),
-  podVddkInitImage: storage("pod.vddk.initimageurl"),
-  podVddkExtraArgs: storage("pod.vddk.extraargs"),
-  podCreatedByController: storage("createdByController"),
-  podCreatedByCdiUpload: storage("createdByUploadController"),
+  podPhase: state(storage("pod.phase"), "mirrored", "reset"),
+  podReady: state(storage("pod.ready"), "mirrored"),
+  podRestarts: inherited(storage("pod.restarts"), "mirrored"),
+  podSchedulable: state(storage("pod.schedulable"), "mirrored"),
+  podRetain: users(storage("pod.retainAfterCompletion")),
+  podPriorityClass: inherited(storage("pod.priorityclassname")),
+  podServiceAccount: inherited(storage("pod.serviceAccountName")),
+  podVddkInitImage: users(storage("pod.vddk.initimageurl")),
+  podVddkExtraArgs: users(storage("pod.vddk.extraargs")),
+  podCreatedByController: other(storage("createdByController")),
+  podCreatedByCdiUpload: other(storage("createdByUploadController")),
 
-  checkpointCurrent: storage("checkpoint.current"),
-  checkpointPrevious: storage("checkpoint.previous"),
-  checkpointFinal: storage("checkpoint.final"),
-  checkpointDone: storage("checkpoint.done"),
+  checkpointCurrent: inherited(storage("checkpoint.current"), "mirrored"),
+  checkpointPrevious: inherited(storage("checkpoint.previous")),
+  checkpointFinal: inherited(storage("checkpoint.final")),
+  checkpointDone: state(storage("checkpoint.done"), "mirrored"),
 
-  running: storage("condition.running"),
-  runningMessage: storage("condition.running.message"),
-  runningReason: storage("condition.running.reason"),
-  bound: storage("condition.bound"),
-  boundMessage: storage("condition.bound.message"),
-  boundReason: storage("condition.bound.reason"),
+  running: state(storage("condition.running"), "mirrored", "reset"),
+  runningMessage: state(storage("condition.running.message"), "mirrored", "reset"),
+  runningReason: state(storage("condition.running.reason"), "mirrored", "reset"),
+  bound: state(storage("condition.bound")),
+  boundMessage: state(storage("condition.bound.message")),
+  boundReason: state(storage("condition.bound.reason")),
 
   /** Kubernetes' annotation for the node that the scheduler selected for a PVC. */
-  selectedNode: "volume.kubernetes.io/selected-node",
+  selectedNode: other("volume.kubernetes.io/selected-node"),
   /** Kubernetes sets this when it first asks a provisioner for the PVC's volume. */
-  storageProvisioner: "volume.kubernetes.io/storage-provisioner",
-  migratedTo: "pv.kubernetes.io/migrated-to",
-  defaultClass: "storageclass.kubernetes.io/is-default-class",
-  defaultVirtClass: "storageclass.kubevirt.io/is-default-virt-class",
+  storageProvisioner: other("volume.kubernetes.io/storage-provisioner"),
+  migratedTo: other("pv.kubernetes.io/migrated-to"),
+  defaultClass: other("storageclass.kubernetes.io/is-default-class"),
+  defaultVirtClass: other("storageclass.kubevirt.io/is-default-virt-class"),
   /** The old way to name a PVC's class. Kubernetes prefers it to `spec.storageClassName`. */
-  legacyStorageClass: "volume.beta.kubernetes.io/storage-class",
+  legacyStorageClass: other("volume.beta.kubernetes.io/storage-class"),
   /**
    * The value is `<application>:<group>/<kind>:<namespace>/<name>`. When an Application is deleted, Argo CD deletes the
    * objects that have this annotation and no owner.
    */
-  argoTrackingId: "argocd.argoproj.io/tracking-id",
+  argoTrackingId: other("argocd.argoproj.io/tracking-id"),
   /** Helm adopts an existing object if these two annotations name the release and its namespace. */
-  helmRelease: "meta.helm.sh/release-name",
-  helmNamespace: "meta.helm.sh/release-namespace",
+  helmRelease: other("meta.helm.sh/release-name"),
+  helmNamespace: other("meta.helm.sh/release-namespace"),
 
-  uploadTarget: storage("upload.target"),
-  uploadPodName: storage("uploadPodName"),
+  uploadTarget: inherited(storage("upload.target")),
+  uploadPodName: state(storage("uploadPodName"), "reset"),
 
   /** `<namespace>/<name>` of the source of an in-place clone. */
-  cloneRequest: "k8s.io/CloneRequest",
-  cloneOf: "k8s.io/CloneOf",
-  cloneType: own("cloneType"),
-  clonePhase: own("clonePhase"),
-  cloneFallbackReason: own("cloneFallbackReason"),
-  permissiveClone: own("permissiveClone"),
-  dataSourceNamespace: own("dataSourceNamespace"),
-  sourceVolumeMode: storage("import.sourceVolumeMode"),
+  cloneRequest: state("k8s.io/CloneRequest"),
+  cloneOf: state("k8s.io/CloneOf"),
+  cloneType: state(own("cloneType")),
+  clonePhase: state(own("clonePhase")),
+  cloneFallbackReason: state(own("cloneFallbackReason")),
+  permissiveClone: inherited(own("permissiveClone")),
+  dataSourceNamespace: inherited(own("dataSourceNamespace")),
+  sourceVolumeMode: other(storage("import.sourceVolumeMode")),
   /** On a snapshot that a cron of CDI 1.65 or later took: the size of its import. */
-  advisedRestoreSize: storage("import.advisedRestoreSize"),
+  advisedRestoreSize: other(storage("import.advisedRestoreSize")),
   /**
    * These two store, on a clone's source PVC, the measured size of its disk and the PVC's capacity at that time. The
    * misspelling "Kubervirt" is CDI's.
    */
-  virtualSize: "cdi.Kubervirt.io/virtualSize",
-  sourceCapacity: "cdi.Kubervirt.io/sourceCapacity",
+  virtualSize: inherited("cdi.Kubervirt.io/virtualSize"),
+  sourceCapacity: inherited("cdi.Kubervirt.io/sourceCapacity"),
 
-  desiredDigest: storage("import.sourceDesiredDigest"),
-  nextCronTime: storage("import.nextCronTime"),
-  lastCronTime: storage("import.lastCronTime"),
-  lastUseTime: storage("import.lastUseTime"),
-  cronUsesReadWriteOnce: own("useReadWriteOnceForDataImportCron"),
-  cronSnapshotClass: own("snapshotClassForDataImportCron"),
-  defaultSnapshotClass: "snapshot.storage.kubernetes.io/is-default-class",
+  desiredDigest: other(storage("import.sourceDesiredDigest")),
+  nextCronTime: other(storage("import.nextCronTime")),
+  lastCronTime: other(storage("import.lastCronTime")),
+  lastUseTime: other(storage("import.lastUseTime")),
+  cronUsesReadWriteOnce: other(own("useReadWriteOnceForDataImportCron")),
+  cronSnapshotClass: other(own("snapshotClassForDataImportCron")),
+  defaultSnapshotClass: other("snapshot.storage.kubernetes.io/is-default-class"),
 
-  minimumSupportedSize: own("minimumSupportedPvcSize"),
-  configAuthority: own("configAuthority"),
+  minimumSupportedSize: other(own("minimumSupportedPvcSize")),
+  configAuthority: other(own("configAuthority")),
 
   /** decant's own annotations start here. On a PV that decant retains: the reclaim policy that a handover restores. */
-  originalReclaimPolicy: "decant.dev/original-reclaim-policy",
+  originalReclaimPolicy: state("decant.dev/original-reclaim-policy"),
   /** On a filled PV during the handover: `<namespace>/<name>/<uid>` of its target PVC. */
-  meantFor: "decant.dev/meant-for",
+  meantFor: other("decant.dev/meant-for"),
   /**
    * The latest warning about a PVC that has no DataVolume. It is stored on that PVC, so that it is reported only once.
    */
-  warned: "decant.dev/warned",
+  warned: state("decant.dev/warned", "tied to the PVC"),
   /** Users give this a new value to retry a failing import. */
-  retry: "decant.dev/retry",
+  retry: users("decant.dev/retry"),
   /**
    * The value that the `retry` annotation had when the last worker was created, so that a new value can be detected. It
    * is set on the PVC that the worker writes, and on the pod that measures an image.
    */
-  retried: "decant.dev/retried",
+  retried: state("decant.dev/retried", "tied to the PVC"),
   /**
    * The code of a worker's error that a restart cannot fix. It is set on the PVC that the worker writes, and kept until
    * the user changes the `retry` annotation or the import's settings.
    */
-  terminal: "decant.dev/terminal",
+  terminal: state("decant.dev/terminal", "tied to the PVC", "mirrored", "reset"),
   /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
-  uploadAddress: "decant.dev/upload-address",
+  uploadAddress: state("decant.dev/upload-address", "tied to the PVC", "mirrored"),
   /** Users set this to the size of an upload's scratch volume, or to 0 for none. The worker's pod records it in bytes. */
-  scratchSize: "decant.dev/scratch-size",
+  scratchSize: users("decant.dev/scratch-size"),
   /** `decant upload` sets this to the most scratch space that its file can need. It only lowers the default size. */
-  scratchLimit: "decant.dev/scratch-limit",
+  scratchLimit: users("decant.dev/scratch-limit"),
   /** `decant upload` sets this to the same value. It only raises the default size. */
-  scratchEstimate: "decant.dev/scratch-estimate",
+  scratchEstimate: users("decant.dev/scratch-estimate"),
   /** The record of an upload's scratch PVC, which plan/data-volume/upload/scratch-record.ts explains. */
-  scratchReduced: "decant.dev/scratch-reduced",
-  scratchWantedBy: "decant.dev/scratch-wanted-by",
-  scratchRetried: "decant.dev/scratch-retried",
-  scratchNeeded: "decant.dev/scratch-needed",
-  scratchInUse: "decant.dev/scratch-in-use",
-  noScratch: "decant.dev/no-scratch-reason",
+  scratchReduced: state("decant.dev/scratch-reduced", "tied to the PVC"),
+  scratchWantedBy: inherited("decant.dev/scratch-wanted-by"),
+  scratchRetried: state("decant.dev/scratch-retried", "tied to the PVC"),
+  scratchNeeded: state("decant.dev/scratch-needed", "tied to the PVC"),
+  scratchInUse: inherited("decant.dev/scratch-in-use"),
+  noScratch: state("decant.dev/no-scratch-reason", "tied to the PVC"),
   /** On a DataVolume: the webhook's signed permission to clone from another namespace. */
-  cloneGrant: "decant.dev/clone-grant",
+  cloneGrant: state("decant.dev/clone-grant"),
   /** On a DataVolume: the UID of the PVC that its grant was used for. The webhook allows only appending to it. */
-  cloneGrantUsed: "decant.dev/clone-grant-used",
+  cloneGrantUsed: state("decant.dev/clone-grant-used"),
   /**
    * On a PVC: its own UID, recorded with our state annotations. If it differs from the PVC's UID, those annotations
    * were copied from another PVC.
    */
-  writtenOn: "decant.dev/written-on",
+  writtenOn: state("decant.dev/written-on"),
   /** Marks a PVC that was unfinished when a DataVolume adopted it. */
-  takenOver: "decant.dev/taken-over",
+  takenOver: state("decant.dev/taken-over"),
   /** The storage class of the PVC that a snapshot was taken of. It is set on the snapshots that decant creates. */
-  storageClass: "decant.dev/storage-class",
+  storageClass: other("decant.dev/storage-class"),
   /** On the same snapshots: the size of that PVC, as a quantity. Users can set it too. */
-  sourceSize: "decant.dev/source-size",
+  sourceSize: other("decant.dev/source-size"),
   /** On the same snapshots: the labels that a node needed to mount that PVC, as `label=value,…`. Users can set it too. */
-  sourceTopology: "decant.dev/source-topology",
+  sourceTopology: other("decant.dev/source-topology"),
   /** On a clone's target: `true` once the driver has refused to copy the source on another node than the source's. */
-  restoreAtSource: "decant.dev/restore-at-source",
+  restoreAtSource: state("decant.dev/restore-at-source"),
   /** On a clone's temporary PVC: `true` once a pod has mounted it, if its driver binds a clone before it has the data. */
-  mounted: "decant.dev/mounted",
+  mounted: other("decant.dev/mounted"),
   /**
    * Users set this on a snapshot to choose the storage class that it is restored in, when a clone has to copy it with
    * pods.
    */
-  restoreClass: "decant.dev/restore-class",
+  restoreClass: other("decant.dev/restore-class"),
   /** On a clone's temporary PVC or snapshot: `true` once the storage is known to have copied the right source. */
-  copyAccepted: "decant.dev/copy-accepted",
+  copyAccepted: other("decant.dev/copy-accepted"),
   /**
    * A clone's source as `<pvc|snapshot>/<namespace>/<name>`, recorded on the target PVC. While this source exists, the
    * clone keeps using it, even if the DataSource now points to another source.
    */
-  cloneSource: "decant.dev/clone-source",
+  cloneSource: state("decant.dev/clone-source", "tied to the PVC"),
   /** On a clone's temporary objects: the target's `<namespace>/<name>`. */
-  cloneTarget: "decant.dev/clone-target",
+  cloneTarget: other("decant.dev/clone-target"),
   /** On the pod that receives a clone's data: the IP address of the pod that sends it. */
-  sender: "decant.dev/sender",
+  sender: other("decant.dev/sender"),
   /** On a pod: a hash of the node selector, tolerations and affinity that it was created with. */
-  placementHash: "decant.dev/placement",
+  placementHash: other("decant.dev/placement"),
   /** On a pod: a hash of the cluster's settings for workers. */
-  settingsHash: "decant.dev/settings",
+  settingsHash: other("decant.dev/settings"),
   /**
    * A hash of the import's settings, by which later edits are detected. It is set on a worker pod, on a PVC whose
    * worker has failed terminally, and on a DataImportCron's DataVolume.
    */
-  requestHash: "decant.dev/request",
+  requestHash: state("decant.dev/request", "reset"),
   /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
-  sizedFor: "decant.dev/sized-for",
+  sizedFor: state("decant.dev/sized-for"),
   /** Why provisioning of the last prime failed on the selected node. It is set on the pending target PVC. */
-  provisioningError: "decant.dev/provisioning-error",
+  provisioningError: state("decant.dev/provisioning-error"),
   /**
    * A hash of the settings, such as the archive member, that select one disk from a source that holds several. It is
    * set on the objects of a DataImportCron's import.
    */
-  selection: "decant.dev/selection",
+  selection: other("decant.dev/selection"),
   /** On a PVC: the firmware that its disk seemed to need when it was filled. It is only a hint; nothing acts on it. */
-  firmware: "decant.dev/firmware",
+  firmware: inherited("decant.dev/firmware"),
   /** On a PVC: the bytes, seconds and bottleneck of its import, as JSON. It outlives the pod for the success event. */
-  throughput: "decant.dev/throughput",
+  throughput: inherited("decant.dev/throughput", "mirrored"),
   /** On a PVC or snapshot: the codes of the warnings and notes about its disk, separated by commas. */
-  warnings: "decant.dev/warnings",
+  warnings: inherited("decant.dev/warnings"),
   /** On a DataImportCron's import: it has no warning unless `warnings` says so. An older import may have had some. */
-  recordsWarnings: "decant.dev/records-warnings",
+  recordsWarnings: other("decant.dev/records-warnings"),
   /** On a StorageClass or StorageProfile: declares that unwritten ranges of its block volumes read as zeros. */
-  unwrittenIsZero: "decant.dev/unwritten-is-zero",
+  unwrittenIsZero: other("decant.dev/unwritten-is-zero"),
   /**
    * The cordoned node that a pod has to run on. It is set on a pod that would otherwise have been pinned to that node.
    */
-  cordonedNode: "decant.dev/cordoned-node",
+  cordonedNode: other("decant.dev/cordoned-node"),
   /** On a DataImportCron: why the last poll failed. */
-  pollError: "decant.dev/poll-error",
+  pollError: other("decant.dev/poll-error"),
   /** On a DataImportCron: the schedule that its next poll was computed from. */
-  pollSchedule: "decant.dev/poll-schedule",
+  pollSchedule: other("decant.dev/poll-schedule"),
   /** On CDIConfig: a hash of the spec that was last copied from the CDI object, by which an edit of CDIConfig is noticed. */
-  mirroredSpec: "decant.dev/mirrored-spec",
+  mirroredSpec: other("decant.dev/mirrored-spec"),
   /** On CDIConfig: the installation's namespace. */
-  namespace: "decant.dev/namespace",
+  namespace: other("decant.dev/namespace"),
   /** Users set these two to override the image format and the archive member that the worker would detect. */
-  format: "decant.dev/format",
-  member: "decant.dev/member",
+  format: users("decant.dev/format"),
+  member: users("decant.dev/member"),
   /** Users set this to `true` to have a disk with warnings refused. */
-  strict: "decant.dev/strict",
+  strict: users("decant.dev/strict"),
   /**
    * The import's `source.registry.layer.matchAnnotations` as JSON, which selects a layer of the registry image. It is
    * set on the PVC that the worker writes.
    */
-  importRegistryLayer: "decant.dev/layer",
+  importRegistryLayer: inherited("decant.dev/layer"),
   /** Paths of qcow2 overlays, relative to the source's URL. */
-  overlays: "decant.dev/overlays",
+  overlays: users("decant.dev/overlays"),
   /** Seconds without data after which a worker gives up on a connection. */
-  stallTimeout: "decant.dev/stall-timeout",
-  placementNodeSelector: "decant.dev/node-selector",
-  placementTolerations: "decant.dev/tolerations",
-  placementAffinity: "decant.dev/affinity",
-} as const;
+  stallTimeout: users("decant.dev/stall-timeout"),
+  placementNodeSelector: users("decant.dev/node-selector"),
+  placementTolerations: users("decant.dev/tolerations"),
+  placementAffinity: users("decant.dev/affinity"),
+};
+
+export const ANNOTATIONS = Object.fromEntries(Object.entries(ROWS).map(([key, { name }]) => [key, name])) as {
+  readonly [Key in keyof typeof ROWS]: (typeof ROWS)[Key]["name"];
+};
+
+export function annotationsThatAre(trait: Trait): readonly string[] {
+  return Object.values(ROWS).flatMap(({ name, traits }) => (traits.includes(trait) ? name : []));
+}
 
 export const LABELS = {
   app: "app",

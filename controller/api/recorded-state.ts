@@ -5,19 +5,9 @@
  */
 import type { Claim } from "./kube.ts";
 import { annotationsOf } from "./metadata.ts";
-import { ANNOTATIONS } from "./names.ts";
+import { ANNOTATIONS, annotationsThatAre } from "./names.ts";
 
-export const RECORDED_STATE = [
-  ANNOTATIONS.cloneSource,
-  ANNOTATIONS.terminal,
-  ANNOTATIONS.retried,
-  ANNOTATIONS.warned,
-  ANNOTATIONS.uploadAddress,
-  ANNOTATIONS.noScratch,
-  ANNOTATIONS.scratchRetried,
-  ANNOTATIONS.scratchNeeded,
-  ANNOTATIONS.scratchReduced,
-] as const;
+export const RECORDED_STATE = annotationsThatAre("tied to the PVC");
 
 /**
  * Whether the controller's state annotations were written for this PVC, rather than copied from another. Normally the

@@ -5,7 +5,7 @@
  */
 import type { Claim, StringMap } from "../../api/kube.ts";
 import { annotationsOf, filterKeys } from "../../api/metadata.ts";
-import { ANNOTATIONS, GROUP, LABELS, LAST_APPLIED } from "../../api/names.ts";
+import { ANNOTATIONS, annotationsThatAre, GROUP, LABELS, LAST_APPLIED } from "../../api/names.ts";
 import { controllerOf } from "../../api/ownership.ts";
 import type { ActionList, MapChange } from "./action-list.ts";
 
@@ -25,6 +25,13 @@ const TRACKING_BY_TOOL = {
 };
 
 const TRACKING: readonly string[] = Object.values(TRACKING_BY_TOOL).flat();
+
+const STATE = new Set(annotationsThatAre("state"));
+
+/** The annotations that an object inherits from its DataVolume or template. */
+export function withoutState(annotations: StringMap = {}): StringMap {
+  return filterKeys(withoutTracking(annotations), (name) => !STATE.has(name));
+}
 
 /** @param metadata labels or annotations */
 export function withoutTracking(metadata: StringMap | undefined): StringMap {

@@ -7,7 +7,7 @@ import { MAX_MESSAGE_LENGTH } from "../../../../importer/contract/termination.ts
 import { truncate } from "../../../api/truncate.ts";
 import type { Claim, StringMap } from "../../../api/kube.ts";
 import { annotationsOf, filterKeys } from "../../../api/metadata.ts";
-import { ANNOTATIONS } from "../../../api/names.ts";
+import { ANNOTATIONS, annotationsThatAre } from "../../../api/names.ts";
 import type { MapChange } from "../../common/action-list.ts";
 import { isFilled, operationOf } from "../../common/claim-state.ts";
 import { recordedCodes } from "../../common/disk-warnings.ts";
@@ -20,23 +20,7 @@ import { mayGainSpace } from "../scratch-shortage.ts";
 import { mayDisplaceDisk } from "../upload/upload-scratch.ts";
 import { WORDING } from "../wording.ts";
 
-const MIRRORED = [
-  ANNOTATIONS.podPhase,
-  ANNOTATIONS.podReady,
-  ANNOTATIONS.uploadAddress,
-  ANNOTATIONS.podRestarts,
-  ANNOTATIONS.podSchedulable,
-  ANNOTATIONS.preallocationRequested,
-  ANNOTATIONS.preallocation,
-  ANNOTATIONS.checkpointCurrent,
-  ANNOTATIONS.checkpointDone,
-  ANNOTATIONS.running,
-  ANNOTATIONS.runningMessage,
-  ANNOTATIONS.runningReason,
-  ANNOTATIONS.importFatalError,
-  ANNOTATIONS.terminal,
-  ANNOTATIONS.throughput,
-];
+const MIRRORED = annotationsThatAre("mirrored");
 
 const DONE = "100.0%";
 const UNKNOWN = "N/A";

@@ -4,7 +4,7 @@
 import { truncate } from "../../../api/truncate.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
-import { ANNOTATIONS } from "../../../api/names.ts";
+import { ANNOTATIONS, annotationsThatAre } from "../../../api/names.ts";
 import type { MapChange } from "../../common/action-list.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { requestHash } from "./current-request.ts";
@@ -34,14 +34,6 @@ export function isRetryDue(observed: ObservedDataVolume, claim: Claim): boolean 
 }
 
 /** Resets the worker's annotations, except for the restart count. */
-export const RESET_WORKER_STATE: MapChange = {
-  [ANNOTATIONS.terminal]: undefined,
-  [ANNOTATIONS.requestHash]: undefined,
-  [ANNOTATIONS.importFatalError]: undefined,
-  [ANNOTATIONS.podPhase]: undefined,
-  [ANNOTATIONS.importPodName]: undefined,
-  [ANNOTATIONS.uploadPodName]: undefined,
-  [ANNOTATIONS.running]: undefined,
-  [ANNOTATIONS.runningMessage]: undefined,
-  [ANNOTATIONS.runningReason]: undefined,
-};
+export const RESET_WORKER_STATE: MapChange = Object.fromEntries(
+  annotationsThatAre("reset").map((name) => [name, undefined]),
+);
