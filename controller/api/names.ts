@@ -29,15 +29,23 @@ const storage = (name: string): string => own(`storage.${name}`);
  * - `tied to the PVC`: dropped from an unfinished PVC that got it as a copy (recorded-state.ts)
  * - `mirrored`: copied from the prime to the target, and removed there if the prime lacks it
  * - `reset`: removed before a worker tries again
+ * - `read from…`: an exception to the rule of `userAnnotations`
  */
-type Trait = "state" | "tied to the PVC" | "mirrored" | "reset";
+type Trait =
+  | "state"
+  | "tied to the PVC"
+  | "mirrored"
+  | "reset"
+  | "read from the PVC"
+  | "read from either"
+  | "read from any DataVolume";
 
 interface Row<Name extends string> {
   readonly name: Name;
   readonly traits: readonly Trait[];
 }
 
-/** A setting that users put on a DataVolume, or on a PVC without one. */
+/** A setting that users put on a DataVolume, or on a PVC without one. Read it with `userAnnotations`. */
 const users = <Name extends string>(name: Name, ...traits: Trait[]): Row<Name> => ({ name, traits });
 /** What the controller records on a DataVolume's PVCs. */
 const state = <Name extends string>(name: Name, ...traits: Trait[]): Row<Name> => ({
@@ -54,13 +62,13 @@ const ROWS = {
   contentType: inherited(storage("contentType")),
   preallocationRequested: inherited(storage("preallocation.requested"), "mirrored"),
   preallocation: state(storage("preallocation"), "mirrored"),
-  immediateBind: users(storage("bind.immediate.requested")),
+  immediateBind: users(storage("bind.immediate.requested"), "read from the PVC"),
   createdForDataVolume: state(own("createdForDataVolume")),
   populatedFor: inherited(storage("populatedFor")),
   prePopulated: users(storage("prePopulated")),
   checkStaticVolume: users(storage("checkStaticVolume")),
   volumeList: state(storage("persistentVolumeList")),
-  allowClaimAdoption: users(own("allowClaimAdoption")),
+  allowClaimAdoption: users(own("allowClaimAdoption"), "read from any DataVolume"),
   externalPopulation: state(own("externalPopulation")),
 
   populatorKind: state(storage("populator.kind")),
@@ -92,7 +100,7 @@ const ROWS = {
   podReady: state(storage("pod.ready"), "mirrored"),
   podRestarts: inherited(storage("pod.restarts"), "mirrored"),
   podSchedulable: state(storage("pod.schedulable"), "mirrored"),
-  podRetain: users(storage("pod.retainAfterCompletion")),
+  podRetain: users(storage("pod.retainAfterCompletion"), "read from the PVC"),
   podPriorityClass: inherited(storage("pod.priorityclassname")),
   podServiceAccount: inherited(storage("pod.serviceAccountName")),
   podVddkInitImage: users(storage("pod.vddk.initimageurl")),
@@ -171,7 +179,7 @@ const ROWS = {
    */
   warned: state("decant.dev/warned", "tied to the PVC"),
   /** Users give this a new value to retry a failing import. */
-  retry: users("decant.dev/retry"),
+  retry: users("decant.dev/retry", "read from either"),
   /**
    * The value that the `retry` annotation had when the last worker was created, so that a new value can be detected. It
    * is set on the PVC that the worker writes, and on the pod that measures an image.
@@ -185,11 +193,11 @@ const ROWS = {
   /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
   uploadAddress: state("decant.dev/upload-address", "tied to the PVC", "mirrored"),
   /** Users set this to the size of an upload's scratch volume, or to 0 for none. The worker's pod records it in bytes. */
-  scratchSize: users("decant.dev/scratch-size"),
+  scratchSize: users("decant.dev/scratch-size", "read from any DataVolume"),
   /** `decant upload` sets this to the most scratch space that its file can need. It only lowers the default size. */
-  scratchLimit: users("decant.dev/scratch-limit"),
+  scratchLimit: users("decant.dev/scratch-limit", "read from any DataVolume"),
   /** `decant upload` sets this to the same value. It only raises the default size. */
-  scratchEstimate: users("decant.dev/scratch-estimate"),
+  scratchEstimate: users("decant.dev/scratch-estimate", "read from any DataVolume"),
   /** The record of an upload's scratch PVC, which plan/data-volume/upload/scratch-record.ts explains. */
   scratchReduced: state("decant.dev/scratch-reduced", "tied to the PVC"),
   scratchWantedBy: inherited("decant.dev/scratch-wanted-by"),
@@ -288,9 +296,9 @@ const ROWS = {
   overlays: users("decant.dev/overlays"),
   /** Seconds without data after which a worker gives up on a connection. */
   stallTimeout: users("decant.dev/stall-timeout"),
-  placementNodeSelector: users("decant.dev/node-selector"),
-  placementTolerations: users("decant.dev/tolerations"),
-  placementAffinity: users("decant.dev/affinity"),
+  placementNodeSelector: users("decant.dev/node-selector", "read from any DataVolume"),
+  placementTolerations: users("decant.dev/tolerations", "read from any DataVolume"),
+  placementAffinity: users("decant.dev/affinity", "read from any DataVolume"),
 };
 
 export const ANNOTATIONS = Object.fromEntries(Object.entries(ROWS).map(([key, { name }]) => [key, name])) as {

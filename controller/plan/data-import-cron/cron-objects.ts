@@ -89,7 +89,7 @@ export function differsFromTemplate(observed: ObservedCron, one: CronImport): bo
   if (hash !== undefined) return hash !== templateHash(observed);
   // Imports from CDI and earlier releases have no hash, so compare the import's spec with the template's. Do so only if
   // the import has a problem, since a mutating webhook can make the specs differ even for the same template.
-  const request = (object: DataVolume): string => fingerprint([object.spec, readOverrides(object)]);
+  const request = (object: DataVolume): string => fingerprint([object.spec, readOverrides(annotationsOf(object))]);
   return importProblem(one) !== undefined && request(dataVolume) !== request(importDataVolume(observed, name, digest));
 }
 

@@ -23,7 +23,6 @@ const MAX_ENTRIES = 100;
 
 const TOLERATION_TEXTS = ["key", "operator", "value", "effect"];
 
-/** @param annotations those of the DataVolume, or of the PVC if it has no DataVolume */
 export function readPlacement(cdi: Cdi | undefined, annotations: StringMap): ParsedPlacement {
   const workload = cdi?.spec.workload ?? {};
   const placement: { -readonly [K in keyof Placement]: Placement[K] } = { ...workload };

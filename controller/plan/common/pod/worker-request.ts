@@ -7,7 +7,7 @@ import type { ContentType } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
 import { fingerprint } from "../../../api/fingerprint.ts";
 import { truncate } from "../../../api/truncate.ts";
-import type { Claim, KubeObject, StringMap } from "../../../api/kube.ts";
+import type { Claim, StringMap } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { WORKER_ANNOTATIONS, type Overrides } from "../../../api/worker-annotations.ts";
@@ -47,9 +47,9 @@ export interface WorkerRequest extends Overrides {
 }
 
 /** The parts of a request that can be edited on a DataVolume. */
-export function readOverrides(owner: KubeObject, rows = WORKER_ANNOTATIONS): Overrides {
+export function readOverrides(annotations: StringMap, rows = WORKER_ANNOTATIONS): Overrides {
   const read = (name: string, maxLength: number): string | undefined =>
-    truncate(annotationsOf(owner)[name] ?? "", maxLength).replaceAll("\0", "?") || undefined;
+    truncate(annotations[name] ?? "", maxLength).replaceAll("\0", "?") || undefined;
   return Object.fromEntries(rows.map(({ key, maxLength }) => [key, read(ANNOTATIONS[key], maxLength)]));
 }
 

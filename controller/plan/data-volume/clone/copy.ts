@@ -24,6 +24,7 @@ import { HOST_NAME } from "../../common/topology.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
+import { userAnnotations } from "../user-annotations.ts";
 import { endingOf } from "../worker/ending.ts";
 import type { StartWorker } from "../worker/plan-worker.ts";
 import { hasTerminalError, isRetryDue } from "../worker/retry.ts";
@@ -216,7 +217,7 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
   // Ignore a request to keep the finished sender pod if it runs in another namespace, where it would keep somebody
   // else's PVC from being deleted.
   const isRetained =
-    annotationsOf(target)[ANNOTATIONS.podRetain] === "true" && source.namespace === target.metadata.namespace;
+    userAnnotations(draft.observed)[ANNOTATIONS.podRetain] === "true" && source.namespace === target.metadata.namespace;
   const annotations = {
     ...metadata.annotations,
     ...OPEN_PORT_ANNOTATION,

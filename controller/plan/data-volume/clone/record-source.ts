@@ -62,8 +62,7 @@ function replacementSource(
   const { target } = observed;
   if (target === undefined) return undefined;
   const found = findSource(recorded, observed);
-  const isMissing =
-    "reason" in found ? found.reason === "CloneWithoutSource" : isRefusedByStrict(found, target, observed);
+  const isMissing = "reason" in found ? found.reason === "CloneWithoutSource" : isRefusedByStrict(found, observed);
   if (!isMissing) return undefined;
   const requested = requestedSource(dataVolume, observed);
   const next = "reason" in requested ? requested : findSource(requested, observed);

@@ -11,7 +11,7 @@ import { readOverrides } from "../../common/pod/worker-request.ts";
 import { sourceClaimOf } from "../../common/snapshot-source.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
-import { settingsOwner } from "../worker/current-request.ts";
+import { settingsOwner, userAnnotations } from "../user-annotations.ts";
 import { movedRemedy, type FoundSource } from "./source.ts";
 
 /**
@@ -24,8 +24,8 @@ export function checkWarnings(
   source: FoundSource | undefined,
 ): Blocker | undefined {
   const { observed } = draft;
-  const owner = settingsOwner(observed, target);
-  const overrides = readOverrides(owner);
+  const owner = settingsOwner(observed) ?? target;
+  const overrides = readOverrides(userAnnotations(observed));
   const recorded = recordedCodes(observed.target);
   const codes = source === undefined ? recorded : codesOf(source, recorded, observed.lookup);
   draft.annotate(target, { [ANNOTATIONS.warnings]: codes, [ANNOTATIONS.strict]: overrides.strict });
@@ -46,9 +46,9 @@ export function checkWarnings(
   };
 }
 
-export function isRefusedByStrict(source: FoundSource, target: Claim, observed: ObservedDataVolume): boolean {
-  if (!isStrict(readOverrides(settingsOwner(observed, target)))) return false;
-  return refusedCodes(codesOf(source, recordedCodes(target), observed.lookup)) !== undefined;
+export function isRefusedByStrict(source: FoundSource, observed: ObservedDataVolume): boolean {
+  if (!isStrict(readOverrides(userAnnotations(observed)))) return false;
+  return refusedCodes(codesOf(source, recordedCodes(observed.target), observed.lookup)) !== undefined;
 }
 
 /** A user's snapshot has no codes of its own. Once its PVC is gone, only the target may still have them. */

@@ -16,6 +16,7 @@ import { podAnnotations } from "../../common/pod/pod-annotations.ts";
 import { isUnschedulable } from "../../common/pod/running-state.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { foreignMetadata, portableMetadata, unportableNames } from "../prime/foreign-metadata.ts";
+import { userAnnotations } from "../user-annotations.ts";
 import type { StartWorker } from "../worker/plan-worker.ts";
 import { nodeOfVolume, toleratingAll } from "../worker/worker-placement.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
@@ -116,7 +117,7 @@ function warnOfIgnoredSettings({ draft, target, source }: Clone<CloneSource>): v
   const owner = draft.observed.dataVolume ?? target;
   const names = [
     ...(annotationsOf(target)[ANNOTATIONS.podPriorityClass] ? ["priorityClassName"] : []),
-    ...beyondNodeSelection(annotationsOf(owner)),
+    ...beyondNodeSelection(userAnnotations(draft.observed)),
     ...unportableNames(target),
   ];
   if (names.length === 0) return;

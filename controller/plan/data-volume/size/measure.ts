@@ -18,6 +18,7 @@ import { isUnschedulable, schedulerMessage, workerStatus } from "../../common/po
 import { parseTermination } from "../../common/pod/termination-message.ts";
 import type { WorkerRequest } from "../../common/pod/worker-request.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import { userAnnotations } from "../user-annotations.ts";
 import { storageRequest } from "../target/claim-size.ts";
 import type { SourceSize } from "../target/render-claim.ts";
 import { withStrictOf } from "../worker/current-request.ts";
@@ -64,7 +65,7 @@ export function removeMeasuringPod(draft: DataVolumeDraft): void {
 /** @returns the disk's size in bytes, or an obstacle, or undefined while the measurement is in progress */
 function measure(draft: DataVolumeDraft, dataVolume: DataVolume): number | Blocker | undefined {
   const { observed } = draft;
-  const parsed = readPlacement(observed.cluster.cdi, annotationsOf(dataVolume));
+  const parsed = readPlacement(observed.cluster.cdi, userAnnotations(observed));
   if ("refused" in parsed) return { reason: "ErrPlacement", message: parsed.refused };
   const request = measuredRequest(dataVolume);
   const pod = findMeasuringPod(observed);

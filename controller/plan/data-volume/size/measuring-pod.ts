@@ -6,6 +6,7 @@ import type { DataVolume, Placement } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
 import { fingerprint } from "../../../api/fingerprint.ts";
 import type { Pod } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
 import { POD_ROLES } from "../../../api/pods.ts";
@@ -33,7 +34,7 @@ export function measuredRequest(dataVolume: DataVolume): WorkerRequest {
     contentType: undefined,
     preallocation: false,
   });
-  return { ...requestFrom(annotations ?? {}), ...readOverrides(dataVolume) };
+  return { ...requestFrom(annotations ?? {}), ...readOverrides(annotationsOf(dataVolume)) };
 }
 
 export function measuringPod(

@@ -6,7 +6,6 @@ import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
-import { isControlledBy } from "../../../api/ownership.ts";
 import { POD_ROLES } from "../../../api/pods.ts";
 import { WORKER_ANNOTATIONS, type Overrides } from "../../../api/worker-annotations.ts";
 import { hasOverrides, isStrict, overridesOfPod } from "../../common/pod/environment.ts";
@@ -14,6 +13,7 @@ import { diskIdentity, readOverrides, readRequest, type WorkerRequest } from "..
 import { operationOfFilled } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { userAnnotations } from "../user-annotations.ts";
 import { endingOf } from "./ending.ts";
 
 export function currentRequest(observed: ObservedDataVolume, claim: Claim): WorkerRequest {
@@ -54,7 +54,7 @@ export function withStrictOf(pod: Pod, request: WorkerRequest): WorkerRequest {
  */
 export function recordOverrides(draft: DataVolumeDraft, claim: Claim): void {
   const { target = claim } = draft.observed;
-  const [wanted, recorded] = [overridesOf(draft.observed, claim), readOverrides(target)];
+  const [wanted, recorded] = [overridesOf(draft.observed, claim), readOverrides(annotationsOf(target))];
   for (const { key } of rowsFor(claim)) {
     if (wanted[key] !== recorded[key]) draft.annotate(target, { [ANNOTATIONS[key]]: wanted[key] });
   }
@@ -64,20 +64,15 @@ export function recordOverrides(draft: DataVolumeDraft, claim: Claim): void {
  * The names of the DataVolume's annotations that affect the disk, but differ from those that the PVC was filled with.
  */
 export function unappliedOverrides(dataVolume: DataVolume, target: Claim): readonly string[] {
-  const [asked, recorded] = [readOverrides(dataVolume), readOverrides(target)];
+  const [asked, recorded] = [readOverrides(annotationsOf(dataVolume)), readOverrides(annotationsOf(target))];
   const wanted = isStrict(asked) ? asked : { ...asked, strict: undefined };
   return WORKER_ANNOTATIONS.filter(
     ({ key, affectsDisk }) => affectsDisk && wanted[key] !== undefined && wanted[key] !== recorded[key],
   ).map(({ key }) => ANNOTATIONS[key]);
 }
 
-function overridesOf(observed: ObservedDataVolume, claim: Claim): Overrides {
-  return readOverrides(settingsOwner(observed, observed.target ?? claim), rowsFor(claim));
-}
-
-/** The object whose annotations apply: the DataVolume if it controls the PVC. Sharing the PVC's name is not enough. */
-export function settingsOwner({ dataVolume }: ObservedDataVolume, target: Claim): DataVolume | Claim {
-  return dataVolume !== undefined && isControlledBy(target, dataVolume) ? dataVolume : target;
+function overridesOf({ dataVolume, target }: ObservedDataVolume, claim: Claim): Overrides {
+  return readOverrides(userAnnotations({ dataVolume, target: target ?? claim }), rowsFor(claim));
 }
 
 function rowsFor(claim: Claim): typeof WORKER_ANNOTATIONS {

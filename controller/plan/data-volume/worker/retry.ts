@@ -7,6 +7,7 @@ import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, annotationsThatAre } from "../../../api/names.ts";
 import type { MapChange } from "../../common/action-list.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { userAnnotations } from "../user-annotations.ts";
 import { requestHash } from "./current-request.ts";
 
 /**
@@ -20,9 +21,8 @@ export function hasTerminalError(claim: Claim): boolean {
   return annotations[ANNOTATIONS.terminal] !== undefined || annotations[ANNOTATIONS.importFatalError] === "true";
 }
 
-/** The retry annotation. A DataVolume's takes precedence over its PVC's, which may be an old copy. */
-export function retryRequest({ dataVolume, target }: ObservedDataVolume): string | undefined {
-  const request = annotationsOf(dataVolume)[ANNOTATIONS.retry] ?? annotationsOf(target)[ANNOTATIONS.retry];
+export function retryRequest(observed: ObservedDataVolume): string | undefined {
+  const request = userAnnotations(observed)[ANNOTATIONS.retry];
   return request === undefined ? undefined : truncate(request, MAX_RETRY);
 }
 

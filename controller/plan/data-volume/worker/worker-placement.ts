@@ -15,6 +15,7 @@ import {
 import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts";
 import { tiedNode, topologyOf } from "../../common/topology.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { userAnnotations } from "../user-annotations.ts";
 
 export const TOLERATE_ALL: Toleration = { operator: "Exists" };
 
@@ -29,7 +30,7 @@ export function workerPlacement(observed: ObservedDataVolume, claim: Claim): Par
 
 function requestedPlacement(observed: ObservedDataVolume, claim: Claim): ParsedPlacement {
   const read = claim.metadata.namespace === observed.namespace ? readPlacement : readNodeSelection;
-  return read(observed.cluster.cdi, annotationsOf(observed.dataVolume ?? observed.target));
+  return read(observed.cluster.cdi, userAnnotations(observed));
 }
 
 /**
