@@ -47,6 +47,18 @@ describe("layout", () => {
     assert.deepEqual(sources("{controller,importer}/*.ts"), loose);
   });
 
+  it("a planner's function that takes the draft is not named like a query", () => {
+    const taking = /function (\w+)\([^)]*: (?:DataVolumeDraft|ActionList)\b/g;
+    const names = sources("controller/plan/**/*.ts").flatMap((file) =>
+      [...read(file).matchAll(taking)].map(([, name]) => name),
+    );
+    assert.ok(names.includes("planClone"));
+    assert.deepEqual(
+      names.filter((name) => /^(?:check|find|is|has|needs|must|may|a?waits)[A-Z]|(?:Of|For|Blocker)$/.test(name)),
+      [],
+    );
+  });
+
   it("the fast tier needs no Go program, image or download", () => {
     const fast = sources("test/**/*.test.ts").filter((file) => tierOf(file) === "fast");
     assert.deepEqual(

@@ -12,7 +12,7 @@ import { POD_ROLES, hasEnded } from "../../api/pods.ts";
 import type { ActionList } from "./action-list.ts";
 import { diskState } from "./claim-state.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import { claimBlocker, createHelper, podBlocker } from "./helper-objects.ts";
+import { claimBlocker, createHelper, supervisePod } from "./helper-objects.ts";
 import { taskPod } from "./pod/task-pod.ts";
 import type { Rejection } from "./rejection.ts";
 import { findClass, waitsForFirstConsumer } from "./storage-class.ts";
@@ -43,7 +43,7 @@ export function bindRestoredClaim(list: ActionList, claim: Claim, observed: Obse
   list.requeue(RETRY_MS);
   const pod = lookup.get("Pod", claim.metadata.namespace, podName(claim));
   if (pod !== undefined) {
-    const unstarted = podBlocker(list, pod, observed);
+    const unstarted = supervisePod(list, pod, observed);
     const blocker = claimBlocker(claim, cluster) ?? unstarted;
     // The reason Pending means that the pod has no problem of its own: the scheduler is waiting for the provisioner. So
     // point the user to the PVC.

@@ -43,7 +43,7 @@ export function createHelper(
 /**
  * Why a helper pod makes no progress. Also deletes the pod if it is failing and the cluster's settings have changed.
  */
-export function podBlocker(
+export function supervisePod(
   list: ActionList,
   pod: Pod,
   { now, cluster }: { readonly now: Date; readonly cluster: ClusterFacts },

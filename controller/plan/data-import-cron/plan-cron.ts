@@ -119,7 +119,7 @@ function planImports(observed: ObservedCron): readonly Action[] {
 
   const notBound =
     unfinished && wanted && importProblem(wanted) === undefined ? unbound[imports.indexOf(wanted)] : undefined;
-  const blocker = pollBlocker(list, observed, annotations) ?? notBound ?? unfinished?.blocker ?? unmanaged;
+  const blocker = supervisePoll(list, observed, annotations) ?? notBound ?? unfinished?.blocker ?? unmanaged;
   const invalid = invalidSizeText(cron.spec.template.spec);
   const upToDate = blocker
     ? newCondition("UpToDate", "False", blocker.reason, blocker.message)
@@ -226,7 +226,7 @@ function lacksSource({ claim, isUnfinished }: CronImport, { lookup }: ObservedCr
   );
 }
 
-function pollBlocker(list: ActionList, observed: ObservedCron, annotations: MapChange): Blocker<string> | undefined {
+function supervisePoll(list: ActionList, observed: ObservedCron, annotations: MapChange): Blocker<string> | undefined {
   if (observed.mayObserveSource) {
     const message = annotations[ANNOTATIONS.pollError] ?? slowPollMessage(observed);
     return message === undefined ? undefined : { reason: "PollFailed", message };

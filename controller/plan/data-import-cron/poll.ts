@@ -72,7 +72,8 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
     return annotations;
   }
 
-  const result = pod === undefined ? startPoll(list, observed) : isOwn ? pollResult(list, observed, pod) : undefined;
+  const result =
+    pod === undefined ? startPoll(list, observed) : isOwn ? collectPollResult(list, observed, pod) : undefined;
   if (result === undefined) return annotations;
   const scheduled = nextRun(cron.spec.schedule, now);
   const pollError = "error" in result ? result.error : undefined;
@@ -199,7 +200,7 @@ function pollPod(observed: ObservedCron, request: WorkerRequest, placement: Plac
   return { ...pod, spec: { ...pod.spec, restartPolicy: "Never" } };
 }
 
-function pollResult(list: ActionList, observed: ObservedCron, pod: Pod): PollResult | undefined {
+function collectPollResult(list: ActionList, observed: ObservedCron, pod: Pod): PollResult | undefined {
   const { cron, cluster, now } = observed;
   const pulled = pod.status?.containerStatuses?.find(({ name }) => name === PULL_CONTAINER)?.imageID?.split("@")[1];
   const terminated = workerStatus(pod)?.state?.terminated;

@@ -24,17 +24,19 @@ export function reportStalledObjects(draft: DataVolumeDraft): void {
   if (dataVolume === undefined || dataVolume.status?.phase === "Succeeded") return;
   const current = cloneObjects.filter((object) => cloneTargetUid(object) === target?.metadata.uid);
   const objects = [worker, ...current, prime, scratch].filter((object) => object !== undefined);
-  const pod = objects.find((object) => object.kind === "Pod" && isNodeSilent(draft, object as Pod)) as Pod | undefined;
+  const pod = objects.find((object) => object.kind === "Pod" && detectSilentNode(draft, object as Pod)) as
+    | Pod
+    | undefined;
   if (pod !== undefined) {
     const { metadata, spec } = pod;
     const cause = `Pod ${metadata.namespace}/${metadata.name} is on node ${spec.nodeName}, which does not respond`;
     const remedy = `Bring the node back, or shut it down and then give it the taint ${OUT_OF_SERVICE_TAINT}:NoExecute or delete its Node object. Volumes that are local to it stay unreachable`;
     return draft.problem("NodeNotReady", `${cause}. ${remedy}`, { condition: "Running" });
   }
-  const terminating = objects.find((object) => isOverdue(draft, object.metadata.deletionTimestamp));
+  const terminating = objects.find((object) => waitUntilOverdue(draft, object.metadata.deletionTimestamp));
   if (terminating === undefined) return;
   const { kind, metadata } = terminating;
-  const message = `${kind} ${metadata.namespace}/${metadata.name} is being deleted${keptBy(draft, terminating)}`;
+  const message = `${kind} ${metadata.namespace}/${metadata.name} is being deleted${keptBy(draft.observed, terminating)}`;
   draft.problem("WaitingForDeletion", message, { condition: "Running" });
 }
 
@@ -52,7 +54,7 @@ export function discard(draft: DataVolumeDraft, object: Claim | Snapshot): boole
 }
 
 /** What delays the deletion of a terminating object, as a clause to append to a message. */
-export function keptBy({ observed: { lookup } }: DataVolumeDraft, object: KubeObject): string {
+export function keptBy({ lookup }: ObservedDataVolume, object: KubeObject): string {
   const pods = object.kind === "PersistentVolumeClaim" ? lookup.podsMounting(object as Claim) : [];
   const pod = pods.find(({ spec }) => spec.nodeName !== undefined);
   if (pod !== undefined) return `, and stays until pod ${pod.metadata.name} is deleted`;
@@ -106,18 +108,18 @@ function hasLostContact(pod: Pod): boolean {
   return ready?.status === "False" && !ready.reason && conditionOf(pod, "ContainersReady")?.status === "True";
 }
 
-function isNodeSilent(draft: DataVolumeDraft, pod: Pod): boolean {
+function detectSilentNode(draft: DataVolumeDraft, pod: Pod): boolean {
   const { metadata, spec } = pod;
   if (spec.nodeName === undefined || hasEnded(pod)) return false;
   if (hasLostContact(pod) || draft.observed.lostNodes?.get(spec.nodeName) === "silent") return true;
   return (
     isUnseen(pod) &&
-    isOverdue(draft, conditionOf(pod, "PodScheduled")?.lastTransitionTime ?? metadata.creationTimestamp)
+    waitUntilOverdue(draft, conditionOf(pod, "PodScheduled")?.lastTransitionTime ?? metadata.creationTimestamp)
   );
 }
 
 /** Whether STALLED_AFTER_MS has passed since `since`. If not, requeues for the remaining time. */
-function isOverdue(draft: DataVolumeDraft, since: string | undefined): boolean {
+function waitUntilOverdue(draft: DataVolumeDraft, since: string | undefined): boolean {
   const restMs = Date.parse(since ?? "") + STALLED_AFTER_MS - draft.observed.now.getTime();
   if (restMs > 0) draft.requeue(restMs);
   return restMs <= 0;

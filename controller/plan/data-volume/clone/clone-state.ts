@@ -16,11 +16,11 @@ import { checkRetainedVolume } from "../target/retained-volume.ts";
 import { refusedTakeOver } from "../target/take-over.ts";
 import { mayFill } from "../worker/start-worker.ts";
 import { currentObjects, removeOutdatedObjects } from "./clean-up.ts";
-import { checkOrigin, isReplaced } from "./origin.ts";
+import { acceptCopies, isReplaced } from "./origin.ts";
 import { checkTemporaryObject } from "./permission.ts";
 import { recordSource } from "./record-source.ts";
-import { checkPopulated, claimSource, findSource, type FoundSource } from "./source.ts";
-import { checkWarnings } from "./source-warnings.ts";
+import { waitUntilPopulated, claimSource, findSource, type FoundSource } from "./source.ts";
+import { inheritWarnings } from "./source-warnings.ts";
 import { storageCopyOf, temporarySnapshot, type StorageStrategy } from "./storage-clone.ts";
 import { pinStrategy } from "./strategy.ts";
 import type { Clone } from "./temporary-objects.ts";
@@ -57,21 +57,21 @@ type Content =
    */
   | { readonly is: "copied"; readonly strategy: CloneStrategy; readonly source: FoundSource | Blocker };
 
-export function cloneState(draft: DataVolumeDraft, target: Claim): CloneState {
+export function prepareClone(draft: DataVolumeDraft, target: Claim): CloneState {
   const source = recordSource(draft, target);
   if ("reason" in source) return waiting(source);
   const objects = currentObjects(source, target, draft.observed.lookup);
-  const untrusted = checkObjects(draft, source, objects);
+  const untrusted = acceptObjects(draft, source, objects);
   if (untrusted !== undefined) return untrusted;
 
   const readiness = targetReadiness(target, draft.observed);
-  const content = findContent(draft, source, objects, readiness.is === "ready");
+  const content = prepareContent(draft, source, objects, readiness.is === "ready");
   if (content.is === "waiting") return content;
-  const refused = checkWarnings(draft, target, content.is === "readable" ? content.source : undefined);
+  const refused = inheritWarnings(draft, target, content.is === "readable" ? content.source : undefined);
   if (refused !== undefined) return waiting(refused);
   if (readiness.is === "waiting") return waiting();
   if (readiness.is === "refused") return waiting({ reason: "ErrCreatingPVCPrime", message: readiness.why });
-  const unwritable = checkClaimToFill(draft, target);
+  const unwritable = prepareClaimToFill(draft, target);
   if (unwritable !== undefined) return unwritable;
 
   const chosen =
@@ -92,7 +92,7 @@ function waiting(blocker?: Blocker): Waiting {
 }
 
 /** Makes the clone wait unless all its temporary objects are permitted, and are copies of the right source. */
-function checkObjects(
+function acceptObjects(
   draft: DataVolumeDraft,
   source: CloneSource,
   objects: readonly KubeObject[],
@@ -101,7 +101,7 @@ function checkObjects(
   // once they are gone.
   const denied = objects.map((object) => checkTemporaryObject(object, draft.observed)).find((one) => one !== undefined);
   if (denied !== undefined) return waiting(denied);
-  const unverified = checkOrigin(draft, source, objects);
+  const unverified = acceptCopies(draft, source, objects);
   return unverified && waiting(unverified.blocker);
 }
 
@@ -111,14 +111,15 @@ function targetReadiness(target: Claim, observed: ObservedDataVolume): Readiness
 }
 
 /** @param isNeeded whether the target is ready to be filled, so that the source is needed now */
-function findContent(
+function prepareContent(
   draft: DataVolumeDraft,
   recorded: CloneSource,
   objects: readonly KubeObject[],
   isNeeded: boolean,
 ): Content | Waiting {
   const found = findSource(recorded, draft.observed);
-  const source = "reason" in found || found.kind !== "pvc" ? found : (checkPopulated(draft, found, isNeeded) ?? found);
+  const source =
+    "reason" in found || found.kind !== "pvc" ? found : (waitUntilPopulated(draft, found, isNeeded) ?? found);
   const isLost = "reason" in source || isTerminating(source.object) || isReplaced(recorded, source.object, objects);
   if (isLost) {
     const snapshot = temporarySnapshot(draft.observed, recorded);
@@ -132,9 +133,10 @@ function findContent(
   return "reason" in source ? waiting(source) : { is: "readable", source };
 }
 
-function checkClaimToFill(draft: DataVolumeDraft, target: Claim): Waiting | undefined {
+function prepareClaimToFill(draft: DataVolumeDraft, target: Claim): Waiting | undefined {
   const { worker, prime } = draft.observed;
-  const refused = worker === undefined ? (refusedTakeOver(draft) ?? checkRetainedVolume(draft.observed)) : undefined;
+  const refused =
+    worker === undefined ? (refusedTakeOver(draft.foundProblem) ?? checkRetainedVolume(draft.observed)) : undefined;
   if (refused !== undefined) return waiting(refused);
   const claim = claimToFill(draft.observed);
   if (claim === undefined && prime !== undefined) {

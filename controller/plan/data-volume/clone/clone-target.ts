@@ -26,7 +26,7 @@ import { contentTypeOf, renderClaim, type RenderedClaim, type SourceSize } from 
 import { roundedUp, sizeWithin } from "./restore-size.ts";
 import { detectSize } from "./size-detection.ts";
 import {
-  checkPopulated,
+  waitUntilPopulated,
   contentOf,
   findSource,
   requestedSource,
@@ -43,13 +43,13 @@ export interface CloneTarget {
   readonly labels: StringMap;
 }
 
-export function renderCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume): CloneTarget | Blocker {
+export function prepareCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume): CloneTarget | Blocker {
   const requested = requestedSource(dataVolume, draft.observed);
   const source = "reason" in requested ? requested : findSource(requested, draft.observed);
   if ("reason" in source) return source;
 
   const { storage } = dataVolume.spec;
-  const size = takesSourceSize(dataVolume) ? sourceSize(draft, source) : undefined;
+  const size = takesSourceSize(dataVolume) ? measureSource(draft, source) : undefined;
   if (size !== undefined && "reason" in size) return size;
   const unrounded = renderClaim(dataVolume, draft.observed.cluster, size);
   // A filesystem source's storage request includes overhead, so it is larger than the disk. If the target is a block
@@ -145,14 +145,15 @@ function raiseToClaim(source: ClaimSource, spec: ClaimSpec, diskSize: number, fa
   return isSizeless ? raisedTo(spec, usableSpace(Number(overheadOf(facts, object.spec)), bytes)) : spec;
 }
 
-export function sourceSize(draft: DataVolumeDraft, source: FoundSource): SourceSize | Blocker {
+/** May start a pod that binds or measures the source. */
+export function measureSource(draft: DataVolumeDraft, source: FoundSource): SourceSize | Blocker {
   const isFilesystem = volumeModeOf(source) !== "Block";
   if (source.kind === "snapshot") {
     const bytes = sourceSizeOf(source.object);
     if (bytes > 0) return { bytes, isFilesystem };
     return { reason: "CloneValidationFailed", message: `${describeSource(source)} has no restoreSize: request a size` };
   }
-  const unfinished = checkPopulated(draft, source, true);
+  const unfinished = waitUntilPopulated(draft, source, true);
   if (unfinished !== undefined) return unfinished;
   const diskSize = isFilesystem && contentOf(source.object) === "kubevirt" ? detectSize(draft, source) : 0;
   if (typeof diskSize !== "number") return diskSize;

@@ -11,7 +11,7 @@ import { discard } from "../stalled-objects.ts";
 import { dropVolume } from "../temporary-volume.ts";
 import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { renderClaim } from "../target/render-claim.ts";
-import { sourceSize, takesSourceSize } from "./clone-target.ts";
+import { measureSource, takesSourceSize } from "./clone-target.ts";
 import { sizeWithin } from "./restore-size.ts";
 import { createTemporaryClaim, type Clone, type CloneProgress } from "./temporary-objects.ts";
 
@@ -26,7 +26,7 @@ export function provideCopyClaim(clone: Clone, claim: Claim | undefined): CloneP
     reportOutgrownTarget(clone);
     return undefined;
   }
-  const bytes = neededBytes(clone);
+  const bytes = measureNeededBytes(clone);
   if (typeof bytes !== "number") return { phase, blocker: bytes };
   if (claim === undefined) return { phase, blocker: createTemporaryClaim(clone, { bytes }) };
   if (volumeSizeOf(claim) >= bytes) return undefined;
@@ -35,12 +35,12 @@ export function provideCopyClaim(clone: Clone, claim: Claim | undefined): CloneP
 }
 
 /** The request that the temporary PVC needs for the source's current size; 0 if the target's own request is enough. */
-function neededBytes({ draft, target, source, names }: Clone): number | Blocker {
+function measureNeededBytes({ draft, target, source, names }: Clone): number | Blocker {
   const { dataVolume, cluster } = draft.observed;
   if (!takesSourceSize(dataVolume) || source.name === names.restored) return 0;
   const counted = source.kind === "snapshot" ? sizeWithin(source.object, target.spec) : undefined;
   if (counted === 0) return 0;
-  const found = sourceSize(draft, source);
+  const found = measureSource(draft, source);
   if ("reason" in found) return found;
   const size = { ...found, bytes: counted ?? found.bytes };
   const rendered = renderClaim({ metadata: target.metadata, spec: { storage: target.spec } }, cluster, size);

@@ -15,7 +15,7 @@ import { isFilled } from "../../common/claim-state.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { overheadOf } from "../../common/config-values.ts";
 import { targetEnvironment } from "../../common/pod/environment.ts";
-import { createHelper, podBlocker } from "../../common/helper-objects.ts";
+import { createHelper, supervisePod } from "../../common/helper-objects.ts";
 import { stopped, workerStatus } from "../../common/pod/running-state.ts";
 import { taskArgs, taskPod, type TaskPod } from "../../common/pod/task-pod.ts";
 import { readRequest } from "../../common/pod/worker-request.ts";
@@ -29,7 +29,7 @@ import { endingOf } from "../worker/ending.ts";
 import type { StartWorker } from "../worker/plan-worker.ts";
 import { hasTerminalError, isRetryDue } from "../worker/retry.ts";
 import { recordState } from "../worker/record-state.ts";
-import { checkStart, mayFill, startReceiver } from "../worker/start-worker.ts";
+import { admitWorker, mayFill, startReceiver } from "../worker/start-worker.ts";
 import {
   OPEN_PORT_ANNOTATION,
   provideCertificate,
@@ -44,7 +44,7 @@ import { nodeOfVolume } from "../worker/worker-placement.ts";
 import { METRICS_PORT } from "../worker/worker-pod.ts";
 import { isWorkerOf, removeWorker } from "../worker/worker-removal.ts";
 import { provideCopyClaim } from "./copy-size.ts";
-import { restoreError, restoredSource } from "./restored-source.ts";
+import { restoreError, provideRestoredSource } from "./restored-source.ts";
 import { checkNoWriter, checkNotDeleted, contentOf, volumeModeOf, type ClaimSource } from "./source.ts";
 import { preferring, topologyOfSource } from "./source-place.ts";
 import {
@@ -54,7 +54,7 @@ import {
   type Clone,
   type CloneProgress,
 } from "./temporary-objects.ts";
-import { keepsSender, waitsForCloneTurn, waitsForQuota } from "./turn.ts";
+import { keepsSender, waitForCloneTurn, waitForQuota } from "./turn.ts";
 
 export function planCopy(clone: Clone): CloneProgress {
   const { draft } = clone;
@@ -66,7 +66,7 @@ export function planCopy(clone: Clone): CloneProgress {
     return progress;
   };
 
-  const source = clone.source.kind === "pvc" ? clone.source : restoredSource(clone, clone.source);
+  const source = clone.source.kind === "pvc" ? clone.source : provideRestoredSource(clone, clone.source);
   if ("phase" in source) return stop(source);
   // No pod may write the source during the copy, or the result would mix old and new data.
   const blocker = checkNoWriter(
@@ -84,7 +84,7 @@ export function planCopy(clone: Clone): CloneProgress {
 
   const { worker } = draft.observed;
   const isDue = worker === undefined && mayFill(claim, draft.observed);
-  const placement = isDue ? checkStart(draft, claim) : undefined;
+  const placement = isDue ? admitWorker(draft, claim) : undefined;
   // The receiver pod cannot start, so normally stop the sender pod too: it may use the quota that the receiver needs.
   if (isDue && placement === undefined)
     return keepsSender(
@@ -125,7 +125,7 @@ export function planCopy(clone: Clone): CloneProgress {
   if (address === undefined)
     return {
       phase,
-      blocker: restoreError(clone, source) ?? (hasSender ? podBlocker(draft, sender, draft.observed) : undefined),
+      blocker: restoreError(clone, source) ?? (hasSender ? supervisePod(draft, sender, draft.observed) : undefined),
     };
   return { phase, startPod: placement && receiver(clone, source, placement, address) };
 }
@@ -167,7 +167,7 @@ function recordStop(draft: DataVolumeDraft): void {
 function createSender(clone: Clone, source: ClaimSource, claim: Claim): Blocker | undefined {
   const { draft } = clone;
   const isRejected = rejectedCreate(draft.observed, "Pod", clone.names.sender) !== undefined;
-  if (!isRejected && (waitsForQuota(clone, claim) || waitsForCloneTurn(clone))) return undefined;
+  if (!isRejected && (waitForQuota(clone, claim) || waitForCloneTurn(clone))) return undefined;
   const blocker = createHelper(draft, senderPod(clone, source), draft.observed);
   if (blocker === undefined) return undefined;
   draft.problem(blocker.reason, blocker.message, { condition: "Running" });
@@ -249,7 +249,7 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
 function receiver(clone: Clone, source: ClaimSource, placement: Placement, address: string | undefined): StartWorker {
   return (draft, claim) => {
     // Check --max-clones only if there is no sender pod. Otherwise the limit was checked when the sender was created.
-    if (address === undefined && waitsForCloneTurn(clone)) return;
+    if (address === undefined && waitForCloneTurn(clone)) return;
     const { target } = clone;
     const { cluster, now } = draft.observed;
     const { uid = "" } = target.metadata;

@@ -15,7 +15,7 @@ import { withoutSource } from "./source.ts";
 import type { CloneProgress } from "./temporary-objects.ts";
 
 /** @param objects the clone's temporary objects @returns undefined if the clone may use them */
-export function checkOrigin(
+export function acceptCopies(
   draft: DataVolumeDraft,
   source: CloneSource,
   objects: readonly KubeObject[],

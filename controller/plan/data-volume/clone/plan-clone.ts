@@ -16,7 +16,7 @@ import { isFilledOtherwise, planWorker } from "../worker/plan-worker.ts";
 import { RESET_WORKER_STATE } from "../worker/retry.ts";
 import { provideCertificate } from "../worker/transfer-pod.ts";
 import { isWorkerOf } from "../worker/worker-removal.ts";
-import { cloneState } from "./clone-state.ts";
+import { prepareClone } from "./clone-state.ts";
 import { planCopy, stopCopy } from "./copy.ts";
 import { checkTemporaryObject, checkPermission } from "./permission.ts";
 import { SOURCE_RETRY_MS, requestedSource } from "./source.ts";
@@ -87,7 +87,7 @@ function needsClone(observed: ObservedDataVolume, target: Claim): boolean {
 }
 
 function advance(draft: DataVolumeDraft, target: Claim): CloneProgress {
-  const state = cloneState(draft, target);
+  const state = prepareClone(draft, target);
   switch (state.is) {
     case "waiting":
       return { phase: "Pending", blocker: state.blocker };

@@ -36,7 +36,7 @@ export function recordSource(draft: DataVolumeDraft, target: Claim): CloneSource
     (isOwn ? fixedSource(dataVolume, grant) : undefined) ??
     (isOwn ? replacementSource(recorded, dataVolume, draft.observed) : undefined) ??
     recorded ??
-    sourceFromRequest(draft, target);
+    applyRequest(draft, target);
   const blocker = "reason" in source ? source : checkPermission(source, draft.observed);
   if ("reason" in source || blocker !== undefined) return blocker ?? source;
   if (isSameSource(source, recorded)) return source;
@@ -76,7 +76,7 @@ function replacementSource(
   return checkFit(next, spec, contentOf(target), isPermissive || canGrow) ? undefined : asSource(next.object);
 }
 
-function sourceFromRequest(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {
+function applyRequest(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {
   const { dataVolume, lookup, namespace, cluster } = draft.observed;
   if (dataVolume !== undefined && isControlledBy(target, dataVolume) && requestedOperation(dataVolume) === "clone") {
     return requestedSource(dataVolume, draft.observed);

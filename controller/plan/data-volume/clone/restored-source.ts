@@ -19,7 +19,7 @@ import { RESTORE_AT_SOURCE, cordonedNodeOf, mayNeedSourcePlace, nodeOfSource } f
 import { checkNotDeleted, claimSource, volumeModeOf, type ClaimSource, type SnapshotSource } from "./source.ts";
 import { temporaryClaimMetadata, type Clone, type CloneProgress } from "./temporary-objects.ts";
 
-export function restoredSource(clone: Clone, snapshot: SnapshotSource): ClaimSource | CloneProgress {
+export function provideRestoredSource(clone: Clone, snapshot: SnapshotSource): ClaimSource | CloneProgress {
   const { draft, target, names } = clone;
   const { lookup } = draft.observed;
   const restored = lookup.get("PersistentVolumeClaim", snapshot.namespace, names.restored);

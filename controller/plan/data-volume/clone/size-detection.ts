@@ -10,7 +10,7 @@ import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
 import { POD_ROLES } from "../../../api/pods.ts";
-import { createHelper, podBlocker } from "../../common/helper-objects.ts";
+import { createHelper, supervisePod } from "../../common/helper-objects.ts";
 import { workerStatus } from "../../common/pod/running-state.ts";
 import { taskArgs, taskPod, type TaskPod } from "../../common/pod/task-pod.ts";
 import { parseTermination } from "../../common/pod/termination-message.ts";
@@ -37,7 +37,7 @@ export function detectSize(draft: DataVolumeDraft, source: ClaimSource): number 
   const placement = readerPlacement(source, cluster);
   if (pod !== undefined) {
     if (isWorkerOf(pod, object)) replaceMisplacedPod(draft, pod, placement);
-    return podBlocker(draft, pod, draft.observed) ?? waiting;
+    return supervisePod(draft, pod, draft.observed) ?? waiting;
   }
   const attachment = sourceAttachment(object);
   const annotations = {

@@ -18,7 +18,7 @@ import { movedRemedy, type FoundSource } from "./source.ts";
  * Records the source's codes on the target, and makes a strict clone wait if they include a warning.
  * @param source undefined if only a copy is left of it; the recorded codes then stay
  */
-export function checkWarnings(
+export function inheritWarnings(
   draft: DataVolumeDraft,
   target: Claim,
   source: FoundSource | undefined,

@@ -10,7 +10,7 @@ import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { POD_ROLES, hasEnded } from "../../../api/pods.ts";
 import { ageMs, isOlder } from "../../../api/time.ts";
-import { createHelper, podBlocker } from "../../common/helper-objects.ts";
+import { createHelper, supervisePod } from "../../common/helper-objects.ts";
 import { isUnschedulable, stopped } from "../../common/pod/running-state.ts";
 import { taskPod, type TaskPod } from "../../common/pod/task-pod.ts";
 import { sourceRecord } from "../../common/snapshot-source.ts";
@@ -124,7 +124,7 @@ export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy:
   const isLargeEnough = isBound && capacityOf(claim) >= wanted;
   const needsConsumer =
     clone.selectedNode === undefined && waitsForFirstConsumer(findClass(cluster, claim.spec.storageClassName));
-  const isCopying = isBound && awaitsData(draft, claim, pod);
+  const isCopying = isBound && waitForData(draft, claim, pod);
   const needsMount = isCopying || (awaitsNodeExpansion(claim) && !isLargeEnough);
   const needsPod = !isTerminating(claim) && (isBound ? needsMount : needsConsumer);
   const provisioning = strategy === "snapshot" ? "SnapshotClone" : "CSIClone";
@@ -142,7 +142,7 @@ export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy:
     if (needsPod && !hasEnded(pod)) {
       const parsed = workerPlacement(draft.observed, claim);
       if ("placement" in parsed) replaceMisplacedPod(draft, pod, parsed.placement);
-      const blocker = refused ?? podBlocker(draft, pod, draft.observed);
+      const blocker = refused ?? supervisePod(draft, pod, draft.observed);
       return {
         phase,
         blocker: blocker && isCopying && !isUnschedulable(pod) ? stillCopying(claim, blocker, draft.observed) : blocker,
@@ -174,7 +174,7 @@ function mustRestoreAgain({ draft: { observed }, target }: Clone<CloneSource>, c
  * Whether a bound PVC may still lack its data. Some drivers copy it later, and only attaching the volume waits for
  * that. The snapshot must stay until then, so this records when the prep pod has started.
  */
-function awaitsData(draft: DataVolumeDraft, claim: Claim, pod: Pod | undefined): boolean {
+function waitForData(draft: DataVolumeDraft, claim: Claim, pod: Pod | undefined): boolean {
   const storageClass = findClass(draft.observed.cluster, claim.spec.storageClassName);
   if (storageClass === undefined || capabilitiesOf(storageClass)?.copiesAfterBinding !== true) return false;
   if (annotationsOf(claim)[ANNOTATIONS.mounted] === "true") return false;

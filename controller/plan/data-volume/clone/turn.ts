@@ -17,7 +17,7 @@ export const STUCK_AFTER_MS = 120_000;
  * Whether the copy must wait because of --max-clones. Call this only just before creating a pod, since the call also
  * registers the namespace as waiting to start a clone.
  */
-export function waitsForCloneTurn({ draft, target }: Clone): boolean {
+export function waitForCloneTurn({ draft, target }: Clone): boolean {
   const { cluster } = draft.observed;
   const { maxClones } = cluster.settings;
   if (maxClones === 0) return false;
@@ -31,7 +31,7 @@ export function waitsForCloneTurn({ draft, target }: Clone): boolean {
  * Whether the copy must wait because another copy has a sender pod but no receiver pod yet. Copies that have exceeded a
  * quota start one at a time. Otherwise their senders could use up the quota and leave no room for any receiver.
  */
-export function waitsForQuota(clone: Clone, claim: Claim): boolean {
+export function waitForQuota(clone: Clone, claim: Claim): boolean {
   const { draft } = clone;
   const waits = competingSenders(clone, claim).some(
     (pod) => ageMs(pod, draft.observed.now) < STUCK_AFTER_MS || readyAddress(pod) !== undefined,

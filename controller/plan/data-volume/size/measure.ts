@@ -18,6 +18,7 @@ import { isUnschedulable, schedulerMessage, workerStatus } from "../../common/po
 import { parseTermination } from "../../common/pod/termination-message.ts";
 import type { WorkerRequest } from "../../common/pod/worker-request.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
 import { userAnnotations } from "../user-annotations.ts";
 import { storageRequest } from "../target/claim-size.ts";
 import type { SourceSize } from "../target/render-claim.ts";
@@ -70,16 +71,16 @@ function measure(draft: DataVolumeDraft, dataVolume: DataVolume): number | Block
   const request = measuredRequest(dataVolume);
   const pod = findMeasuringPod(observed);
   const wanted = measuringPod(observed, dataVolume, pod ? withStrictOf(pod, request) : request, parsed.placement);
-  if (pod === undefined) return checkMeasuring(draft, request) ?? createHelper(draft, wanted, observed);
-  if (isTerminating(pod) || isOutdated(draft, pod, wanted, request)) {
+  if (pod === undefined) return waitToMeasure(draft, request) ?? createHelper(draft, wanted, observed);
+  if (isTerminating(pod) || isOutdated(observed, pod, wanted, request)) {
     removeWorker(draft, pod);
     return undefined;
   }
   provideProxyCertificates(draft, pod, request, observed);
-  return resultOf(draft, pod);
+  return collectResult(draft, pod);
 }
 
-function checkMeasuring(draft: DataVolumeDraft, request: WorkerRequest): Blocker | undefined {
+function waitToMeasure(draft: DataVolumeDraft, request: WorkerRequest): Blocker | undefined {
   const { cluster, namespace } = draft.observed;
   const certificates = proxyCertificatesFor(request, cluster);
   const missing = certificates !== undefined && "missing" in certificates ? certificates.missing : undefined;
@@ -93,18 +94,18 @@ function checkMeasuring(draft: DataVolumeDraft, request: WorkerRequest): Blocker
  * Whether the measuring pod must be replaced: the import's settings have changed, or the user has asked for a retry. A
  * retry also replaces a pod that has ended, because the old result is read from that pod for as long as it exists.
  */
-function isOutdated(draft: DataVolumeDraft, pod: Pod, wanted: Pod, request: WorkerRequest): boolean {
+function isOutdated(observed: ObservedDataVolume, pod: Pod, wanted: Pod, request: WorkerRequest): boolean {
   const differs = (name: string): boolean => annotationsOf(pod)[name] !== annotationsOf(wanted)[name];
   const isRetried = differs(ANNOTATIONS.retried);
   if (differs(ANNOTATIONS.requestHash) || (isRetried && endingOf(pod) !== undefined)) return true;
-  return isCorrected(draft, pod, () => ({
+  return isCorrected(observed, pod, () => ({
     overrides: request,
     isRetried,
     hasOtherPlacement: differs(ANNOTATIONS.placementHash),
   }));
 }
 
-function resultOf(draft: DataVolumeDraft, pod: Pod): number | Blocker | undefined {
+function collectResult(draft: DataVolumeDraft, pod: Pod): number | Blocker | undefined {
   const { cluster } = draft.observed;
   const failed = (reason: Reason, cause: string): Blocker => ({
     reason,

@@ -23,10 +23,10 @@ export function planExistingTarget(draft: DataVolumeDraft, dataVolume: DataVolum
   if (isTerminating(target))
     return draft.problem(
       "ErrResourceMarkedForDeletion",
-      `Resource "${target.metadata.name}" marked for deletion${keptBy(draft, target)}`,
+      `Resource "${target.metadata.name}" marked for deletion${keptBy(draft.observed, target)}`,
     );
   const isOwned = isControlledBy(target, dataVolume);
-  if (!isOwned && !checkAdoption(draft, dataVolume, target)) return;
+  if (!isOwned && !admitAdoption(draft, dataVolume, target)) return;
   if (needsTakeOver(target, dataVolume, draft.observed.lookup)) return takeOver(draft, dataVolume, target);
   if (!isOwned) return adopt(draft, dataVolume, target, sizeRecord(dataVolume));
   if (listedVolumes(target) !== undefined) return awaitVolume(draft, dataVolume, target);
@@ -35,7 +35,7 @@ export function planExistingTarget(draft: DataVolumeDraft, dataVolume: DataVolum
 }
 
 /** Whether the PVC can be adopted now. Reports a problem if adoption is not allowed. */
-function checkAdoption(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): boolean {
+function admitAdoption(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): boolean {
   const { cluster } = draft.observed;
   const other = controllerOf(target);
   const isAllowed = isAdoptable(target, dataVolume, cluster);

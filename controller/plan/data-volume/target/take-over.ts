@@ -14,7 +14,7 @@ import { importAnnotations } from "../../common/import-annotations.ts";
 import { isSameDisk } from "../../common/pod/worker-request.ts";
 import { claimToFill, fillPath, requestedOperation } from "../claim-to-fill.ts";
 import { contentOf, requestedSource } from "../clone/source.ts";
-import type { DataVolumeDraft } from "../draft.ts";
+import type { DataVolumeDraft, Problem } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { RESET_WORKER_STATE, hasTerminalError } from "../worker/retry.ts";
 import { adopt } from "./adoption.ts";
@@ -26,7 +26,7 @@ const REFUSED = "ErrClaimNotFilled";
  * The problem that was reported in this pass if the DataVolume cannot continue to fill an unfinished PVC that it did
  * not create. No new work may start on the PVC then.
  */
-export function refusedTakeOver({ foundProblem }: DataVolumeDraft): Blocker | undefined {
+export function refusedTakeOver(foundProblem: Problem | undefined): Blocker | undefined {
   return foundProblem?.reason === REFUSED ? foundProblem : undefined;
 }
 

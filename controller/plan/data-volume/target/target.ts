@@ -10,9 +10,10 @@ import { ANNOTATIONS, operationOfKind } from "../../../api/names.ts";
 import { importAnnotations } from "../../common/import-annotations.ts";
 import { rejectionReason } from "../../common/rejection.ts";
 import { requestedOperation } from "../claim-to-fill.ts";
-import { inPlaceAnnotations, renderCloneTarget, takesSourceSize } from "../clone/clone-target.ts";
+import { inPlaceAnnotations, prepareCloneTarget, takesSourceSize } from "../clone/clone-target.ts";
 import { SOURCE_RETRY_MS } from "../clone/source.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
 import { SIZE_REMEDY, isMeasured, measureImage } from "../size/measure.ts";
 import { isAdoptable } from "./adoption.ts";
 import { planExistingTarget } from "./existing-target.ts";
@@ -61,8 +62,8 @@ export function planTarget(draft: DataVolumeDraft): void {
   // Compute the spec with a dummy size first. If the spec is invalid, or a static PV holds the data, there is no need
   // to measure the image.
   const asGiven = renderClaim(dataVolume, cluster, isMeasured(dataVolume) ? ANY_SIZE : undefined);
-  const volumes = "spec" in asGiven ? volumesFor(dataVolume, asGiven.spec, draft) : [];
-  const clone = isClone && volumes.length === 0 ? renderCloneTarget(draft, dataVolume) : undefined;
+  const volumes = "spec" in asGiven ? volumesFor(dataVolume, asGiven.spec, draft.observed) : [];
+  const clone = isClone && volumes.length === 0 ? prepareCloneTarget(draft, dataVolume) : undefined;
   if (clone !== undefined && "reason" in clone) {
     draft.requeue(SOURCE_RETRY_MS);
     return draft.problem(clone.reason, clone.message);
@@ -131,7 +132,7 @@ function checksStaticVolumes(dataVolume: DataVolume): boolean {
   return annotationsOf(dataVolume)[ANNOTATIONS.checkStaticVolume] !== undefined;
 }
 
-function volumesFor(dataVolume: DataVolume, spec: ClaimSpec, { observed }: DataVolumeDraft): readonly string[] {
+function volumesFor(dataVolume: DataVolume, spec: ClaimSpec, observed: ObservedDataVolume): readonly string[] {
   if (!checksStaticVolumes(dataVolume)) return [];
   return preboundVolumes(observed.cluster, observed.namespace, observed.name, spec);
 }

@@ -15,7 +15,7 @@ import { scratchName } from "../worker/object-name.ts";
 import { waitForScratchName } from "../worker/plan-scratch.ts";
 import { planWorker } from "../worker/plan-worker.ts";
 import { scratchMount } from "../worker/scratch-claim.ts";
-import { checkStart, mayFill, startReceiver } from "../worker/start-worker.ts";
+import { admitWorker, mayFill, startReceiver } from "../worker/start-worker.ts";
 import {
   OPEN_PORT_ANNOTATION,
   provideCertificate,
@@ -55,7 +55,7 @@ export function planUpload(draft: DataVolumeDraft): void {
 
 function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   const { target, scratch, cluster, now } = draft.observed;
-  const placement = mayFill(claim, draft.observed) ? checkStart(draft, claim) : undefined;
+  const placement = mayFill(claim, draft.observed) ? admitWorker(draft, claim) : undefined;
   if (target === undefined || placement === undefined) return;
   const noScratch = noScratchReason(draft.observed, claim);
   if (noScratch === undefined && scratch !== undefined) return waitForScratchName(draft, claim, scratch);

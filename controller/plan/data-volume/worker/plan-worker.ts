@@ -55,7 +55,7 @@ export function planWorker(
   if (isUnfinished) recordOverrides(draft, claim);
   if (hasTerminalError(claim)) return planAfterFailure(draft, claim, startPod);
   if (worker === undefined) return start(draft, claim, startPod);
-  if (isUnfinished && isOutdated(draft, claim, worker)) return removeWorker(draft, worker);
+  if (isUnfinished && isOutdated(draft.observed, claim, worker)) return removeWorker(draft, worker);
   refreshProxyCopy(draft, claim);
   const isOver = endingOf(worker)?.how === "complete" || isTerminating(worker);
   if (isOver || provideScratch(draft, claim, worker)) reportWorker(draft, claim, worker);
@@ -65,11 +65,10 @@ export function planWorker(
  * Whether the worker must be replaced: either the disk to import has changed, in which case the worker's result is
  * dropped, or it is a stranded pod of CDI, or it is failing and a setting has been corrected.
  */
-function isOutdated(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean {
-  const { observed } = draft;
+function isOutdated(observed: ObservedDataVolume, claim: Claim, worker: Pod): boolean {
   if (!isForCurrentRequest(worker, observed, claim) || isStrandedReceiver(worker, claim, observed)) return true;
   if (endingOf(worker) !== undefined) return false;
-  return isCorrected(draft, worker, () => ({
+  return isCorrected(observed, worker, () => ({
     overrides: currentRequest(observed, claim),
     isRetried: isRetryDue(observed, claim),
     hasOtherPlacement: hasOutdatedPlacement(observed, claim, worker),
@@ -91,7 +90,7 @@ function start(draft: DataVolumeDraft, claim: Claim, startPod: StartWorker): voi
   if (
     isTerminating(draft.observed.dataVolume) ||
     isFilledOtherwise(draft.observed) ||
-    refusedTakeOver(draft) !== undefined
+    refusedTakeOver(draft.foundProblem) !== undefined
   )
     return;
   const retained = checkRetainedVolume(draft.observed);

@@ -6,6 +6,7 @@ import { hasOverrides } from "../../common/pod/environment.ts";
 import { hasOutdatedSettings, isFailing } from "../../common/pod/pod-settings.ts";
 import { stateWithWarning } from "../../common/pod/pod-warning.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
 import { removeWorker } from "./worker-removal.ts";
 
 /**
@@ -25,12 +26,10 @@ interface Corrections {
  * Whether to replace a pod because the user has asked for a retry, or because its placement or settings have changed.
  * Only a failing pod is replaced.
  */
-export function isCorrected(draft: DataVolumeDraft, pod: Pod, corrections: () => Corrections): boolean {
-  if (!isFailing(pod, stateWithWarning(pod, draft.observed.cluster))) return false;
+export function isCorrected({ cluster }: ObservedDataVolume, pod: Pod, corrections: () => Corrections): boolean {
+  if (!isFailing(pod, stateWithWarning(pod, cluster))) return false;
   const { isRetried, hasOtherPlacement, overrides } = corrections();
-  return (
-    isRetried || hasOtherPlacement || !hasOverrides(pod, overrides) || hasOutdatedSettings(pod, draft.observed.cluster)
-  );
+  return isRetried || hasOtherPlacement || !hasOverrides(pod, overrides) || hasOutdatedSettings(pod, cluster);
 }
 
 /** Deletes a pod that was evicted or refused by its node, once it is REPLACED_AFTER_MS old. */

@@ -65,7 +65,7 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
   if (!mayFill(claim, draft.observed)) return;
   const request = currentRequest(draft.observed, claim);
   if (isStage(request)) return reportBlocked(draft, claim, "ErrStartingPod", "multi-stage imports are not supported");
-  const placement = checkStart(draft, claim);
+  const placement = admitWorker(draft, claim);
   if (placement === undefined) return;
   const turn = waitsForTurn(claim.metadata.namespace ?? "", annotationsOf(claim)[ANNOTATIONS.selectedNode], cluster);
   if (turn !== undefined) return reportWait(draft, turn);
@@ -104,7 +104,7 @@ export function reportWait(draft: DataVolumeDraft, message: string): void {
  * Runs the checks that every kind of worker must pass before it starts.
  * @returns the worker's placement, or undefined after reporting a failed check
  */
-export function checkStart(draft: DataVolumeDraft, claim: Claim): Placement | undefined {
+export function admitWorker(draft: DataVolumeDraft, claim: Claim): Placement | undefined {
   const [user] = draft.observed.users;
   const parsed = workerPlacement(draft.observed, claim);
   const rejected = rejectedCreate(draft.observed, "Pod", workerNameOf(claim));
