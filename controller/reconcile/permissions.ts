@@ -10,7 +10,7 @@ import { mayClone, serviceAccount } from "../kube/access-review.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { verifyGrant } from "../pki/clone-grants.ts";
 import type { Keyring } from "../pki/keyring.ts";
-import { hasFinishedTarget } from "../plan/data-volume/clone/grant.ts";
+import { hasFinishedTarget } from "../plan/common/claim-state.ts";
 
 export interface PermissionsOptions {
   readonly client: Pick<ApiClient, "create">;

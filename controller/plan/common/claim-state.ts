@@ -1,4 +1,17 @@
-/** Which operation a PVC requests (import, upload or clone), and whether it holds its disk yet. */
+/**
+ * Which operation a PVC requests (import, upload or clone), and whether it holds its disk yet.
+ *
+ * `diskState` is the usual answer. The other predicates guard deletions and overwrites, and differ from it on purpose:
+ *
+ * | Predicate              | Differs in that it                                                                |
+ * | ---------------------- | --------------------------------------------------------------------------------- |
+ * | `isFilled`, `isCloned` | reads one annotation, which a target has before the handover                      |
+ * | `annotatedState`       | ignores the statuses, as a backup does                                            |
+ * | `hasFinishedCondition` | reads only the PVC's status                                                       |
+ * | `isPopulated`          | accepts a PVC that others filled, but waits for its DataVolume: it may be cloned  |
+ * | `hasFinishedTarget`    | accepts a PVC that others filled, once it is bound: a clone has no more to do     |
+ * | `isFilledOtherwise`    | also accepts an empty PVC that is not ours to fill: no worker may start           |
+ */
 import type { DataVolume } from "../../api/cdi.ts";
 import { recordedSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
@@ -100,6 +113,28 @@ function hasOwnerSucceeded(claim: Claim, lookup: Lookup): boolean {
 export function isPopulated(claim: Claim, lookup: Lookup): boolean {
   const owner = ownerOf(claim, lookup);
   return diskState(claim, lookup) !== "unfinished" && (owner === undefined || owner.status?.phase === "Succeeded");
+}
+
+interface Observed {
+  readonly dataVolume?: DataVolume | undefined;
+  readonly target: Claim | undefined;
+  readonly lookup: Lookup;
+}
+
+export function hasFinishedTarget({ target, lookup }: Observed): boolean {
+  return target?.status?.phase === "Bound" && diskState(target, lookup) !== "unfinished";
+}
+
+/**
+ * True if no worker may fill the target: it already has its disk, is to be bound to a static PV that has the disk, or
+ * was created for another DataVolume than its current owner.
+ */
+export function isFilledOtherwise({ dataVolume, target, lookup }: Observed): boolean {
+  if (target === undefined) return false;
+  const annotations = annotationsOf(target);
+  if (diskState(target, lookup) === "finished" || annotations[ANNOTATIONS.volumeList] !== undefined) return true;
+  if (dataVolume === undefined || !isControlledBy(target, dataVolume)) return false;
+  return annotations[ANNOTATIONS.createdForDataVolume] !== dataVolume.metadata.uid;
 }
 
 /** The DataVolume that controls the PVC; one that only shares its name does not count. */

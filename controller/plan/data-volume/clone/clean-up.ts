@@ -9,7 +9,7 @@ import type { Claim, KubeObject, Pod, Snapshot } from "../../../api/kube.ts";
 import { isTerminating, annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, LABELS, populatorSourceName } from "../../../api/names.ts";
 import { POD_ROLES } from "../../../api/pods.ts";
-import { isFilled } from "../../common/claim-state.ts";
+import { hasFinishedTarget, isFilled } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
@@ -17,7 +17,6 @@ import { reservedVolume } from "../handover/volume-reservation.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { discard } from "../stalled-objects.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
-import { hasFinishedTarget } from "./grant.ts";
 import { checkTemporaryObject, copiesOnly } from "./permission.ts";
 import type { Clone } from "./temporary-objects.ts";
 

@@ -6,10 +6,9 @@ import { GRANT_REQUESTS, hasNoTarget } from "../../../api/clone-source.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
-import { diskState } from "../../common/claim-state.ts";
+import { hasFinishedTarget } from "../../common/claim-state.ts";
 import { fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import type { ObservedDataVolume } from "../observed.ts";
 import { requestedSource } from "./source.ts";
 
 /**
@@ -56,8 +55,4 @@ export function recordGrantUse(draft: DataVolumeDraft): void {
   // again.
   const isFinished = fillPath(target) !== "populator" && hasFinishedTarget(draft.observed);
   draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrantUsed]: isFinished ? `${uid}${FINISHED}` : uid });
-}
-
-export function hasFinishedTarget({ target, lookup }: Pick<ObservedDataVolume, "target" | "lookup">): boolean {
-  return target?.status?.phase === "Bound" && diskState(target, lookup) !== "unfinished";
 }

@@ -6,13 +6,13 @@ import { recordedSource, type Blocker, type CloneSource } from "../../../api/clo
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { isCloned, isFilled, operationOf } from "../../common/claim-state.ts";
+import { isCloned, isFilled, isFilledOtherwise, operationOf } from "../../common/claim-state.ts";
 import { clearWarning, warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath, requestedOperation } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { wantsPrime, warnOfEmptyVolume } from "../prime/prime.ts";
-import { isFilledOtherwise, planWorker } from "../worker/plan-worker.ts";
+import { planWorker } from "../worker/plan-worker.ts";
 import { RESET_WORKER_STATE } from "../worker/retry.ts";
 import { provideCertificate } from "../worker/transfer-pod.ts";
 import { isWorkerOf } from "../worker/worker-removal.ts";

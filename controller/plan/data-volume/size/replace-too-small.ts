@@ -6,7 +6,7 @@ import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
 import type { Claim, KubeObject } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { isFilled, operationOf } from "../../common/claim-state.ts";
+import { isFilled, isFilledOtherwise, operationOf } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { errorCodeIn } from "../../common/pod/termination-message.ts";
 import { claimToFill, fillPath } from "../claim-to-fill.ts";
@@ -17,7 +17,6 @@ import { mayHoldRetainedDisk } from "../target/retained-volume.ts";
 import { wasProvisionedFor } from "../target/static-volumes.ts";
 import { dropVolume, protectVolume } from "../temporary-volume.ts";
 import { endingOf } from "../worker/ending.ts";
-import { isFilledOtherwise } from "../worker/plan-worker.ts";
 import { SIZE_REMEDY, isMeasured } from "./measure.ts";
 import { loweredSize, raisedSize, sizesOf } from "./size-edit.ts";
 

@@ -5,8 +5,7 @@
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { isControlledBy } from "../../../api/ownership.ts";
-import { diskState } from "../../common/claim-state.ts";
+import { isFilledOtherwise } from "../../common/claim-state.ts";
 import { stopped } from "../../common/pod/running-state.ts";
 import { isStrandedReceiver } from "../cdi-pods.ts";
 import { warnOnce } from "../claim-events.ts";
@@ -99,18 +98,6 @@ function start(draft: DataVolumeDraft, claim: Claim, startPod: StartWorker): voi
     return waitForScratchName(draft, claim, draft.observed.scratch);
   }
   startPod(draft, claim);
-}
-
-/**
- * True if no worker may fill the target: it already has its disk, is to be bound to a static PV that has the disk, or
- * was created for another DataVolume than its current owner.
- */
-export function isFilledOtherwise({ dataVolume, target, lookup }: ObservedDataVolume): boolean {
-  if (target === undefined) return false;
-  const annotations = annotationsOf(target);
-  if (diskState(target, lookup) === "finished" || annotations[ANNOTATIONS.volumeList] !== undefined) return true;
-  if (dataVolume === undefined || !isControlledBy(target, dataVolume)) return false;
-  return annotations[ANNOTATIONS.createdForDataVolume] !== dataVolume.metadata.uid;
 }
 
 /** Reports a foreign pod with the worker's name, such as that of an earlier PVC which is not yet garbage collected. */
