@@ -23,6 +23,7 @@ import { rejectedCreate } from "../../common/rejection.ts";
 import { HOST_NAME } from "../../common/topology.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
 import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { userAnnotations } from "../user-annotations.ts";
 import { endingOf } from "../worker/ending.ts";
@@ -56,60 +57,82 @@ import {
 } from "./temporary-objects.ts";
 import { keepsSender, waitForCloneTurn, waitForQuota } from "./turn.ts";
 
+/** A copy whose volumes exist, and whose source nobody writes. */
+interface Copy {
+  readonly clone: Clone;
+  readonly source: ClaimSource;
+  readonly claim: Claim;
+  readonly sender: Pod | undefined;
+  /** Set if the receiver is due. `placement` is undefined if it cannot start. */
+  readonly start: { readonly placement: Placement | undefined } | undefined;
+}
+
+/** ARCHITECTURE.md draws these. */
+type CopyState = "blocked" | "queued" | "one pod due" | "one pod runs" | "finishing" | "two pods";
+
+const phase = "HostClone";
+
 export function planCopy(clone: Clone): CloneProgress {
-  const { draft } = clone;
-  const { lookup } = draft.observed;
-  const claim = claimToFill(draft.observed);
-  const sender = lookup.get("Pod", clone.source.namespace, clone.names.sender);
-  const stop = (progress: CloneProgress): CloneProgress => {
-    stopCopy(draft);
-    return progress;
-  };
-
-  const source = clone.source.kind === "pvc" ? clone.source : provideRestoredSource(clone, clone.source);
-  if ("phase" in source) return stop(source);
-  // No pod may write the source during the copy, or the result would mix old and new data.
-  const blocker = checkNoWriter(
-    source,
-    draft.observed,
-    [sender, draft.observed.worker].filter((pod) => pod !== undefined),
-  );
-  if (blocker !== undefined) return stop({ phase: "Pending", blocker });
-  const phase = "HostClone";
-  if (claim === undefined && isTerminating(source.object)) return stop({ phase, blocker: checkNotDeleted(source) });
-  const isCopying = claim !== undefined && !hasTerminalError(claim) && (sender ?? draft.observed.worker) !== undefined;
-  const providing = isCopying ? undefined : provideCopyClaim(clone, claim);
-  if (providing !== undefined || claim === undefined) return stop(providing ?? { phase });
-  if (isTerminating(claim) || (hasTerminalError(claim) && !isRetryDue(draft.observed, claim))) return stop({ phase });
-
-  const { worker } = draft.observed;
-  const isDue = worker === undefined && mayFill(claim, draft.observed);
-  const placement = isDue ? admitWorker(draft, claim) : undefined;
-  // The receiver pod cannot start, so normally stop the sender pod too: it may use the quota that the receiver needs.
-  if (isDue && placement === undefined)
-    return keepsSender(
-      clone,
-      claimToFill(draft.observed) ?? claim,
-      readyAddress(sender) === undefined ? undefined : sender,
-    )
-      ? { phase }
-      : stop({ phase });
-  const senderAddress = annotationsOf(worker)[ANNOTATIONS.sender];
-  if (worker !== undefined && senderAddress === undefined) return { phase };
-  if (worker === undefined && sender === undefined && canShareOnePod(clone, source, claim)) {
-    const deleted = checkNotDeleted(source);
-    return deleted
-      ? { phase, blocker: deleted }
-      : { phase, startPod: placement && receiver(clone, source, placement, undefined) };
+  const copy = prepareCopy(clone);
+  if ("phase" in copy) return endCopy(clone, copy);
+  const state = copyState(copy, clone.draft.observed);
+  switch (state) {
+    case "blocked":
+      return endCopy(clone, { phase });
+    case "queued":
+    case "one pod runs":
+    case "finishing":
+      return { phase };
+    case "one pod due": {
+      const blocker = checkNotDeleted(copy.source);
+      return blocker ? { phase, blocker } : { phase, startPod: receiver(copy, undefined) };
+    }
+    case "two pods":
+      return planTwoPods(copy);
+    default:
+      return state satisfies never;
   }
+}
 
-  // A sender pod with retainAfterCompletion exits as soon as the receiver disconnects. That is no failure: wait for the
-  // receiver, which is about to report its result.
-  if (sender?.status?.phase === "Succeeded" && worker !== undefined && !workerStatus(worker)?.restartCount)
-    return { phase };
+/** Provides both volumes. @returns the progress instead if no pod of the copy may run */
+function prepareCopy(clone: Clone): Copy | CloneProgress {
+  const { draft } = clone;
+  const claim = claimToFill(draft.observed);
+  const sender = draft.observed.lookup.get("Pod", clone.source.namespace, clone.names.sender);
+  const source = clone.source.kind === "pvc" ? clone.source : provideRestoredSource(clone, clone.source);
+  if ("phase" in source) return source;
+  const pods = [sender, draft.observed.worker].filter((pod) => pod !== undefined);
+  // No pod may write the source during the copy, or the result would mix old and new data.
+  const blocker = checkNoWriter(source, draft.observed, pods);
+  if (blocker !== undefined) return { phase: "Pending", blocker };
+  if (claim === undefined && isTerminating(source.object)) return { phase, blocker: checkNotDeleted(source) };
+  const isCopying = claim !== undefined && !hasTerminalError(claim) && pods.length > 0;
+  const providing = isCopying ? undefined : provideCopyClaim(clone, claim);
+  if (providing !== undefined || claim === undefined) return providing ?? { phase };
+  if (isTerminating(claim) || (hasTerminalError(claim) && !isRetryDue(draft.observed, claim))) return { phase };
+  const isDue = draft.observed.worker === undefined && mayFill(claim, draft.observed);
+  return { clone, source, claim, sender, start: isDue ? { placement: admitWorker(draft, claim) } : undefined };
+}
 
+function copyState({ clone, source, claim, sender, start }: Copy, observed: ObservedDataVolume): CopyState {
+  const { worker } = observed;
+  // The receiver cannot start, so the sender normally stops too: it may use the quota that the receiver needs.
+  if (start !== undefined && start.placement === undefined)
+    return keepsSender(clone, claimToFill(observed) ?? claim, sender) ? "queued" : "blocked";
+  if (worker === undefined)
+    return sender === undefined && canShareOnePod(observed, source, claim) ? "one pod due" : "two pods";
+  if (annotationsOf(worker)[ANNOTATIONS.sender] === undefined) return "one pod runs";
+  // A sender with retainAfterCompletion exits as soon as the receiver disconnects, which is about to report its result.
+  return sender?.status?.phase === "Succeeded" && !workerStatus(worker)?.restartCount ? "finishing" : "two pods";
+}
+
+/** Starts the sender, and the receiver once the sender is ready. A receiver that has lost its sender starts again. */
+function planTwoPods(copy: Copy): CloneProgress {
+  const { clone, source, claim, sender } = copy;
+  const { draft } = clone;
+  const { worker } = draft.observed;
   const hasSender = sender !== undefined && !isTerminating(sender) && !hasEnded(sender);
-  const hasLostSender = !hasSender || sender.status?.podIP !== senderAddress;
+  const hasLostSender = !hasSender || sender.status?.podIP !== annotationsOf(worker)[ANNOTATIONS.sender];
   if (worker !== undefined && hasLostSender && endingOf(worker) === undefined) removeWorker(draft, worker);
   recordStop(draft);
   if (sender === undefined) {
@@ -122,12 +145,16 @@ export function planCopy(clone: Clone): CloneProgress {
   else replaceMisplacedPod(draft, sender, senderPlacement(clone, source));
   provideCertificate(draft, sender, "sender");
   const address = readyAddress(sender);
-  if (address === undefined)
-    return {
-      phase,
-      blocker: restoreError(clone, source) ?? (hasSender ? supervisePod(draft, sender, draft.observed) : undefined),
-    };
-  return { phase, startPod: placement && receiver(clone, source, placement, address) };
+  if (address !== undefined) return { phase, startPod: receiver(copy, address) };
+  return {
+    phase,
+    blocker: restoreError(clone, source) ?? (hasSender ? supervisePod(draft, sender, draft.observed) : undefined),
+  };
+}
+
+function endCopy({ draft }: Clone, progress: CloneProgress): CloneProgress {
+  stopCopy(draft);
+  return progress;
 }
 
 /**
@@ -180,10 +207,9 @@ function isShareable({ object }: ClaimSource): boolean {
 }
 
 /** Whether one pod can mount both volumes: every node can mount the source, or both are local to the same node. */
-function canShareOnePod({ draft }: Clone, source: ClaimSource, claim: Claim): boolean {
+function canShareOnePod({ volume, cluster }: ObservedDataVolume, source: ClaimSource, claim: Claim): boolean {
   if (source.namespace !== claim.metadata.namespace || source.volume === undefined) return false;
   if (source.volume.spec.nodeAffinity === undefined) return isShareable(source);
-  const { volume, cluster } = draft.observed;
   const node = nodeOfVolume(source.volume, cluster);
   return node !== undefined && node === nodeOfVolume(volume, cluster);
 }
@@ -246,7 +272,9 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
 }
 
 /** @param address the sender's IP address; undefined if the receiver mounts the source itself */
-function receiver(clone: Clone, source: ClaimSource, placement: Placement, address: string | undefined): StartWorker {
+function receiver({ clone, source, start }: Copy, address: string | undefined): StartWorker | undefined {
+  const placement = start?.placement;
+  if (placement === undefined) return undefined;
   return (draft, claim) => {
     // Check --max-clones only if there is no sender pod. Otherwise the limit was checked when the sender was created.
     if (address === undefined && waitForCloneTurn(clone)) return;

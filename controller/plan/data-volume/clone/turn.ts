@@ -41,11 +41,11 @@ export function waitForQuota(clone: Clone, claim: Claim): boolean {
 }
 
 /**
- * Whether to keep this clone's sender pod although the quota leaves no room for its receiver. True if another clone's
+ * Whether to keep this clone's ready sender although the quota leaves no room for its receiver. True if another clone's
  * sender is still starting: that other sender will be removed instead, which frees quota.
  */
 export function keepsSender(clone: Clone, claim: Claim, sender: Pod | undefined): boolean {
-  if (sender === undefined || claim.metadata.namespace !== sender.metadata.namespace) return false;
+  if (readyAddress(sender) === undefined || claim.metadata.namespace !== sender?.metadata.namespace) return false;
   return competingSenders(clone, claim).some((pod) => readyAddress(pod) === undefined && !isTerminating(pod));
 }
 
