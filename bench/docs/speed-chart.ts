@@ -6,11 +6,13 @@ import type { Results } from "../result-file.ts";
 import { fastestPeer, medianSeconds, type Row, type Timings } from "../row.ts";
 
 const WIDTH = 940;
-const TOP = 88;
+const TOP = 106;
 const LEFT = 380;
 const ROW_GAP = 14;
 const BAR_HEIGHT = 16;
 const LONGEST_BAR = 270;
+const AXIS_HEIGHT = 22;
+const TICK_SECONDS = 10;
 
 /** A row that was not measured is left out. @param machine a sentence that describes it */
 export function speedChart(results: Results, shown: readonly Row[], machine: string): string {
@@ -36,11 +38,18 @@ export function speedChart(results: Results, shown: readonly Row[], machine: str
     }
     height += ROW_GAP;
   }
+  groups.push(`<path d="M${LEFT} ${TOP - 4}V${height}h${LONGEST_BAR}" fill="none" stroke="#57606a"/>`);
+  for (let seconds = 0; seconds * scale <= LONGEST_BAR; seconds += TICK_SECONDS) {
+    const x = LEFT + Math.round(seconds * scale);
+    groups.push(`<text x="${x}" y="${height + 14}" font-size="12" text-anchor="middle">${seconds} s</text>`);
+  }
+  height += AXIS_HEIGHT;
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" font-family="sans-serif" font-size="13" fill="#1f2328">
 <rect width="100%" height="100%" rx="6" fill="#fff"/>
 <text x="16" y="28" font-size="16" font-weight="bold">Time to a raw disk (shorter is better)</text>
 <text x="16" y="48">${machine}</text>
 <text x="16" y="66">Disks hold about 3 GB of data, and times include the flush. Servers run on the same machine. A range means that rounds disagreed.</text>
+<text x="16" y="84">The modelled volume is a device with the latency and limits of network storage.</text>
 ${groups.join("\n")}
 </svg>
 `;
