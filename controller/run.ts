@@ -10,10 +10,7 @@ import { lead, type LeadOptions, type RunEnd } from "./lead.ts";
 import { Keyring } from "./pki/keyring.ts";
 import { ExtensionServer } from "./server/extension-server.ts";
 
-export interface ControllerOptions extends Omit<
-  LeadOptions,
-  "keyring" | "metrics" | "onCall" | "onStandby" | "onStarted"
-> {
+export interface StartOptions extends Omit<LeadOptions, "keyring" | "metrics" | "onCall" | "onStandby" | "onStarted"> {
   /** 0 picks a free port. */
   readonly metricsPort: number;
   /** The port of the webhook and the token API. If it is undefined, they are not served. */
@@ -26,7 +23,7 @@ export interface ControllerOptions extends Omit<
 const MAX_OUTAGE_MS = 120_000;
 
 /** @throws Refusal if another installation runs in this cluster */
-export async function runController(options: ControllerOptions): Promise<RunEnd> {
+export async function runController(options: StartOptions): Promise<RunEnd> {
   const { connection, log, clock, namespace, apiPort } = options;
   const metrics = createMetrics();
   const onCall: CallObserver = (verb, kind, subject) => {

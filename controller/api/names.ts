@@ -36,26 +36,22 @@ type Trait =
   | "tied to the PVC"
   | "mirrored"
   | "reset"
-  | "read from the PVC"
-  | "read from either"
-  | "read from any DataVolume";
+  | `read from ${"the PVC" | "either" | "any DataVolume"}`;
 
-interface Row<Name extends string> {
-  readonly name: Name;
-  readonly traits: readonly Trait[];
+type Row<Name> = Readonly<{ name: Name; traits: readonly Trait[] }>;
+
+function rowWith(...common: Trait[]): <Name extends string>(name: Name, ...traits: Trait[]) => Row<Name> {
+  return (name, ...traits) => ({ name, traits: [...common, ...traits] });
 }
 
 /** A setting that users put on a DataVolume, or on a PVC without one. Read it with `userAnnotations`. */
-const users = <Name extends string>(name: Name, ...traits: Trait[]): Row<Name> => ({ name, traits });
+const users = rowWith();
 /** What the controller records on a DataVolume's PVCs. */
-const state = <Name extends string>(name: Name, ...traits: Trait[]): Row<Name> => ({
-  name,
-  traits: ["state", ...traits],
-});
+const state = rowWith("state");
 /** The controller writes it on a PVC, but a copy from the DataVolume is kept too. Use `state` for a new one. */
-const inherited = <Name extends string>(name: Name, ...traits: Trait[]): Row<Name> => ({ name, traits });
+const inherited = rowWith();
 /** It is on another kind of object, or belongs to another program. */
-const other = <Name extends string>(name: Name): Row<Name> => ({ name, traits: [] });
+const other = rowWith();
 
 const ROWS = {
   usePopulator: inherited(storage("usePopulator")),

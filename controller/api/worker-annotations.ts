@@ -22,44 +22,24 @@ interface WorkerAnnotation {
 
 const PATH_MAX = 4096;
 
+/** An annotation that selects the disk of an import or upload. */
+const SELECTOR = { operations: ["import", "upload"], affectsDisk: true, maxLength: PATH_MAX } as const;
+/** A number or truth value that leaves the disk as it is. */
+const TUNING = { ...SELECTOR, affectsDisk: false, maxLength: 16 } as const;
+
 const ROWS = [
+  { ...SELECTOR, key: "format", variable: "DECANT_FORMAT" },
+  { ...SELECTOR, key: "member", variable: "DECANT_MEMBER" },
+  { ...SELECTOR, key: "strict", variable: "DECANT_STRICT", maxLength: 16 },
+  // A cut list would import an older state of the disk, so it is cut at twice the length that the worker accepts.
   {
-    key: "format",
-    variable: "DECANT_FORMAT",
-    operations: ["import", "upload"],
-    affectsDisk: true,
-    maxLength: PATH_MAX,
-  },
-  {
-    key: "member",
-    variable: "DECANT_MEMBER",
-    operations: ["import", "upload"],
-    affectsDisk: true,
-    maxLength: PATH_MAX,
-  },
-  {
-    key: "strict",
-    variable: "DECANT_STRICT",
-    operations: ["import", "upload"],
-    affectsDisk: true,
-    maxLength: 16,
-  },
-  // maxLength is twice the length that the worker accepts, so the worker refuses any list that was cut to maxLength. A
-  // cut list lacks its last overlays, and would import an older state of the disk.
-  {
+    ...SELECTOR,
     key: "overlays",
     variable: "DECANT_OVERLAYS",
     operations: ["import"],
-    affectsDisk: true,
     maxLength: 2 * MAX_OVERLAY_LIST_LENGTH,
   },
-  {
-    key: "stallTimeout",
-    variable: "DECANT_STALL_SECONDS",
-    operations: ["import", "upload"],
-    affectsDisk: false,
-    maxLength: 16,
-  },
+  { ...TUNING, key: "stallTimeout", variable: "DECANT_STALL_SECONDS" },
 ] as const satisfies readonly WorkerAnnotation[];
 
 type Key = (typeof ROWS)[number]["key"];

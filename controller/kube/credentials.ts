@@ -52,7 +52,7 @@ export class Credentials {
     const { plugin, username, password = "", impersonation } = this.#user;
     if (fresh) [this.#usesPlugin, this.#login, this.#fromFile] = [true, undefined, undefined];
     const login = plugin !== undefined && this.#usesPlugin ? await this.#pluginLogin(plugin) : undefined;
-    const token = login?.token ?? this.#oidcToken() ?? this.#storedToken();
+    const token = login?.token ?? oidcToken(this.#user) ?? this.#storedToken();
     const authorization = token ? `Bearer ${token.trim()}` : username && basicHeader({ user: username, password });
     return {
       headers: { ...(authorization && { authorization }), ...(impersonation && impersonationHeaders(impersonation)) },
@@ -71,18 +71,6 @@ export class Credentials {
       () => (this.#running = undefined),
     );
     return (this.#login = await this.#running);
-  }
-
-  /** @throws Refusal if the token has expired, and the user has no other login */
-  #oidcToken(): string | undefined {
-    const config = this.#user.authProvider?.["config"];
-    const token = isMap(config) ? config["id-token"] : undefined;
-    if (typeof token !== "string" || token === "") return undefined;
-    if (expiryOf(token) >= Date.now()) return token;
-    if (hasStoredLogin(this.#user)) return undefined;
-    throw new Refusal(
-      "the kubeconfig's id-token has expired; run kubectl once to renew it, as in: kubectl get --raw /api",
-    );
   }
 
   /** As in kubectl, `tokenFile` wins over `token` if it can be read. */
@@ -110,17 +98,22 @@ export function clientCertificateOf(user: User): ClientCertificate | undefined {
   return cert === undefined || key === undefined ? undefined : { cert, key };
 }
 
-/** In milliseconds. @throws Refusal */
-function expiryOf(token: string): number {
+/** @throws Refusal if the token is damaged, or has expired and the user has no other login */
+function oidcToken(user: User): string | undefined {
+  const config = user.authProvider?.["config"];
+  const token = isMap(config) ? config["id-token"] : undefined;
+  if (typeof token !== "string" || token === "") return undefined;
   const [, payload = "", ...signature] = token.split(".");
-  if (signature.length !== 1) return 0;
+  let claims = { exp: 0 } as { readonly exp?: number };
   try {
-    const { exp = Infinity } = JSON.parse(Buffer.from(payload, "base64url").toString()) as { exp?: number };
-    return exp * 1000;
+    if (signature.length === 1) claims = JSON.parse(Buffer.from(payload, "base64url").toString()) as typeof claims;
   } catch {
     // The parser's message quotes the token.
     throw new Refusal("the kubeconfig's id-token is not a JSON web token");
   }
+  if ((claims.exp ?? Infinity) * 1000 >= Date.now()) return token;
+  if (hasStoredLogin(user)) return undefined;
+  throw new Refusal("the kubeconfig's id-token has expired; run kubectl once, as in kubectl get pods, to renew it");
 }
 
 function impersonationHeaders({ user, uid, groups, extra }: Impersonation): Identity["headers"] {

@@ -12,9 +12,8 @@ import { STRICT_SUFFIX } from "./disk-warnings.ts";
 import { LAYER_SUFFIX } from "./layer-selector.ts";
 import { OVERLAYS_SUFFIX } from "./overlay-list.ts";
 import { quantityInBytes } from "./quantity.ts";
-import { readTruth } from "./setting-values.ts";
 import { settings, type SettingName } from "./settings.ts";
-import { readSharedOptions, SHARED_OPTIONS, type SharedOptions } from "./shared-options.ts";
+import { readSharedOptions, readTruth, SHARED_OPTIONS, type SharedOptions } from "./shared-options.ts";
 
 /** An extra HTTP header for the image request. Secret values are never logged. */
 export interface ExtraHeader {

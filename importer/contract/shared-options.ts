@@ -4,7 +4,6 @@
  *
  * A tenant can set these through a DataVolume, so none may name a local file.
  */
-import { readSeconds, readTruth } from "./setting-values.ts";
 import type { SettingName } from "./settings.ts";
 
 interface SharedOption {
@@ -41,4 +40,17 @@ export function readSharedOptions(
       parsed[option] ?? (env[variable] ? parse(env[variable]) : undefined),
     ]),
   );
+}
+
+/** The values that Go's strconv.ParseBool accepts. */
+const TRUTHS = ["1", "t", "T", "TRUE", "true", "True"];
+const FALSEHOODS = ["0", "f", "F", "FALSE", "false", "False"];
+
+export function readTruth(text: string): boolean | undefined {
+  return TRUTHS.includes(text) || (FALSEHOODS.includes(text) ? false : undefined);
+}
+
+/** More than one day counts as malformed. */
+function readSeconds(text: string): number | undefined {
+  return /^\d{1,5}(\.\d{1,3})?$/.test(text) && Number(text) <= 86_400 ? Number(text) : undefined;
 }

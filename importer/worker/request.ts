@@ -5,7 +5,7 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { unpacksArchive, type WorkerConfig } from "../contract/config.ts";
-import { readTruth } from "../contract/setting-values.ts";
+import { readTruth } from "../contract/shared-options.ts";
 import { requireSource, SOURCE_KINDS } from "../contract/validate-config.ts";
 import { UsageError } from "../errors.ts";
 import { sourceTypeOf, type SourceTypeName } from "../sources/registry.ts";

@@ -4,15 +4,14 @@
  */
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { isControlledBy } from "../../api/ownership.ts";
 import { bindsImmediately } from "../common/storage-class.ts";
 import type { DataVolumeDraft } from "./draft.ts";
+import { settingsOwner } from "./user-annotations.ts";
 
 export function passImmediateBinding(draft: DataVolumeDraft): void {
-  const { dataVolume, target } = draft.observed;
-  const isRequested = annotationsOf(dataVolume)[ANNOTATIONS.immediateBind] !== undefined;
-  if (dataVolume === undefined || !isRequested || target?.status?.phase !== "Pending") return;
-  if (!isControlledBy(target, dataVolume) || isTerminating(target) || bindsImmediately(target)) return;
+  const { target } = draft.observed;
+  const isRequested = annotationsOf(settingsOwner(draft.observed))[ANNOTATIONS.immediateBind] !== undefined;
+  if (!isRequested || target?.status?.phase !== "Pending" || isTerminating(target) || bindsImmediately(target)) return;
   // Write a fixed value: only the annotation's presence matters, and the user's value may be of any length.
   draft.annotate(target, { [ANNOTATIONS.immediateBind]: "true" });
 }

@@ -3,7 +3,7 @@
  * mounted file.
  * Kubernetes expands `$(NAME)` from other variables, including secrets, so each `$` in a user's value is escaped as `$$`.
  */
-import { readTruth } from "../../../../importer/contract/setting-values.ts";
+import { readTruth } from "../../../../importer/contract/shared-options.ts";
 import { STRICT_SUFFIX } from "../../../../importer/contract/disk-warnings.ts";
 import { LAYER_SUFFIX } from "../../../../importer/contract/layer-selector.ts";
 import { OVERLAYS_SUFFIX } from "../../../../importer/contract/overlay-list.ts";

@@ -74,11 +74,11 @@ const phase = "HostClone";
 
 export function planCopy(clone: Clone): CloneProgress {
   const copy = prepareCopy(clone);
-  if ("phase" in copy) return endCopy(clone, copy);
-  const state = copyState(copy, clone.draft.observed);
+  const state = "phase" in copy ? "blocked" : copyState(copy, clone.draft.observed);
+  if (state === "blocked") stopCopy(clone.draft);
+  if ("phase" in copy) return copy;
   switch (state) {
     case "blocked":
-      return endCopy(clone, { phase });
     case "queued":
     case "one pod runs":
     case "finishing":
@@ -150,11 +150,6 @@ function planTwoPods(copy: Copy): CloneProgress {
     phase,
     blocker: restoreError(clone, source) ?? (hasSender ? supervisePod(draft, sender, draft.observed) : undefined),
   };
-}
-
-function endCopy({ draft }: Clone, progress: CloneProgress): CloneProgress {
-  stopCopy(draft);
-  return progress;
 }
 
 /**
