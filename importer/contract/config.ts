@@ -8,6 +8,7 @@
 import { parseUrl } from "../../formats/helpers/url.ts";
 import { decodePercents } from "../../formats/helpers/text.ts";
 import { UsageError } from "../errors.ts";
+import type { ProxySettings } from "../network/proxies.ts";
 import { STRICT_SUFFIX } from "./disk-warnings.ts";
 import { LAYER_SUFFIX } from "./layer-selector.ts";
 import { OVERLAYS_SUFFIX } from "./overlay-list.ts";
@@ -47,11 +48,7 @@ export interface WorkerConfig {
   readonly googleCredentials: string | undefined;
   readonly certDir: string | undefined;
   readonly proxyCertDir: string;
-  readonly proxy: {
-    readonly http: string | undefined;
-    readonly https: string | undefined;
-    readonly none: string | undefined;
-  };
+  readonly proxies: ProxySettings;
   /** Headers from the environment, then those from files, each in their original order. */
   readonly extraHeaders: readonly ExtraHeader[];
   /** The paths of the overlay images to apply on top of the source image, as one string that is not yet validated. */
@@ -64,11 +61,7 @@ export interface WorkerConfig {
   readonly diskId: string | undefined;
   readonly uuid: string | undefined;
   readonly backingFile: string | undefined;
-  readonly checkpoint: {
-    readonly current: string | undefined;
-    readonly previous: string | undefined;
-    readonly final: string | undefined;
-  };
+  readonly checkpoint: Readonly<Record<"current" | "previous" | "final", string | undefined>>;
   /** The socket of an nbdkit that serves a VMware disk. */
   readonly nbdkitSocket: string | undefined;
   readonly options: SharedOptions;
@@ -134,10 +127,10 @@ export function readConfig(
     googleCredentials: given("GOOGLE_APPLICATION_CREDENTIALS"),
     certDir: given("IMPORTER_CERT_DIR"),
     proxyCertDir: given("IMPORTER_PROXY_CERT_DIR") ?? settings.IMPORTER_PROXY_CERT_DIR.default,
-    proxy: Object.freeze({
+    proxies: Object.freeze({
       http: eitherCase("http_proxy"),
       https: eitherCase("https_proxy"),
-      none: eitherCase("no_proxy"),
+      except: eitherCase("no_proxy") ?? "",
     }),
     extraHeaders: Object.freeze(readHeaders(env, secretHeaders)),
     overlays,
@@ -213,14 +206,11 @@ export function unpacksArchive({
  * may be signatures.
  */
 export function secretsOf(config: WorkerConfig): readonly string[] {
-  const { secretKey, sessionToken, endpoint, proxy, extraHeaders } = config;
+  const { secretKey, sessionToken, endpoint, proxies, extraHeaders } = config;
   const headers = extraHeaders.filter(({ secret }) => secret).map(({ value }) => value);
   // A path may be a URL whose scheme was forgotten.
-  const urls = [
-    config.source === "file" ? `http://${endpoint}` : endpoint,
-    proxy.http ?? "",
-    proxy.https ?? "",
-  ].flatMap(urlSecrets);
+  const url = config.source === "file" ? `http://${endpoint}` : endpoint;
+  const urls = [url, proxies.http ?? "", proxies.https ?? ""].flatMap(urlSecrets);
   return [secretKey ?? "", sessionToken ?? "", ...headers, ...urls].filter((text) => text !== "");
 }
 

@@ -25,6 +25,7 @@ const from =
   ({ source }: Run): boolean =>
     kinds.includes(source);
 const hasServer = from("http", "s3", "gcs", "registry", "imageio", "vddk", "nbd");
+const verifiesServer = (run: Run): boolean => hasServer(run) && run.options.insecure !== true;
 const takesLogin = from("http", "s3", "registry", "imageio", "vddk");
 
 const RULES: readonly Rule[] = [
@@ -62,11 +63,7 @@ const RULES: readonly Rule[] = [
     "DECANT_SECRET_DIR to be unset",
     (run) => run.secretDir === undefined,
   ],
-  [
-    ["IMPORTER_CERT_DIR"],
-    "a server whose certificate is verified",
-    (run) => hasServer(run) && run.options.insecure !== true,
-  ],
+  [["IMPORTER_CERT_DIR"], "a server whose certificate is verified", verifiesServer],
   [
     ["IMPORTER_CERT_DIR"],
     "certificates in PEM or DER format",

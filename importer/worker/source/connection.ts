@@ -23,7 +23,7 @@ export interface WorkerConnection extends Pick<
 export function connectionOf(config: WorkerConfig): WorkerConnection {
   return {
     trust: trustOf(config),
-    proxies: { http: config.proxy.http, https: config.proxy.https, except: config.proxy.none ?? "" },
+    proxies: config.proxies,
     userAgent: WORKER_USER_AGENT,
     auth: basicAuth(config),
     headers: config.extraHeaders.map(({ name, value }) => [name, value] as const),

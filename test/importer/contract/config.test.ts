@@ -56,7 +56,7 @@ describe("readConfig", () => {
       googleCredentials: nothing,
       certDir: nothing,
       proxyCertDir: "/proxycerts/",
-      proxy: { http: nothing, https: nothing, none: nothing },
+      proxies: { http: nothing, https: nothing, except: "" },
       extraHeaders: [],
       layer: nothing,
       overlays: nothing,
@@ -136,7 +136,7 @@ describe("readConfig", () => {
       googleCredentials: "/google/credentials.json",
       certDir: "/certs",
       proxyCertDir: "/other/",
-      proxy: { http: "http://proxy:1", https: "http://proxy:2", none: "*" },
+      proxies: { http: "http://proxy:1", https: "http://proxy:2", except: "*" },
       extraHeaders: [
         { name: "X-Kind", value: "disk", secret: false },
         { name: "X-Secret", value: "s", secret: true },
@@ -262,9 +262,9 @@ describe("readConfig", () => {
   it("prefers upper-case proxy variables to lower-case ones", () => {
     const lower = { http_proxy: "http://a", https_proxy: "http://b", no_proxy: "c" };
     const upper = { HTTP_PROXY: "http://A", HTTPS_PROXY: "http://B", NO_PROXY: "C" };
-    assert.deepEqual(read(upper).proxy, { http: "http://A", https: "http://B", none: "C" });
-    assert.deepEqual(read({ ...lower, ...upper }).proxy, read(upper).proxy);
-    assert.deepEqual(read({ ...lower, HTTP_PROXY: "" }).proxy, { http: "http://a", https: "http://b", none: "c" });
+    assert.deepEqual(read(upper).proxies, { http: "http://A", https: "http://B", except: "C" });
+    assert.deepEqual(read({ ...lower, ...upper }).proxies, read(upper).proxies);
+    assert.deepEqual(read({ ...lower, HTTP_PROXY: "" }).proxies, { http: "http://a", https: "http://b", except: "c" });
   });
 
   it("lists extra headers in order, before the secret headers, and skips malformed ones", () => {

@@ -122,7 +122,7 @@ describe("the environment of a worker", () => {
       googleCredentials: undefined,
       certDir: "/certs",
       options: { ...config.options, insecure: true, checksum: `sha256:${"a".repeat(64)}` },
-      proxy: { http: "http://proxy:3128", https: "http://proxy:3129", none: "*.local" },
+      proxies: { http: "http://proxy:3128", https: "http://proxy:3129", except: "*.local" },
       nodePull: false,
     });
     assert.deepEqual(
