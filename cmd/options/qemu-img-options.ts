@@ -60,10 +60,9 @@ export function directOption(): Option {
 }
 
 export function targetCacheOption(): Option {
-  return new Option(
-    "-t <cache>",
-    "the first three modes mean --direct; no mode skips the final flush",
-  ).choices(CACHE_MODES);
+  return new Option("-t <cache>", "the first three modes mean --direct; no mode skips the final flush").choices(
+    CACHE_MODES,
+  );
 }
 
 export function sourceCacheOption(): Option {

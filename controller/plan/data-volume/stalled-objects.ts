@@ -24,9 +24,7 @@ export function reportStalledObjects(draft: DataVolumeDraft): void {
   if (dataVolume === undefined || dataVolume.status?.phase === "Succeeded") return;
   const current = cloneObjects.filter((object) => cloneTargetUid(object) === target?.metadata.uid);
   const objects = [worker, ...current, prime, scratch].filter((object) => object !== undefined);
-  const pod = objects.find((object) => object.kind === "Pod" && detectSilentNode(draft, object as Pod)) as
-    | Pod
-    | undefined;
+  const pod = objects.find((object): object is Pod => object.kind === "Pod" && detectSilentNode(draft, object as Pod));
   if (pod !== undefined) {
     const { metadata, spec } = pod;
     const cause = `Pod ${metadata.namespace}/${metadata.name} is on node ${spec.nodeName}, which does not respond`;

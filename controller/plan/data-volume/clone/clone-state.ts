@@ -19,7 +19,7 @@ import { currentObjects, removeOutdatedObjects } from "./clean-up.ts";
 import { acceptCopies, isReplaced } from "./origin.ts";
 import { checkTemporaryObject } from "./permission.ts";
 import { recordSource } from "./record-source.ts";
-import { waitUntilPopulated, claimSource, findSource, type FoundSource } from "./source.ts";
+import { waitForDisk, claimSource, findSource, type FoundSource } from "./source.ts";
 import { inheritWarnings } from "./source-warnings.ts";
 import { storageCopyOf, temporarySnapshot, type StorageStrategy } from "./storage-clone.ts";
 import { pinStrategy } from "./strategy.ts";
@@ -118,8 +118,7 @@ function prepareContent(
   isNeeded: boolean,
 ): Content | Waiting {
   const found = findSource(recorded, draft.observed);
-  const source =
-    "reason" in found || found.kind !== "pvc" ? found : (waitUntilPopulated(draft, found, isNeeded) ?? found);
+  const source = "reason" in found || found.kind !== "pvc" ? found : (waitForDisk(draft, found, isNeeded) ?? found);
   const isLost = "reason" in source || isTerminating(source.object) || isReplaced(recorded, source.object, objects);
   if (isLost) {
     const snapshot = temporarySnapshot(draft.observed, recorded);

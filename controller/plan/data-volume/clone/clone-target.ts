@@ -26,7 +26,7 @@ import { contentTypeOf, renderClaim, type RenderedClaim, type SourceSize } from 
 import { roundedUp, sizeWithin } from "./restore-size.ts";
 import { detectSize } from "./size-detection.ts";
 import {
-  waitUntilPopulated,
+  waitForDisk,
   contentOf,
   findSource,
   requestedSource,
@@ -153,7 +153,7 @@ export function measureSource(draft: DataVolumeDraft, source: FoundSource): Sour
     if (bytes > 0) return { bytes, isFilesystem };
     return { reason: "CloneValidationFailed", message: `${describeSource(source)} has no restoreSize: request a size` };
   }
-  const unfinished = waitUntilPopulated(draft, source, true);
+  const unfinished = waitForDisk(draft, source, true);
   if (unfinished !== undefined) return unfinished;
   const diskSize = isFilesystem && contentOf(source.object) === "kubevirt" ? detectSize(draft, source) : 0;
   if (typeof diskSize !== "number") return diskSize;

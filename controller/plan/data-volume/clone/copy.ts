@@ -67,7 +67,7 @@ interface Copy {
   readonly start: { readonly placement: Placement | undefined } | undefined;
 }
 
-/** ARCHITECTURE.md draws these. */
+/** ARCHITECTURE.md draws these. In "queued", "one pod runs" and "finishing", the copy only waits. */
 type CopyState = "blocked" | "queued" | "one pod due" | "one pod runs" | "finishing" | "two pods";
 
 const phase = "HostClone";
@@ -77,21 +77,10 @@ export function planCopy(clone: Clone): CloneProgress {
   const state = "phase" in copy ? "blocked" : copyState(copy, clone.draft.observed);
   if (state === "blocked") stopCopy(clone.draft);
   if ("phase" in copy) return copy;
-  switch (state) {
-    case "blocked":
-    case "queued":
-    case "one pod runs":
-    case "finishing":
-      return { phase };
-    case "one pod due": {
-      const blocker = checkNotDeleted(copy.source);
-      return blocker ? { phase, blocker } : { phase, startPod: receiver(copy, undefined) };
-    }
-    case "two pods":
-      return planTwoPods(copy);
-    default:
-      return state satisfies never;
-  }
+  if (state === "two pods") return planTwoPods(copy);
+  if (state !== "one pod due") return { phase };
+  const blocker = checkNotDeleted(copy.source);
+  return blocker ? { phase, blocker } : { phase, startPod: receiver(copy, undefined) };
 }
 
 /** Provides both volumes. @returns the progress instead if no pod of the copy may run */

@@ -131,11 +131,7 @@ export function claimSource(object: Claim, lookup: Lookup): ClaimSource {
  * @param isNeeded whether the clone needs the data now. If so, a source that was restored from a snapshot or backup and
  *   waits for a first consumer gets a pod to bind it, although that pod then decides its node.
  */
-export function waitUntilPopulated(
-  draft: DataVolumeDraft,
-  source: ClaimSource,
-  isNeeded: boolean,
-): Blocker | undefined {
+export function waitForDisk(draft: DataVolumeDraft, source: ClaimSource, isNeeded: boolean): Blocker | undefined {
   const { object } = source;
   const { lookup } = draft.observed;
   const isBound = object.status?.phase === "Bound";
