@@ -41,6 +41,8 @@ export interface WriterSpec {
   readonly writeBehind: WriteBehindSpec | undefined;
   /** Set for a file that is never flushed: the bytes to write before write-behind starts. May be Infinity. */
   readonly unflushedBytes?: number | undefined;
+  /** Large writes may be allocated first, where the tuning says so. */
+  readonly mayAllocate?: boolean;
   /** Set for a temporary file, with the remedy for its errors. */
   readonly temporary?: { readonly remedy: Remedy };
 }
@@ -79,7 +81,7 @@ export class PositionedWriter {
     this.#queue = spec.queue && new WriteQueue(spec.queue);
     this.#head = spec.heldHead === undefined ? new Uint8Array(0) : new Uint8Array(spec.heldHead);
     this.#writeBehind = spec.writeBehind === undefined ? undefined : new WriteBehind(spec.writeBehind);
-    this.#allocatesFirst = spec.unflushedBytes !== undefined && tuningOf(spec).allocatesFirst === true;
+    this.#allocatesFirst = spec.mayAllocate === true && tuningOf(spec).allocatesFirst === true;
   }
 
   /**

@@ -32,7 +32,7 @@ function withImage(options, use) {
     fs.writeFileSync(`${cwd}/disk`, DISK);
     execSync(`qemu-img convert -O qcow2 ${options} disk in; touch -d yesterday in`, { cwd });
     return use(async (file, ...args) => {
-      fs.rmSync(file, { force: true });
+      if (!args.includes("--force")) fs.rmSync(file, { force: true });
       const { status, stderr, trace } = await traceDecant("fallocate", ["convert", "-q", ...args, "in", file], { cwd });
       const calls = trace.flatMap((line) => [...line.matchAll(/FALLOC_FL_KEEP_SIZE, (\d+), (\d+)/g)]);
       const ranges = calls.map(([, offset, length]) => [offset / MIB, length / MIB]);
@@ -66,6 +66,14 @@ describe(
             ],
           );
           assert.deepEqual((await run(file, "--no-flush", "--file-order")).ranges, []);
+        }),
+      ));
+
+    it("is not done when a file is replaced, so that ext4 starts to write the new one at the rename", () =>
+      ext4.use(({ file }) =>
+        withImage("", async (run) => {
+          assert.notDeepEqual((await run(file, "--no-flush", "--force")).ranges, []);
+          assert.deepEqual((await run(file, "--no-flush", "--force")).ranges, []);
         }),
       ));
 

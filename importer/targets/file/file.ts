@@ -157,7 +157,9 @@ class FileTarget implements Owned<Target> {
     const { direct, kernel, unflushedBytes } = options;
     const sectorSize = direct ? DIRECT_BLOCK : 1;
     const place = { fd, name, sectorSize, capacity: undefined, direct, heldHead: undefined, unflushedBytes };
-    this.writer = writerSpec(place, kernel);
+    // ext4 starts to write a file as it replaces another, but only if some of its blocks are not allocated yet.
+    const mayAllocate = unflushedBytes !== undefined && !fs.existsSync(osPath(finalPath));
+    this.writer = writerSpec({ ...place, mayAllocate }, kernel);
     this.#writer = new PositionedWriter(this.writer);
     this.#storage = new Storage(this.thread, this.writer, kernel);
     if (options.resume !== true) return;
