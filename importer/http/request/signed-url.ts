@@ -30,7 +30,13 @@ const SIGNATURES = [
     required: "sig sv",
     optional: "sr sp st se si sip spr ss srt sdd ses skoid sktid skt ske sks skv skdutid saoid suoid sduoid scid",
   },
-].map(({ required, optional }) => ({ required: required.split(" "), all: `${required} ${optional}`.split(" ") }));
+];
+
+/** Of these, only the expiry is read: Alibaba OSS, Huawei OBS and Google Cloud CDN. */
+const OTHER_SIGNATURES = [
+  { required: "x-oss-signature", optional: "x-oss-date x-oss-expires" },
+  ...["ossaccesskeyid", "accesskeyid", "keyname"].map((key) => ({ required: `signature ${key}`, optional: "expires" })),
+];
 
 /** The slowest transfer rate that is assumed when judging whether a URL lasts, in bytes per millisecond: 1 MB/s. */
 const SLOWEST_RATE = 1000;
@@ -44,21 +50,22 @@ export function mayExpire(url: URL, size: number, nowMs: number): boolean {
 /** When a signed URL expired; undefined if it has not, or does not say. */
 export function expiredAt(url: URL, nowMs: number): Date | undefined {
   // Outside a known signature, a parameter such as `expires` may mean anything.
-  const [query, own] = [queryOf(url), signatureOf(url) ?? []];
+  const [query, own] = [queryOf(url), signatureOf(url, [...SIGNATURES, ...OTHER_SIGNATURES]) ?? []];
   const expiryMs = expiryOf(new Map([...query].filter(([name]) => own.includes(name))));
   return expiryMs >= 0 && expiryMs <= nowMs ? new Date(expiryMs) : undefined;
 }
 
 /** What stays the same when a link is renewed; undefined if the URL has no known kind of signature. */
 export function withoutSignature(url: URL): string | undefined {
-  const [fields, own] = [fieldsOf(url), signatureOf(url)];
+  const [fields, own] = [fieldsOf(url), signatureOf(url, SIGNATURES)];
   return own && `${url.origin}${url.pathname}?${fields.filter((field) => !own.includes(nameOf(field))).join("&")}`;
 }
 
 /** The names of all parameters of the URL's kind of signature. */
-function signatureOf(url: URL): readonly string[] | undefined {
+function signatureOf(url: URL, kinds: typeof SIGNATURES): readonly string[] | undefined {
   const names = new Set(fieldsOf(url).map(nameOf));
-  return SIGNATURES.find(({ required }) => required.every((name) => names.has(name)))?.all;
+  const kind = kinds.find(({ required }) => required.split(" ").every((name) => names.has(name)));
+  return kind && `${kind.required} ${kind.optional}`.split(" ");
 }
 
 function fieldsOf({ search }: URL): string[] {

@@ -40,6 +40,11 @@ it("expiredAt reads only the parameters of a known signature, and in UTC", (cont
     ["sv=1&sig=a&se=2031-01-01&ske=2030-01-01T00:00:00Z", "2030-01-01T00:00:00.000Z"],
     ["sv=1&sig=a&se=2029-01-01&ske=2030-01-01T00:00:00Z", "2029-01-01T00:00:00.000Z"],
     ["Expires=86400&Signature=a&Key-Pair-Id=a", "1970-01-02T00:00:00.000Z"],
+    ["x-oss-date=20300101T000000Z&x-oss-expires=60&x-oss-signature=a", "2030-01-01T00:01:00.000Z"],
+    ...["OSSAccessKeyId", "AccessKeyId", "KeyName"].map((key) => [
+      `${key}=a&Expires=1700000000&Signature=a`,
+      "2023-11-14T22:13:20.000Z",
+    ]),
   ])
     assert.equal(expiredAt(new URL(`https://host.test/a?${query}`), NOW)?.toISOString(), expected, query);
 });
@@ -63,6 +68,7 @@ it("withoutSignature removes each cloud's signature, and keeps what may select a
 });
 
 it("withoutSignature takes no parameter for part of a signature that the URL lacks", () => {
-  for (const query of ["", "policy=a&expires=1", "signature=a", "sig=a&si=1"]) assert.equal(unsigned(query), undefined);
+  for (const query of ["", "policy=a&expires=1", "signature=a", "sig=a&si=1", "x-oss-signature=a"])
+    assert.equal(unsigned(query), undefined);
   assert.equal(unsigned("temp_url_sig=a&si=1&policy=2"), "https://host.test/a?si=1&policy=2");
 });
