@@ -28,10 +28,10 @@ export function severalFiles(
 ): FormatError {
   const [all, members] = [new Set(names), names.slice(0, MAX_LISTED)];
   const numbered = members
-    .filter((name) => kindOf(name) !== "image")
-    .map((name) => ({ name, ...piecesAmong(name, (other) => all.has(other)) }))
-    .filter(({ style = "other" }) => style !== "other");
-  const piece = numbered.find(({ name, style }) => style === "split" && !mayBeWhole(name, kindOf(name)))?.names?.[0];
+    .flatMap((name) => piecesAmong(name, (other) => all.has(other)) ?? [])
+    .filter((set) => set.style !== "other" && set.names.some((name) => kindOf(name) !== "image"));
+  const isWhole = (name: string): boolean => mayBeWhole(name, kindOf(name));
+  const piece = numbered.find((set) => set.style === "split" && !set.names.every(isWhole))?.names[0];
   const [message, context] = [`${what}: ${listed(names)}`, { members, ...more }];
   if (piece !== undefined)
     return new FormatError(
@@ -46,5 +46,5 @@ export function severalFiles(
 }
 
 function mayBeWhole(name: string, kind: MemberClass["kind"] | undefined): boolean {
-  return kind === "raw" || ((kind === undefined || kind === "wrapped") && isDiskName(name));
+  return kind === "image" || kind === "raw" || ((kind === undefined || kind === "wrapped") && isDiskName(name));
 }

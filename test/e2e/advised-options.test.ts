@@ -173,6 +173,13 @@ describe("a refusal", { skip }, () => {
     await cure(cwd, `--member ${names[1]} oci-archive:saved`);
   });
 
+  it("offers no member if a later one lacks a header, although its name ends like a disk's", async () => {
+    const split = "split -n2 --numeric-suffixes=1 -a1 --additional-suffix=.img disk.img d.part";
+    const said = await refusal(folderOf(`${split}; tar -cf out d.part?.img`), "out");
+    assert.match(said, /"d.part1.img" is named like a piece of a split file/);
+    assert.doesNotMatch(said, /--member/);
+  });
+
   it("offers files that may be pieces only if they are separate disks", async () => {
     const cwd = folderOf("cp disk.img d.1; cp disk.img d.2; tar -cf out d.1 d.2");
     assert.match(await refusal(cwd, "out"), /If they are separate disks.* with --member/);
