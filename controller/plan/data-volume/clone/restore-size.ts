@@ -57,5 +57,5 @@ export function sizeRemedy(snapshot: Snapshot, restore: Claim, { dataVolume, nam
   }
   const { metadata } = snapshot;
   const command = `kubectl annotate --overwrite -n ${metadata.namespace} volumesnapshot ${metadata.name}`;
-  return `Give the size that the snapshot's volume had, such as 20Gi: ${command} ${ANNOTATIONS.sourceSize}=SIZE`;
+  return `Give the capacity that kubectl get pvc showed for the snapshot's PVC, which includes a filesystem's overhead: ${command} ${ANNOTATIONS.sourceSize}=SIZE`;
 }
