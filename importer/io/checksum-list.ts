@@ -33,14 +33,14 @@ const PIECE_SUFFIX = /(?:[._-]part)?[._-]?(?:\d+|aa+)$/i;
 
 /** By the suffix of a packed file, the command that writes its content to a pipe. */
 const UNPACKERS: ReadonlyMap<string, string> = new Map([
-  [".gz", "gzip -dc"],
-  [".bz2", "bzip2 -dc"],
-  [".xz", "xz -dc"],
-  [".lzma", "xz -dc"],
-  [".zst", "zstd -dc"],
-  [".lz4", "lz4 -dc"],
-  [".zip", "unzip -p"],
-  [".7z", "7z x -so"],
+  [".gz", "gzip -dc FILE"],
+  [".bz2", "bzip2 -dc FILE"],
+  [".xz", "xz -dc FILE"],
+  [".lzma", "xz -dc FILE"],
+  [".zst", "zstd -dc FILE"],
+  [".lz4", "lz4 -dc FILE"],
+  [".zip", "unzip -p FILE MEMBER"],
+  [".7z", "7z x -so FILE MEMBER"],
 ]);
 
 const SEPARATOR = /[/\\]/;
@@ -131,7 +131,7 @@ function refuseIfListedUnpacked(
   const sum = `${entry.algorithm}:${entry.hex}`;
   throw new UsageError(`${only} the unpacked file ${quoted(entry.name)}`, {
     remedy: {
-      command: `Unpack it in a pipe: ${unpack} FILE | decant convert --checksum ${sum} - TARGET.`,
+      command: `Unpack it in a pipe: ${unpack} | decant convert --checksum ${sum} - TARGET.`,
       library: advise`Unpack it into a stream, and convert that with ${sum} as ${OPTION.checksum}.`,
       pod: "Import the unpacked file, or list the checksum of the packed one.",
     },

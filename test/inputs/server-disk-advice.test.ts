@@ -32,18 +32,22 @@ describe("a checksum list with only the unpacked file", () => {
     ["lzma", "xz", "xz -0kF lzma disk.img"],
     ["zst", "zstd", "zstd disk.img"],
     ["lz4", "lz4", "lz4 disk.img disk.img.lz4"],
-    ["zip", "unzip", "7zz a disk.img.zip disk.img"],
-    ["7z", "7zz", "7zz a disk.img.7z disk.img"],
+    ["zip", "unzip", "7zz a disk.img.zip disk.img other"],
+    ["7z", "7zz", "7zz a disk.img.7z disk.img other"],
   ]) {
     it(`advises a pipe that works for .${suffix}`, { skip: requireTools(tool, pack.split(" ")[0]) }, async () => {
       await withShell((sh) => {
         const refused = sh(
-          `${pack}; echo a > other; sha256sum other disk.img > SUMS; decant convert --checksum SUMS disk.img.${suffix} out`,
+          `echo a > other; ${pack}; sha256sum other disk.img > SUMS; decant convert --checksum SUMS disk.img.${suffix} out`,
         );
         const [, pipe] = /only for the unpacked file "disk.img"\. Unpack it in a pipe: (.* TARGET)/.exec(
           refused.stderr,
         );
-        const line = pipe.replace("FILE", `disk.img.${suffix}`).replace("TARGET", "out").replace(/^7z /, "7zz ");
+        const line = pipe
+          .replace("FILE", `disk.img.${suffix}`)
+          .replace("MEMBER", "disk.img")
+          .replace("TARGET", "out")
+          .replace(/^7z /, "7zz ");
         assert.equal(sh(`${line}; cmp disk.img out`).status, 0, line);
       });
     });
