@@ -3,12 +3,13 @@
  * when they are restored. Whoever can write the snapshot can write the record, so it grants nothing.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
+import { requiredSpace } from "../../../importer/contract/target-size.ts";
 import { defined } from "../../api/defined.ts";
 import { storageSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
 import type { Claim, Snapshot, StringMap } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
-import { ANNOTATIONS, LABELS } from "../../api/names.ts";
+import { ANNOTATIONS, DEFAULT_OVERHEAD, LABELS } from "../../api/names.ts";
 import { isOlder } from "../../api/time.ts";
 import { capacityOf, requestedBytes } from "../data-volume/target/claim-size.ts";
 import { recordedCodes } from "./disk-warnings.ts";
@@ -43,10 +44,15 @@ export function sourceRecord(claim: Claim, lookup: Lookup): StringMap {
  * snapshot's PVC does not tell, since it may have been expanded since.
  */
 export function sourceSizeOf(snapshot: Snapshot): number {
-  const recorded = [ANNOTATIONS.sourceSize, ANNOTATIONS.advisedRestoreSize]
-    .map((name) => quantityInBytes(annotationsOf(snapshot)[name] ?? "") ?? 0)
-    .find((bytes) => bytes > 0 && bytes <= MAX_RECORDED_SIZE);
-  return Math.max(restoreSizeOf(snapshot), recorded ?? 0);
+  const annotations = annotationsOf(snapshot);
+  const [own = 0, advised = 0] = [ANNOTATIONS.sourceSize, ANNOTATIONS.advisedRestoreSize]
+    .map((name) => quantityInBytes(annotations[name] ?? "") ?? 0)
+    .map((bytes) => (bytes > 0 && bytes <= MAX_RECORDED_SIZE ? bytes : 0));
+  const reported = restoreSizeOf(snapshot);
+  if (own > 0 || advised <= reported) return Math.max(reported, own);
+  // CDI records the size in its cron's template, to which a filesystem's PVC may have added the overhead.
+  const isFilesystem = annotations[ANNOTATIONS.sourceVolumeMode] === "Filesystem";
+  return isFilesystem ? requiredSpace(Number(DEFAULT_OVERHEAD), advised) : advised;
 }
 
 /** Where a snapshot's volume was; empty if that is unknown, or if every node could mount it. */

@@ -24,7 +24,7 @@ import {
   takeSnapshot,
 } from "../../support/cluster/simulation/two-nodes.ts";
 
-const { sourceSize, advisedRestoreSize } = ANNOTATIONS;
+const { sourceSize, advisedRestoreSize, sourceVolumeMode } = ANNOTATIONS;
 const USED = { ...DRIVERS.reportsUsedBytes, ...DRIVERS.checksSize };
 const REFUSED = ["ProvisioningFailed", undefined];
 
@@ -53,6 +53,8 @@ describe("a snapshot's size", () => {
     [{ [sourceSize]: "1Ki" }, 4096],
     [{ [advisedRestoreSize]: "2Gi" }, 2 * GIB],
     [{ [advisedRestoreSize]: "2Gi", [sourceSize]: "1Gi" }, GIB],
+    [{ [advisedRestoreSize]: "64Mi", [sourceVolumeMode]: "Filesystem" }, 71_135_396],
+    [{ [advisedRestoreSize]: "4Ki", [sourceVolumeMode]: "Filesystem" }, 4096],
     ...["SIZE", "-1Gi", "", "8Ei"].map((text) => [{ [sourceSize]: text }, 4096] as const),
   ] as const)
     it(`is ${bytes} with the annotations ${JSON.stringify(annotations)}`, () => {
@@ -73,6 +75,12 @@ describe("a new clone of a snapshot with a recorded size", () => {
         assert.deepEqual([await outcome(cluster), sizes(cluster)], [DONE, [GIB, GIB]]);
       });
 
+  it("is raised by the overhead too if it copies a block volume to a filesystem", async () => {
+    const cluster = await withSnapshot(USED, { [sourceSize]: "1Gi", [sourceVolumeMode]: "Block" });
+    await startWithStorage(cluster, OWN, { volumeMode: "Filesystem", ...sizePatch("100Mi") });
+    assert.deepEqual([await outcome(cluster), requestedBytes(target(cluster).spec)], [DONE, Math.ceil(1.06 * GIB)]);
+  });
+
   it("keeps its request if it copies only the disk out of a filesystem", async () => {
     const cluster = await withSnapshot(USED, { [sourceSize]: "2Gi" });
     const content = cluster.find(
@@ -87,7 +95,7 @@ describe("a new clone of a snapshot with a recorded size", () => {
 
   for (const [title, className, expands, bytes, strategy] of [
     ["the record for a copy", LOCAL_CLASS, false, GIB, "copy"],
-    ["the record if its class can expand", CSI_CLASS, true, GIB, "snapshot"],
+    ["its own size, since a record may be too small", CSI_CLASS, true, 2 * GIB, "snapshot"],
     ["its own size if that saves a copy", CSI_CLASS, false, 2 * GIB, "snapshot"],
   ])
     it(`restores ${title}, on a driver that reports no size`, async () => {

@@ -11,7 +11,7 @@ import {
   type CloneSource,
 } from "../../../api/clone-source.ts";
 import type { Lookup } from "../../../api/kinds.ts";
-import type { ClaimSpec, Snapshot, StringMap } from "../../../api/kube.ts";
+import type { ClaimSpec, StringMap } from "../../../api/kube.ts";
 import { filterKeys } from "../../../api/metadata.ts";
 import { ANNOTATIONS, INSTANCETYPE_LABELS } from "../../../api/names.ts";
 import { operationOf } from "../../common/claim-state.ts";
@@ -33,6 +33,7 @@ import {
   volumeModeOf,
   type ClaimSource,
   type FoundSource,
+  type SnapshotSource,
 } from "./source.ts";
 
 export interface CloneTarget {
@@ -61,7 +62,7 @@ export function prepareCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolum
     volumeModeOf(source) === "Filesystem";
   const isPermissive = size !== undefined || dropsFilesystem;
   const raise = (spec: ClaimSpec): ClaimSpec => {
-    if (source.kind === "snapshot") return raiseToSnapshot(source.object, spec, dropsFilesystem);
+    if (source.kind === "snapshot") return raiseToSnapshot(source, spec, dropsFilesystem, draft.observed.cluster);
     return storage === undefined ? spec : raiseToClaim(source, spec, requestedBytes(storage), draft.observed.cluster);
   };
   const rendered = "spec" in unrounded ? { spec: raise(unrounded.spec) } : unrounded;
@@ -119,9 +120,15 @@ function raisedTo(spec: ClaimSpec, bytes: number): ClaimSpec {
  * Raises the target's request to the snapshot's size, so that a quota counts the whole restored volume.
  * @param dropsFilesystem only the disk is copied, so the request is at most rounded up, as a driver may have done
  */
-function raiseToSnapshot(snapshot: Snapshot, spec: ClaimSpec, dropsFilesystem: boolean): ClaimSpec {
-  const bytes = sourceSizeOf(snapshot);
-  return dropsFilesystem && bytes > roundedUp(requestedBytes(spec)) ? spec : raisedTo(spec, bytes);
+function raiseToSnapshot(
+  source: SnapshotSource,
+  spec: ClaimSpec,
+  dropsFilesystem: boolean,
+  facts: ClusterFacts,
+): ClaimSpec {
+  const [bytes, request] = [sourceSizeOf(source.object), requestedBytes(spec)];
+  if (bytes <= request || (dropsFilesystem && bytes > roundedUp(request))) return spec;
+  return raisedTo(spec, volumeModeOf(source) === "Block" ? withOverhead(facts, spec, bytes) : bytes);
 }
 
 /**

@@ -3,10 +3,8 @@ import { MIB } from "../../../../importer/contract/target-size.ts";
 import { cloneTargetUid } from "../../../api/clone-objects.ts";
 import type { Claim, ClaimSpec, Snapshot } from "../../../api/kube.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { sourceSizeOf } from "../../common/snapshot-source.ts";
 import { restoreSizeOf } from "../../common/snapshots.ts";
-import { findClass } from "../../common/storage-class.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { requestedBytes } from "../target/claim-size.ts";
 import { isSizeRefused, refusalOf } from "./refusal.ts";
@@ -30,11 +28,9 @@ export function roundedUp(request: number): number {
 }
 
 /** The request of the restored PVC whose volume the target gets. Many drivers insist on the snapshot's size. */
-export function restoreRequest(snapshot: Snapshot, { spec }: Claim, facts: ClusterFacts): number {
-  // A driver that reports no size also restores into a larger volume, which saves a copy if the class cannot expand.
-  const skipsExpansion =
-    restoreSizeOf(snapshot) === 0 && findClass(facts, spec.storageClassName)?.allowVolumeExpansion !== true;
-  return (skipsExpansion ? 0 : sizeWithin(snapshot, spec)) || requestedBytes(spec);
+export function restoreRequest(snapshot: Snapshot, { spec }: Claim): number {
+  // A driver that reports no size also restores into a larger volume. That needs no expansion, and a record may be too small.
+  return restoreSizeOf(snapshot) === 0 ? requestedBytes(spec) : sizeWithin(snapshot, spec);
 }
 
 /** Whether a refused restore has to be made again with the request `bytes`. */

@@ -99,10 +99,7 @@ export function restoreSnapshot(clone: Clone<CloneSource>, snapshot: Snapshot): 
   const { draft, target } = clone;
   const { status } = snapshot;
   if (status?.readyToUse === true && !isTerminating(snapshot)) {
-    const from = {
-      reference: snapshotReference(snapshot),
-      bytes: restoreRequest(snapshot, target, draft.observed.cluster),
-    };
+    const from = { reference: snapshotReference(snapshot), bytes: restoreRequest(snapshot, target) };
     return { phase: "SnapshotClone", blocker: createTemporaryClaim(clone, from) };
   }
   const isRoutine = status?.error === undefined && ageMs(snapshot, draft.observed.now) < SLOW_SNAPSHOT_MS;
@@ -167,7 +164,7 @@ function mustRestoreAgain({ draft: { observed }, target }: Clone<CloneSource>, c
   const origin = originOf(claim, observed);
   // A terminating snapshot stays only as long as the PVC that waits for it.
   if (origin?.kind !== "VolumeSnapshot" || isTerminating(origin)) return false;
-  return hasWrongSize(claim, restoreRequest(origin, target, observed.cluster), observed);
+  return hasWrongSize(claim, restoreRequest(origin, target), observed);
 }
 
 /**

@@ -46,7 +46,7 @@ export function chooseStrategy(source: FoundSource, target: Claim, facts: Cluste
 
   const hasOtherDriver =
     (isSnapshot ? source.content.spec.driver : driverOf(source, facts)) !== targetClass?.provisioner;
-  const size = isSnapshot ? restoreRequest(source.object, target, facts) : volumeSizeOf(source.object);
+  const size = isSnapshot ? restoreRequest(source.object, target) : volumeSizeOf(source.object);
   const cannotGrow = size < requestedBytes(target.spec) && targetClass?.allowVolumeExpansion !== true;
   const hasOtherMode = (volumeModeOf(source) ?? "Filesystem") !== (target.spec.volumeMode ?? "Filesystem");
   const obstacles = [
