@@ -43,29 +43,23 @@ export async function* readAhead<Request extends { readonly input: Span }>(
   }
 }
 
-/**
- * Yields the requests in order, each with the result of `read`, which runs for up to `depth` of them at once.
- * @param lead no read starts while so many finished ones wait, so the depth grows only for a slow source
- */
+/** Yields the requests in order, each with the result of `read`, which runs for up to `depth` of them at once. */
 export async function* runAhead<Request, Result>(
   requests: Iterable<Request>,
   read: (request: Request) => Promise<Result>,
   depth: number,
-  lead = Infinity,
 ): AsyncGenerator<{ readonly request: Request; readonly result: Result; readonly waitedMs: number }> {
-  const reads: { request: Request; result: Promise<Result>; isDone: boolean }[] = [];
+  const reads: { request: Request; result: Promise<Result> }[] = [];
   const waiting = requests[Symbol.iterator]();
   try {
     for (;;) {
       const started = performance.now();
-      const wanted = Math.min(depth, reads.filter(({ isDone }) => !isDone).length + lead);
-      while (reads.length < wanted) {
+      while (reads.length < depth) {
         const next = waiting.next();
         if (next.done === true) break;
-        const one = { request: next.value, result: read(next.value), isDone: false };
-        // An error is thrown when its turn comes.
-        one.result.then(() => (one.isDone = true)).catch(() => undefined);
-        reads.push(one);
+        const result = read(next.value);
+        result.catch(() => undefined); // thrown when its turn comes
+        reads.push({ request: next.value, result });
       }
       const oldest = reads.shift();
       if (oldest === undefined) return;

@@ -21,17 +21,12 @@ export interface ReadOptions {
   readonly signal?: AbortSignal;
   /** Copy each batch of extents in the order of the image file, instead of the disk's order. */
   readonly fileOrder?: boolean | undefined;
-  /** The writes only copy to the page cache. */
-  readonly isUnflushed?: boolean;
   /** May get the same note repeatedly. */
   readonly onNote?: ((note: Warning) => void) | undefined;
 }
 
 /** As many as the launcher gives libuv threads. */
 const MAX_PENDING_READS = 16;
-
-/** If the writer only copies, it is faster with bytes that are still in the processor's cache from their read. */
-const UNFLUSHED_LEAD = 2;
 
 export class JobReader {
   readonly #file: RandomAccess;
@@ -40,18 +35,12 @@ export class JobReader {
   readonly #queue: ReadQueue;
   readonly #seeks = new SlowSeeks();
   readonly #fileOrder: boolean;
-  readonly #lead: number;
   readonly #onNote: ReadOptions["onNote"];
 
-  constructor(
-    { spec, pace }: RandomAccess,
-    outlet: DiskOutlet,
-    { signal, fileOrder = false, isUnflushed, onNote }: ReadOptions,
-  ) {
+  constructor({ spec, pace }: RandomAccess, outlet: DiskOutlet, { signal, fileOrder = false, onNote }: ReadOptions) {
     this.#file = throttledFile(openBackgroundAccess(spec), pace);
     this.#outlet = outlet;
     this.#fileOrder = fileOrder;
-    this.#lead = isUnflushed === true ? UNFLUSHED_LEAD : Infinity;
     // Parallel reads would reach the storage out of order.
     this.#queue = new ReadQueue(fileOrder ? 1 : MAX_PENDING_READS, signal);
     this.#onNote = fileOrder || pace !== undefined ? undefined : onNote;
@@ -65,7 +54,7 @@ export class JobReader {
     const jobs = advise === undefined ? planned : prefetching(planned, advise);
     // Each thread has jobs queued as well, which hold buffers.
     const depth = pool.threads === 1 ? READS_AHEAD : Math.min(READS_AHEAD, pool.threads);
-    const loaded = runAhead(jobs, (job) => this.#load(job), depth, this.#lead);
+    const loaded = runAhead(jobs, (job) => this.#load(job), depth);
     for await (const { request, result: buffer, waitedMs } of loaded) {
       const { items, positions, reads, length } = request;
       this.#seeks.add(request, waitedMs);

@@ -19,7 +19,6 @@ export async function convert(context: Context, state: Before<"Convert">): Promi
   await copyDisk(input.image, state.file, context.meter.countDisk(output.outlet, virtualSize), {
     signal: output.signal,
     fileOrder,
-    isUnflushed: context.target.writer?.unflushedBytes !== undefined,
     onNote: warnings.announce,
   });
   return { outcome: "converted", input, output, virtualSize, spilledBytes: 0 };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { readAhead, READS_AHEAD, runAhead } from "../../../importer/io/read-ahead.ts";
+import { readAhead, READS_AHEAD } from "../../../importer/io/read-ahead.ts";
 
 const jobs = Array.from({ length: 20 }, (_, offset) => ({ input: { kind: "file", offset, length: 100_000 * offset } }));
 
@@ -45,32 +45,5 @@ describe("readAhead", () => {
         offsets.push(input.offset);
     }, /bad sector/);
     assert.deepEqual([offsets, file.running], [[0, 1, 2], 0]);
-  });
-});
-
-describe("runAhead with a lead", () => {
-  /** The most reads that were started and not yet taken. A read ends after `readTurns` of the event loop. */
-  async function mostAhead(readTurns, useTurns, lead) {
-    const turns = async (count) => {
-      for (let turn = 0; turn < count; turn++) await nextTurn();
-    };
-    let [started, taken, most] = [0, 0, 0];
-    const read = () => {
-      most = Math.max(most, ++started - taken);
-      return turns(readTurns);
-    };
-    for await (const { request } of runAhead(jobs, read, READS_AHEAD, lead)) {
-      assert.equal(request, jobs[taken++]);
-      await turns(useTurns);
-    }
-    assert.equal(taken, jobs.length);
-    return most;
-  }
-
-  it("holds few results of a fast source, and reaches its depth for a slow one", async () => {
-    assert.deepEqual(
-      [await mostAhead(1, 3, 2), await mostAhead(50, 0, 2), await mostAhead(1, 3)],
-      [2, READS_AHEAD, READS_AHEAD],
-    );
   });
 });
