@@ -62,7 +62,7 @@ export const USUAL_ENVIRONMENT = {
 export function assertSucceededStatus(dataVolume: DataVolume): void {
   const { name } = dataVolume.metadata;
   const { conditions: _, ...status } = dataVolume.status ?? {};
-  assert.deepEqual(status, { claimName: name, phase: "Succeeded", progress: "100.0%" });
+  assert.deepEqual(status, { claimName: name, phase: "Succeeded", progress: "100.0%", reason: "Completed" });
   const said = ["Bound", "Ready", "Running"].map((type) => {
     const { lastHeartbeatTime, lastTransitionTime, ...condition } = conditionOf(dataVolume, type) ?? {};
     assert.ok(lastHeartbeatTime !== undefined && lastTransitionTime !== undefined, type);
