@@ -53,5 +53,5 @@ export function sizeRemedy(snapshot: Snapshot, restore: Claim, { dataVolume, nam
   }
   const { metadata } = snapshot;
   const command = `kubectl annotate --overwrite -n ${metadata.namespace} volumesnapshot ${metadata.name}`;
-  return `Give the capacity that kubectl get pvc showed for the snapshot's PVC, which includes a filesystem's overhead: ${command} ${ANNOTATIONS.sourceSize}=SIZE`;
+  return `Give the capacity that kubectl get pvc showed for the snapshot's PVC, which includes a filesystem's overhead, or that PVC's request if the capacity is a whole pool's: ${command} ${ANNOTATIONS.sourceSize}=SIZE`;
 }
