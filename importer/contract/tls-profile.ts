@@ -31,7 +31,7 @@ const GROUPS = [
 /** Unknown ciphers and groups are left out, so that a typo cannot keep a server from starting. @throws SyntaxError */
 export function tlsProfileOptions(json: string | undefined): TlsProfileOptions {
   const { type, custom } = (JSON.parse(json || "null") as Profile | null) ?? {};
-  if (type === undefined || type === "Old") return {};
+  if (type === "Old") return {};
   if (type === "Modern") return MODERN;
   if (type !== "Custom" || !custom) return INTERMEDIATE;
   const ciphers = knownOf(
