@@ -19,6 +19,11 @@ const SCHEME = String.raw`(?:\w://|https?:/(?!/))`;
 const AT = String.raw`@(?!sha\d+:|[^\s/?]${SOME}@(?!sha\d+:))`;
 /** A password may hold any character unescaped, unless it then reads as a port. */
 const LOGIN = new RegExp(String.raw`(${SCHEME})[^\s/?#:[]${SOME}(?::(?!\d+[/?#])\S${SOME}?)?${AT}`, "gi");
+/** A password such as `12/x` reads as a port and a path. What gives it away is the host that follows. */
+const PORT_LIKE = String.raw`:\d+[/?#][^\s@]${SOME}@(?=[\w.-]+(?::\d+)?/)`;
+const PORT_LIKE_LOGIN = new RegExp(String.raw`(${SCHEME})[^\s/?#:[]${SOME}${PORT_LIKE}`, "gi");
+/** Servlet containers and some CDNs put a session or a token into a path parameter. */
+const PATH_PARAMETER = new RegExp(String.raw`(${SCHEME}[^\s?;]${SOME};[\w.%-]+=)[^\s?/]*[^\s?/"'),.:;]`, "gi");
 /** Quotes and punctuation at the end belong to the message. */
 const QUERY = new RegExp(String.raw`(${SCHEME}[^\s?]${SOME}\?)\S*[^\s"'),.:;]`, "gi");
 /** These queries select a disk, and grant nothing. */
@@ -32,7 +37,11 @@ const GIVEN = [
   /^[^/:]*(:[^/]+@)(?!sha\d+:)/,
   /^[^/:]*(:(?!\d*\/).+@)[\w.-]+(?::\d+)?\//,
   /(\?[\w.%-]+=.*[^\s"'])/s,
+  /(;\w*session\w*=[^/?]+)/i,
 ];
+
+/** A token before a host, in a URL that lacks its scheme. It has no delimiter at its start. */
+const BARE_TOKEN = /^([^\s/:@]+@)(?:[\w-]+(?:\.[\w-]+)+(?::\d+)?|[\w-]+:\d+|localhost)\//;
 
 /** An unescaped password such as `P@ss/word` makes a valid URL, with its parts as the host and the start of the path. */
 const SPLIT_PASSWORD = /:\/\/[^/?#:]*:[^/?#]*@([^/?#@]+)([/?#][^@]*@)[\w.-]+(?::\d+)?\//;
@@ -42,6 +51,7 @@ export const IMAGE_FILE_NAME = /^[^/?#]*@[\w.+-]*\.(?:raw|img|iso|qcow2|vmdk|vhd
 
 /** Each is kept with its delimiters, as in `:password@`, so that a password such as `disk` hides nothing else. */
 let remembered: readonly string[] = [];
+let tokens: readonly string[] = [];
 
 /** @param inputs the process's arguments and the values of its variables */
 export function rememberUrlSecrets(inputs: readonly string[]): void {
@@ -49,6 +59,7 @@ export function rememberUrlSecrets(inputs: readonly string[]): void {
     .filter((input) => !IMAGE_FILE_NAME.test(input))
     .map((input) => (SELECTOR.test(input) ? input.slice(0, input.indexOf("?")) : input))
     .flatMap((input) => [...GIVEN.flatMap((pattern) => pattern.exec(input)?.[1] ?? []), ...passwordParts(input)]);
+  tokens = inputs.flatMap((input) => BARE_TOKEN.exec(input)?.[1] ?? []);
   remembered = [...new Set(found.flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1)]))];
 }
 
@@ -61,8 +72,11 @@ function passwordParts(input: string): readonly string[] {
 export function withoutSecrets(text: string, secrets: readonly string[] = []): string {
   // Longest first, because one secret may contain another.
   const known = secrets.filter((secret) => secret.length >= MIN_SECRET_LENGTH).sort((a, b) => b.length - a.length);
+  const withoutTokens = tokens.reduce((shown, token) => shown.replaceAll(token, `${HIDDEN}@`), text);
   return known
-    .reduce((shown, secret) => shown.replaceAll(secret, HIDDEN), withoutRemembered(text))
+    .reduce((shown, secret) => shown.replaceAll(secret, HIDDEN), withoutRemembered(withoutTokens))
+    .replaceAll(PORT_LIKE_LOGIN, `$1${HIDDEN}@`)
+    .replaceAll(PATH_PARAMETER, `$1${HIDDEN}`)
     .replaceAll(LOGIN, `$1${HIDDEN}@`)
     .replaceAll(/\S+/g, (word) => (SELECTOR.test(word) ? word : word.replaceAll(QUERY, `$1${HIDDEN}`)));
 }

@@ -10,10 +10,15 @@ import { isError } from "../../formats/errors.ts";
 /** Text from a server or library is cut to this length before it appears in a message. */
 const MAX_TEXT_LENGTH = 400;
 
+/** A path's parameters, such as `;jsessionid=…`. */
+const PARAMETERS = /;[^/=]*=[^/]*/g;
+
 /** Returns `scheme://host:port/path`. An invalid URL is hidden entirely, since any part could be a password. */
 export function redactUrl(url: string | URL): string {
   const parsed = typeof url === "string" ? parseUrl(url) : url;
-  return parsed === null ? "an invalid URL" : `${parsed.protocol}//${parsed.host}${parsed.pathname}`;
+  return parsed === null
+    ? "an invalid URL"
+    : `${parsed.protocol}//${parsed.host}${parsed.pathname.replaceAll(PARAMETERS, "")}`;
 }
 
 /** Reduces a redirect target to its origin, because any part of a path that a server chose may be a signature. */

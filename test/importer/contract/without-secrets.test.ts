@@ -19,6 +19,8 @@ describe("withoutSecrets", () => {
     ["http://[::1]:80/a?mail=a@b", "http://[::1]:80/a?***"],
     ["docker://me:pass@host@sha256:00", "docker://***@host@sha256:00"],
     ["s3://bucket/a?versionId=1&sig=x", "s3://bucket/a?***"],
+    ["http://me:12/x@host:80/a", "http://***@host:80/a"],
+    ["no http://host/a;jsessionid=1A.node2: 404", "no http://host/a;jsessionid=***: 404"],
     ["http://host/a?uuid=1", "http://host/a?***"],
   ]) {
     it(`shows ${text} as ${shown}`, () => assert.equal(withoutSecrets(text), shown));
@@ -48,6 +50,7 @@ describe("withoutSecrets", () => {
     ['http://me:a long pass "x"@host', String.raw`"http://me:a long pass \"x\"@host"`, '"http://***@host"'],
     ["me:pass@host/a.raw", "me:pass@host/a.raw", "me:***@host/a.raw"],
     ["me:pass@host:a.raw", "me:pass@host:a.raw", "me:***@host:a.raw"],
+    ["token@host.example/a.raw", "no token@host.example/a.raw", "no ***@host.example/a.raw"],
     ["me:pass@host.zip", "me:pass@host.zip", "me:***@host.zip"],
     ["me:a/b@host:80/a", "cannot open me:a/b@host:80/a", "cannot open me:***@host:80/a"],
     ["http://me:0123456789abcdef@host", "http://me:0123456789abc…", "http://me:***…"],
