@@ -5,32 +5,30 @@
 import os from "node:os";
 import path from "node:path";
 import { quoted } from "../../../formats/archives/shown-names.ts";
-import type { Warning } from "../../../formats/disk-format.ts";
 import type { Environment } from "../../contract/config.ts";
+import { UsageError } from "../../errors.ts";
 import { isReadable } from "../../system/is-readable.ts";
 import { inSdkDialect, sdkProfileName } from "./aws-files.ts";
 import { isAmazonRegion, isAmazonUrl } from "./s3-object.ts";
-
-export interface AwsSettings {
-  /** The given variables, and those that stand for the profile's settings. */
-  readonly env: Environment;
-  readonly warnings: readonly Warning[];
-}
 
 type Sections = Readonly<Record<string, Readonly<Record<string, string | undefined>> | undefined>>;
 
 /**
  * A variable wins over the profile unless it is empty. An unreadable file counts as empty.
  * @param source the object's name or URL
+ * @returns the given variables, and those that stand for the profile's settings
+ * @throws UsageError if the profile does not exist
  */
-export async function withProfileSettings(env: Environment, source = ""): Promise<AwsSettings> {
+export async function withProfileSettings(env: Environment, source = ""): Promise<Environment> {
   const { configFile, credentialsFile } = await readFiles(env);
   const exists = (name: string): boolean =>
     [configFile, credentialsFile].some((file) => Object.hasOwn(file, sdkProfileName(name)));
-  const wanted = env["AWS_PROFILE"] || env["AWS_DEFAULT_PROFILE"] || undefined;
-  const isUnknown = wanted !== undefined && !exists(wanted);
-  // An unknown AWS_DEFAULT_PROFILE leaves the default profile in use, as in releases that did not read that variable.
-  const name = isUnknown ? env["AWS_PROFILE"] || undefined : wanted;
+  const name = env["AWS_PROFILE"] || env["AWS_DEFAULT_PROFILE"] || undefined;
+  if (name !== undefined && !exists(name)) {
+    throw new UsageError(`the AWS profile ${quoted(name)} is in neither the config nor the credentials file`, {
+      remedy: `Correct or unset ${env["AWS_PROFILE"] ? "AWS_PROFILE" : "AWS_DEFAULT_PROFILE"}.`,
+    });
+  }
   const section = sdkProfileName(name ?? "default");
   const profile = { ...configFile[section], ...credentialsFile[section] };
   const services = configFile[`services.${profile["services"] ?? ""}`] ?? {};
@@ -40,17 +38,13 @@ export async function withProfileSettings(env: Environment, source = ""): Promis
   const isOfAmazon = isAmazonRegion(profile["region"] ?? "") && (ownEndpoint === undefined || isAmazonUrl(ownEndpoint));
   const region = isAmazonUrl(source) && !isOfAmazon ? undefined : profile["region"];
   const ignoresEndpoint = env["AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"] || profile["ignore_configured_endpoint_urls"];
-  const message = `the AWS profile ${quoted(wanted ?? "")} is in neither the config nor the credentials file`;
   return {
-    env: {
-      ...env,
-      AWS_PROFILE: name,
-      AWS_ENDPOINT_URL_S3: undefined,
-      AWS_ENDPOINT_URL: ignoresEndpoint?.toLowerCase() === "true" ? undefined : endpoint,
-      AWS_DEFAULT_REGION: env["AWS_DEFAULT_REGION"] || region,
-      AWS_CA_BUNDLE: expandHome(env["AWS_CA_BUNDLE"] || profile["ca_bundle"] || "", env),
-    },
-    warnings: isUnknown ? [{ code: "PROFILE_NOT_FOUND", message }] : [],
+    ...env,
+    AWS_PROFILE: name,
+    AWS_ENDPOINT_URL_S3: undefined,
+    AWS_ENDPOINT_URL: ignoresEndpoint?.toLowerCase() === "true" ? undefined : endpoint,
+    AWS_DEFAULT_REGION: env["AWS_DEFAULT_REGION"] || region,
+    AWS_CA_BUNDLE: expandHome(env["AWS_CA_BUNDLE"] || profile["ca_bundle"] || "", env),
   };
 }
 

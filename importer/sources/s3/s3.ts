@@ -63,10 +63,7 @@ const READ_STATUSES: readonly number[] = [200, 206, 301, 302, 307, 308, 400, 401
  * @throws UsageError if it does not name an object; SourceError, FormatError
  */
 export async function openS3(name: string, options: OpenS3Options): Promise<HttpSource> {
-  const { env, warnings } = options.skipsProfile
-    ? { ...options, warnings: [] }
-    : await withProfileSettings(options.env, name);
-  options.warnings?.add(...warnings);
+  const env = options.skipsProfile ? options.env : await withProfileSettings(options.env, name);
   const { trust } = options.http;
   const files = [...new Set([...(trust.files ?? []), env["AWS_CA_BUNDLE"] || []].flat())];
   const resolved = { ...options, env, http: { ...options.http, trust: { ...trust, files } } };
