@@ -7,6 +7,7 @@ import { targetCall, toTargetError } from "../errors.ts";
 import { loadKernel, type Errno, type Kernel } from "../system/kernel.ts";
 import { Hosted } from "../system/threads/hosted.ts";
 import type { Thread } from "../system/threads/thread.ts";
+import { leftoverRecord, RECORD_BEHIND_MARK } from "./device/leftover.ts";
 import { recheckMark } from "./device/ownership.ts";
 import { PositionedWriter, type WriterSpec } from "./positioned-writer.ts";
 import { piecesOf, type Range } from "./range-set.ts";
@@ -27,6 +28,7 @@ export class Storage extends Hosted<StorageCalls> {
   readonly allocate = this.method("allocate", (size) => size);
   readonly setLength = this.method("setLength");
   readonly extend = this.method("extend");
+  readonly recordLeftover = this.method("recordLeftover");
   readonly drain = this.method("drain");
   readonly flush = this.method("flush");
   readonly closeQueue = this.method("close");
@@ -49,6 +51,7 @@ export class StorageCalls extends PositionedWriter {
   readonly #spec: WriterSpec;
   readonly #kernel: Kernel | undefined;
   readonly #commands: ZeroCommands;
+  #unheld: PositionedWriter | undefined;
 
   constructor({ writer, kernelCalls, preallocate }: StorageSpec, kernel = kernelCalls ? loadKernel() : undefined) {
     super(writer);
@@ -88,6 +91,12 @@ export class StorageCalls extends PositionedWriter {
     } catch {
       // A write reports any error that matters.
     }
+  }
+
+  /** The record lies in a device's first MiB, which `write` would only hold in memory. */
+  recordLeftover(end: number): void {
+    const spec = { ...this.#spec, heldHead: undefined, queue: undefined, writeBehind: undefined };
+    (this.#unheld ??= new PositionedWriter(spec)).write(leftoverRecord(end), RECORD_BEHIND_MARK);
   }
 
   flush(): void {

@@ -28,6 +28,8 @@ export interface Zeroing {
   clear(ranges: readonly Range[]): ZeroSteps;
   /** Whether zeros may take as long as data, so that progress has to count them. Default: false. */
   isSlow?(): boolean;
+  /** Learns that data is about to be written up to this offset. */
+  onData?(end: number): void;
   /** Waits for writes in flight, which complete in any order. */
   drain(): Promise<void>;
   /**
@@ -112,6 +114,7 @@ export class ZeroRanges {
 
   /** Cancels the deferred zeroing of a range. Called before data is written to it. */
   remove(offset: number, length: number): void {
+    this.#zeroing.onData?.(offset + length);
     if (this.#deferred.size > 0) this.#deferred.remove(offset, offset + length);
   }
 

@@ -3,8 +3,8 @@
  *
  * The device is not assumed to be zeroed. The disk's first and last MiB are zeroed before any write, and its first MiB
  * is held in memory until commit, so that a killed run or a power loss leaves nothing bootable (first-mib.ts). However
- * the run ends, nothing past the end of the disk is written, except the header of an old backup GPT. All writes are
- * whole logical sectors.
+ * the run ends, nothing past the end of the disk is written, except the header of an old backup GPT, and zeros over
+ * what unfinished imports have left (leftover.ts). All writes are whole logical sectors.
  */
 import fs from "node:fs";
 import { amended } from "../../../formats/errors.ts";
@@ -19,7 +19,10 @@ import { CheckpointStore } from "../checkpoint-store.ts";
 import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { FirstMib } from "./first-mib.ts";
-import { flushWhenStalled, newOwnership } from "./ownership.ts";
+import { Leftover, leftoverRecord, RECORD_AFTER_ABORT, RECORD_BEHIND_MARK, RECORD_LENGTH } from "./leftover.ts";
+import { leftoverEnd } from "./partial-mark.ts";
+import { orUndefined } from "../../../formats/helpers/or-undefined.ts";
+import { flushWhenStalled, newOwnership, readStored } from "./ownership.ts";
 import { dataFinder, type CheckedPiece } from "./old-content.ts";
 import { readDevice } from "./read-back.ts";
 import type { ReadPiece } from "../../io/range-reader.ts";
@@ -87,6 +90,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   /** Writes directly to the device, bypassing the in-memory copy of the first MiB. */
   readonly #unheld: PositionedWriter;
   readonly #zeroing: DeviceZeroing;
+  readonly #leftover: Leftover;
   /** The disk's end as far as it is known, in bytes rounded up to a whole sector; 0 before `begin`. */
   #end = 0;
   /** The old content of the device's last sector, if that was a backup GPT header and has been zeroed. */
@@ -126,11 +130,14 @@ export class BlockDeviceTarget implements Owned<Target> {
       ownership: undefined,
     });
     this.#firstMib = new FirstMib(fd, this.#head.length, this.#unheld, ownership);
+    const start = orUndefined(() => readStored(ownership, RECORD_AFTER_ABORT + RECORD_LENGTH));
+    this.#leftover = new Leftover(Math.min(capacity, start === undefined ? 0 : leftoverEnd(start)));
     this.#zeroing = this.#openZeroing(preallocate);
     this.zeros = new ZeroRanges({
       startsZeroed: () => options.assumeZero && !preallocate,
       clear: (ranges) => this.#clear(ranges),
       isSlow: () => this.#zeroing.isSlow,
+      onData: (end) => this.#recordWrite(end),
       drain: () => this.#storage.drain(),
       ahead: () =>
         this.checkpoints?.isRestored !== true && this.#zeroing.canZeroAhead
@@ -164,6 +171,7 @@ export class BlockDeviceTarget implements Owned<Target> {
       this.#removeBackupGpt();
     });
     this.#probeZeroing();
+    this.#putRecord(RECORD_BEHIND_MARK);
   }
 
   reach(size: number): void {
@@ -172,9 +180,11 @@ export class BlockDeviceTarget implements Owned<Target> {
     if (Math.min(this.#end, this.#head.length) <= known) return;
     this.#firstMib.reach(this.#end);
     this.#probeZeroing();
+    this.#putRecord(RECORD_BEHIND_MARK);
   }
 
   writeAt(bytes: Uint8Array, offset: number): Promise<void> {
+    this.#recordWrite(offset + bytes.length);
     return this.#storage.write(bytes, offset);
   }
 
@@ -206,6 +216,10 @@ export class BlockDeviceTarget implements Owned<Target> {
     await this.#storage.drain();
     this.#fits(size);
     this.#end = alignUp(size, this.sectorSize);
+    const { earlierEnd } = this.#leftover;
+    if (earlierEnd <= this.#end) return;
+    this.zeros.add(this.#end, alignUp(earlierEnd, this.sectorSize) - this.#end, true);
+    await this.zeros.sync();
   }
 
   async flush(verifies = false): Promise<void> {
@@ -217,7 +231,7 @@ export class BlockDeviceTarget implements Owned<Target> {
 
   commit(): void {
     clearInterval(this.#stallTimer);
-    const head = this.#head.subarray(0, this.#end);
+    const head = this.#head.subarray(0, Math.max(this.#end, this.#leftover.earlierEnd));
     this.#writer.drain();
     void this.#storage.close();
     this.#writer.close();
@@ -240,7 +254,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     void this.#storage.close();
     this.#writer.close();
     try {
-      if (this.#end > 0) this.#firstMib.abort(this.#end, this.checkpoints?.exists === true, () => this.#zeroTail());
+      if (this.#end > 0) this.#giveUp();
     } catch {
       // Ignore a failing device. It cannot boot: `begin` zeroed its first MiB, and only commit writes that again.
     }
@@ -249,6 +263,22 @@ export class BlockDeviceTarget implements Owned<Target> {
     } catch {
       // The import is already being aborted, so a failed close is ignored.
     }
+  }
+
+  #giveUp(): void {
+    const keepsMark = this.checkpoints?.exists === true;
+    this.#firstMib.abort(Math.max(this.#end, this.#leftover.earlierEnd), keepsMark, () => this.#zeroTail());
+    if (!this.#firstMib.isLost) this.#putRecord(keepsMark ? RECORD_BEHIND_MARK : RECORD_AFTER_ABORT);
+  }
+
+  #recordWrite(end: number): void {
+    if (!this.#leftover.reach(Math.min(end, this.capacity))) return;
+    // A later write repeats any error.
+    this.#storage.recordLeftover(this.#leftover.end).catch(() => undefined);
+  }
+
+  #putRecord(offset: number): void {
+    if (this.#leftover.end > 0) this.#unheld.write(leftoverRecord(this.#leftover.end), offset);
   }
 
   #openZeroing(preallocate: boolean): DeviceZeroing {

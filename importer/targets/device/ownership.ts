@@ -37,7 +37,7 @@ export function newOwnership(name: string, fd: number, sectorSize: number): Owne
 }
 
 /** Reads the device's start past the page cache, which does not show other nodes' writes. @throws TargetError */
-export function readStored({ name, path }: Ownership, length: number): Buffer {
+export function readStored({ name, path }: Pick<Ownership, "name" | "path">, length: number): Buffer {
   const isDirect = canAlignBuffers();
   const bytes = isDirect ? alignedBuffer(length, PAGE) : Buffer.alloc(length);
   return targetCall("read at 0 from", name, () => {

@@ -7,6 +7,7 @@
  */
 import { hash, randomBytes } from "node:crypto";
 import { isZero, SECTOR } from "../../../formats/helpers/bytes.ts";
+import { RECORD_AFTER_ABORT, RECORD_BEHIND_MARK, recordedEnd } from "./leftover.ts";
 
 export interface Mark {
   readonly disk: string;
@@ -39,10 +40,12 @@ export function isMarkedBy(head: Uint8Array, run: string): boolean {
   return mark?.run === run && isZero(head.subarray(markText(mark).length, SECTOR));
 }
 
-/** Whether a device's first MiB is all zeros, apart from a mark that says so. */
+/** Whether a device's first MiB is all zeros, apart from a mark that says so, and its record (leftover.ts). */
 export function isBlank(head: Uint8Array): boolean {
   const mark = markOf(head);
-  return mark === undefined ? isZero(head) : !mark.isChanging && isZero(head.subarray(markText(mark).length));
+  if (mark === undefined) return isZero(head);
+  const end = recordedEnd(head, RECORD_BEHIND_MARK) > 0 ? RECORD_BEHIND_MARK : head.length;
+  return !mark.isChanging && isZero(head.subarray(markText(mark).length, end));
 }
 
 /** Whether a device's first MiB holds nothing, or only what an unfinished import left. */
@@ -51,4 +54,14 @@ export function isUnused(head: Uint8Array): boolean {
   if (mark?.isChanging === true) return isMarkedBy(head, mark.run);
   const isOldCommit = mark !== undefined && hash("sha256", head.subarray(HASHED_FROM)).startsWith(mark.disk);
   return isBlank(isOldCommit ? head.subarray(0, HASHED_FROM) : head);
+}
+
+/**
+ * How far unfinished imports have written the device. Once it has had another use, its record says nothing any more.
+ * @param start the first MiB, and the page after it
+ */
+export function leftoverEnd(start: Uint8Array): number {
+  const head = start.subarray(0, RECORD_AFTER_ABORT);
+  if (!isUnused(head)) return 0;
+  return recordedEnd(start, markOf(head) === undefined ? RECORD_AFTER_ABORT : RECORD_BEHIND_MARK);
 }
