@@ -106,8 +106,8 @@ export function define(io: CommandIo): Command {
     .addOption(
       new CommonOption(
         "--force",
-        "replace an existing file once the new one is complete; the old contents are lost",
-        "replace an existing file, which is then lost",
+        "replace an existing file once the new one is complete, or overwrite a device that has a partition table or volume; the old contents are lost",
+        "overwrite a file or used device, which is then lost",
       ),
     )
     .addOption(preallocateOption())

@@ -9,6 +9,7 @@ import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, type ConnectionFlags } from "./options/connection-options.ts";
 import {
+  acceptOption,
   addChoiceOptions,
   addFileOptions,
   exitCodesHelp,
@@ -40,6 +41,7 @@ export function define(io: CommandIo): Command {
   ).argument("<source>", "image to read, or - for standard input");
   addFileOptions(addChoiceOptions(command))
     .addOption(forceShareOption())
+    .addOption(acceptOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption())
     .addOption(new CommonOption("--json", "print one JSON object"));

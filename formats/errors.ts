@@ -96,7 +96,7 @@ export function amended<Known extends CodedError<string>>(
 
 /** Details of a format error that decide what happens next. */
 export type FormatErrorContext = ErrorContext & {
-  /** The codes of the warnings that strict mode refused. */
+  /** The codes of the warnings, if the image was refused for some of them. */
   readonly warnings?: readonly string[];
   /** The members of an archive in which no single disk was found. */
   readonly members?: readonly string[];
@@ -115,7 +115,7 @@ export class FormatError extends CodedError<FormatErrorCode, FormatErrorContext>
   override name = "FormatError";
 }
 
-/** Whether the image has only warnings, which strict mode refused. */
-export function isStrictRefusal(error: FormatError): boolean {
+/** Whether the image is readable, and was refused for its warnings. */
+export function isRefusedForWarnings(error: FormatError): boolean {
   return error.context.warnings !== undefined;
 }

@@ -80,6 +80,9 @@ export const USE_MEMBER: Choice = {
 
 export const SELECT_MEMBER = orUnderCdi(advise`Select one ${USE_MEMBER}.`, "Publish the disk alone, and import that.");
 
+/** Continues a warning about a guessed member. */
+export const NAME_MEMBER = orUnderCdi(advise`; select the disk ${USE_MEMBER}`, "");
+
 /** 7-Zip's own builds and Debian 12 call the program 7zz. */
 export function extractWith7z(file: string): string {
   return `7z x ${file} (or 7zz)`;

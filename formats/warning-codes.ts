@@ -3,23 +3,25 @@
  */
 
 /**
+ * - `refusal`: there is evidence that the disk is wrong. It is refused, unless the user accepts that code
  * - `disk-warning`: the disk may be wrong. Strict mode refuses it, and a PVC records it
  * - `warning`: something did not work as asked, but the disk is right
  * - `disk-note`: a PVC records it, but strict mode accepts it, since a valid disk can cause it
  * - `note`: something was dropped or overruled
  */
-export type Severity = "disk-warning" | "warning" | "disk-note" | "note";
+export type Severity = "refusal" | "disk-warning" | "warning" | "disk-note" | "note";
 
 /** The usual severity of each code. */
 export const WARNING_CODES = {
-  ARCHIVE_MEMBER_IGNORED: "disk-warning",
+  ARCHIVE_MEMBER_IGNORED: "refusal",
   ARCHIVE_NOTE: "disk-warning",
+  ARCHIVE_UNTERMINATED: "refusal",
   CERTIFICATES_LEFT_OUT: "warning",
   CREDENTIALS_UNAVAILABLE: "warning",
   DIGEST_NOT_OF_TARGET: "warning",
   DISK_GROWN: "note",
   IMAGEIO_TRANSFER_LEFT: "warning",
-  IMAGE_DISK_IGNORED: "disk-warning",
+  IMAGE_DISK_IGNORED: "refusal",
   IMAGE_LAYER_UNCHECKED: "disk-warning",
   IMAGE_MANIFEST_IGNORED: "disk-warning",
   MIRROR_MAY_CHANGE: "note",
@@ -39,39 +41,40 @@ export const WARNING_CODES = {
   OVA_MANIFEST_UNCHECKED: "disk-warning",
   OVA_SIZE_DIFFERS: "disk-warning",
   OVERLAY_APPLIED: "note",
-  OVERLAY_PARENT_MOVED: "disk-warning",
+  OVERLAY_PARENT_MOVED: "refusal",
   OVF_BLANK_DISKS: "note",
   OVF_CAPACITY_DIFFERS: "note",
   OVF_CD_LEFT_OUT: "note",
+  OVF_DISK_EMPTY: "refusal",
   PARALLELS_IN_USE: "disk-warning",
   PARALLELS_ONE_LAYER: "disk-warning",
+  PARALLELS_SEVERAL_FILES: "refusal",
   PARENT_MODIFIED: "disk-warning",
   PARENT_NOT_VERIFIED: "disk-warning",
   PARTITIONS_NOT_REREAD: "warning",
-  PROFILE_NOT_FOUND: "warning",
   QCOW2_BITMAPS_DROPPED: "note",
-  QCOW2_CORRUPT: "disk-warning",
-  QCOW2_DIRTY: "disk-warning",
+  QCOW2_CORRUPT: "refusal",
+  QCOW2_DIRTY: "note",
   QCOW2_PARTIAL_SECTOR: "disk-warning",
   QCOW2_SNAPSHOTS_DROPPED: "note",
-  RAW_IS_WEB_PAGE: "disk-warning",
+  RAW_IS_WEB_PAGE: "refusal",
   RAW_LOOKS_LIKE_IMAGE: "note",
   RAW_PADDED: "note",
-  RAW_SHORTER_THAN_LAYOUT: "disk-warning",
+  RAW_SHORTER_THAN_LAYOUT: "refusal",
   RAW_UNRECOGNISED: "disk-note",
   RESUMED: "note",
   SECTOR_SIZE_DIFFERS: "disk-warning",
   SIGNATURE_NOT_VERIFIED: "note",
   SIZE_IS_DECIMAL: "warning",
-  SOURCE_END_UNCONFIRMED: "disk-warning",
-  SOURCE_HAS_SNAPSHOT: "disk-warning",
-  SOURCE_IN_USE: "disk-warning",
-  SOURCE_MAY_BE_PIECE: "disk-warning",
+  SOURCE_ENDS_IN_SECTOR: "refusal",
+  SOURCE_END_UNCONFIRMED: "refusal",
+  SOURCE_HAS_SNAPSHOT: "refusal",
+  SOURCE_IN_USE: "refusal",
+  SOURCE_MAY_BE_PIECE: "refusal",
   SOURCE_NOT_DIRECT: "note",
   SOURCE_SEEKS_SLOWLY: "note",
   SOURCE_RESTARTED: "disk-warning",
-  TARGET_IS_LOCAL: "warning",
-  TARGET_IS_RAW: "warning",
+  TARGET_IN_USE: "refusal",
   TARGET_NOTE: "warning",
   THREAD_NOT_STARTED: "note",
   TRANSPORT: "note",
@@ -96,6 +99,18 @@ export function severityOf({ code, severity }: Rated): Severity {
   return severity ?? (Object.hasOwn(WARNING_CODES, code) ? WARNING_CODES[code as WarningCode] : "disk-warning");
 }
 
+/** Whether the disk may be wrong. */
+export function isDiskWarning(item: Rated): boolean {
+  return ["refusal", "disk-warning"].includes(severityOf(item));
+}
+
 export function isNote(item: Rated): boolean {
   return severityOf(item).endsWith("note");
+}
+
+/** The codes that a user accepts. Each text may hold several, separated by commas. */
+export type Accepted = string | readonly string[] | undefined;
+
+export function acceptedCodes(...lists: readonly Accepted[]): string[] {
+  return lists.flatMap((list) => [list ?? []].flat()).flatMap((text) => text.toUpperCase().match(/[^\s,]+/g) ?? []);
 }

@@ -43,7 +43,7 @@ export const OPTION = {
   force: shared("--force", "force"),
   limitWriteRate: option("-r", "limitWriteRate"),
   fileOrder: shared("--file-order", "fileOrder"),
-  forceShare: shared("--force-share", "forceShare"),
+  forceShare: { ...shared("--force-share", "forceShare"), upload: "--force-share" },
   headers: shared("--header-file", "headers"),
   ignoreExcess: option("--ignore-excess", "ignoreExcess"),
   insecure: option("--insecure", "insecure", { job: "INSECURE_TLS=true" }),
@@ -66,6 +66,7 @@ export const OPTION = {
   overlay: shared("--overlay", "overlays"),
   preallocate: option("--preallocate", "preallocate"),
   qcow2: option("-O qcow2", 'outputFormat: "qcow2"'),
+  raw: option("-O raw", 'outputFormat: "raw"'),
   reflink: option("--reflink", "reflink"),
   resume: shared("--resume", "resume"),
   scratch: option("--scratch", "scratch"),
@@ -88,6 +89,22 @@ export const OPTION = {
   }),
   verify: shared("--verify", "verify"),
 } as const satisfies Readonly<Record<string, Choice>>;
+
+/** @param codes separated by commas */
+export function howToAccept(codes: string): Remedy {
+  const annotation = `set the annotation decant.dev/accept=${codes}`;
+  const how: Choice = {
+    command: `pass --accept ${codes}`,
+    library: `set the option accept to "${codes}"`,
+    job: `pass --accept ${codes} or set DECANT_ACCEPT=${codes}`,
+    cluster: annotation,
+    upload: `use decant upload --accept ${codes}, send the header x-decant-accept: ${codes}, or ${annotation}`,
+  };
+  return orUnderCdi(
+    advise`Only if you are sure that you want it as it is, ${how}.`,
+    "Correct the image, since CDI's controller has no setting to accept it.",
+  );
+}
 
 /** The option that limited the reads. The command's -r sets both limits, and excludes --limit-rate. */
 export function readLimitOption({ limitWriteRate }: { readonly limitWriteRate?: number | undefined }): Remedy {

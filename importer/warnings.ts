@@ -4,8 +4,15 @@
 import type { Warning } from "../formats/disk-format.ts";
 import { FormatError } from "../formats/errors.ts";
 import { advise, wordWarnings, type Audience, type ShownWarning } from "../formats/remedy.ts";
-import { OPTION } from "./options.ts";
-import { isNote, severityOf } from "../formats/warning-codes.ts";
+import { howToAccept, OPTION } from "./options.ts";
+import { acceptedCodes, isDiskWarning, isNote, severityOf, type Accepted } from "../formats/warning-codes.ts";
+
+/** Which warnings about the disk are allowed. By default, all but those of the severity `refusal` are. */
+export interface Tolerance {
+  /** Allow only the accepted codes. */
+  readonly strict?: boolean | undefined;
+  readonly accept?: Accepted;
+}
 
 export class Warnings {
   readonly audience: Audience;
@@ -64,14 +71,17 @@ export class Warnings {
     return { warnings: wordWarnings(warnings, this.audience), notes: wordWarnings(notes, this.audience) };
   }
 
-  /** @throws FormatError FORMAT_INVALID if `strict` is set and there is a warning about the disk */
-  checkStrict({ strict }: { readonly strict?: boolean | undefined }): void {
-    if (strict !== true) return;
-    const refused = this.all.filter((one) => severityOf(one) === "disk-warning");
+  /** @throws FormatError FORMAT_INVALID for the warnings that `tolerance` does not allow */
+  check({ strict, accept }: Tolerance): void {
+    const accepted = acceptedCodes(accept);
+    const doubts = this.all.filter((one) => isDiskWarning(one) && !accepted.includes(one.code));
+    const refusals = doubts.filter((one) => severityOf(one) === "refusal");
+    const refused = strict === true ? [...refusals, ...doubts] : refusals;
     const [first] = wordWarnings(refused, this.audience);
     if (first === undefined) return;
+    const codes = [...new Set([...accepted, ...refused.map(({ code }) => code)])].join();
     throw new FormatError("FORMAT_INVALID", `${first.message} [${first.code}]`, {
-      remedy: advise`Without ${OPTION.strict} this is a warning.`,
+      remedy: refusals.length > 0 ? howToAccept(codes) : advise`Without ${OPTION.strict} this is a warning.`,
       context: { warnings: this.shown().warnings.map(({ code }) => code) },
     });
   }

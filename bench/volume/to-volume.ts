@@ -54,7 +54,7 @@ export function toVolume(image: Image, gibibytes: number, conditions: Conditions
     const source = quota ? `--cacert ca.pem ${url}` : image;
     const download = `curl -sSf ${source} > scratch && ${QEMU} scratch $DEVICE && rm scratch`;
     return await race(context, `${quota ? "curl; " : ""}qemu-img -W -m 16 -t none`, {
-      decant: checked(`"$DECANT" convert -q ${source} $DEVICE`),
+      decant: checked(`"$DECANT" convert -q --force ${source} $DEVICE`),
       peer: checked(quota ? download : `${QEMU} ${image} $DEVICE`),
     });
   };

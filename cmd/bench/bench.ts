@@ -31,6 +31,7 @@ interface BenchOptions extends Omit<SourceFlags, "unwrap">, StorageFlags {
   readonly warmup: number;
   readonly threads?: readonly number[];
   readonly to: string;
+  readonly force?: true;
   readonly peers: readonly string[] | "auto" | "none";
   readonly json?: string;
   readonly html?: string;
@@ -105,9 +106,10 @@ export function define(io: CommandIo): Command {
       new CommonOption(
         "--to <target>",
         "the target: a new file, a block device, or null:",
-        "the target: a new file, or a device to overwrite",
+        "the target: a new file, or an unused device",
       ).default("null:"),
     )
+    .option("--force", "overwrite a device that has a partition table or volume; its contents are lost")
     .addOption(
       new CommonOption(
         "--peers <list>",
@@ -142,7 +144,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const options = { ...(command.args.length === 0 ? SAMPLE_ROUNDS : ROUNDS), ...command.opts() } as BenchOptions;
   const { runs, warmup, to, threads: counts, peers: names, json, html, verbose, unwrap, ...others } = options;
-  const { direct, preallocate, t, T, ...flags } = others;
+  const { direct, preallocate, t, T, force, ...flags } = others;
   if (to === "null:" && storageWords("decant", "file", { direct, preallocate, t }).length > 0)
     io.stderr.write("note: --direct, -t and --preallocate have no effect without --to [OPTION_UNUSED]\n");
   if (verbose === true) printTraces(io);
@@ -154,6 +156,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
     {
       sources: command.args.map((name) => ({ name: pathOrUrl(name) })),
       to,
+      force,
       runs,
       warmup,
       threads: counts ?? [defaultThreads()],

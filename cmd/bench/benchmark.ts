@@ -24,6 +24,8 @@ export interface BenchmarkOptions extends CaseOptions {
   readonly sources: readonly BenchSource[];
   /** The shared target: `null:`, a new file or a device. */
   readonly to: string;
+  /** Overwrite a device that holds data. */
+  readonly force?: boolean | undefined;
   readonly runs: number;
   readonly warmup: number;
   /** The command line to show in the report. */
@@ -42,6 +44,7 @@ export async function benchmark(
   const sink = openSink(
     to,
     options.sources.map(({ name }) => name).filter((name) => placeOf(name) === "file"),
+    options.force,
   );
   const folder = sink.kind === "file" ? path.dirname(sink.target) : os.tmpdir();
   const scratch = options.flags?.scratch ?? folder;

@@ -16,7 +16,8 @@ function decantWith(threads: number, sink: SinkKind, flags: string): Contender {
   const command = (options: string): string =>
     `"$DECANT" convert --json${options} ${flags}--threads ${threads} "$SOURCE" "$TARGET"`;
   const name = `decant, ${threads === 1 ? "1 thread" : `${threads} threads`}`;
-  const ownCommand = command(sink === "null" ? " --progress json" : "");
+  // An earlier run has left its disk on a device.
+  const ownCommand = command({ null: " --progress json", device: " --force", file: "" }[sink]);
   return { peer: "decant", name, command: ownCommand, fileCommand: command(""), writesDisk: true };
 }
 

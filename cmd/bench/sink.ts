@@ -35,10 +35,10 @@ export interface Sink {
 const SECTORS_WRITTEN = 6;
 
 /**
- * @throws UsageError if the target is an existing file or one of the sources; TargetError if it is a busy or
+ * @throws UsageError if the target is an existing file, a used device without `force`, or one of the sources; TargetError if it is a busy or
  *   unwritable device
  */
-export function openSink(name: string, sources: readonly string[]): Sink {
+export function openSink(name: string, sources: readonly string[], force = false): Sink {
   if (name === NULL_TARGET) return nullSink();
   const target = absolutePath(name);
   if (sources.some((source) => isSameStorage(source, target))) throw new UsageError(`${name} is one of the sources`);
@@ -47,7 +47,7 @@ export function openSink(name: string, sources: readonly string[]): Sink {
       remedy: "Name a new file: the target is removed after each run.",
     });
   }
-  openTarget(target).abort(); // fails early on any target that convert would refuse
+  openTarget(target, { force }).abort(); // fails early on any target that convert would refuse
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   return stat?.isBlockDevice() === true ? deviceSink(target, stat.rdev) : fileSink(target);
 }

@@ -2,6 +2,7 @@
  * Options shared by every command that opens an image.
  */
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { acceptedCodes } from "../../formats/warning-codes.ts";
 import { asError } from "../../importer/errors.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
@@ -124,4 +125,18 @@ export function quantityArgument(text: string): number {
 /** The last paragraph of a command's help. */
 export function exitCodesHelp(): string {
   return `Exit codes:\n${exitMeanings.map(([exit, meaning]) => `  ${String(exit).padEnd(4)} ${meaning}`).join("\n")}\n`;
+}
+
+export function acceptOption(): Option {
+  return new Option(
+    "--accept <code>",
+    "take a disk as it is despite the refusal with this code; repeat it, or separate codes by commas",
+  ).argParser((text, earlier: readonly string[] | undefined) => acceptedCodes(earlier, text));
+}
+
+export function strictOption(): Option {
+  return new Option(
+    "--strict",
+    "also refuse a disk for a warning that it may be wrong, as after an unclean shutdown; other warnings and notes pass",
+  );
 }

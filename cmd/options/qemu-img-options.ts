@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
-import { storageRemedy } from "../../importer/api/storage-names.ts";
+import { storageRemedy } from "../../importer/api/target-names.ts";
 import { UsageError } from "../../importer/errors.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
 import { osPath } from "../../importer/system/os-path.ts";
@@ -39,7 +39,7 @@ export interface QemuImgFlags {
 export function outputFormatOption(): Option {
   return new CommonOption(
     "-O <format>",
-    "the output format; default: raw, whatever the target's name",
+    "the output format; default: raw, but a target that is named like another format is refused",
     "raw or qcow2; default: raw",
   )
     .choices(OUTPUT_FORMATS)
@@ -144,7 +144,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   return {
     ...flags,
     ...attributes,
-    outputFormat: format === "qcow2" ? "qcow2" : "raw",
+    outputFormat: format === "host_device" ? "raw" : format,
     compression: compresses === true ? compression : undefined,
     preallocate: sparse === 0 ? "full" : preallocate,
     direct: flags.direct === true || isDirectMode(cache),

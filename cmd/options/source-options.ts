@@ -2,7 +2,7 @@
  * The options that say what a conversion reads and how it is checked, which convert shares with import and bench.
  */
 import type { Command } from "commander";
-import { addChoiceOptions, addFileOptions, forceShareOption } from "./image-options.ts";
+import { addChoiceOptions, addFileOptions, acceptOption, forceShareOption, strictOption } from "./image-options.ts";
 import { CommonOption } from "./short-help.ts";
 
 /** Adds the source options under their own help heading. */
@@ -19,7 +19,8 @@ export function addSourceOptions(command: Command): Command {
       "--file-order",
       "read a local image mostly in the order of its file, for a mount that seeks slowly; may fragment the disk",
     )
-    .addOption(forceShareOption());
+    .addOption(forceShareOption())
+    .addOption(acceptOption());
 }
 
 export function addVerificationOptions(command: Command): Command {
@@ -41,5 +42,5 @@ export function addVerificationOptions(command: Command): Command {
       ),
     )
     .option("--digest", "print the SHA-256 of the disk as its guest sees it")
-    .option("--strict", "treat warnings as errors");
+    .addOption(strictOption());
 }

@@ -5,12 +5,15 @@ import { createHash, randomUUID } from "node:crypto";
 import { FormatError } from "../../formats/errors.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { inspectOr } from "../../importer/api/inspect.ts";
+import { acceptedCodes } from "../../formats/warning-codes.ts";
+import { checkAccepted } from "../../importer/api/check-options.ts";
 import { diskWarningsOf, type ShownWarning } from "../../importer/contract/disk-warnings.ts";
 import { errorText } from "../../importer/contract/outcome.ts";
 import type { UploadOptions } from "../../importer/contract/upload-http.ts";
 import { SourceError, UsageError } from "../../importer/errors.ts";
 import { convert, type ImageOptions } from "../../importer/index.ts";
 import { encodeSparse, type SparseChunk } from "../../importer/io/sparse-stream.ts";
+import { confirmUnchanged } from "../../importer/sources/changes/changes.ts";
 import { openFile } from "../../importer/sources/file.ts";
 import { SourceLocks } from "../../importer/sources/source-locks.ts";
 import { absolutePath } from "../../importer/system/os-path.ts";
@@ -18,8 +21,9 @@ import type { Source } from "../../importer/sources/source.ts";
 import { fileVersion } from "../../importer/system/file-version.ts";
 import { sparseChunks } from "../../importer/sources/sparse-chunks.ts";
 import { enter } from "../../importer/api/entry.ts";
+import { Warnings, type Tolerance } from "../../importer/warnings.ts";
 
-export interface ImageFlags extends Pick<ImageOptions, "format" | "member" | "forceShare"> {
+export interface ImageFlags extends Pick<ImageOptions, "format" | "member" | "forceShare" | "accept"> {
   readonly checksum?: string;
   readonly archive?: true;
   readonly strict?: true;
@@ -49,11 +53,16 @@ export class LocalImage implements Disposable {
   readonly #source: Source;
   readonly #flags: ImageFlags;
   #virtualSize: number | undefined;
+  readonly #warnings = new Warnings("upload");
+  #tolerance: Tolerance = {};
 
   constructor(file: string, flags: ImageFlags) {
     const { checksum, format, member } = flags;
     this.#path = absolutePath(file);
-    this.#source = openFile(file, new SourceLocks(flags.forceShare === true ? "share" : "lock"));
+    checkAccepted(flags.accept);
+    const locks = new SourceLocks(flags.forceShare === true ? "share" : "lock");
+    this.#warnings.watch(() => locks.warnings);
+    this.#source = openFile(file, locks);
     this.#flags = flags;
     this.size = this.#source.size ?? 0;
     if (this.size === 0) {
@@ -66,6 +75,7 @@ export class LocalImage implements Disposable {
       format,
       member,
       strict: flags.strict && "true",
+      accept: acceptedCodes(flags.accept).join() || undefined,
       encoding: "sparse",
       size: String(this.size),
     };
@@ -75,34 +85,55 @@ export class LocalImage implements Disposable {
 
   /**
    * Makes the checks of `convert` that need no full read.
-   * @returns their warnings about the disk
-   * @throws FormatError if they show that the worker would refuse it
+   * @throws FormatError if they show that the worker cannot read it
    */
-  async check(signal: AbortSignal): Promise<ShownWarning[]> {
-    const { format, member, archive, strict = false } = this.#flags;
-    if (archive) return [];
-    return await enter("upload", async (warnings) => {
+  async check(signal: AbortSignal): Promise<void> {
+    const { format, member, archive } = this.#flags;
+    if (archive) return;
+    await enter("upload", async (warnings) => {
       const found = await inspectOr(this.#path, { format, member, signal }, warnings, refuse);
-      warnings.checkStrict({ strict });
       this.#virtualSize = found.virtualSize ?? undefined;
       // A raw disk has no tables to wait for, but a streamed 7z archive is copied whole.
       if (found.format === "raw" && !found.wrappers.includes("7z")) this.maxSpill = 0;
       else if (found.wrappers.every((name) => name === "tar")) this.maxSpill = this.size;
-      return diskWarningsOf(warnings.all, "upload");
+      this.#warnings.add(...warnings.all);
     });
+  }
+
+  /**
+   * Refuses what `check` has found, since the worker can see neither the files beside the image nor their locks.
+   * @param ofTarget what the annotations of an existing target ask for
+   * @returns the remaining warnings about the disk
+   * @throws FormatError
+   */
+  judge(ofTarget: Tolerance): ShownWarning[] {
+    const { strict, accept } = this.#flags;
+    const isFixed = ofTarget.strict === true;
+    this.#tolerance = { strict: isFixed || strict, accept: acceptedCodes(ofTarget.accept, isFixed ? [] : accept) };
+    this.#refuse();
+    return diskWarningsOf(this.#warnings.all, "upload");
+  }
+
+  #refuse(): void {
+    try {
+      this.#warnings.check(this.#tolerance);
+    } catch (error) {
+      refuse(error);
+    }
   }
 
   /** Undefined for an archive, whose space requirement depends on the filesystem. Call `check` first. */
   async virtualSize(notify: (text: string) => void, signal: AbortSignal): Promise<number | undefined> {
     const { format, member, archive, forceShare } = this.#flags;
     if (archive || this.#virtualSize !== undefined) return this.#virtualSize;
+    const { accept } = this.#tolerance;
     notify("Decompressing the image to find its size; --size skips this");
-    return (await convert(this.#path, "null:", { format, member, forceShare, signal }, "command").catch(refuse))
+    return (await convert(this.#path, "null:", { format, member, forceShare, accept, signal }, "command").catch(refuse))
       .virtualSize;
   }
 
   /** A chunk stays valid while the next one is read, and no longer. */
-  async *chunks(): AsyncGenerator<EncodedChunk, undefined> {
+  async *chunks(signal: AbortSignal): AsyncGenerator<EncodedChunk, undefined> {
     let [buffer, spare] = [new Uint8Array(CHUNK_LENGTH), new Uint8Array(CHUNK_LENGTH)];
     let [offset, filled, from, to] = [0, 0, 0, 0];
     const counted = async function* (source: Source): AsyncGenerator<SparseChunk> {
@@ -125,6 +156,9 @@ export class LocalImage implements Disposable {
         }
       }
     }
+    // The worker commits the disk with the last chunk.
+    await confirmUnchanged(this.#source, { strict: false, signal, doubt: "usual" });
+    this.#refuse();
     yield { offset, bytes: buffer.subarray(0, filled), isLast: true, from, to };
   }
 

@@ -135,7 +135,8 @@ export class ResumableUpload {
 
   async #sendRest(): Promise<true> {
     for (;;) {
-      if (this.#reader === undefined || this.#offset < this.#reader.offset) this.#reader = new ChunkReader(this.#image);
+      if (this.#reader === undefined || this.#offset < this.#reader.offset)
+        this.#reader = new ChunkReader(this.#image.chunks(this.#settings.signal));
       const { offset, bytes, isLast, from, to } = await this.#reader.chunkAt(this.#offset);
       const end = offset + bytes.length;
       let at = this.#offset - offset;
@@ -202,8 +203,8 @@ class ChunkReader {
   #current: EncodedChunk | undefined;
   #next: Promise<IteratorResult<EncodedChunk, undefined>>;
 
-  constructor(image: LocalImage) {
-    this.#chunks = image.chunks();
+  constructor(chunks: AsyncGenerator<EncodedChunk, undefined>) {
+    this.#chunks = chunks;
     this.#next = this.#chunks.next();
   }
 

@@ -16,6 +16,8 @@ import { isStrict } from "../../controller/plan/common/pod/environment.ts";
 import { requestedBytes } from "../../controller/plan/data-volume/target/claim-size.ts";
 import { scratchName, workerName } from "../../controller/plan/data-volume/worker/object-name.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
+import { acceptedCodes, type Accepted } from "../../formats/warning-codes.ts";
+import type { Tolerance } from "../../importer/warnings.ts";
 import { warningsInList, type ShownWarning } from "../../importer/contract/disk-warnings.ts";
 import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { TargetError, UsageError } from "../../importer/errors.ts";
@@ -32,6 +34,7 @@ export interface StorageFlags {
   readonly forceBind: boolean;
   readonly archive?: true;
   readonly strict?: true;
+  readonly accept?: Accepted;
   readonly link?: true;
 }
 
@@ -52,8 +55,8 @@ const TOKEN_TIMEOUT_MS = 30_000;
 const MAX_TOKEN_RESPONSE = 64 * 1024;
 
 export class UploadTarget {
-  /** Whether its annotation asks for strict mode. Known after `exists`. */
-  isStrict = false;
+  /** What its annotations ask for. Known after `exists`. */
+  tolerance: Tolerance = {};
   readonly #connection: Connection;
   readonly #api: ApiClient;
   readonly #namespace: string;
@@ -95,8 +98,14 @@ export class UploadTarget {
     if (contentType !== undefined && (contentType === "archive") !== (archive === true)) {
       throw refuse(archive ? "expects a disk image" : "expects an archive (--archive)");
     }
-    this.isStrict = isStrict({ strict: annotationsOf(dataVolume ?? claim)[ANNOTATIONS.strict] });
-    if (strict && link && !this.isStrict) {
+    const settings = annotationsOf(dataVolume ?? claim);
+    this.tolerance = {
+      strict: isStrict({ strict: settings[ANNOTATIONS.strict] }),
+      accept: settings[ANNOTATIONS.accept],
+    };
+    if (flags.accept !== undefined && (link || this.tolerance.strict === true))
+      warn(`${this.#name} exists, so --accept does not apply; set its annotation ${ANNOTATIONS.accept} instead`);
+    if (strict && link && this.tolerance.strict !== true) {
       throw new UsageError(`${this.#name} exists, so --strict does not apply to its link`, {
         remedy: `Annotate it with ${ANNOTATIONS.strict}=true.`,
       });
@@ -119,6 +128,7 @@ export class UploadTarget {
       ...(forceBind && { [ANNOTATIONS.immediateBind]: "true" }),
       // The page cannot ask for it, as this command does.
       ...(flags.strict && flags.link && { [ANNOTATIONS.strict]: "true" }),
+      ...(flags.accept !== undefined && flags.link && { [ANNOTATIONS.accept]: acceptedCodes(flags.accept).join() }),
       ...scratchAnnotations(flags.scratchSize, maxSpill),
     };
     const storage = {

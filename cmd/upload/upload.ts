@@ -2,8 +2,6 @@
  * decant upload: sends a local image to a PVC, through the upload proxy.
  */
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { ANNOTATIONS } from "../../controller/api/names.ts";
-import { FormatError } from "../../formats/errors.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { redirectPluginNotices } from "../../controller/kube/login-plugin.ts";
 import { IN_SETTINGS } from "../../importer/options.ts";
@@ -14,11 +12,13 @@ import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
 import { orInterrupted } from "../../importer/system/or-interrupted.ts";
 import { HELP_SHOWN, newCommand, parseCommand, secondsArgument } from "../options/command-line.ts";
 import {
+  acceptOption,
   exitCodesHelp,
   forceShareOption,
   formatOption,
   memberOption,
   quantityArgument,
+  strictOption,
 } from "../options/image-options.ts";
 import { connectAsKubectl } from "../options/kubectl-options.ts";
 import type { CommandIo } from "../output/command-io.ts";
@@ -100,7 +100,8 @@ export function define(io: CommandIo): Command {
         "expected checksum of the file",
       ).argParser(checksumArgument),
     )
-    .option("--strict", "treat warnings as errors")
+    .addOption(strictOption())
+    .addOption(acceptOption())
     .addOption(forceShareOption())
     .optionsGroup("Proxy options:")
     .addOption(
@@ -176,8 +177,7 @@ async function upload(
     }
   };
   // Validate everything before creating any object.
-  const early = (await image?.check(signal)) ?? [];
-  tell(early);
+  await image?.check(signal);
   for (const text of connection.warnings ?? []) warn(`warning: ${text}`);
   const route = await findProxy(connection, flags, io.env);
   for (const text of route.warnings ?? []) warn(`warning: ${text}`);
@@ -186,15 +186,13 @@ async function upload(
       remedy: `Pass --proxy-url, or set uploadProxyURLOverride ${IN_SETTINGS}.`,
     });
   }
-  if (!(await target.exists(flags, warn))) {
+  const exists = await target.exists(flags, warn);
+  tell(image?.judge(target.tolerance) ?? []);
+  if (!exists) {
     const size = flags.size ?? defaultSize(await image?.virtualSize(notify, signal), flags);
     if (size === undefined) throw new UsageError(`--size is required to create the DataVolume ${name}`);
     await target.create({ ...flags, size }, image?.maxSpill);
-  } else {
-    // The worker cannot see the files beside the image.
-    if (target.isStrict) refuseForAnnotation(early);
-    if (flags.forceBind) await target.forceBind();
-  }
+  } else if (flags.forceBind) await target.forceBind();
   await target.untilReady();
 
   if (image === undefined) {
@@ -217,15 +215,6 @@ async function upload(
   if (flags.json)
     io.stdout.write(`${JSON.stringify({ namespace, name, storedSize: image.size, bytesSent, resumes, ...found })}\n`);
   else io.stderr.write(`Uploaded to ${namespace}/${name}: sent ${showBytes(bytesSent)} of ${showBytes(image.size)}\n`);
-}
-
-function refuseForAnnotation(warnings: readonly ShownWarning[]): void {
-  const warning = warnings.find((one) => !isNote(one));
-  if (warning === undefined) return;
-  throw new FormatError(
-    "FORMAT_INVALID",
-    `the annotation ${ANNOTATIONS.strict} refuses an image with the warning ${warning.code}`,
-  );
 }
 
 function checksumArgument(text: string): string {

@@ -283,6 +283,8 @@ const ROWS = {
   member: users("decant.dev/member"),
   /** Users set this to `true` to have a disk with warnings refused. */
   strict: users("decant.dev/strict"),
+  /** The codes of the refusals that a user accepts, separated by commas. */
+  accept: users("decant.dev/accept"),
   /**
    * The import's `source.registry.layer.matchAnnotations` as JSON, which selects a layer of the registry image. It is
    * set on the PVC that the worker writes.

@@ -31,6 +31,7 @@ const ROWS = [
   { ...SELECTOR, key: "format", variable: "DECANT_FORMAT" },
   { ...SELECTOR, key: "member", variable: "DECANT_MEMBER" },
   { ...SELECTOR, key: "strict", variable: "DECANT_STRICT", maxLength: 16 },
+  { ...SELECTOR, key: "accept", variable: "DECANT_ACCEPT" },
   // A cut list would import an older state of the disk, so it is cut at twice the length that the worker accepts.
   {
     ...SELECTOR,

@@ -29,6 +29,7 @@ export interface MemberClass {
   readonly isCertain?: boolean | undefined;
   /** It is the disk only if no other file may be: a cloud-init volume, firmware state, or a document in a zip container. */
   readonly isCompanion?: true | undefined;
+  readonly isFirmware?: true | undefined;
   /** It is a VMDK descriptor, and this file is its whole disk. */
   readonly extent?: FlatExtent | undefined;
 }
@@ -56,7 +57,8 @@ function classifyContent(head: Uint8Array): MemberClass {
   const layout = diskLayout(head);
   if (layout !== undefined || hasMagic(head, "\x55\xaa", 510))
     return { kind: "raw", minSize: layout?.minSize, isCertain: layout?.isPartitioned === true };
-  return { kind: isText(head) || isFirmware(head) ? "document" : "unknown" };
+  if (isFirmware(head)) return { kind: "document", isFirmware: true };
+  return { kind: isText(head) ? "document" : "unknown" };
 }
 
 /** Like classifyHead, but looks through one layer of compression: a gzipped changelog is a document. */

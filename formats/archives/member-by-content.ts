@@ -3,10 +3,11 @@
  * disk (unless member-doubts.ts objects).
  */
 import { FormatError } from "../errors.ts";
+import { NAME_MEMBER } from "../remedy.ts";
 import { differInCounter } from "../identify/piece-names.ts";
 import { mayBeDisk, type MemberClass } from "./classify-member.ts";
 import { describedDisk, isPackageFile } from "./member-by-descriptor.ts";
-import { doubtAbout, isRootFilesystem, misnamedOf, rivalOf } from "./member-doubts.ts";
+import { doubtAbout, isBystander, isRootFilesystem, misnamedOf, rivalOf } from "./member-doubts.ts";
 import { ambiguous, listedMembers, MemberIndex, type IndexedMember } from "./member-index.ts";
 import { isCalled } from "./member-names.ts";
 import { MAX_KEPT_MEMBER, type Decision, type MemberRule, type Verdict } from "./member-rule.ts";
@@ -74,10 +75,11 @@ export class MemberByContent implements MemberRule {
     const rest = members.filter((member) => member !== disk);
     const doubt = doubtAbout(disk, rest);
     if (doubt !== undefined) throw ambiguous(`${doubt}; it contains`, all);
-    const rival = rivalOf(disk, rest) ?? misnamedOf(rest);
+    const candidates = rest.filter((member) => !isBystander(member));
+    const rival = rivalOf(disk, candidates) ?? misnamedOf(candidates);
     if (rival === undefined) return { member: disk };
     const message = `chose ${quoted(disk.name)} as the disk, and ignored the unidentified ${quoted(rival.name)}`;
-    return { member: disk, warnings: [{ code: "ARCHIVE_MEMBER_IGNORED", message }] };
+    return { member: disk, warnings: [{ code: "ARCHIVE_MEMBER_IGNORED", message, advice: NAME_MEMBER }] };
   }
 
   /** The name of the only disk that the descriptor does not mention, if nothing casts doubt on it. */

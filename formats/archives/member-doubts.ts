@@ -2,6 +2,7 @@
  * Reasons not to trust the one member of an archive that looks like a disk.
  */
 import { FormatError } from "../errors.ts";
+import { isBystanderName } from "../identify/companion-file.ts";
 import { differInCounter } from "../identify/piece-names.ts";
 import { isDiskName, mayBeDisk, type MemberClass } from "./classify-member.ts";
 import { quoted } from "./shown-names.ts";
@@ -23,6 +24,11 @@ export function doubtAbout(disk: ClassifiedMember, others: readonly ClassifiedMe
   }
   const rival = disk.isCertain === true ? undefined : rivalOf(disk, others);
   return rival && `either ${quoted(disk.name)} or ${quoted(rival.name)} may be the disk`;
+}
+
+/** A boot loader, firmware or memory file, which casts no doubt on a certain disk. An error page is none, whatever its name. */
+export function isBystander({ name, kind, isFirmware }: ClassifiedMember): boolean {
+  return isFirmware === true || (kind === "unknown" && isBystanderName(name));
 }
 
 /** The largest other member, if what is unidentified is large enough to be the real disk. */

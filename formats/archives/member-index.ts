@@ -19,6 +19,7 @@ export class IndexedMember implements ClassifiedMember {
   readonly minSize: number | undefined;
   readonly isCertain: boolean | undefined;
   readonly isCompanion: true | undefined;
+  readonly isFirmware: true | undefined;
   readonly extent: MemberClass["extent"];
   readonly index: number;
   /** The member itself while its size is unknown: a zip may store sizes after the data. */
@@ -32,6 +33,7 @@ export class IndexedMember implements ClassifiedMember {
     this.minSize = content.minSize;
     this.isCertain = content.isCertain;
     this.isCompanion = content.isCompanion;
+    this.isFirmware = content.isFirmware;
     this.extent = content.extent;
   }
 

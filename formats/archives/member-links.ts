@@ -3,12 +3,13 @@
  */
 import type { Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
+import { isBystanderName } from "../identify/companion-file.ts";
 import type { MemberLink } from "./archive.ts";
 import { isDiskName } from "./classify-member.ts";
 import type { IndexedMember } from "./member-index.ts";
 import { cleaned, isCalled } from "./member-names.ts";
 import { listed, quoted } from "./shown-names.ts";
-import { advise, PARSER_OPTION, orUnderCdi } from "../remedy.ts";
+import { advise, NAME_MEMBER, PARSER_OPTION, orUnderCdi } from "../remedy.ts";
 
 /** A name may have 64 KiB. */
 const MAX_LINKS = 64;
@@ -23,7 +24,10 @@ export class MemberLinks {
   }
 
   add(link: MemberLink): void {
-    const mayBeMeant = this.#wanted === undefined ? isDiskName(link.name) : isCalled(link.name, this.#wanted);
+    const mayBeMeant =
+      this.#wanted === undefined
+        ? isDiskName(link.name) && !isBystanderName(link.name)
+        : isCalled(link.name, this.#wanted);
     if (mayBeMeant && this.#links.length < MAX_LINKS) this.#links.push(link);
   }
 
@@ -35,7 +39,13 @@ export class MemberLinks {
     if (link === undefined || chosen.name === this.#wanted) return [];
     const what = `${quoted(link.name)} is only a link to ${quoted(link.target)}`;
     if (link.name !== this.#wanted && chosen.isCompanion !== true)
-      return [{ code: "ARCHIVE_MEMBER_IGNORED", message: `chose ${quoted(chosen.name)} as the disk; ${what}` }];
+      return [
+        {
+          code: "ARCHIVE_MEMBER_IGNORED",
+          message: `chose ${quoted(chosen.name)} as the disk; ${what}`,
+          advice: NAME_MEMBER,
+        },
+      ];
     throw new FormatError("FORMAT_UNSUPPORTED", what, {
       remedy: orUnderCdi(
         advise`If the archive has that file, use ${PARSER_OPTION.member} ${listed([link.target])}; otherwise pack it with tar -h.`,

@@ -175,7 +175,7 @@ export class OvaPackage {
     }
     if (declared !== undefined && declared !== size) {
       const message = `${quoted(name)} is ${size} bytes, but the OVF descriptor says ${declared}`;
-      warnings.push({ code: "OVA_SIZE_DIFFERS", message });
+      warnings.push({ code: "OVA_SIZE_DIFFERS", message, ...(isListed && { severity: "note" }) });
     }
     return warnings;
   }

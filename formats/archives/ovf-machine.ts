@@ -121,7 +121,8 @@ export function cdromNotes({ cdroms }: OvfMachines, member: string | undefined, 
     member !== undefined && spellingsOf(href).some((name) => isCalled(name, member) || isCalled(member, name));
   const names = cdroms.flatMap(({ href }) => (href === undefined || isConverted(href) ? [] : href));
   const message = `${isEmpty ? "the disk is empty, and " : ""}the appliance's CD was left out: ${listed(names)}`;
-  return names.length === 0 ? [] : [{ code: "OVF_CD_LEFT_OUT", message, advice: HOW_TO_GET_CD }];
+  const code = isEmpty && member === undefined ? "OVF_DISK_EMPTY" : "OVF_CD_LEFT_OUT";
+  return names.length === 0 ? [] : [{ code, message, advice: HOW_TO_GET_CD }];
 }
 
 /** @param converted the drives that are written @param others members that look like disks, but have no Disk element */
@@ -134,7 +135,10 @@ export function leftOutWarnings(
   const left = new Set([...disks, ...expected].flatMap(({ href }) => href ?? []).concat(others));
   for (const { href = "" } of converted) left.delete(href);
   const message = `left out ${listed([...left])}, which may be in no drive or belong to another configuration`;
-  return left.size === 0 ? [] : [{ code: "OVA_FILE_LEFT_OUT", message, advice: HOW_TO_GET }];
+  // The descriptor accounts for a declared disk that no drive has.
+  const mayBeUsed = [...disks.map(({ href = "" }) => href), ...others].some((href) => left.has(href));
+  const severity = mayBeUsed ? "disk-warning" : "note";
+  return left.size === 0 ? [] : [{ code: "OVA_FILE_LEFT_OUT", message, advice: HOW_TO_GET, severity }];
 }
 
 function configurationsOf(envelope: XmlNode): OvfConfiguration[] {

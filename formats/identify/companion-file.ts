@@ -15,6 +15,13 @@ const LABEL_OFFSETS = [ISO_DESCRIPTOR + 40, 43, 71];
 /** The first member of an Office Open XML, OpenDocument, EPUB or Java file. */
 const PACKAGE_PART = /^(?:\[Content_Types\]\.xml$|mimetype$|(?:_rels|docProps|word|xl|ppt|META-INF)\/)/;
 
+/** VMware's NVRAM, U-Boot's legacy and FIT images, and Android's boot image. */
+const FIRMWARE_MAGICS = ["MRVN", "\x27\x05\x19\x56", "\xd0\x0d\xfe\xed", "ANDROID!"];
+
+/** Boot loaders, kernels, firmware variables and a suspended VM's memory, many of which have no signature. */
+const BYSTANDER_NAME =
+  /(?:^|[/_.-])(?:u-?boot|spl|\w*loader|trust|initrd|initramfs|vmlinuz|kernel|(?:efi|uefi)?vars|varstore|p?flash\d|nvram)(?:[_.-][^/]*)?$|\.(?:vmem|vmsn|vmss|vmrs|sav|mem|fd)$/i;
+
 /** The first member of VirtualBox's .nvram file, which is a tar. */
 const VIRTUALBOX_STATE = /^(?:efi\/nvram|TpmEmuTpms\/permall)\0/;
 /** Where Hyper-V's .vmgs file, a small fixed VHD, has its signature: at the start, or in its first GPT partition. */
@@ -28,9 +35,13 @@ export function isCompanionFile(head: Uint8Array): boolean {
   return isSeedVolume(head) || isFirmwareState(head) || isZipPackage(head);
 }
 
-/** A UEFI firmware volume, such as OVMF's code and variables, or VMware's NVRAM file. */
+/** A UEFI firmware volume, such as OVMF's code and variables, VMware's NVRAM file, or an image for a boot loader. */
 export function isFirmware(head: Uint8Array): boolean {
-  return hasMagic(head, "_FVH", 40) || hasMagic(head, "MRVN");
+  return hasMagic(head, "_FVH", 40) || FIRMWARE_MAGICS.some((magic) => hasMagic(head, magic));
+}
+
+export function isBystanderName(name: string): boolean {
+  return BYSTANDER_NAME.test(name);
 }
 
 function isSeedVolume(head: Uint8Array): boolean {

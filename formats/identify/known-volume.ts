@@ -1,6 +1,6 @@
 /**
- * Whether raw content shows any sign of being a disk. That decides only a note, so weaker evidence counts here than in
- * disk-layout.ts, whose evidence overrules a refusal.
+ * Whether raw content shows any sign of being a disk. Weaker evidence counts here than in disk-layout.ts, whose
+ * evidence overrules a file's signature.
  * @see the superblock probes of util-linux's libblkid
  */
 import { hasMagic, KIB } from "../helpers/bytes.ts";
@@ -10,10 +10,10 @@ import { diskLayout } from "./disk-layout.ts";
 export const VOLUME_PROBE_LENGTH = 68 * KIB;
 
 const MAGICS: readonly (readonly [name: string, magic: string, ...offsets: number[]])[] = [
-  ["FAT, BitLocker or an empty partition table", "\x55\xaa", 510],
+  ["boot sector", "\x55\xaa", 510],
   ["Apple partition map", "PM\0\0", 512, 2048],
   ["APFS", "NXSB", 32],
-  ["bcache or bcachefs", "\xc6\x85\x73\xf6", 4120],
+  ["bcache", "\xc6\x85\x73\xf6", 4120],
   ["Btrfs", "_BHRfS_M", 64 * KIB + 64],
   ["Ceph BlueStore", "bluestore block device", 0],
   ["cramfs", "Compressed ROMFS", 16],
@@ -23,19 +23,23 @@ const MAGICS: readonly (readonly [name: string, magic: string, ...offsets: numbe
   ["HFS+", "H+\0\x04", 1024],
   ["JFS", "JFS1", 32 * KIB],
   ["Linux RAID", "\xfc\x4e\x2b\xa9", 0, 4096],
+  ["Minix", "\x7f\x13", 1040],
+  ["Minix", "\x8f\x13", 1040],
   ["OCFS2", "OCFSV2", 1024, 2048, 4096, 8192],
   ["ReFS", "ReFS\0\0\0\0", 3],
   ["ReiserFS", "ReIsEr", 64 * KIB + 52],
   ["squashfs", "hsqs", 0],
-  ["swap with larger pages", "SWAPSPACE2", 16 * KIB - 10, 64 * KIB - 10],
+  ["Sun disk label", "\xda\xbe", 508],
+  ["swap", "SWAPSPACE2", 16 * KIB - 10, 64 * KIB - 10],
   ["UFS2", "\x19\x01\x54\x19", 64 * KIB + 1372],
   ["ZFS", "\x07version\0", 16 * KIB + 23],
 ];
 
-/** @param start the first `VOLUME_PROBE_LENGTH` bytes, or all of them */
-export function isKnownVolume(start: Uint8Array): boolean {
-  return (
-    diskLayout(start) !== undefined ||
-    MAGICS.some(([, magic, ...offsets]) => offsets.some((at) => hasMagic(start, magic, at)))
-  );
+/**
+ * The name of the partition table or volume, if one is recognised.
+ * @param start the first `VOLUME_PROBE_LENGTH` bytes, or all of them
+ */
+export function knownVolume(start: Uint8Array): string | undefined {
+  const [name] = MAGICS.find(([, magic, ...offsets]) => offsets.some((at) => hasMagic(start, magic, at))) ?? [];
+  return diskLayout(start)?.name ?? name;
 }

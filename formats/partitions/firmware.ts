@@ -19,6 +19,10 @@ const BIOS_BOOT: readonly Partition["type"][] = [
   "83BD6B9D-7F41-11DC-BE0B-001560B84F0F",
 ];
 
+export function isBootPartition({ type }: Partition): boolean {
+  return EFI_SYSTEM.includes(type) || BIOS_BOOT.includes(type);
+}
+
 /** @param readAt reads the disk, and returns the number of bytes */
 export function readFirmware(readAt: (into: Uint8Array, offset: number) => number): Firmware {
   const read = (offset: number, length: number): Uint8Array => {

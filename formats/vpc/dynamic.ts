@@ -5,7 +5,7 @@
  * that was never written: it is the parent's in a differencing disk, and otherwise zeros. QEMU ignores the bitmap, but Xen
  * on LVM leaves the volume's old content in such sectors.
  */
-import { hex, KIB, MIB, SECTOR } from "../helpers/bytes.ts";
+import { hex, isZero, KIB, MIB, SECTOR } from "../helpers/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { ExtentList } from "../parsing/extent-list.ts";
@@ -25,13 +25,16 @@ const MAX_WHOLE_BLOCK = 16 * MIB;
 
 const SKIP_LENGTH = 64 * KIB;
 
+/** A geometry rounds off less than a cylinder. A longer range is not searched for data. */
+const MAX_CUT_OFF = 2 * MIB;
+
 type Scan<T> = Generator<Need | readonly Extent[], T, Uint8Array | undefined>;
 
 export class DynamicImage implements DiskImage {
   readonly format = "vpc";
   readonly virtualSize: number;
   readonly features: readonly string[];
-  readonly warnings: readonly Warning[];
+  readonly warnings: Warning[];
   readonly exclusiveBlockSize: number;
   readonly #header: DynamicHeader;
   readonly #hostSize: number | undefined;
@@ -40,6 +43,8 @@ export class DynamicImage implements DiskImage {
   /** Sectors of the bitmap before each block: a bit per sector, in whole sectors. */
   readonly #bitmapSectors: number;
   readonly #hasParent: boolean;
+  /** Where the size field ends the disk, if its geometry ends it earlier. */
+  readonly #statedEnd: number;
   readonly #firstBit: SectorBitmap["firstBit"];
   #lastBitmap: { readonly entry: number; readonly bitmap: SectorBitmap } | undefined;
 
@@ -67,6 +72,8 @@ export class DynamicImage implements DiskImage {
     this.#hasParent = footer.type === TYPE_DIFFERENCING;
     this.features = [this.#hasParent ? "differencing" : "dynamic", `block size ${sizeText(blockSize)}`, creator];
     this.warnings = [...warnings, ...sizeWarnings(footer, this.virtualSize)];
+    this.#statedEnd = Math.max(this.virtualSize, Math.min(footer.currentSize, covered, this.virtualSize + MAX_CUT_OFF));
+    if (footer.currentSize > this.virtualSize + MAX_CUT_OFF) this.#warnOfCutOff();
     // A block of a differencing disk need not show its first sector.
     this.exclusiveBlockSize = this.#hasParent ? SECTOR : blockSize;
     this.#header = header;
@@ -75,6 +82,27 @@ export class DynamicImage implements DiskImage {
     // As in blktap's libvhd, whose version 0.1 wrote the bits in the other order.
     this.#firstBit = footer.creatorApplication === "tap\0" && footer.creatorVersion === 1 ? "lowest" : "highest";
     this.#table = new PagedTable({ hostOffset: tableOffset, entryCount: maxTableEntries, littleEndian: false });
+  }
+
+  /** Warns if the geometry cuts off data. It needs random access; `scan` does the same for a stream. */
+  *checkCutOff(): Parsing<void> {
+    for (let at = this.virtualSize; at < this.#statedEnd;) {
+      for (const extent of yield* this.extents(at, this.#statedEnd - at)) {
+        yield* this.#checkZero(extent);
+        at = extent.offset + extent.length;
+      }
+    }
+  }
+
+  *#checkZero(extent: Extent): Asking<void> {
+    if (extent.kind !== "data" || extent.stored.encoding !== "plain") return;
+    if (!isZero(yield* ask({ offset: extent.stored.offset, length: extent.length }))) this.#warnOfCutOff();
+  }
+
+  #warnOfCutOff(): void {
+    const at = this.warnings.findIndex(({ code }) => code === "VPC_SIZED_BY_GEOMETRY");
+    const note = this.warnings[at];
+    if (note !== undefined) this.warnings[at] = { ...note, severity: "disk-warning" };
   }
 
   extents(offset: number, length: number): Parsing<readonly Extent[]> {
@@ -126,7 +154,7 @@ export class DynamicImage implements DiskImage {
   *scan(): Scan<{ readonly virtualSize: number }> {
     if (this.#hasParent) throw new Error("a snapshot is never a stream");
     const { blockSize } = this.#header;
-    const used = Math.ceil(this.virtualSize / blockSize);
+    const used = Math.ceil(this.#statedEnd / blockSize);
     const stride = this.#bitmapSectors + blockSize / SECTOR;
     const runs = new HostRuns(stride);
     for (let block = 0; block < used;) {
@@ -157,6 +185,12 @@ export class DynamicImage implements DiskImage {
         if (extent.kind === "zero" && extent.hostOffset !== undefined)
           yield* discard(extent.hostOffset, extent.hostOffset + extent.length);
       }
+    }
+    const statedEnd = Math.min(offset + this.#header.blockSize, this.#statedEnd);
+    for (let at = Math.max(offset, end); at < statedEnd;) {
+      const list = new ExtentList();
+      at += this.#addRun(list, entry, bitmap, at, statedEnd - at);
+      for (const extent of list.finish()) yield* this.#checkZero(extent);
     }
   }
 
@@ -202,5 +236,5 @@ function sizeWarnings(footer: VhdFooter, virtualSize: number): readonly Warning[
   const message =
     `the disk size is taken from the VHD's geometry, ${virtualSize} bytes, as its creator ${printable(footer.creatorApplication)} does; ` +
     `its current size field says ${currentSize}`;
-  return [{ code: "VPC_SIZED_BY_GEOMETRY", message }];
+  return [{ code: "VPC_SIZED_BY_GEOMETRY", message, severity: "note" }];
 }

@@ -54,13 +54,16 @@ export const vpc: DiskFormat = {
       throw new FormatError("FORMAT_INVALID", `the VHD's footer has the unexpected disk type ${type}`);
     }
     const header = decodeDynamicHeader(yield* readDynamicHeader(footer, hostSize));
-    return new DynamicImage(decodeFooter(footer), header, hostSize, warnings);
+    const image = new DynamicImage(decodeFooter(footer), header, hostSize, warnings);
+    if (hostSize !== undefined) yield* image.checkCutOff();
+    return image;
   },
   *links(hostSize) {
     const { footer, warnings } = yield* findFooter(hostSize);
     if (diskType(footer) !== TYPE_DIFFERENCING) return undefined;
     const header = Uint8Array.from(yield* readDynamicHeader(footer, hostSize));
     const image = new DynamicImage(decodeFooter(footer), decodeDynamicHeader(header), hostSize, warnings);
+    yield* image.checkCutOff();
     return { kind: "overlay", image, parent: yield* readParent(header, hostSize) };
   },
   snapshots: {

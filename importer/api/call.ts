@@ -21,7 +21,7 @@ import { SourceLocks, type Locking } from "../sources/source-locks.ts";
 import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted, throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Resources } from "../system/resources.ts";
-import { checkOptions, type Rules } from "./check-options.ts";
+import { checkAccepted, checkOptions, type Rules } from "./check-options.ts";
 import { checkCertificates, httpOptionsOf, netrcCredentials } from "./connection.ts";
 import type { CommonOptions, ConvertOptions, ImageOptions, ImageSource } from "./types.ts";
 import { chooseBudget, decoderChoice, outputsOf } from "./defaults.ts";
@@ -92,6 +92,7 @@ export class Call {
   readonly #pace: Pace | undefined;
   readonly #http: HttpOptions;
   readonly #target: string | undefined;
+  readonly #locks: SourceLocks[] = [];
   readonly #cancel = new AbortController();
   readonly #refusedLogins = new Map<string, SourceError>();
 
@@ -105,6 +106,7 @@ export class Call {
     access?: SourceAccess,
   ) {
     checkOptions(options, rules);
+    checkAccepted(options.accept);
     throwIfInterrupted(options.signal);
     this.options = options;
     this.access = access;
@@ -152,6 +154,9 @@ export class Call {
     return { join: this.options.join === undefined ? undefined : false };
   }
 
+  /** The permission bits that all local files have which this call has opened so far. */
+  readonly sourceMode = (): number => this.#locks.reduce((common, { mode }) => common & mode, 0o777);
+
   cancel(): void {
     this.#cancel.abort();
   }
@@ -179,6 +184,7 @@ export class Call {
     const common = await this.sourceOptions(pending, type, http);
     const locks = new SourceLocks(locking);
     scope.watch(() => locks.warnings);
+    this.#locks.push(locks);
     const options = {
       ...common,
       warnings: scope,

@@ -2,7 +2,9 @@
  * Run-time validation of options, for callers without a type checker. Unknown names are errors: a misspelt `checksum`
  * would otherwise skip the check silently.
  */
+import { quoted } from "../../formats/archives/shown-names.ts";
 import { diskFormats } from "../../formats/registry.ts";
+import { acceptedCodes, WARNING_CODES, type Accepted } from "../../formats/warning-codes.ts";
 import { UsageError } from "../errors.ts";
 import { URL_KINDS } from "../sources/registry.ts";
 import { MAX_EXTENT_SIZE_HINT } from "../system/inode-attributes.ts";
@@ -58,6 +60,7 @@ export const IMAGE_RULES: Rules<ImageOptions> = {
   member: TEXT,
   configuration: TEXT,
   snapshot: TEXT,
+  accept: ["a code or an array of codes", (value) => [value].flat().every(isText)],
 };
 
 export const COMPARE_RULES: Rules<CompareOptions> = {
@@ -133,4 +136,13 @@ function oneOf(choices: readonly string[]): Rule {
 function areHeaders(value: unknown): boolean {
   const pairs = isPlainObject(value) ? Object.entries(value) : value;
   return Array.isArray(pairs) && pairs.every((pair) => Array.isArray(pair) && pair.length === 2 && pair.every(isText));
+}
+
+/** @throws UsageError, so that a typo fails before the download */
+export function checkAccepted(list: Accepted): void {
+  const unknown = acceptedCodes(list).find((code) => !Object.hasOwn(WARNING_CODES, code));
+  if (unknown === undefined) return;
+  throw new UsageError(`cannot accept ${quoted(unknown)}, which is not the code of a warning`, {
+    remedy: "Use the code that the refusal names.",
+  });
 }

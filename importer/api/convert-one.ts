@@ -4,7 +4,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
-import { advise, type Remedy } from "../../formats/remedy.ts";
+import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { asError, UsageError } from "../errors.ts";
 import type { Progress } from "../phases.ts";
@@ -23,18 +23,12 @@ import { CONVERT_RULES } from "./check-options.ts";
 import { defaultThreads, spillFolderOf, unflushedBytes } from "./defaults.ts";
 import { importSource, type Policy } from "./import-source.ts";
 import { growthTo } from "./size.ts";
-import { storageNameWarnings } from "./storage-names.ts";
+import { checkTargetName } from "./target-names.ts";
 import type { ConvertOptions, ConvertResult } from "./types.ts";
 import type { Warnings } from "../warnings.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
-/** Suffixes that promise something other than a raw disk, and how to get that. */
-const NOT_RAW_SUFFIXES: readonly (readonly [RegExp, Remedy])[] = [
-  [/\.qcow2?$/i, advise`; ${OPTION.qcow2} writes a qcow2`],
-  [/\.(?:qed|vmdk|vdi|vhdx?|vpc)$/i, "; qemu-img convert can turn it into that format"],
-  [/\.(?:ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i, "; rename it, and then compress or pack it yourself"],
-];
 
 /** Hooks that convertAllDisks() uses when the disk is one of several. */
 export interface ConvertHooks {
@@ -43,6 +37,8 @@ export interface ConvertHooks {
   readonly rateLimit?: Call["rateLimit"];
   /** Called with each target that is opened, so that the caller can commit all disks together at the end. */
   readonly onTarget?: (target: Owned<Target>) => void;
+  /** The permission bits of the archive. */
+  readonly sourceMode?: () => number;
   readonly warningsOf?: (source: Source) => readonly Warning[];
 }
 
@@ -51,7 +47,7 @@ export async function convertOne(
   target: string | URL,
   options: ConvertOptions,
   warnings: Warnings,
-  { warningsOf, role, onTarget, rateLimit }: ConvertHooks = {},
+  { warningsOf, role, onTarget, rateLimit, sourceMode }: ConvertHooks = {},
 ): Promise<ConvertResult> {
   const started = performance.now();
   await using resources = new Resources();
@@ -59,6 +55,7 @@ export async function convertOne(
   if (typeof target !== "string" && !(target instanceof URL)) throw new UsageError("the target must be a path");
   const targetName = pathOrUrl(target);
   const call = new Call(options, CONVERT_RULES, resources, warnings, targetName);
+  checkTargetName(targetName, options.outputFormat);
   const policy = policyOf(targetName, options, call);
   const { onProgress, onNote } = options;
   const callbacks = new Callbacks(call);
@@ -67,7 +64,7 @@ export async function convertOne(
     source: pending,
     options,
     targetName,
-    openTarget: targetOpener(targetName, options, call, { role, onTarget }),
+    openTarget: targetOpener(targetName, options, call, { role, onTarget, sourceMode: sourceMode ?? call.sourceMode }),
     // A local source is opened first, since it may be the same file as the target.
     opensTargetFirst: isRemote(pending),
     saving: {
@@ -127,7 +124,7 @@ function targetOpener(
   name: string,
   options: ConvertOptions,
   { env, warnings }: Call,
-  { role, onTarget }: { readonly role: Role | undefined; readonly onTarget: ConvertHooks["onTarget"] },
+  { role, onTarget, sourceMode }: { readonly [Key in "role" | "onTarget" | "sourceMode"]: ConvertHooks[Key] },
 ): (aborted?: BaseTarget) => Owned<Target> {
   const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
@@ -135,6 +132,7 @@ function targetOpener(
     compression: compressionOf(options),
     format,
     force,
+    sourceMode,
     preallocate,
     direct,
     extentSizeHint: options.extentSizeHint,
@@ -221,15 +219,6 @@ async function runWithProgress(
 }
 
 function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call): Policy {
-  warnings.add(...storageNameWarnings(targetName));
-  const [, advice] = NOT_RAW_SUFFIXES.find(([suffix]) => suffix.test(targetName)) ?? [];
-  if (options.outputFormat !== "qcow2" && advice !== undefined) {
-    warnings.add({
-      code: "TARGET_IS_RAW",
-      message: `${targetName} is a raw disk despite its name`,
-      advice,
-    });
-  }
   return {
     finalSize: growthTo(options.size, warnings),
     spillFolder: spillFolderOf(targetName, options.scratch),

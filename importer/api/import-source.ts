@@ -2,7 +2,7 @@
  * Opens, checks and imports one source. The command, the library and the worker all call this, so a check that is
  * added here protects each of them.
  */
-import { amended, FormatError, isStrictRefusal } from "../../formats/errors.ts";
+import { amended, FormatError, isRefusedForWarnings } from "../../formats/errors.ts";
 import { UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import { importOf, type Import } from "../processor/overlays/chain-import.ts";
@@ -86,7 +86,7 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   const endpoints = { source, target, scope, reopenFile, reopenTarget: openTarget };
   const running = importOf(endpoints, runOptions, call.signal, { overlays, reopenBase: open }, role);
   const report = await plan.run(running).catch((error: unknown) => {
-    if (!isPiece || !(error instanceof FormatError) || isStrictRefusal(error)) throw error;
+    if (!isPiece || !(error instanceof FormatError) || isRefusedForWarnings(error)) throw error;
     throw amended(error, { remedy: JOIN_PIECES });
   });
   const conversion = { source: pending, wrappers: report.wrappers, target: target.kind, unnoted: plan.unnoted };
@@ -126,6 +126,7 @@ function toRunOptions(options: ConvertOptions, call: Call, policy: Policy): Omit
     limitWriteRate: options.limitWriteRate,
     fileOrder: options.fileOrder === true,
     strict: options.strict === true,
+    accept: options.accept,
     warnings: call.warnings,
   };
 }

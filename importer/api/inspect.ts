@@ -15,6 +15,8 @@ import { Slab } from "../engine/jobs/slab.ts";
 import { spillInto } from "../engine/stream/spill-file.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
+import { localLayoutWarnings } from "../processor/layout.ts";
+import { unlessUnreadable } from "../unwrap/find-parent.ts";
 import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
@@ -48,7 +50,20 @@ export async function inspect(
   options: ImageOptions = {},
   /** @internal */ to: Audience = "library",
 ): Promise<Inspection> {
-  return await enter(to, (warnings) => inspectOr(source, options, warnings, () => undefined));
+  return await enter(to, async (warnings) => {
+    const inspection = await inspectOr(source, options, warnings, () => undefined);
+    try {
+      if (inspection.refused === null) warnings.check({ accept: options.accept });
+      return inspection;
+    } catch (error) {
+      if (!(error instanceof FormatError)) throw error;
+      return { ...inspection, refused: refusalOf(error, warnings) };
+    }
+  });
+}
+
+function refusalOf(error: FormatError, { audience }: Warnings): Inspection["refused"] {
+  return { code: error.code, message: withoutSecrets(errorText(error, audience)) };
 }
 
 /** @param onRefusal called with the error that the result's `refused` will describe; it may throw instead */
@@ -92,11 +107,15 @@ async function inspectSource(
   try {
     await checkNeighbours(source, call.options, call);
     unwrapped = await unwrapImage(call, source, { ...call.decoding, ...SERIAL }, onDescriptor);
-    return describe(source, unwrapped, await readHeaders(unwrapped, call, source), null, call.warnings);
+    const headers = await readHeaders(unwrapped, call, source);
+    // Only the headers decide whether an image is readable, and a running VM may be changing the rest.
+    const layout = await unlessUnreadable(localLayoutWarnings(source, unwrapped, call.decoding.decoders));
+    unwrapped.warnings.add(...(layout ?? []));
+    return describe(source, unwrapped, headers, null, call.warnings);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
     onRefusal(error);
-    const refused = { code: error.code, message: withoutSecrets(errorText(error, call.warnings.audience)) };
+    const refused = refusalOf(error, call.warnings);
     const virtualSize = unwrapped === undefined ? null : await linkedSize(unwrapped);
     return { ...describe(source, unwrapped, {}, refused, call.warnings), virtualSize };
   }

@@ -3,11 +3,13 @@
  */
 import path from "node:path";
 import { advise, convertWith, type Remedy } from "../../formats/remedy.ts";
+import type { Severity } from "../../formats/warning-codes.ts";
 import { OPTION } from "../options.ts";
 import { piecesAround } from "../sources/pieces-around.ts";
 import type { Source } from "../sources/source.ts";
 import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
 import { newerSnapshotWarnings } from "../unwrap/newer-snapshots.ts";
+import { parallelsWarnings } from "../unwrap/parallels-files.ts";
 import type { Call } from "./call.ts";
 import type { ConvertOptions } from "./types.ts";
 
@@ -35,17 +37,21 @@ export async function checkNeighbours(source: Source, options: Reading, call: Ca
 /** Like `checkNeighbours`, but refuses nothing. */
 export async function warnOfNeighbours({ name, path: file }: Source, options: Reading, call: Call): Promise<boolean> {
   if (file === undefined) return false;
-  const isPiece = !call.follows && options.join === undefined && (await mayBePiece(file));
-  if (isPiece)
-    call.warnings.add({ code: "SOURCE_MAY_BE_PIECE", message: `only ${name} was read. `, advice: JOIN_PIECES });
+  const piece = call.follows || options.join !== undefined ? undefined : await pieceSeverity(file);
+  const message = `only ${name} was read. `;
+  if (piece !== undefined)
+    call.warnings.add({ code: "SOURCE_MAY_BE_PIECE", message, advice: JOIN_PIECES, severity: piece });
   call.warnings.add(...(await newerSnapshotWarnings(file, (options.overlays ?? []).length > 0)));
-  return isPiece;
+  call.warnings.add(...parallelsWarnings(file));
+  return piece !== undefined;
 }
 
-async function mayBePiece(file: string): Promise<boolean> {
+async function pieceSeverity(file: string): Promise<Severity | undefined> {
   const found = piecesAround(file);
-  if (found === undefined) return false;
-  const { judgePieces } = await import("../sources/piece-evidence.ts");
+  if (found === undefined) return undefined;
+  const { beginsLikeDisk, judgePieces } = await import("../sources/piece-evidence.ts");
   const verdict = await judgePieces(path.dirname(file), found);
-  return verdict !== "whole" && (verdict !== "may-be-whole" || found.style === "split");
+  if (verdict !== "may-be-whole") return verdict === "whole" ? undefined : "refusal";
+  if (found.style !== "split") return undefined;
+  return (await beginsLikeDisk(file)) ? "disk-warning" : "refusal";
 }

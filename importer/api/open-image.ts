@@ -77,7 +77,7 @@ export async function openImage(
     ...unwrapped.warnings.all,
     ...image.warnings,
     ...atEnd,
-    ...uncertainEndWarnings(source, unwrapped, image),
+    ...uncertainEndWarnings(source, unwrapped, image, virtualSize),
   ];
   return { name: source.name, image, file, virtualSize, warnings: found.filter((one) => !isNote(one)) };
 }

@@ -90,6 +90,8 @@ export type ImageOptions = CommonOptions &
     configuration: string;
     /** The snapshot of a `vi://` VM to read: its name, path or ID. */
     snapshot: string;
+    /** The codes of refusals, such as `"QCOW2_CORRUPT"`, that are to be only warnings. */
+    accept: string | readonly string[];
   }>;
 
 export type ConvertOptions = ImageOptions &
@@ -109,7 +111,7 @@ export type ConvertOptions = ImageOptions &
     extentSizeHint: number;
     /** On Btrfs, turns off copy-on-write for the file, and with it checksums and compression. */
     nocow: boolean;
-    /** Default: raw, whatever the target's name. A qcow2 must be a file. */
+    /** Default: raw, unless the target is named like another format, which is refused. A qcow2 must be a file. */
     outputFormat: "raw" | "qcow2";
     /** Compresses the clusters of a qcow2. Reading zstd needs QEMU 5.1. */
     compression: "zlib" | "zstd";
@@ -147,9 +149,9 @@ export type ConvertOptions = ImageOptions &
      * check that they are zero, instead of being overwritten with zeros.
      */
     unwrittenIsZero: boolean;
-    /** Treats warnings about the disk as errors. */
+    /** Refuses a disk for any warning about it, unless its code is accepted. */
     strict: boolean;
-    /** Replaces an existing file once the new one is complete. */
+    /** Replaces an existing file once the new one is complete, or overwrites a device that is recognisably in use. */
     force: boolean;
     /**
      * Keeps a checkpoint or a copy of the download, and continues an interrupted import of the same remote image. A

@@ -3,7 +3,7 @@
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { wordWarnings, type Audience, type ShownWarning } from "../../formats/remedy.ts";
-import { isNote, severityOf } from "../../formats/warning-codes.ts";
+import { isDiskWarning, isNote, severityOf } from "../../formats/warning-codes.ts";
 import { cutBytes } from "./cut-bytes.ts";
 import { withoutSecrets } from "./without-secrets.ts";
 
@@ -21,7 +21,7 @@ const TEXT_LENGTHS = [512, 256, 128, 64];
 
 /** The first of each code, worded for its reader. */
 export function diskWarningsOf(all: readonly Warning[], to: Audience, secrets: readonly string[] = []): ShownWarning[] {
-  const aboutDisk = ["disk-warning", "disk-note"].flatMap((kind) => all.filter((one) => severityOf(one) === kind));
+  const aboutDisk = [...all.filter(isDiskWarning), ...all.filter((one) => severityOf(one) === "disk-note")];
   const found = wordWarnings(aboutDisk, to);
   return knownWarnings(found.map(({ code, message }) => ({ code, message: withoutSecrets(message, secrets) })));
 }
@@ -54,7 +54,7 @@ export function warningText({ code, message }: ShownWarning): string {
   return `${message} [${code}]`.trimStart();
 }
 
-/** Leaves out the warnings that an error's message quotes, as that of strict mode does. */
+/** Leaves out the warnings that an error's message quotes, as a refusal's does. */
 export function unquotedWarnings(warnings: readonly ShownWarning[], errorMessage: string): ShownWarning[] {
   return warnings.filter(({ message }) => !errorMessage.includes(message));
 }

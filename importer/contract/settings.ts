@@ -84,6 +84,7 @@ export const settings = {
   DECANT_FORMAT: { meaning: "the disk format, named as for --format", default: "detected" },
   DECANT_MEMBER: { meaning: "the archive member or container image file that holds the disk", default: "detected" },
   DECANT_STRICT: { meaning: "true: refuse a disk with warnings, as --strict does", default: "false" },
+  DECANT_ACCEPT: { meaning: "the codes of refusals to accept, separated by commas, as for --accept", default: "none" },
   DECANT_OVERLAYS: { meaning: "paths of qcow2 overlays, relative to the endpoint, oldest first", default: "none" },
   DECANT_LAYER: { meaning: "registry: the annotations of a VM artifact's layer, as a JSON object", default: "none" },
   DECANT_STALL_SECONDS: {
@@ -96,7 +97,7 @@ export const settings = {
   },
   DECANT_TLS_PROFILE: {
     meaning: "a tlsSecurityProfile as JSON, for the worker's servers",
-    default: "TLS 1.2 or later",
+    default: "Intermediate",
   },
   DECANT_STATE_DIR: {
     meaning: "directory for a block volume's checkpoint, or the copy of --resume",

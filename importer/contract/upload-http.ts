@@ -16,7 +16,7 @@ export const TOKEN_HEADER = "x-upload-token";
 export const ERROR_CODE_HEADER = "x-decant-error";
 
 /** tus metadata keys; a plain POST sends them as `x-decant-<name>` headers. `size` is the decoded length. */
-export const UPLOAD_OPTIONS = ["checksum", "format", "member", "strict", "encoding", "size"] as const;
+export const UPLOAD_OPTIONS = ["checksum", "format", "member", "strict", "accept", "encoding", "size"] as const;
 
 export type UploadOptions = { readonly [Name in (typeof UPLOAD_OPTIONS)[number]]?: string | undefined };
 

@@ -73,7 +73,7 @@ export class RemoteFile {
    */
   sample: Sample | undefined;
   /**
-   * True if the response stated no length and its TLS connection ended without close_notify, so it may be truncated.
+   * True if the response stated no length and its connection ended without TLS's close_notify, so it may be truncated.
    */
   mayBeCut = false;
   /** True if a response on an extra connection showed a different version, even if the download continued. */

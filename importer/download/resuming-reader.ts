@@ -219,7 +219,7 @@ export class ResumingReader implements ByteStream {
       if (isUnframed === true && (await this.#findsMore())) return undefined;
       // Without a length or a TLS close_notify, the body may have been cut off. That is ruled out if `#end` is set,
       // which means that a range request past this position got status 416.
-      this.file.mayBeCut = isUnframed === true && body.lacksCloseNotify && this.#end === undefined;
+      this.file.mayBeCut = isUnframed === true && body.isEndUnconfirmed && this.#end === undefined;
       this.#end = this.#position;
       return undefined;
     }

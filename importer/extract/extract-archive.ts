@@ -116,7 +116,8 @@ class Unpacker {
         step = entries.next(bytes);
       }
     }
-    if (!hasEndMarker) this.#warn("the archive has no end marker, so it may be truncated and lack files");
+    const message = "the archive has no end marker, so it may be truncated and lack files";
+    if (!hasEndMarker) this.#warnings.push({ code: "ARCHIVE_UNTERMINATED", message });
     await this.#window.drain();
     await this.#finish();
     return {

@@ -147,7 +147,7 @@ export class ImportAttempts {
     this.#isRetry ||= isAboutDisk;
     const message = `restarted from the beginning: ${errorText(error, warnings.audience)}`;
     warnings.add({ code: "SOURCE_RESTARTED", message, severity: isAboutDisk ? "disk-warning" : "warning" });
-    warnings.checkStrict(this.#options);
+    warnings.check(this.#options);
   }
 }
 

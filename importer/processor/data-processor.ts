@@ -4,6 +4,7 @@
  * There is no error phase. When a step throws, the processor stops its jobs and reads, and `withTarget` aborts the target.
  */
 import { performance } from "node:perf_hooks";
+import { WARNING_CODES } from "../../formats/warning-codes.ts";
 import { Interrupted } from "../errors.ts";
 import { nextPhase, transitions, type Outcome, type Phase, type PhaseRecord, type Progress } from "../phases.ts";
 import { orInterrupted, throwIfInterrupted } from "../system/or-interrupted.ts";
@@ -58,7 +59,8 @@ export class DataProcessor {
       inputs: new Resources(),
       async decodeInto(sums, again) {
         const plain = { ...options, verify: false, digest: false, reflink: false, strict: false, onPhase: undefined };
-        const apart = { ...plain, saved: undefined, warnings: new Warnings() };
+        // The import itself judges the source.
+        const apart = { ...plain, accept: Object.keys(WARNING_CODES), saved: undefined, warnings: new Warnings() };
         const reading = new DataProcessor(again, openNullTarget(), apart, signal, { ...role, sums });
         return (await reading.run()).virtualSize;
       },

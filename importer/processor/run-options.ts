@@ -1,4 +1,5 @@
 /** The settings of one conversion, made by the library's API or by the worker pod. */
+import type { Accepted } from "../../formats/warning-codes.ts";
 import type { SizeKnown } from "../contract/target-size.ts";
 import type { Budget } from "../../formats/codecs/budget.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
@@ -47,6 +48,7 @@ export interface RunOptions extends Budget {
   readonly warnings: Warnings;
   /** Treat warnings about the disk as errors. */
   readonly strict: boolean;
+  readonly accept?: Accepted;
   /** Where a stream's spill file goes, if it needs one. */
   readonly spillFolder: SpillLocation;
   /**

@@ -8,8 +8,8 @@ import type { Target } from "../targets/target.ts";
 import { SECTOR } from "../../formats/helpers/bytes.ts";
 
 /**
- * Reports a partition table that was made for another sector size than the target's. For a file that is only a note,
- * since the VM's configuration decides the size. Called once the disk is written.
+ * Reports a partition table that was made for another sector size than the target's. That is only a note for a
+ * file, and for a table of 512-byte sectors, which a VM gets by default on any storage. Called once the disk is written.
  */
 export function sectorSizeWarnings(target: Target, virtualSize: number): Warning[] {
   const isFile = target.kind === "file";
@@ -25,5 +25,5 @@ export function sectorSizeWarnings(target: Target, virtualSize: number): Warning
   const message =
     `the disk's ${claim} for ${sectorSize}-byte sectors, but ${fact}; ` +
     `its partitions are found only by a virtual machine that is given ${sectorSize}-byte sectors`;
-  return [{ code: "SECTOR_SIZE_DIFFERS", message, ...(isFile && { severity: "note" }) }];
+  return [{ code: "SECTOR_SIZE_DIFFERS", message, ...((isFile || sectorSize === SECTOR) && { severity: "note" }) }];
 }

@@ -76,6 +76,8 @@ export interface Output {
   readonly earlyFlush: EarlyFlush | undefined;
   /** Checksums of the decoded data. Set if the data will be compared later. */
   readonly sums: DiskSums | undefined;
+  /** The disk's first bytes, if the target cannot be read back. */
+  readonly head: Uint8Array | undefined;
 }
 
 /** The state of a run once all guest data is on the target. */

@@ -1,6 +1,7 @@
 /** The warnings and notes that follow from a finished run as a whole. */
 import { blankDiskNotes, cdromNotes, listedMachines } from "../../formats/archives/ovf-machine.ts";
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
+import { showsItsEnd } from "../../formats/identify/whole-disk.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import type { Totals } from "../engine/threads/counters.ts";
@@ -21,11 +22,18 @@ export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesSh
  * Warns if a download may be truncated. Only a raw disk without wrappers needs this; other formats detect a missing
  * end.
  */
-export function uncertainEndWarnings(source: Source, { wrappers }: Unwrapped, image: DiskImage): Warning[] {
-  const isBare = image.format === "raw" && wrappers.length === 0;
-  if (!isEndUnconfirmed(source) || !isBare) return [];
-  const message = `${source.name} has no length and its TLS connection ended without close_notify, so the disk may be truncated`;
-  return [{ code: "SOURCE_END_UNCONFIRMED", message, advice: advise`; ${OPTION.checksum} would detect that` }];
+export function uncertainEndWarnings(
+  source: Source,
+  { wrappers, head }: Unwrapped,
+  { format }: DiskImage,
+  size: number,
+): Warning[] {
+  if (!isEndUnconfirmed(source) || format !== "raw" || wrappers.length > 0) return [];
+  const message = `${source.name} has no length, and its connection closed without confirming the end, so the disk may be truncated`;
+  const advice = advise`; ${OPTION.checksum} would detect that`;
+  return [
+    { code: "SOURCE_END_UNCONFIRMED", message, advice, ...(showsItsEnd(head, size) && { severity: "disk-warning" }) },
+  ];
 }
 
 export function sourceNotes({ transport }: Source, resumedBytes: number): Warning[] {
@@ -46,7 +54,7 @@ export function notesOf(
   const notes = [
     ...capacityNotes(unwrapped.capacities, virtualSize),
     ...blankDiskNotes(machines),
-    ...cdromNotes(machines, member, isEmpty),
+    ...cdromNotes(machines, member, isEmpty && role.followedBy !== "overlay"),
   ];
   // A later overlay supersedes these sizes.
   if (finalSize > virtualSize && role.followedBy !== "overlay") {

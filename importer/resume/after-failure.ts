@@ -1,7 +1,7 @@
 /**
  * What a failed attempt does to saved progress. Whether that still matches its source is checked when it is opened.
  */
-import { FormatError, isStrictRefusal } from "../../formats/errors.ts";
+import { FormatError, isRefusedForWarnings } from "../../formats/errors.ts";
 import type { CopyUse } from "../download/copy/download-copy.ts";
 import { ScratchNeeded } from "../engine/stream/spill-file.ts";
 import { Interrupted, isFull, SourceError, TargetError, UsageError } from "../errors.ts";
@@ -24,7 +24,7 @@ const FATES = {
   fullWithCopy: { checkpoint: "keep", new: "restart", continued: "restart", unused: "restart" },
   /** Any other error before the first write, such as a wrong format or member. */
   neverBegan: { checkpoint: "keep", new: "discard", continued: "keep", unused: "keep" },
-  /** Strict mode, a wrong option, or a target that is busy, too small or full. */
+  /** A refusal for a warning, a wrong option, or a target that is busy, too small or full. */
   refused: { checkpoint: "keep", new: "keep", continued: "keep", unused: "keep" },
   /** A failed or denied write, an unsupported feature, or a bug. Only the copy has a CRC for each block. */
   other: { checkpoint: "discard", new: "keep", continued: "keep", unused: "keep" },
@@ -67,7 +67,7 @@ function classify(error: unknown, { hasBegun, device, copy }: Attempt): Failure 
     : error instanceof ScratchNeeded && !device;
   if (lacksSpace && copy?.costsSpace === true) return "fullWithCopy";
   if (!hasBegun) return "neverBegan";
-  if (error instanceof UsageError || (error instanceof FormatError && isStrictRefusal(error))) return "refused";
+  if (error instanceof UsageError || (error instanceof FormatError && isRefusedForWarnings(error))) return "refused";
   if (error instanceof FormatError) return error.code === "FORMAT_UNSUPPORTED" ? "other" : "damaged";
   return error instanceof TargetError && error.code !== "TARGET_IO" && error.code !== "TARGET_DENIED"
     ? "refused"

@@ -6,6 +6,7 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import { EXTRACT_VOLUMES } from "../../formats/archives/tar/volumes.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
 import { advise, type Remedy } from "../../formats/remedy.ts";
+import type { Severity } from "../../formats/warning-codes.ts";
 import { OPTION } from "../options.ts";
 import { SourceError, UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
@@ -33,8 +34,8 @@ export async function joinPieces(
   file: RandomAccess,
   options: FollowOptions & VolumeOptions & { readonly join?: boolean | undefined; readonly warnings: Warnings },
 ): Promise<Source | undefined> {
-  const withWarning = (read: Source, message: string, advice: Remedy): Source => {
-    options.warnings.add({ code: "SOURCE_MAY_BE_PIECE", message, advice });
+  const withWarning = (read: Source, message: string, advice: Remedy, severity: Severity = "disk-warning"): Source => {
+    options.warnings.add({ code: "SOURCE_MAY_BE_PIECE", message, advice, severity });
     return read;
   };
   const found = piecesAround(first);
@@ -51,6 +52,7 @@ export async function joinPieces(
         source,
         `only ${source.name} was read`,
         advise`; if it continues ${quoted(start)}, give that as the source with ${OPTION.join}, else use ${OPTION.noJoin}`,
+        "refusal",
       );
     throw new UsageError(`${source.name} is not the first piece`, {
       remedy: advise`Give ${quoted(start)} as the source, or use ${OPTION.noJoin} to read this file alone.`,

@@ -122,6 +122,10 @@ export async function judgePieces(folder: string, { names, gap, style }: PieceNa
   return VERDICTS[evidenceOf(first, next, sizes, /\D\d$/.test(names[0] ?? ""))][style];
 }
 
+export async function beginsLikeDisk(path: string): Promise<boolean> {
+  return (await reading(path, examineNext))?.kind !== "unknown";
+}
+
 /**
  * @param isSingleDigit the file names end with one digit (`disk1`), which suggests that a person chose them and not
  *   `split`

@@ -32,6 +32,12 @@ export function stampOf({ download }: Source): SourceVersion | undefined {
   return download && versionStamp(download.file.representation);
 }
 
+/** Whether a hypervisor or a volume supplies the disk. Its guest may have written any layout, which is then no evidence. */
+export function isLiveDisk({ guestDisk, capacity, format, file }: Source): boolean {
+  const fd = file?.spec.fd;
+  return (guestDisk ?? capacity ?? format) !== undefined || (fd !== undefined && fs.fstatSync(fd).isBlockDevice());
+}
+
 /** Whether the source could end early without an error, as a download of unknown length can. */
 export function mayEndEarly({ download, size }: Source): boolean {
   return download !== undefined && size === undefined;

@@ -9,6 +9,7 @@ import { SourceError } from "../errors.ts";
 import { fileVersion } from "../system/file-version.ts";
 import { lockHolder, lockImage } from "../system/image-locks.ts";
 import { loadKernel } from "../system/kernel.ts";
+import { isOpenElsewhere } from "../system/open-elsewhere.ts";
 
 /** `lock` refuses an image that is being written, and keeps writers out. `share` takes no lock, and only warns. */
 export type Locking = "lock" | "share";
@@ -16,6 +17,8 @@ export type Locking = "lock" | "share";
 export class SourceLocks {
   readonly warnings: Warning[] = [];
   readonly isShared: boolean;
+  /** The permission bits that all files have. */
+  mode = 0o777;
   readonly #remedy: Remedy;
   readonly #files: {
     readonly fd: number;
@@ -38,14 +41,14 @@ export class SourceLocks {
    */
   add(fd: number, name: string): void {
     const { isShared } = this;
+    this.mode &= fs.fstatSync(fd).mode;
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
-    if (holder === undefined) {
+    if (holder === undefined || holder === "reader")
       this.#files.push({ fd, name, size: fs.fstatSync(fd).size, version: fileVersion(fd) });
-      return;
-    }
+    if (holder === undefined) return;
     const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
     if (holder === "qemu" && !isShared) throw new SourceError("SOURCE_UNAVAILABLE", use, { remedy: this.#remedy });
-    this.#warn(use);
+    this.#warn(use, holder !== "reader");
   }
 
   /** Whether another process holds one of the files, or has written to it. Ask while the files are open. */
@@ -56,6 +59,11 @@ export class SourceLocks {
   /** The time since the most recent write to any of the files. */
   get ageMs(): number {
     return Date.now() - this.#files.reduce((last, { fd }) => Math.max(last, fs.fstatSync(fd).mtimeMs), 0);
+  }
+
+  /** Whether a process that this one can see has one of the files open for writing. */
+  get isOpenForWriting(): boolean {
+    return this.#files.some(({ fd, version }) => version !== undefined && isOpenElsewhere(fd, "for writing"));
   }
 
   /**
@@ -71,10 +79,12 @@ export class SourceLocks {
     const before = versions();
     const keepsSizes = this.#files.every(({ fd, size }) => fs.fstatSync(fd).size === size);
     if (keepsSizes && (await isSame()) && versions() === before) return;
-    this.#warn(`${changed.name} was written during the conversion`);
+    this.#warn(`${changed.name} was written during the conversion`, true);
   }
 
-  #warn(use: string): void {
-    this.warnings.push({ code: "SOURCE_IN_USE", message: `${use}, so what is read may be inconsistent` });
+  #warn(use: string, isWritten: boolean): void {
+    const warning: Warning = { code: "SOURCE_IN_USE", message: `${use}, so what is read may be inconsistent` };
+    const advice = advise`; wait until that has ended, or use ${OPTION.forceShare} to read it anyway`;
+    this.warnings.push(isWritten && !this.isShared ? { ...warning, advice } : { ...warning, severity: "disk-warning" });
   }
 }

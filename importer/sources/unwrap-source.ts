@@ -20,7 +20,7 @@ import { UsageError } from "../errors.ts";
 import type { Checksum } from "../io/checksum.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import { knowingGivenOptions, withoutGivenOptions } from "./given-options.ts";
-import { identitiesOf } from "./source-facts.ts";
+import { identitiesOf, isLiveDisk } from "./source-facts.ts";
 import type { Source } from "./source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
@@ -77,6 +77,8 @@ async function unwrapAny(source: Source, given: UnwrapSourceOptions): Promise<Un
     ...given,
     format: source.format ?? given.format,
     name: source.name,
+    size: source.size,
+    isUnjudged: isLiveDisk(source),
     verbatim: source.guestDisk === "plain",
     verbatimOnceDecoded: source.guestDisk === "compressed" && (given.format ?? "raw") === "raw",
   };

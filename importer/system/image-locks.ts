@@ -7,7 +7,7 @@
  * @see block/file-posix.c in QEMU
  */
 import fs from "node:fs";
-import { deviceNumber, type ByteRange, type Kernel } from "./kernel.ts";
+import { deviceNumber, type ByteLock, type Kernel } from "./kernel.ts";
 import { readOrEmpty } from "./kernel-files.ts";
 
 const USES = 100;
@@ -30,8 +30,8 @@ const CLAIMS = {
 
 export type Access = keyof typeof CLAIMS;
 
-/** `other` is a lock that does not follow QEMU's layout, so its meaning is unknown. */
-export type LockHolder = "qemu" | "other";
+/** `writer` and `reader` hold an exclusive or shared lock that does not follow QEMU's layout. */
+export type LockHolder = "qemu" | "writer" | "reader";
 
 /**
  * Takes the locks until `fd` is closed. Without native calls it only checks for conflicting locks, and on a filesystem
@@ -56,7 +56,8 @@ export function lockHolder(fd: number, access: Access, kernel: Kernel | undefine
       ? listedLocks(fd).filter(({ first, last }) => opposing.some((byte) => first <= byte && byte <= last))
       : opposing.flatMap((byte) => kernel.lockOnByte(fd, byte) ?? []);
   if (found.length === 0) return undefined;
-  return found.some(({ first, last }) => first >= USES && last <= LAST_BYTE) ? "qemu" : "other";
+  if (found.some(({ first, last }) => first >= USES && last <= LAST_BYTE)) return "qemu";
+  return found.some(({ isExclusive }) => isExclusive) ? "writer" : "reader";
 }
 
 function bytesOf(uses: readonly number[], denies: readonly number[]): number[] {
@@ -66,11 +67,12 @@ function bytesOf(uses: readonly number[], denies: readonly number[]): number[] {
 /**
  * This machine's locks on the file, from lines like `1: OFDLCK ADVISORY READ -1 fe:00:1234 100 101` (proc_locks(5)).
  */
-function listedLocks(fd: number): ByteRange[] {
+function listedLocks(fd: number): ByteLock[] {
   const { dev, ino } = fs.fstatSync(fd, { bigint: true });
   const device = deviceNumber(Number(dev)).replaceAll(/\d+/g, (part) => Number(part).toString(16).padStart(2, "0"));
-  const lines = new RegExp(`^\\d+: (?:OFDLCK|POSIX) .* ${device}:${ino} (\\d+) (\\d+|EOF)$`, "gm");
-  return Array.from(readOrEmpty("/proc/locks").matchAll(lines), ([, first, last]) => ({
+  const lines = new RegExp(`^\\d+: (?:OFDLCK|POSIX) .* (READ|WRITE) .*${device}:${ino} (\\d+) (\\d+|EOF)$`, "gm");
+  return Array.from(readOrEmpty("/proc/locks").matchAll(lines), ([, type, first, last]) => ({
+    isExclusive: type === "WRITE",
     first: Number(first),
     last: last === "EOF" ? Infinity : Number(last),
   }));

@@ -29,9 +29,10 @@ export interface DeviceGeometry {
 }
 
 /** Both ends are included; `last` may be Infinity. */
-export interface ByteRange {
+export interface ByteLock {
   readonly first: number;
   readonly last: number;
+  readonly isExclusive: boolean;
 }
 
 export interface Kernel {
@@ -68,7 +69,7 @@ export interface Kernel {
   /** Takes a shared lock on one byte for the open file description, without waiting. */
   shareByte(fd: number, offset: number): Errno | undefined;
   /** A lock that another open file description holds on the byte. Undefined also if locks are unsupported. */
-  lockOnByte(fd: number, offset: number): ByteRange | undefined;
+  lockOnByte(fd: number, offset: number): ByteLock | undefined;
   /** syncfs(2): flushes the descriptor's whole filesystem to stable storage. */
   syncFilesystem(fd: number): Errno | undefined;
   /** Reads an extended attribute into `value`. */
@@ -306,7 +307,8 @@ function bindCalls(koffi: Koffi): Kernel {
       if (errno !== undefined || lock.readInt16LE(FLOCK.type) === F_UNLCK) return undefined;
       const first = Number(lock.readBigInt64LE(FLOCK.start));
       const length = Number(lock.readBigInt64LE(FLOCK.length));
-      return { first, last: length === 0 ? Infinity : first + length - 1 };
+      const isExclusive = lock.readInt16LE(FLOCK.type) === F_WRLCK;
+      return { first, last: length === 0 ? Infinity : first + length - 1, isExclusive };
     },
     syncFilesystem: (fd) => failure(() => syncfs(fd)),
     getAttribute: (path, name, value) => failure(() => lgetxattr(withNul(path), name, value, value.length)),

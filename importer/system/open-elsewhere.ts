@@ -8,7 +8,7 @@ import fs from "node:fs";
 import { fieldOf, listOrEmpty, readOrEmpty } from "./kernel-files.ts";
 
 /** Whether any visible process has the file open, other than through `fd`. */
-export function isOpenElsewhere(fd: number): boolean {
+export function isOpenElsewhere(fd: number, how?: "for writing"): boolean {
   const { dev, ino } = fs.fstatSync(fd);
   const devices = new Map<number | undefined, string | undefined>();
   const deviceOf = (id: string, info: string): string | undefined => {
@@ -21,6 +21,8 @@ export function isOpenElsewhere(fd: number): boolean {
     for (const descriptor of listOrEmpty(`/proc/${id}/fd`)) {
       if (Number(id) === process.pid && descriptor === String(fd)) continue;
       const info = readOrEmpty(`/proc/${id}/fdinfo/${descriptor}`);
+      // The flags are in octal, and their last digit is the access mode.
+      if (how !== undefined && !/^flags:\s*\d*[12]$/m.test(info)) continue;
       // fdinfo has the inode only since Linux 5.14, and mountinfo lacks the mounts that were detached. So before
       // 5.14, a file that is open on a hung mount which was detached with `umount -l` still makes this wait.
       if (differ(fieldOf(own, "ino"), fieldOf(info, "ino")) || differ(deviceOf("self", own), deviceOf(id, info)))

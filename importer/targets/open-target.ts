@@ -13,7 +13,8 @@ import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file/file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./device/open-device.ts";
-import { modeOfNewFiles } from "./file/file-access.ts";
+import { refuseUsedDevice } from "./device/used-device.ts";
+import { modeOfNewFiles, withinSourceMode } from "./file/file-access.ts";
 import { CompressedQcow2Target, type CompressionOptions } from "./qcow2/compressed.ts";
 import { Qcow2Target } from "./qcow2/qcow2.ts";
 import type { BaseTarget, Owned, Preallocation, Target } from "./target.ts";
@@ -29,8 +30,10 @@ export interface TargetOptions extends FileAttributes, Pick<WriterSpec, "unflush
    * target's directory.
    */
   readonly compression?: (Omit<CompressionOptions, "folder"> & { readonly folder: string | undefined }) | undefined;
-  /** Replace an existing file once the new one is complete. Default: refuse. */
+  /** Replace an existing file once the new one is complete, or overwrite a used device. Default: refuse. */
   readonly force?: boolean;
+  /** The permission bits of a local source, which limit those of a new file. Asked at the commit. */
+  readonly sourceMode?: (() => number) | undefined;
   /** Default `off`. On a device `falloc` and `full` both mean that zeros are written and nothing is unmapped. */
   readonly preallocate?: Preallocation;
   /** Bypass the page cache if the target supports it. Default: false. */
@@ -107,6 +110,10 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
       kernel,
       rereadsPartitions: true,
     });
+    using unused = new DisposableStack();
+    unused.defer(() => device.abort());
+    if (!force && options.aborted === undefined) refuseUsedDevice(device);
+    unused.move();
     reportUnmet(device, options);
     return device;
   }
@@ -121,7 +128,8 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
     if (force && existing?.isFile() === true) return openRaw(resolved, options);
     if (existing !== undefined) throw noFolder(name, undefined);
     refuseMissingDevice(name);
-    const mode = modeOfNewFiles(path.dirname(resolved));
+    const usual = modeOfNewFiles(path.dirname(resolved));
+    const mode = (): number => withinSourceMode(usual, options.sourceMode?.());
     return openFileTarget(name, resolved, { ...file, mode, owner: undefined });
   }
   if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Specify a file in it." });

@@ -18,7 +18,8 @@ const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = fs.constants;
 export function lockTarget(fd: number, name: string, kernel: Kernel | undefined, warnings: Warnings): void {
   const holder = lockImage(fd, "write", kernel);
   const message = `another process has locked ${name}, and may still be using its old content`;
-  if (holder === "other") warnings.add({ code: "TARGET_NOTE", severity: "disk-warning", message });
+  if (holder === "writer") warnings.add({ code: "TARGET_IN_USE", message });
+  if (holder === "reader") warnings.add({ code: "TARGET_NOTE", severity: "disk-warning", message });
   if (holder !== "qemu") return;
   throw new TargetError("TARGET_BUSY", `${name} is in use: another process holds QEMU's image lock on it`, {
     remedy: "Shut down the virtual machine or program that has it open (see fuser).",

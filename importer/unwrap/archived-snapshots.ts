@@ -6,6 +6,7 @@ import path from "node:path";
 import { HEAD_LENGTH, type Identity, type ParentLink, type Parsing, type Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { isNamedBy, isSameImage } from "./find-parent.ts";
+import { severalFilesWarning } from "./parallels-files.ts";
 import { descriptorOf, formatByName, MAX_SNAPSHOTS_READ, snapshotFormat, snapshotWarning } from "./snapshot-names.ts";
 
 interface Member {
@@ -19,6 +20,8 @@ type ReadHead = () => Promise<Uint8Array>;
 /** What VMware and Hyper-V append to a disk's file name to name its snapshot. */
 const SNAPSHOT_SUFFIX = /(?:-\d{6}\.(vmdk)|_[\da-f-]{36}\.a(vhdx?))$/i;
 
+const PARALLELS_FILE = /\.hdd\.\d+\.\{[\da-f-]{36}\}\.hds$/i;
+
 export class ArchivedSnapshots {
   readonly #wanted: string;
   /**
@@ -28,6 +31,8 @@ export class ArchivedSnapshots {
    */
   readonly #parents = new Map<string, Identity | undefined>();
   readonly #identities = new Map<string, Identity | undefined>();
+  /** Another layer or part of a Parallels disk, by its directory. */
+  readonly #parallelsFiles = new Map<string, string>();
   #read = 0;
 
   constructor(wanted: string) {
@@ -43,6 +48,8 @@ export class ArchivedSnapshots {
   }
 
   async addOther({ name, size }: Member, readHead: ReadHead): Promise<void> {
+    if (PARALLELS_FILE.test(name) && this.#parallelsFiles.size < MAX_SNAPSHOTS_READ)
+      this.#parallelsFiles.set(path.dirname(name), name);
     const format = snapshotFormat(name, this.#wanted);
     if (format?.links === undefined || ++this.#read > MAX_SNAPSHOTS_READ) return;
     const head = await readHead().catch((error: unknown) => {
@@ -69,7 +76,8 @@ export class ArchivedSnapshots {
       const isNear = [folder, path.join(folder, "Snapshots")].includes(path.dirname(name));
       if (isNear && (parent === undefined || isSameImage(parent, identity))) return [snapshotWarning(name, true)];
     }
-    return [];
+    const other = PARALLELS_FILE.test(chosen) ? this.#parallelsFiles.get(folder) : undefined;
+    return other === undefined ? [] : [severalFilesWarning(other)];
   }
 }
 

@@ -2,21 +2,21 @@
  * Detects the format of an unwrapped image, and rejects files that are not disks.
  */
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
-import { alignUp, SECTOR } from "../../formats/helpers/bytes.ts";
-import { diskLayout } from "../../formats/identify/disk-layout.ts";
-import { isShortHtmlPage } from "../../formats/identify/html-page.ts";
 import { identifyFile, identifyStart, refuseFileType } from "../../formats/identify/identify.ts";
-import { isKnownVolume } from "../../formats/identify/known-volume.ts";
-import { requiredSize } from "../../formats/identify/required-size.ts";
-import { raw } from "../../formats/raw.ts";
+import { knownVolume, VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
+import { hasShortFooter, partialSectorWarnings } from "../../formats/identify/whole-disk.ts";
+import { raw, streamedFixedVhd } from "../../formats/raw.ts";
 import { chooseFormat, detectFormat } from "../../formats/registry.ts";
 import { HEAD_LENGTH, TAIL_LENGTH, type DiskFormat, type DiskImage, type Warning } from "../../formats/disk-format.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
-import { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { withTailCheck } from "../io/tail-stream.ts";
 import type { Warnings } from "../warnings.ts";
+import { rawFileWarnings, watchRawStream, webPageWarnings } from "./raw-warnings.ts";
+
+/** The formats whose files have whole sectors, and no check of their own that would notice added bytes. */
+const OF_WHOLE_SECTORS: readonly DiskFormat["name"][] = ["vpc", "vhdx", "vdi", "parallels"];
 
 export interface DetectOptions {
   /** The requested disk format; undefined detects it. Wrappers are removed either way. */
@@ -25,8 +25,10 @@ export interface DetectOptions {
   readonly name?: string;
   /** If false, wrappers are not removed, and a raw disk is accepted even if it starts like another type of file. */
   readonly unwrap?: boolean | undefined;
-  /** The bytes are a download without a length, which may have broken off unnoticed. */
-  readonly mayBeCut?: boolean | undefined;
+  /** The length of a stream, if its source states it. */
+  readonly size?: number | undefined;
+  /** Nothing follows from the content's layout: it is a guest's live disk, or a tar of files. */
+  readonly isUnjudged?: boolean | undefined;
   /** The user, and not the source, said that the image is raw. */
   readonly isCalledRaw?: boolean;
 }
@@ -37,48 +39,58 @@ export async function readHead(file: RandomAccess, length = HEAD_LENGTH): Promis
   return head;
 }
 
-/** @throws FormatError */
+/**
+ * @param start the first VOLUME_PROBE_LENGTH bytes
+ * @throws FormatError
+ */
 export async function detectInFile(
   file: RandomAccess,
-  head: Uint8Array,
+  start: Uint8Array,
   options: DetectOptions,
   warnings?: Warnings,
 ): Promise<DiskFormat> {
+  const head = start.subarray(0, HEAD_LENGTH);
   const tail = new Uint8Array(Math.min(TAIL_LENGTH, file.size));
   await file.readAt(tail, file.size - tail.length);
   const format = chooseFormat(options.format, head, tail);
   if (format === raw && options.unwrap !== false) refuseFileType(identifyFile(head, tail, file.size), options.name);
-  if (format.name === "raw") checkRawSize(head, file.size, options, warnings);
-  warnings?.add(...unconvertedNotes(head, tail, options));
+  if (format.name === "raw" && options.isUnjudged !== true) warnings?.add(...(await rawFileWarnings(file, start)));
+  warnings?.add(...lengthWarnings(format, head, tail, file.size, options), ...unconvertedNotes(head, tail, options));
   return format;
 }
 
 /**
  * Detects a stream's format. For a raw disk, the returned stream fails at its end if its last bytes show that it is not
  * a disk.
+ * @param start the first VOLUME_PROBE_LENGTH bytes
  * @throws FormatError
  */
-export function detectInStream(
+export async function detectInStream(
   stream: ByteStream,
-  head: Uint8Array,
+  start: Uint8Array,
   options: DetectOptions,
   warnings: Warnings,
-): { readonly format: DiskFormat; readonly stream: ByteStream } {
+): Promise<{ readonly format: DiskFormat; readonly stream: ByteStream }> {
+  const head = start.subarray(0, HEAD_LENGTH);
   const format = chooseFormat(options.format, head, undefined);
-  if (format.name !== "raw") return { format, stream };
+  if (format.name !== "raw" && !OF_WHOLE_SECTORS.includes(format.name)) return { format, stream };
   const identifies = format === raw && options.unwrap !== false;
   if (identifies) refuseFileType(identifyStart(head), options.name);
+  const known = start.length < VOLUME_PROBE_LENGTH ? start.length : options.size;
+  // Only a fixed VHD needs its tail for these, and a stream shows that format last.
+  if (known !== undefined && format !== streamedFixedVhd)
+    warnings.add(...lengthWarnings(format, head, new Uint8Array(0), known, options));
   const checked = withTailCheck(stream, (tail, size) => {
     if (identifies) refuseFileType(identifyFile(head, tail, size), options.name);
-    checkRawSize(head, size, options, warnings);
-    warnings.add(...unconvertedNotes(head, tail, options));
+    warnings.add(...lengthWarnings(format, head, tail, size, options), ...unconvertedNotes(head, tail, options));
   });
-  return { format, stream: checked };
+  const isJudged = format.name === "raw" && options.isUnjudged !== true;
+  return { format, stream: isJudged ? await watchRawStream(checked, start, known, warnings) : checked };
 }
 
 /** @param start the first VOLUME_PROBE_LENGTH bytes */
 export function isUnrecognised(format: DiskFormat, start: Uint8Array): boolean {
-  return format === raw && !isKnownVolume(start);
+  return format === raw && knownVolume(start) === undefined;
 }
 
 /**
@@ -109,28 +121,15 @@ function unconvertedNotes(head: Uint8Array, tail: Uint8Array, { isCalledRaw }: D
   ];
 }
 
-/** @throws SourceError SOURCE_TRUNCATED */
-function checkRawSize(head: Uint8Array, size: number, options: DetectOptions, warnings?: Warnings): void {
-  const [required, described] = [requiredSize(head), diskLayout(head)].map((layout) =>
-    layout !== undefined && layout.minSize > alignUp(size, SECTOR)
-      ? `the ${layout.name} describes ${layout.minSize} bytes, but the image has ${size}`
-      : undefined,
-  );
-  const code = "RAW_SHORTER_THAN_LAYOUT";
-  if (required !== undefined && options.mayBeCut === true) {
-    throw new SourceError("SOURCE_TRUNCATED", `the download has no length and appears truncated: ${required}`, {
-      remedy: "Try again. If the image is meant to be this short, download it first and convert the file.",
-    });
-  }
-  if (required !== undefined) warnings?.add({ code, message: `${required}; it may be truncated` });
-  else if (described !== undefined)
-    warnings?.add({ code, severity: "note", message: `${described}; all partitions are complete` });
-  if (options.unwrap !== false && isShortHtmlPage(head, size))
-    warnings?.add({ code: "RAW_IS_WEB_PAGE", message: "the image is a web page; the server may want you to sign in" });
-  if (size % SECTOR !== 0) {
-    const cause =
-      "if it should be a whole disk, bytes may have been added or lost on the way, as through ssh -t or docker run -t; compare its checksum with the original's";
-    const message = `the image's ${size} bytes were padded with zeros to a whole sector; ${cause}`;
-    warnings?.add({ code: "RAW_PADDED", message });
-  }
+/** The warnings that need no more than the file's ends and its length. */
+function lengthWarnings(
+  format: DiskFormat,
+  head: Uint8Array,
+  tail: Uint8Array,
+  size: number,
+  options: DetectOptions,
+): Warning[] {
+  if (options.isUnjudged === true) return [];
+  if (format.name === "raw") return options.unwrap === false ? [] : webPageWarnings(head, size);
+  return OF_WHOLE_SECTORS.includes(format.name) && !hasShortFooter(tail) ? partialSectorWarnings(size) : [];
 }

@@ -122,7 +122,7 @@ export async function unwrapFile(
     const head = start.subarray(0, HEAD_LENGTH);
     const wrapper = wrapperOf(head, options);
     if (wrapper === undefined) {
-      const format = await detectInFile(file, head, innermost(options, found), found.warnings);
+      const format = await detectInFile(file, start, innermost(options, found), found.warnings);
       return { ...found, format, head, isUnrecognised: isUnrecognised(format, start), file, stream: undefined };
     }
     const member =
@@ -159,7 +159,7 @@ export async function unwrapStream(
       const head = start.subarray(0, HEAD_LENGTH);
       const wrapper = wrapperOf(head, options);
       if (wrapper === undefined) {
-        const detected = detectInStream(stream, head, innermost(options, found), found.warnings);
+        const detected = await detectInStream(stream, start, innermost(options, found), found.warnings);
         return { ...found, ...detected, head, isUnrecognised: isUnrecognised(detected.format, start), file: undefined };
       }
       const openIndex = bytes === outer ? randomAccess : undefined;
@@ -266,7 +266,7 @@ function noFacts(): Facts {
  *   opened to look for it there, is not a nested archive
  */
 function innermost(
-  { member, outerMember, format, verbatim, isTree, unwrap, mayBeCut, name = "the source" }: UnwrapOptions,
+  { member, outerMember, format, verbatim, isTree, unwrap, size, isUnjudged, name = "the source" }: UnwrapOptions,
   { wrappers }: Facts,
 ): DetectOptions {
   if (member !== undefined && outerMember !== undefined)
@@ -279,8 +279,8 @@ function innermost(
     name: wrappers.length === 0 ? name : `the content of ${name}`,
     unwrap,
     isCalledRaw: format === "raw" && verbatim !== true,
-    // Only a source without wrappers can be truncated unnoticed, because a wrapper detects a missing end.
-    mayBeCut: mayBeCut === true && wrappers.length === 0 && isTree !== true,
+    size: wrappers.length === 0 ? size : undefined,
+    isUnjudged: isUnjudged === true || isTree === true,
   };
 }
 

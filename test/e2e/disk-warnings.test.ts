@@ -24,6 +24,7 @@ import { requireTools } from "../support/tools.ts";
 const skip = skipTools || requireTools("openssl");
 const make = inputBuilder(partitionedDisk(4 << 20, 2 << 20));
 const MARK_CORRUPT = String.raw`printf '\2' | dd of=out bs=1 seek=79 conv=notrunc`;
+const MARK_UNCLEAN = String.raw`printf '\1' | dd of=out bs=1 seek=72 conv=notrunc`;
 const SNAPSHOT = "image vmdk web.vmdk; qemu-img create -f vmdk -b web.vmdk -F vmdk web-000001.vmdk";
 const SPLIT = "split -b 2M -a3 --numeric-suffixes=1 noise disk.raw.";
 
@@ -32,6 +33,7 @@ const DOUBTFUL = [
   { code: "RAW_SHORTER_THAN_LAYOUT", found: "early", line: "head -c 2M disk.img > out" },
   { code: "RAW_SHORTER_THAN_LAYOUT", found: "late", line: "head -c 2M disk.img | gzip > out" },
   { code: "QCOW2_CORRUPT", found: "early", line: `image qcow2 out; ${MARK_CORRUPT}` },
+  { code: "VMDK_UNCLEAN", found: "early", line: `image vmdk out; ${MARK_UNCLEAN}`, isWarning: true },
   { code: "RAW_UNRECOGNISED", found: "early", line: "cp noise out", isNote: true },
   { code: "SOURCE_HAS_SNAPSHOT", found: "beside", line: SNAPSHOT, name: "web.vmdk" },
   { code: "SOURCE_MAY_BE_PIECE", found: "beside", line: SPLIT, name: "disk.raw.001", also: ["RAW_UNRECOGNISED"] },
@@ -74,17 +76,36 @@ async function asDataVolume(url, annotations = {}) {
   return { cluster, files, runPod, warnings };
 }
 
-for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
+for (const { code, found, line, name, isNote = false, isWarning = false, also = [] } of DOUBTFUL) {
   describe(`${code}, found ${found}`, { skip }, () => {
     const codes = [code, ...also];
+    const isRefusal = !isNote && !isWarning;
+    const accept = isRefusal ? code : undefined;
+    const accepting = isRefusal ? [`--accept=${code}`] : [];
+    const inEnv = isRefusal ? { DECANT_ACCEPT: code } : {};
+
+    if (isRefusal)
+      it("is refused by the command, the library and a Job, each with its own way out", async () => {
+        const file = made(line, name);
+        const { status, stderr } = await runDecant(["convert", file, "null:"]);
+        assert.deepEqual([status, codesIn(stderr)], [3, [code, "FORMAT_INVALID"]]);
+        assert.match(stderr, new RegExp(`pass --accept ${code}`));
+        await assert.rejects(convert(file, "null:"), { remedy: new RegExp(`option accept to "${code}"`) });
+        const job = await inPod({ args: ["--standalone", file] });
+        assert.deepEqual([job.status, job.files], [3, []]);
+        assert.match(job.message, new RegExp(`DECANT_ACCEPT=${code}`));
+      });
 
     it("is shown by the command, the library and a Job, which refuse a warning in strict mode", async () => {
       const file = made(line, name);
-      assert.deepEqual(new Set(codesIn((await runDecant(["convert", file, "null:"])).stderr)), new Set(codes));
-      const result = await convert(file, "null:");
+      assert.deepEqual(
+        new Set(codesIn((await runDecant(["convert", ...accepting, file, "null:"])).stderr)),
+        new Set(codes),
+      );
+      const result = await convert(file, "null:", { accept });
       assert.deepEqual(codesOf(result), codes);
       assert.doesNotMatch(JSON.stringify([result.warnings, result.notes]), / --/);
-      const job = await inPod({ args: ["--standalone", file] });
+      const job = await inPod({ args: ["--standalone", ...accepting, file] });
       assert.deepEqual(codesOf(JSON.parse(job.message)), codes);
       assert.match(job.log, new RegExp(`"code":"${code}"`));
 
@@ -103,7 +124,7 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
       assert.deepEqual([compared.status, new Set(codesIn(compared.stderr))], [0, new Set(warned)]);
       const mapped = await runDecant(["map", file]);
       assert.deepEqual([mapped.status, codesIn(mapped.stderr)], [0, warned]);
-      const { warnings } = await convert(file, "null:");
+      const { warnings } = await convert(file, "null:", { accept });
       assert.deepEqual((await map(file)).warnings, warnings);
       assert.deepEqual((await compare(file, "blank:1M")).warnings, warnings);
       const prefix = found === "beside" ? "" : "second image: ";
@@ -114,13 +135,13 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
     it("outlasts a failure of the command, the library and a Job", async () => {
       const [file, checksum] = [made(line, name), `sha256:${"0".repeat(64)}`];
       const warned = isNote ? [] : [code];
-      const args = ["convert", `--checksum=${checksum}`, file, "null:"];
+      const args = ["convert", ...accepting, `--checksum=${checksum}`, file, "null:"];
       const text = await runDecant(args);
       assert.deepEqual([text.status, codesIn(text.stderr)], [6, [...warned, "SOURCE_CHECKSUM"]]);
       assert.deepEqual(codesOf(JSON.parse((await runDecant([...args, "--json"])).stdout)), warned);
-      const error = await convert(file, "null:", { checksum }).catch((failure) => failure);
+      const error = await convert(file, "null:", { checksum, accept }).catch((failure) => failure);
       assert.deepEqual([error.code, codesOf(error)], ["SOURCE_CHECKSUM", warned]);
-      const job = await inPod({ args: ["--standalone", `--checksum=${checksum}`, file] });
+      const job = await inPod({ args: ["--standalone", `--checksum=${checksum}`, file], env: inEnv });
       assert.deepEqual([job.status, job.log.includes(`"code":"${code}"`)], [6, !isNote]);
       if (!isNote) {
         const { stderr } = await runDecant(["convert", "--strict", file, "null:"]);
@@ -132,11 +153,14 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
       withUploadCluster(async (cluster) => {
         const upload = (...args) => cluster.decant("upload", "--size=1Gi", ...args, made(line, name), NAME).ended;
         if (!isNote) {
-          const refused = await upload("--strict");
+          const refused = await upload(...(isWarning ? ["--strict"] : []));
           assert.deepEqual([refused.status, cluster.dataVolume !== undefined], [3, found === "late"], refused.stderr);
-          assert.match(refused.stderr, new RegExp(`${code}.*Without .*--strict`));
+          assert.match(
+            refused.stderr,
+            new RegExp(isWarning ? `${code}.*Without .*--strict` : `decant upload --accept ${code}`),
+          );
         }
-        const { status, stdout, stderr } = await upload("--json", ...(isNote ? ["--strict"] : []));
+        const { status, stdout, stderr } = await upload("--json", ...(isNote ? ["--strict"] : accepting));
         assert.deepEqual([status, codesIn(stderr), codesOf(JSON.parse(stdout))], [0, codes, codes], stderr);
         if (found !== "late") assert.ok(stderr.indexOf(code) < stderr.indexOf("Created the DataVolume"), stderr);
         const { warnings } = JSON.parse((await cluster.worker.ended).message);
@@ -147,7 +171,7 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
 
     it("is in a DataVolume's event, status and PVC, and in the message that CDI shows", () =>
       served(made(line), async (url) => {
-        const { cluster, warnings } = await asDataVolume(url);
+        const { cluster, warnings } = await asDataVolume(url, accept && { [ANNOTATIONS.accept]: accept });
         assert.equal(stateOf(vm(cluster)), "Succeeded");
         assert.match(
           warnings().join("\n"),
@@ -156,7 +180,7 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
         assert.match(messages(cluster), new RegExp(`written with warnings: ${code}`));
         assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.warnings], code);
 
-        const { message } = await inPod({ env: { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: url } });
+        const { message } = await inPod({ env: { ...inEnv, IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: url } });
         const keys = { scratchSpaceRequired: false, preallocationApplied: false };
         assert.deepEqual(JSON.parse(message), { ...keys, message: `Import Complete, with warnings: ${code}` });
       }));
@@ -165,7 +189,7 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
       it(`stays with a golden ${format} and its clones, which refuse a warning in strict mode`, () =>
         served(made(line), async (url) => {
           const { message } = await inPod({
-            env: { DECANT_CONTROLLER: "1", IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: url },
+            env: { ...inEnv, DECANT_CONTROLLER: "1", IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: url },
           });
           const cluster = await goldenCluster({}, [], format);
           cluster.model.endingOf = () => ({ message });
@@ -178,7 +202,21 @@ for (const { code, found, line, name, isNote = false, also = [] } of DOUBTFUL) {
           assert.match(messages(cluster), new RegExp(`written with warnings: ${code}`));
         }));
 
-    if (isNote) return;
+    if (isRefusal)
+      it("stops a DataVolume, without a retry, until its code is accepted", () =>
+        served(made(line), async (url) => {
+          const { cluster, files, runPod } = await asDataVolume(url);
+          assert.deepEqual(
+            [stateOf(vm(cluster)), cluster.all("Pod"), files.includes("disk.img")],
+            ["Error", [], false],
+          );
+          assert.match(messages(cluster), new RegExp(`set the annotation decant.dev/accept=${code}`));
+          await cluster.annotate(vm(cluster), { [ANNOTATIONS.accept]: code });
+          await runPod();
+          assert.equal(stateOf(vm(cluster)), "Succeeded");
+        }));
+
+    if (!isWarning) return;
 
     it("stops a strict DataVolume until the annotation is removed", () =>
       served(made(line), async (url) => {
@@ -213,7 +251,8 @@ describe("a strict upload", { skip }, () => {
   it("cannot be made lenient by its client", () =>
     withUploadCluster(async (cluster) => {
       await cluster.startWorker({ DECANT_STRICT: "true" });
-      const { status, stderr } = await cluster.decant("upload", made(DOUBTFUL[0].line), NAME).ended;
+      const file = made(`image vmdk out; ${MARK_UNCLEAN}`);
+      const { status, stderr } = await cluster.decant("upload", "--accept=VMDK_UNCLEAN", file, NAME).ended;
       assert.equal(status, 3, stderr);
       assert.match(stderr, /Without .*the annotation decant.dev\/strict/);
     }));
@@ -222,9 +261,14 @@ describe("a strict upload", { skip }, () => {
     withUploadCluster(async (cluster) => {
       await cluster.startWorker();
       cluster.claim.metadata.annotations[ANNOTATIONS.strict] = "true";
-      const { status, stderr } = await cluster.decant("upload", made(SNAPSHOT, "web.vmdk"), NAME).ended;
+      const { status, stderr } = await cluster.decant(
+        "upload",
+        "--accept=SOURCE_HAS_SNAPSHOT",
+        made(SNAPSHOT, "web.vmdk"),
+        NAME,
+      ).ended;
       assert.deepEqual([status, cluster.tokens], [3, []], stderr);
-      assert.match(stderr, /decant.dev\/strict refuses an image with the warning SOURCE_HAS_SNAPSHOT/);
+      assert.match(stderr, /--accept does not apply.*SOURCE_HAS_SNAPSHOT/s);
     }));
 
   it("gives a link only for a DataVolume that is strict itself", () =>

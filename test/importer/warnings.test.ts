@@ -46,10 +46,10 @@ describe("the collector", () => {
   it("refuses in strict mode what the table or the item calls a warning about the disk", () => {
     const warnings = new Warnings();
     warnings.add(item("TARGET_NOTE"), item("RAW_UNRECOGNISED"), item("QCOW2_DIRTY", { severity: "note" }));
-    warnings.checkStrict({ strict: true });
+    warnings.check({ strict: true });
     warnings.scope().add(item("TARGET_NOTE", { severity: "disk-warning" }));
-    warnings.checkStrict({ strict: false });
-    assert.throws(() => warnings.checkStrict({ strict: true }), { message: "target_note [TARGET_NOTE]" });
+    warnings.check({ strict: false });
+    assert.throws(() => warnings.check({ strict: true }), { message: "target_note [TARGET_NOTE]" });
   });
 });
 

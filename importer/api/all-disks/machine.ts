@@ -21,7 +21,7 @@ export async function convertMachine(
   const revisions = new Set<string | undefined>();
   const message = `${machine.name} was modified after its first disk was read, so its disks may not match each other`;
   const warningsOf = ({ revision }: Source): Warning[] =>
-    revisions.add(revision).size > 1 ? [{ code: "SOURCE_IN_USE", message }] : [];
+    revisions.add(revision).size > 1 ? [{ code: "SOURCE_IN_USE", message, severity: "disk-warning" }] : [];
   const disks: ConvertedDisk[] = [];
   for (const [index, { label, file }] of machine.disks.entries()) {
     const reservedSpace = machine.disks.slice(index + 1).reduce((sum, disk) => sum + (disk.virtualSize ?? Infinity), 0);

@@ -78,7 +78,12 @@ export async function convertOva(
     const [index, settings] = [(isCd ? cdroms : disks).indexOf(drive), { ...OF_ARCHIVE, ...own, ...(isCd && AS_ISO) }];
     const later = [...disks, ...cdroms].filter((other) => other !== drive && !written.has(other));
     const reservedSpace = later.reduce((sum, { capacity }) => sum + (capacity ?? Infinity), 0);
-    const hooks = { role: { ...role, reservedSpace }, onTarget, rateLimit: call.rateLimit };
+    const hooks = {
+      role: { ...role, reservedSpace },
+      onTarget,
+      rateLimit: call.rateLimit,
+      sourceMode: call.sourceMode,
+    };
     const { result: converted, scope } = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, hooks);
     const { virtualSize: _, ...names } = listEntryOf(drive);
     const { virtualSize } = converted;
@@ -107,7 +112,7 @@ export async function convertOva(
   const { signal } = call;
   const checking = checkSource(source, checksummed, reader.wrappers, { strict, signal, doubt: "usual" });
   call.warnings.scope().add(...(await orInterrupted(checking, signal)), ...reader.warnings);
-  call.warnings.checkStrict(options);
+  call.warnings.check(options);
   const targets = [...disks, ...cdroms].flatMap((drive) => written.get(drive)?.target ?? []);
   commit(targets, signal, ({ name }) => output.complete.push(name));
   const resultsOf = (drives: readonly OvfDrive[]): ConvertedDisk[] =>

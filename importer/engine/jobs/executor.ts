@@ -31,6 +31,8 @@ export interface ExecutorSpec {
   readonly reflink?: boolean;
   /** Shared memory for the disk's checksums (a DiskSums). All decoded data is added to them, for later verification. */
   readonly sums?: SharedArrayBuffer | undefined;
+  /** Gets the disk's first bytes, for a target that keeps none. */
+  readonly head?: Uint8Array | undefined;
   readonly limit?: WriteLimit | undefined;
   readonly decoders: DecoderChoice;
   readonly counters: SharedArrayBuffer;
@@ -177,6 +179,8 @@ export class JobExecutor {
   #put(bytes: Uint8Array, offset: number, hostOffset?: number): void {
     if (this.#crc !== undefined) this.#crc = crc32(bytes, this.#crc);
     this.#sums?.add(bytes, offset);
+    const { head } = this.#spec;
+    if (head !== undefined && offset < head.length) head.set(bytes.subarray(0, head.length - offset), offset);
     const started = performance.now();
     let writeMs = 0;
     const putRun = (start: number, end: number, zero: boolean): void => {

@@ -12,7 +12,7 @@ export interface Throttle {
   taken(bytes: number, signal: AbortSignal): Promise<void>;
 }
 
-type Body = ByteStream & { readonly lacksCloseNotify?: boolean };
+type Body = ByteStream & { readonly isEndUnconfirmed?: boolean };
 
 export class BodyReader implements ByteStream {
   readonly #body: Body;
@@ -31,9 +31,9 @@ export class BodyReader implements ByteStream {
     return this.#watch.stalled ? this.#watch.limitMs : undefined;
   }
 
-  /** Whether the TLS connection ended without a close_notify alert, so that the body may be truncated. */
-  get lacksCloseNotify(): boolean {
-    return this.#body.lacksCloseNotify === true;
+  /** Whether only the connection's end, without a close_notify alert of TLS, has ended the body. */
+  get isEndUnconfirmed(): boolean {
+    return this.#body.isEndUnconfirmed === true;
   }
 
   /** Rejects with the raw socket or library error, which is not safe to show. */

@@ -35,8 +35,9 @@ export class ResponseBody implements ByteStream {
     if (length === 0 && !isChunked(headers)) ended();
   }
 
-  get lacksCloseNotify(): boolean {
-    return this.#socket.lacksCloseNotify;
+  /** A body that lasts until the connection closes looks the same if its server dies, unless TLS confirms the end. */
+  get isEndUnconfirmed(): boolean {
+    return this.#socket.lacksCloseNotify || (this.#missing === Infinity && !("encrypted" in this.#socket.socket));
   }
 
   /** @throws SocketError, including when a body without a stated length ends with a connection reset */

@@ -118,7 +118,7 @@ class ChainImport implements Import {
     let { source } = this.#endpoints;
     try {
       const { overlays } = this.#chain;
-      // In strict mode these then fail the import before anything is written.
+      // These may then fail the import before anything is written.
       this.#options.warnings.add(...checkOrder(source, overlays), ...overlays.flatMap((overlay) => overlay.warnings));
       for (let restarts = 0; ; restarts++) {
         try {

@@ -8,6 +8,7 @@ import { unescape } from "node:querystring";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import type { Severity } from "../../../formats/warning-codes.ts";
 import type { Source } from "../../sources/source.ts";
 import { absolutePath, osPath, realPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
@@ -46,18 +47,20 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
       throw new FormatError("FORMAT_INVALID", message, {
         remedy: `${OLDEST_FIRST} If a file was renamed, restore its name.`,
       });
-    if (mayMeanOther(parent, overlay, below))
-      warnings.push({ code: "OVERLAY_PARENT_MOVED", message: `${message}; that is right only if it was moved there` });
+    const severity = doubtAbout(parent, overlay, below);
+    if (severity === undefined) continue;
+    const code = "OVERLAY_PARENT_MOVED";
+    warnings.push({ code, severity, message: `${message}; that is right only if it was moved or copied there` });
   }
   return warnings;
 }
 
 /**
- * Whether the overlay's backing file name (`parent`) may refer to a file other than `below`, the image that precedes
- * the overlay. False if the name points into the directory of `below`, or is an absolute path that no longer exists and
+ * How likely the overlay's backing file name (`parent`) refers to a file other than `below`, the image that precedes
+ * the overlay. It is only a warning if the named file is known to be gone. Undefined if the name points into the directory of `below`, or is an absolute path that no longer exists and
  * most likely meant `below`.
  */
-function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
+function doubtAbout(parent: string, overlay: Named, below: Named): Severity | undefined {
   const folderOf = (image: Named): string =>
     path.normalize(path.dirname(image.path === undefined ? unescape(image.name) : absolutePath(image.path)));
   const [folder, folderBelow] = [folderOf(overlay), folderOf(below)];
@@ -68,14 +71,15 @@ function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
   // warning which files exist on this machine.
   const resolve = (name: string): string =>
     overlay.path !== undefined && fs.existsSync(osPath(name)) ? realPath(name) : path.normalize(name);
-  if (resolve(path.dirname(named)) === resolve(folderBelow)) return false;
-  if (overlay.path !== undefined && fs.existsSync(osPath(named))) return !isSameStorage(named, below.path ?? "");
-  if (isRelative) return true;
+  if (resolve(path.dirname(named)) === resolve(folderBelow)) return undefined;
+  if (overlay.path !== undefined && fs.existsSync(osPath(named)))
+    return isSameStorage(named, below.path ?? "") ? undefined : "refusal";
+  if (isRelative) return overlay.path === undefined ? "refusal" : "disk-warning";
   // The backing file name is an absolute path or a URL that leads to no local file. Assume that it means `below` if the
   // overlay and `below` are in one directory. Also assume so if it has more trailing path segments in common with
   // `below` than with `beside`, the file of that name in the overlay's directory.
   const beside = { name: path.join(folder, path.basename(parent)), path: undefined };
-  return folder !== folderBelow && sharedEnd(parent, beside) >= sharedEnd(parent, below);
+  return folder !== folderBelow && sharedEnd(parent, beside) >= sharedEnd(parent, below) ? "disk-warning" : undefined;
 }
 
 /** @throws FormatError FORMAT_INVALID if the overlay is smaller than the disk below it */

@@ -10,6 +10,7 @@ import type { Source } from "../../sources/source.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { BaseTarget, Target } from "../../targets/target.ts";
 import { checkLateManifest, digestTarget } from "../digest.ts";
+import { refuseCutDownload, writtenLayoutWarnings } from "../layout.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, Input } from "../state.ts";
@@ -24,6 +25,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const check =
     role.sums === undefined ? changeCheck(context, input, (again) => givesSameDisk(context, state, again)) : undefined;
   const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
+  refuseCutDownload(context, input.unwrapped);
   const totals = output.outlet.pool.totals();
   const resumedBytes = output.outlet.ledger?.skippedBytes ?? 0;
   context.warnings.add(...sourceNotes(source, resumedBytes));
@@ -31,13 +33,16 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     .scope()
     .add(
       ...ofSource,
-      ...(options.checksum === undefined ? uncertainEndWarnings(source, input.unwrapped, input.image) : []),
+      ...(options.checksum === undefined
+        ? uncertainEndWarnings(source, input.unwrapped, input.image, virtualSize)
+        : []),
+      ...(await writtenLayoutWarnings(context, state)),
       ...(target.kind === "block-device" ? sectorSizeWarnings(target, virtualSize) : []),
       ...(target.warningsFor?.(finalSize) ?? []),
       ...reflinkWarnings(options, totals),
-      ...notesOf(input, virtualSize, finalSize, context, totals.bytesWritten === 0),
+      ...notesOf(input, virtualSize, finalSize, context, totals.bytesWritten + resumedBytes === 0),
     );
-  options.warnings.checkStrict(options);
+  options.warnings.check(options);
   await meter.timeTarget("flush", async () => {
     if (output.earlyFlush !== undefined) await target.thread.pendingWrites.track(output.earlyFlush.close());
     throwIfInterrupted(signal);
@@ -51,7 +56,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const firmware = firmwareOn(target, virtualSize);
   if (target.kind === "file") context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize));
   // Check again, because flushing and verifying may have added warnings.
-  options.warnings.checkStrict(options);
+  options.warnings.check(options);
   dropCopy(context);
   await meter.timeTarget("flush", context.commit);
   return {
@@ -101,7 +106,7 @@ export function changeCheck(
   // and still be copying data into it. There is no doubt about a compressed file or zip, which would fail its own
   // checksum. A tar or a bare image has no such checksum.
   let doubt: ChangeCheck["doubt"] = wrappers.some((wrapper) => wrapper !== "tar") ? "none" : "usual";
-  if (warnings.shown().warnings.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
+  if (warnings.all.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
   if (context.role.hasChanged === true) doubt = "changed";
   const { options, signal } = context;
   return { strict: options.strict, signal, doubt, givesSameDisk: isSame };

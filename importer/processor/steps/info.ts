@@ -9,12 +9,12 @@ import { Slab } from "../../engine/jobs/slab.ts";
 import { SourceError } from "../../errors.ts";
 import { wantedWithin } from "../../../formats/archives/member-names.ts";
 import type { DiskImage } from "../../../formats/disk-format.ts";
+import { localLayoutWarnings } from "../layout.ts";
 import { canReadBack } from "../same-disk.ts";
 import { openSecondReading } from "../second-reading.ts";
 import { isBlank } from "../../sources/blank.ts";
 import type { Source } from "../../sources/source.ts";
 import { spillOrRestart } from "../../sources/restart-causes.ts";
-import { mayEndEarly } from "../../sources/source-facts.ts";
 import { reopenOverlay } from "../overlays/overlay.ts";
 import type { LateManifest } from "../../unwrap/manifest-check.ts";
 import type { UnwrapOptions } from "../../unwrap/unwrap.ts";
@@ -34,10 +34,12 @@ export async function info(context: Context): Promise<After<"Info">> {
   const opened = await openInput(context, { ...unwrapping, onLateManifest });
   const { unwrapped } = opened;
   const secondReading = await openSecondReading(context, unwrapped, unwrapping);
-  const inputOf = (image: DiskImage): ImageInput => {
+  const inputOf = async (image: DiskImage): Promise<ImageInput> => {
     checkCapacity(context.source, image);
     context.warnings.scope().watch(() => image.warnings);
-    options.warnings.checkStrict(options);
+    if (role.overlay === undefined)
+      context.warnings.scope().add(...(await localLayoutWarnings(context.source, unwrapped, options.decoders)));
+    options.warnings.check(options);
     return { ...opened, image, secondReading, lateManifests };
   };
   const { file, stream, format } = unwrapped;
@@ -47,7 +49,7 @@ export async function info(context: Context): Promise<After<"Info">> {
   const { overlay, reused } = role;
   const opening = overlay ? reopenOverlay(format, file?.size, overlay, context.source.name) : format.open(file?.size);
   if (file !== undefined) {
-    const input = inputOf(await driveParser(opening, file));
+    const input = await inputOf(await driveParser(opening, file));
     return { outcome: isBlank(file) ? "blank" : "random-access", input, file };
   }
   const slab = new Slab(SLOTS, reused?.slab);
@@ -57,7 +59,7 @@ export async function info(context: Context): Promise<After<"Info">> {
       spillOrRestart(context.source, () => spillInto(options.spillFolder, context.target.thread)),
     ),
   );
-  return { outcome: "stream", input: inputOf(await copier.drive(opening)), copier };
+  return { outcome: "stream", input: await inputOf(await copier.drive(opening)), copier };
 }
 
 /**
@@ -86,7 +88,6 @@ function unwrapOptions({ options, source, target, activities }: Context<BaseTarg
     configuration: options.configuration,
     archives: options.archives && !isTree,
     unwrap: options.unwrap,
-    mayBeCut: mayEndEarly(source) && options.checksum === undefined,
     isTree,
     resources: activities,
   };

@@ -33,7 +33,7 @@ export async function completeArchive(
   const check = changeCheck(context, input, () => Promise.resolve(false));
   const ofSource = await checkSource(context.source, input.checksummed, input.unwrapped.wrappers, check);
   context.warnings.scope().add(...ofSource, ...unpacked.warnings);
-  context.options.warnings.checkStrict(context.options);
+  context.options.warnings.check(context.options);
   dropCopy(context);
   await context.meter.timeTarget("flush", context.commit);
   const { bytesWritten } = unpacked;

@@ -4,7 +4,7 @@
  * 1. While it is read, every response must be of the first version (`download/remote-file.ts`), unless a checksum would
  *    reveal a mix.
  * 2. Before the commit, a recently modified source is checked again (`still-written.ts`), because a file that is still
- *    being copied reads without an error. A changed remote file fails the attempt, and a local one causes a warning.
+ *    being copied reads without an error. A changed remote file fails the attempt, and a local one is refused.
  * 3. Damaged data gets the same check, since its cause may be an unfinished copy.
  * 4. The next attempt waits until the file has stopped changing (`reopen-when-stable.ts`).
  */
@@ -21,6 +21,7 @@ import type { Source } from "../source.ts";
  * second, which is the resolution of HTTP dates.
  */
 const QUIET_MS = 2000;
+const POLL_MS = 250;
 
 /** Called before a source is read. */
 export function expectChanges({ download, integrity }: Source, safeguards: Omit<Safeguards, "hasDigest">): void {
@@ -46,8 +47,8 @@ export interface ChangeCheck {
 }
 
 /**
- * Checks that the source has not changed, before the written disk is made final. A changed local file only causes a
- * warning.
+ * Checks that the source has not changed, before the written disk is made final. A changed local file adds a
+ * refusal to its locks' warnings.
  * @throws SourceError SOURCE_CHANGED
  */
 export async function confirmUnchanged(
@@ -57,7 +58,14 @@ export async function confirmUnchanged(
   const { locks, download } = source;
   // Wait if the local file was modified just now. Another program may still be copying it, so slowly that the whole
   // conversion fits between two of its writes.
-  if (strict && doubt !== "none") await wait(QUIET_MS - Math.max(0, locks?.ageMs ?? Infinity), signal);
+  if (locks !== undefined && doubt !== "none") {
+    const leftOf = (quietMs: number): number => quietMs - Math.max(0, locks.ageMs);
+    const until = systemClock.now() + leftOf(STABLE_MS);
+    while (!locks.isShared && systemClock.now() < until && !locks.hasWriter && locks.isOpenForWriting)
+      await wait(POLL_MS, signal);
+    // A writer on another host, or of another user, cannot be seen.
+    if (strict) await wait(leftOf(QUIET_MS), signal);
+  }
   await locks?.warnOfChanges(async () => {
     // Decoding the same disk again does not prove that the file is complete: a program that set the file's length first
     // may be filling it with zeros. So wait too, to see whether the modification time keeps changing.

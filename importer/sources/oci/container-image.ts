@@ -220,12 +220,11 @@ async function openArtifact(
   const blob = await store.blob(descriptor, options.copy);
   const stream = new VerifiedStream(blob.stream, { digest, size, what: `blob ${digest.text}` });
   const source = imageSource(store, reference, { size, stream, config: NO_CONFIG, resumes: () => blob.resumes() });
-  const warnings = (layer ?? member) === undefined ? ignoredVolumes(manifest, descriptor) : [];
+  if ((layer ?? member) === undefined) options.warnings?.add(...ignoredVolumes(manifest, descriptor));
   return {
     ...source,
     selectedBy,
     guestDisk: isVolume(descriptor) ? "compressed" : undefined,
-    confirm: () => Promise.resolve(warnings),
   };
 }
 

@@ -4,7 +4,7 @@
  * A host sends nothing while it reads zeros, so silence is not an error while the lease is held. The end of the
  * response does not prove success, because a host that gives up may end the response as if it were complete.
  */
-import { FormatError, isStrictRefusal } from "../../../formats/errors.ts";
+import { FormatError, isRefusedForWarnings } from "../../../formats/errors.ts";
 import { asError, SourceError } from "../../errors.ts";
 import { causeOf } from "../../http/failure.ts";
 import { HttpClient, type HttpResponse } from "../../http/http-client.ts";
@@ -166,11 +166,11 @@ export class ExportStream {
 
   /**
    * Reports a format error after the end of the response as a truncated export, since only the image's parser can tell
-   * that the response ended early. A warning that the `strict` option turned into an error is left alone, because it
+   * that the response ended early. A refusal for a warning is left alone, because it
    * concerns a complete image.
    */
   #explain(error: unknown): SourceError | undefined {
-    if (!this.#hasEnded || !(error instanceof FormatError) || isStrictRefusal(error)) return undefined;
+    if (!this.#hasEnded || !(error instanceof FormatError) || isRefusedForWarnings(error)) return undefined;
     const message = `${this.#export.name} ended after ${this.received} bytes without a complete disk`;
     return new SourceError("SOURCE_TRUNCATED", message, {
       remedy: "Check the VM's tasks in vSphere.",

@@ -49,16 +49,22 @@ const SIGNATURES: readonly Signature[] = [
   ],
 ];
 
-/** @throws TargetError TARGET_IO */
-export function oldSignatureWarnings(target: Target, diskSize: number): Warning[] {
-  const { name, capacity = 0 } = target;
-  const start = Math.max(diskSize, capacity - TAIL_LENGTH);
+/** The names of the signatures from the offset `from` on. @throws TargetError TARGET_IO */
+export function signaturesAtEnd(target: Target, from: number): string[] {
+  const { capacity = 0 } = target;
+  const start = Math.max(from, capacity - TAIL_LENGTH);
   if (start >= capacity) return [];
   const tail = new Uint8Array(capacity - start);
   target.readAt(tail, start);
   return SIGNATURES.filter(([, magics, offsets]) =>
     offsets(capacity).some((at) => at >= start && magics.some((magic) => hasMagic(tail, magic, at - start))),
-  ).map(([signature]) => ({
+  ).map(([signature]) => signature);
+}
+
+/** @throws TargetError TARGET_IO */
+export function oldSignatureWarnings(target: Target, diskSize: number): Warning[] {
+  const { name } = target;
+  return signaturesAtEnd(target, diskSize).map((signature) => ({
     code: "OLD_SIGNATURE_KEPT",
     message: `${name} has an old ${signature} signature after the disk, which may hide the disk's partitions; wipefs ${name} lists it, and wipefs --offset erases it, after which its array or pool no longer recognises the device or any data left on it`,
   }));

@@ -38,6 +38,12 @@ export function modeOfNewFiles(folder: string): number {
   }
 }
 
+/** The group and others get nothing if they cannot read the source. The owner keeps the right to write. */
+export function withinSourceMode(mode: number, sourceMode = NEW_FILE_MODE): number {
+  const { S_IRGRP, S_IROTH, S_IRWXO } = fs.constants;
+  return mode & ~(sourceMode & S_IRGRP ? 0 : GROUP_BITS) & ~(sourceMode & S_IROTH ? 0 : S_IRWXO);
+}
+
 export function setMode({ name, fd }: NewFile, mode: number): Warning[] {
   const errno = refusalOf(() => fs.fchmodSync(fd, mode));
   if (errno === undefined) return [];

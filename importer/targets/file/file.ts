@@ -45,7 +45,7 @@ export interface FileOptions extends FileAttributes, Pick<WriterSpec, "unflushed
   /** Keep a checkpoint beside the partial file, and resume from an existing checkpoint. */
   readonly resume?: boolean;
   /** The mode of the finished file. */
-  readonly mode: number;
+  readonly mode: number | (() => number);
   /** The owner of the file that the disk replaces. Set only if the disk is to keep that file's access rights. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined;
   /** Undefined if native calls are unavailable. */
@@ -372,7 +372,8 @@ class FileTarget implements Owned<Target> {
   }
 
   #adopt(): void {
-    const { mode, owner, kernel } = this.#options;
+    const { mode: given, owner, kernel } = this.#options;
+    const mode = typeof given === "number" ? given : given();
     const file = { name: this.name, fd: this.#fd };
     const old = owner && { ...owner, mode, path: this.#finalPath };
     this.warnings.add(...(old === undefined ? setMode(file, mode) : keepAccess(file, old, kernel)));

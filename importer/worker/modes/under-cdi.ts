@@ -8,8 +8,7 @@ import { failureEnding, successEndingForCdi } from "../../contract/termination.t
 import type { Mode } from "./mode.ts";
 import { VOLUME_POLICIES } from "./volume-policy.ts";
 
-const NO_CONTROLLER =
-  "no controller seems to run this worker: without --standalone it deletes an existing disk, and may exit with 0 without a new one";
+const NO_CONTROLLER = "no controller seems to run this worker: without --standalone it may exit with 0 without a disk";
 
 export function underCdi(env: Environment): Mode {
   // CDI before 1.65 would take a checksum mismatch with exit status 0 for success. CDI sets every variable that it
@@ -21,7 +20,8 @@ export function underCdi(env: Environment): Mode {
     warnings: env["OWNER_UID"] ? [] : [NO_CONTROLLER],
     trustsInput: false,
     keepsTar: true,
-    volumePolicy: VOLUME_POLICIES.new,
+    // Only a controller can have checked that the volume is new.
+    volumePolicy: env["OWNER_UID"] ? VOLUME_POLICIES.new : VOLUME_POLICIES.refuse,
     // CDI may expect an empty volume after a failure.
     resumesOn: [],
     success: successEndingForCdi,

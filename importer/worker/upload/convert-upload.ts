@@ -2,6 +2,7 @@
  * Runs the import engine on one upload.
  */
 import type { UploadOptions } from "../../contract/upload-http.ts";
+import { acceptedCodes } from "../../../formats/warning-codes.ts";
 import type { Worker } from "../worker.ts";
 import { noScratchReasonOf } from "../../contract/config.ts";
 import { withAlgorithm } from "../../io/checksum.ts";
@@ -42,9 +43,11 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
   const base = readImportRequest(worker);
   const { checksum, format = base.options.format, member = base.options.member } = request;
   const strict = base.options.strict === true || parseStrict(request.strict);
+  // An uploader cannot loosen the strict mode of a DataVolume.
+  const accept = acceptedCodes(base.options.accept, base.options.strict === true ? undefined : request.accept);
   const config = {
     ...base,
-    options: { ...base.options, strict, format, member, checksum: checksum && withAlgorithm(checksum) },
+    options: { ...base.options, strict, accept, format, member, checksum: checksum && withAlgorithm(checksum) },
   };
   const kind = volumeKind(paths);
   const options = importOptions(worker, config);

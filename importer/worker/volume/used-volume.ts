@@ -58,11 +58,12 @@ export function checkVolume(kind: Volume["kind"], { paths, mode }: Worker, confi
   if (content.isFinished && acceptsExisting) throw new VolumeKept(content.found);
   const keep = content.isFinished ? "To keep that and succeed, pass --keep-existing. " : "";
   const what = content.isFinished ? `${isArchive ? "files" : "a disk"} (${content.found})` : content.found;
-  throw new UsageError(`${name} already holds ${what}, and was left unchanged`, {
-    remedy: isArchive
-      ? `${keep}An archive needs an empty volume.`
-      : advise`${keep}To import, use a new volume. With ${OPTION.force} this one is overwritten, and whatever a VM has written to it is lost.`,
-  });
+  const job = isArchive
+    ? `${keep}An archive needs an empty volume.`
+    : advise`${keep}To import, use a new volume. With ${OPTION.force} this one is overwritten, and whatever a VM has written to it is lost.`;
+  const pod =
+    "No controller seems to run this worker. Run decant import --standalone, which has options for a used volume.";
+  throw new UsageError(`${name} already holds ${what}, and was left unchanged`, { remedy: { local: job, job, pod } });
 }
 
 function filesIn(directory: string): Content | undefined {

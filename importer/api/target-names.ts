@@ -1,0 +1,53 @@
+/**
+ * Refuses a target whose name promises something other than what would be written.
+ */
+import { advise, type Remedy } from "../../formats/remedy.ts";
+import { UsageError } from "../errors.ts";
+import { OPTION } from "../options.ts";
+import type { ConvertOptions } from "./types.ts";
+
+/** How qemu-img, Proxmox VE and container tools name storage. To decant they would be relative paths. */
+const STORAGE_NAMES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
+  [/^rbd:/, "For a Ceph image, specify the device that rbd map POOL/NAME prints."],
+  [/^nbds?(?:\+\w+)?:/, "For an NBD export, attach it with nbd-client, and specify its device."],
+  [/^[\w.-]+:(?:\d+\/)?(?:vm|base)-\d+-/, "For a Proxmox VE volume, specify what pvesm path STORAGE:VOLUME prints."],
+  [
+    /^(?:oci(?:-archive)?|docker(?:-archive|-daemon)?|containers-storage|oras):/i,
+    "For a container image, write a file, and build the image from that.",
+  ],
+  [/^[a-z][\w+]*:\/\//, "Specify the path of a file or a block device."],
+];
+
+/** Suffixes that promise something other than a raw disk, and how to get that. VMware's flat extents are raw. */
+const NOT_RAW_SUFFIXES: readonly (readonly [RegExp, Remedy])[] = [
+  [/\.qcow2?$/i, advise`Use ${OPTION.qcow2} for a qcow2.`],
+  [
+    /(?<!-flat)\.(?:qed|vmdk|vdi|vhdx?|vpc)$/i,
+    "Write a raw disk under another name, and give that to qemu-img convert.",
+  ],
+  [/\.(?:ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i, "Choose another name, and then compress or pack the disk."],
+];
+
+/** Says how to get the storage's device. Undefined for an ordinary path. */
+export function storageRemedy(target: string): string | undefined {
+  return STORAGE_NAMES.find(([pattern]) => pattern.test(target))?.[1];
+}
+
+/** @throws UsageError */
+export function checkTargetName(target: string, format: ConvertOptions["outputFormat"]): void {
+  const ofStorage = storageRemedy(target);
+  if (ofStorage !== undefined) {
+    // The message omits the rest of the name, which can hold a password or a Ceph key.
+    const start = target.slice(0, target.indexOf(":") + 1);
+    throw new UsageError(`a target that starts with "${start}" is neither a local file nor a block device`, {
+      remedy: `${ofStorage} If a local path is meant, start it with ./`,
+      context: { path: target.replace(/(?<=\/\/).*@|:key=.*|\?.*/gs, "") },
+    });
+  }
+  const [, remedy] = NOT_RAW_SUFFIXES.find(([suffix]) => suffix.test(target)) ?? [];
+  if (format !== undefined || remedy === undefined) return;
+  throw new UsageError(`${target} is named like another format, but would be a raw disk`, {
+    remedy: advise`${remedy} For a raw disk under this name, use ${OPTION.raw}.`,
+    context: { path: target },
+  });
+}

@@ -1,0 +1,313 @@
+/**
+ * What is refused by default, and the right inputs that come closest to it. Real tools make the disks.
+ */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { gzipSync } from "node:zlib";
+import { convert, convertAllDisks, inspect } from "../../importer/index.ts";
+import { inputBuilder, partitionedDisk, skip as skipTools } from "../inputs/input-builder.ts";
+import { noise } from "../support/builders/noise.ts";
+import { buildOva } from "../support/builders/ova.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import { buildDynamicVhd } from "../support/builders/vhd.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { runWorker, workerPlace } from "../support/process/worker.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withRawServer } from "../support/servers/raw-server.ts";
+import { requireTools } from "../support/tools.ts";
+
+const MIB = 1 << 20;
+const skip =
+  skipTools || requireTools("fdisk", "mke2fs", "mksquashfs", "mkfs.btrfs", "mkfs.erofs", "xorriso", "python3");
+const disk = partitionedDisk(4 * MIB);
+const build = inputBuilder(disk);
+
+/** `table` writes a partition table onto `d`, and `ext4 AT SIZE` a filesystem, in MiB. */
+const TOOLS = String.raw`mkdir tree; cp noise tree
+  table() { truncate -s 32M d; printf "$1" | sfdisk -q d; }
+  ext4() { mke2fs -qF -t ext4 -O ^has_journal -d tree -E offset=$(($1 << 20)) d $2M; }
+  crlf() { python3 -c 'import sys; b = sys.stdin.buffer.read().replace(b"\n", b"\r\n"); sys.stdout.buffer.write(b + b"\r\n" * (len(b) % 512 == 0))'; }`;
+
+function make(line, files = {}) {
+  return build(`${TOOLS}\n${line}; touch -d yesterday *`, { noise: noise(0, MIB), ...files });
+}
+
+const beside = (file, name) => path.join(path.dirname(file), name);
+
+/** The code of the refusal, or undefined after a success. */
+async function refusalOf(source, target, options = {}) {
+  try {
+    await convert(source, target, { force: true, ...options });
+    return undefined;
+  } catch (error) {
+    if (error.code !== "FORMAT_INVALID") throw error;
+    return /\[(\w+)]$/.exec(error.message)[1];
+  }
+}
+
+const [CUT, SHIFTED] = ["RAW_SHORTER_THAN_LAYOUT", "SOURCE_ENDS_IN_SECTOR"];
+const ONE = String.raw`table '1M,24M\n'; ext4 1 4`;
+const TWO = String.raw`table '1M,4M\n5M,20M\n'; ext4 1 4`;
+const LOGICAL = String.raw`table '1M,4M\n5M,26M,5\n6M,4M\n11M,16M\n'; ext4 6 4; ext4 11 4`;
+const gpt = (type) => String.raw`table 'label: gpt\n1M,4M,${type}\n5M,20M\n'; ext4 1 4`;
+
+describe("a disk's length", { skip }, () => {
+  for (const [what, line, code] of [
+    ["cuts its filesystem", `${ONE}; head -c 3M d`, CUT],
+    ["ends with its filesystem, inside the partition", `${ONE}; head -c 5M d`],
+    ["ends before its first partition", `${ONE}; head -c 1M d`, CUT],
+    ["lacks an empty last partition", `${TWO}; head -c 5M d`],
+    ["ends in a partition of unknown content", `${TWO}; head -c 6M d`, CUT],
+    ["lacks the last partition of a GPT", `${gpt("L")}; head -c 5M d`],
+    ["has only the boot partition of a GPT", `${gpt("U")}; head -c 5M d`, CUT],
+    ["ends with the filesystem of a logical partition", `${LOGICAL}; head -c 15M d`],
+    ["cuts a logical partition", `${LOGICAL}; head -c 14M d`, CUT],
+    ["lacks the table of a logical partition", `${LOGICAL}; head -c 10M d`, CUT],
+    ["cuts an ISO", "xorriso -as mkisofs -quiet -o d tree; head -c 512K d", CUT],
+    ["cuts a squashfs", "mksquashfs tree d -quiet -no-progress; head -c 512K d", CUT],
+    ["cuts an EROFS", "mkfs.erofs --quiet d tree; head -c 512K d", CUT],
+    ["is that of an EROFS", "mkfs.erofs --quiet d tree; cat d"],
+    ["cuts a Btrfs", "truncate -s 16M d; mkfs.btrfs -qM d >&2; head -c 8M d", CUT],
+    ["is that of a Btrfs", "truncate -s 16M d; mkfs.btrfs -qM d >&2; cat d"],
+  ]) {
+    it(`${what}: ${code ?? "accepted"}`, async () => {
+      const raw = make(`${line} > out; gzip -1k out; qemu-img convert -O qcow2 out image; gzip -1k image`);
+      const target = beside(raw, "disk");
+      for (const name of ["out", "out.gz", "image", "image.gz"])
+        assert.equal(await refusalOf(beside(raw, name), target, { strict: code === undefined }), code, name);
+      assert.equal(fs.existsSync(target), code === undefined);
+      for (const name of ["out.gz", "image"]) assert.equal(await refusalOf(beside(raw, name), "null:"), code, name);
+      await withServer({ bytes: fs.readFileSync(beside(raw, "image")) }, async ({ origin }) => {
+        assert.equal(await refusalOf(`${origin}/image`, target), code);
+        if (code) assert.equal(await refusalOf(`${origin}/image`, "null:", { strict: true }), code);
+        else assert.equal(await refusalOf(`${origin}/image`, "null:"), undefined);
+      });
+      assert.equal((await inspect(beside(raw, "image"))).refused?.code, code && "FORMAT_INVALID");
+      await convert(beside(raw, "image.gz"), target, { force: true, accept: CUT, strict: true });
+      assert.ok(fs.readFileSync(target).equals(fs.readFileSync(raw)));
+    });
+  }
+
+  for (const [what, line, code] of [
+    ["has bytes after its last volume", `${ONE}; (cat d; echo end)`],
+    ["has bytes after an empty last partition", `${TWO}; (cat d; echo end)`],
+    ["is that of an unpadded squashfs", "mksquashfs tree d -nopad -quiet -no-progress; cat d"],
+    ["has a length in front", `${ONE}; (printf '\\0\\0\\0\\2\\0\\0\\0\\0'; cat d)`, SHIFTED],
+    ["lost a byte before its last volume", `${TWO}; ext4 5 4; (head -c 2M d; tail -c +2097154 d)`, SHIFTED],
+    [
+      "grew in a terminal, behind its only signature",
+      `${ONE}; (head -c 1030K d | tr '\\n' x; tail -c +1054721 d | crlf)`,
+      SHIFTED,
+    ],
+    ["has no layout", "(cat noise; echo)", SHIFTED],
+    ...["vpc", "vhdx", "vdi", "parallels"].map((to) => [`is odd, as ${to}`, `image ${to} d; (cat d; echo)`, SHIFTED]),
+  ]) {
+    it(`${what}: ${code ?? "accepted"}`, async () => {
+      const file = make(`${line} > out; gzip -1k out`);
+      for (const name of [file, `${file}.gz`]) assert.equal(await refusalOf(name, "null:"), code, name);
+      assert.equal(await refusalOf(file, "null:", { accept: [SHIFTED] }), undefined);
+    });
+  }
+});
+
+describe("a raw download over plain HTTP that only the connection's end ends", () => {
+  const download = (body, options) => {
+    const answer = (socket) => void socket.end(Buffer.concat([Buffer.from("HTTP/1.0 200 OK\r\n\r\n"), body]));
+    return withRawServer({ answer }, ({ origin }) => refusalOf(origin, "null:", options));
+  };
+
+  it("needs a layout", async () => {
+    assert.equal(await download(noise(0, MIB)), "SOURCE_END_UNCONFIRMED");
+    assert.equal(await download(disk), undefined);
+  });
+
+  it("may be tried again if it is cut", async () => {
+    await assert.rejects(download(disk.subarray(0, MIB)), { code: "SOURCE_TRUNCATED", remedy: /accept/ });
+    assert.equal(await download(disk.subarray(0, MIB), { accept: `${CUT},SOURCE_END_UNCONFIRMED` }), undefined);
+  });
+});
+
+describe("one of several candidates", { skip }, () => {
+  const uImage = Buffer.concat([Buffer.from("27051956", "hex"), noise(0, 508)]);
+  for (const [name, content, code] of [
+    ["root.qcow2", Buffer.from("<html><body>404</body></html>\n"), "ARCHIVE_MEMBER_IGNORED"],
+    ["data.img", noise(0, MIB), "ARCHIVE_MEMBER_IGNORED"],
+    ["u-boot.img", Buffer.from("<html><body>404</body></html>\n"), "ARCHIVE_MEMBER_IGNORED"],
+    ["board.img", uImage],
+    ["idbloader.img", noise(0, MIB)],
+    ["vm.vmem", noise(0, MIB)],
+  ]) {
+    it(`is a disk beside ${name} of ${content.length} bytes: ${code ?? "no"}`, async () => {
+      const file = make(`image qcow2 vm.qcow2; tar cf out vm.qcow2 ${name}`, { [name]: content });
+      assert.equal(await refusalOf(file, "null:", { strict: code === undefined }), code);
+      assert.equal(await refusalOf(file, "null:", { member: "vm.qcow2" }), undefined);
+    });
+  }
+
+  it("is a file of a Parallels disk that has others", async () => {
+    const names = [1, 2].map((n) => `vm.hdd.0.{00000000-0000-4000-8000-00000000000${n}}.hds`);
+    const descriptor = (files) =>
+      `<Parallels_disk_image><StorageData><Storage>${files.map((one) => `<Image><File>${one}</File></Image>`).join("")}</Storage></StorageData></Parallels_disk_image>`;
+    const archive = make(`${names.map((name) => `image parallels '${name}';`).join("")} tar cf out *.hds`);
+    for (const [listed, code] of [[names, "PARALLELS_SEVERAL_FILES"], [names.slice(0, 1)], [["a.hds", "b.hds"]]]) {
+      fs.writeFileSync(beside(archive, "DiskDescriptor.xml"), descriptor(listed));
+      assert.equal(await refusalOf(beside(archive, names[0]), "null:"), code);
+    }
+    assert.equal(await refusalOf(archive, "null:", { member: names[0] }), "PARALLELS_SEVERAL_FILES");
+  });
+
+  it("is a later piece without a layout, but not a whole disk with such a name", async () => {
+    const file = make("cp disk.img d.001; cp noise d.002");
+    assert.equal(await refusalOf(beside(file, "d.001"), "null:"), undefined);
+    assert.equal(await refusalOf(beside(file, "d.002"), "null:"), "SOURCE_MAY_BE_PIECE");
+    assert.equal(await refusalOf(beside(file, "d.002"), "null:", { join: false }), undefined);
+  });
+
+  it("is another backup than the overlay names, unless that one is gone", async () => {
+    const file = make(
+      `mkdir 1 2; image qcow2 1/full; image qcow2 2/full; qemu-img create -qf qcow2 -F qcow2 -b full 2/inc`,
+    );
+    const restore = () => refusalOf(beside(file, "1/full"), "null:", { overlays: [beside(file, "2/inc")] });
+    assert.equal(await restore(), "OVERLAY_PARENT_MOVED");
+    fs.rmSync(beside(file, "2/full"));
+    assert.equal(await restore(), undefined);
+  });
+
+  it("is an appliance's empty disk beside its CD", async () => {
+    const drives = `<Item><HostResource>ovf:/disk/a</HostResource><ResourceType>17</ResourceType></Item><Item><HostResource>ovf:/file/c</HostResource><ResourceType>15</ResourceType></Item>`;
+    const ovf = `<Envelope><References><File id="d" href="d.vmdk"/><File id="c" href="c.iso"/></References><DiskSection><Disk diskId="a" capacity="${4 * MIB}" fileRef="d"/></DiskSection><VirtualSystem id="vm"><VirtualHardwareSection>${drives}</VirtualHardwareSection></VirtualSystem></Envelope>`;
+    const pack = (line) => make(`${line}; cp noise c.iso; tar cf out vm.ovf d.vmdk c.iso`, { "vm.ovf": ovf });
+    assert.equal(await refusalOf(pack("image vmdk d.vmdk"), "null:"), undefined);
+    const empty = pack("qemu-img create -qf vmdk d.vmdk 4M");
+    assert.equal(await refusalOf(empty, "null:"), "OVF_DISK_EMPTY");
+    assert.equal(await refusalOf(empty, "null:", { member: "d.vmdk" }), undefined);
+    assert.equal((await convertAllDisks(empty, "null:")).cdroms.length, 1);
+  });
+});
+
+describe("a file that another program uses", { skip }, () => {
+  async function whileLocked(file, kind, body) {
+    const script = `import fcntl, sys; f = open(sys.argv[1], "r+b"); fcntl.lockf(f, fcntl.${kind}); print(flush=True); input()`;
+    const holder = spawn("python3", ["-c", script, file], { stdio: ["pipe", "pipe", "ignore"] });
+    await once(holder.stdout, "data");
+    await body().finally(() => holder.stdin.end("\n"));
+  }
+
+  for (const [kind, ofSource, ofTarget] of [["LOCK_EX", "SOURCE_IN_USE", "TARGET_IN_USE"], ["LOCK_SH"]]) {
+    it(`under ${kind}: ${ofSource ?? "accepted"}`, async () => {
+      const file = make("cp disk.img out");
+      await whileLocked(file, kind, async () => {
+        assert.equal(await refusalOf(file, "null:"), ofSource);
+        assert.equal(await refusalOf(file, "null:", { forceShare: true }), undefined);
+        assert.equal(await refusalOf("blank:1Mi", file), ofTarget);
+        assert.equal(fs.statSync(file).size, ofTarget ? disk.length : MIB);
+      });
+    });
+  }
+
+  it("is refused if it is filled slowly, so that the conversion fits between two writes", async () => {
+    const file = make("cp disk.img out");
+    await using writer = await fs.promises.open(file, "r+");
+    await writer.write("first", 3 * MIB);
+    const checking = Promise.withResolvers();
+    const onProgress = ({ phase }) => phase === "Complete" && checking.resolve();
+    const converting = refusalOf(file, beside(file, "disk"), { onProgress });
+    await Promise.race([checking.promise.then(() => sleep(200)), converting]);
+    await writer.write("second", 3 * MIB + 512);
+    assert.equal(await converting, "SOURCE_IN_USE");
+  });
+});
+
+describe("accept", { skip }, () => {
+  it("lifts only its own codes, and the refusal lists all that are needed", async () => {
+    const file = make(
+      String.raw`head -c 2M disk.img > d; qemu-img convert -O qcow2 d out; printf '\2' | dd of=out bs=1 seek=79 conv=notrunc`,
+    );
+    const refused = await runDecant(["convert", "--accept=QCOW2_CORRUPT", file, "null:"]);
+    assert.equal(refused.status, 3);
+    const [, codes] = /pass --accept ([\w,]+)\./.exec(refused.stderr);
+    const { status, stdout } = await runDecant(["convert", "--json", "--accept", codes, file, "null:"]);
+    assert.deepEqual([status, JSON.parse(stdout).warnings.map(({ code }) => code)], [0, ["QCOW2_CORRUPT", CUT]]);
+  });
+
+  it("takes no unknown code", () =>
+    assert.rejects(convert("blank:1Mi", "null:", { accept: "RAW_SHORT" }), { code: "USAGE", message: /RAW_SHORT/ }));
+
+  it("lets a worker unpack a tar without an end marker", async () => {
+    const place = workerPlace(path.dirname(make("true")));
+    await withServer({ bytes: buildTar([{ name: "a", content: noise(0, 512) }], false) }, async ({ origin }) => {
+      const env = {
+        DECANT_CONTROLLER: "1",
+        IMPORTER_SOURCE: "http",
+        IMPORTER_ENDPOINT: origin,
+        IMPORTER_CONTENTTYPE: "archive",
+      };
+      assert.match((await runWorker(place, { env })).message, /decant.dev\/accept=ARCHIVE_UNTERMINATED/);
+      assert.deepEqual(fs.readdirSync(place.data), []);
+      await runWorker(place, { env: { ...env, DECANT_ACCEPT: "ARCHIVE_UNTERMINATED" } });
+      assert.deepEqual(fs.readdirSync(place.data), ["a"]);
+    });
+  });
+});
+
+describe("strict mode", { skip }, () => {
+  for (const [offset, code] of [[undefined], [0, "VPC_SIZED_BY_GEOMETRY"], [4095, "VPC_SIZED_BY_GEOMETRY"]]) {
+    it(`meets a geometry that cuts off ${code ? `a byte at ${offset}` : "only zeros"}`, async () => {
+      const blocks = [Buffer.alloc(4096), Buffer.alloc(4096)];
+      if (offset !== undefined) blocks[offset === 0 ? 0 : 1][offset || 512] = 1;
+      const sizes = { currentSize: 8192, geometry: [1, 1, 1], blockSize: 4096 };
+      const vhd = buildDynamicVhd({ ...sizes, creator: "vpc ", table: [0, 1], blocks });
+      const file = make("true", { out: vhd, "out.gz": gzipSync(vhd) });
+      for (const name of [file, `${file}.gz`]) assert.equal(await refusalOf(name, "null:", { strict: true }), code);
+    });
+  }
+
+  it("accepts a wrong ovf:size only under a manifest", async () => {
+    const ova = Buffer.from(buildOva({ disks: [{ name: "d.img", content: disk, capacity: disk.length }] }));
+    const resize = `tar xf vm.ova; sed -i 's/ovf:href="d.img"[^>]*>/ovf:href="d.img" ovf:size="1"\\/>/' *.ovf`;
+    const pack = (line) => make(`${resize}; ${line}`, { "vm.ova": ova });
+    assert.equal(await refusalOf(pack("tar cf out *.ovf d.img"), "null:", { strict: true }), "OVA_SIZE_DIFFERS");
+    const listed = pack("sha256sum --tag d.img > vm.mf; tar cf out *.ovf vm.mf d.img");
+    assert.equal(await refusalOf(listed, "null:", { strict: true }), undefined);
+  });
+});
+
+describe("a new file", { skip }, () => {
+  for (const [line, mode] of [
+    ["chmod 600 out", 0o600],
+    ["chmod 440 out", 0o640],
+    ["chmod 444 out", 0o644],
+    ["chmod 600 base", 0o600],
+  ]) {
+    it(`has mode ${mode.toString(8)} after ${line}`, async (t) => {
+      const umask = process.umask(0o022);
+      t.after(() => process.umask(umask));
+      const file = make(`image qcow2 base; qemu-img create -qf qcow2 -F qcow2 -b base out; ${line}`);
+      await convert(file, beside(file, "disk"), { follow: true });
+      assert.equal(fs.statSync(beside(file, "disk")).mode & 0o777, mode);
+    });
+  }
+
+  it("of a private OVA is private", async () => {
+    const ova = buildOva({ disks: [{ name: "d.img", content: disk, capacity: disk.length }] });
+    const file = make("chmod 600 out", { out: ova });
+    const { disks } = await convertAllDisks(file, beside(file, "vm"));
+    assert.equal(fs.statSync(disks[0].target).mode & 0o077, 0);
+  });
+});
+
+describe("a worker that no controller runs", { skip }, () => {
+  it("leaves an existing disk alone", async () => {
+    const place = workerPlace(path.dirname(make("mkdir data; cp noise data/disk.img")));
+    const env = { OWNER_UID: "", IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "2Mi" };
+    const { status, message } = await runWorker(place, { env });
+    assert.equal(status, 1);
+    assert.match(message, /already holds a disk.*--standalone/);
+    assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(noise(0, MIB)));
+  });
+});

@@ -1,0 +1,132 @@
+/**
+ * What an import does about the data that a device already has: somebody's disk, or what a failed import has left.
+ */
+import assert from "node:assert/strict";
+import { execSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import path from "node:path";
+import { Readable } from "node:stream";
+import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { convert } from "../../importer/index.ts";
+import { partitionedDisk } from "../inputs/input-builder.ts";
+import { noise } from "../support/builders/noise.ts";
+import { DECANT_ENTRY, ROOT, runDecant } from "../support/process/run-decant.ts";
+import { withLoopDevice } from "../support/system/loop-device.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
+
+const MIB = 1 << 20;
+const skip = requireLoopDevices() || requireTools("mke2fs", "fdisk", "qemu-img");
+const OLD = Buffer.concat([Buffer.alloc(4096), noise(0, 16 * MIB - 4096)]);
+const LARGE = Buffer.alloc(10 * MIB, "refused image\n");
+const WRONG_SUM = `sha256:${"1".repeat(64)}`;
+
+function withOldBytes(body) {
+  return withLoopDevice({ size: OLD.length }, (device, backing) => {
+    fs.writeFileSync(device, OLD);
+    const image = path.join(path.dirname(backing), "image");
+    fs.writeFileSync(image, partitionedDisk(2 * MIB));
+    return body(device, image);
+  });
+}
+
+describe("a device", { skip }, () => {
+  for (const [what, line] of [
+    ["partition table", "echo 1M,4M | sfdisk -q --no-reread --no-tell-kernel $D"],
+    ["ext filesystem", "mke2fs -qF $D"],
+    ["qcow2 image", "qemu-img create -qf qcow2 $D 1M"],
+    ["Linux RAID", String.raw`printf '\374N+\251' | dd of=$D bs=4K seek=4094 status=none`],
+  ]) {
+    it(`that shows ${what} needs --force`, () =>
+      withOldBytes(async (device, image) => {
+        execSync(line, { env: { ...process.env, D: device }, stdio: "pipe" });
+        const before = fs.readFileSync(device);
+        await assert.rejects(convert(image, device), { code: "USAGE", message: new RegExp(what), remedy: /force/ });
+        const bench = ["bench", "--runs=2", "--warmup=0", "--peers=none", "--to", device, image];
+        assert.equal((await runDecant(bench)).status, 2);
+        assert.ok(fs.readFileSync(device).equals(before));
+        if (what === "partition table") assert.equal((await runDecant([...bench, "--force"])).status, 0);
+        await convert(image, device, { force: true });
+        assert.ok(
+          fs
+            .readFileSync(device)
+            .subarray(0, 2 * MIB)
+            .equals(fs.readFileSync(image)),
+        );
+      }));
+  }
+
+  for (const [what, line, options] of [
+    ["raw disk", "true", {}],
+    ["qcow2", "qemu-img convert -O qcow2 $I $I.new; mv $I.new $I", {}],
+    ["raw disk with a checksum", "true", { checksum: WRONG_SUM }],
+  ]) {
+    it(`is not touched for a local ${what} that is cut`, () =>
+      withOldBytes(async (device, image) => {
+        execSync(`truncate -s 1536K $I; ${line}`, { env: { ...process.env, I: image } });
+        await assert.rejects(convert(image, device, options), /RAW_SHORTER_THAN_LAYOUT/);
+        assert.ok(fs.readFileSync(device).equals(OLD));
+      }));
+  }
+
+  it("is a source whatever layout its guest has written", () =>
+    withOldBytes(async (device) => {
+      fs.writeFileSync(device, partitionedDisk(32 * MIB).subarray(0, MIB), { flag: "r+" });
+      assert.deepEqual((await convert(device, "null:", { strict: true })).warnings, []);
+    }));
+});
+
+describe("what a failed import has written beyond the next disk", { skip }, () => {
+  const refuse = (device, bytes = LARGE) =>
+    assert.rejects(convert(Readable.from([bytes]), device, { checksum: WRONG_SUM }), { code: "SOURCE_CHECKSUM" });
+
+  function assertClean(device, diskSize, writtenEnd) {
+    const bytes = fs.readFileSync(device);
+    assert.ok(bytes.subarray(diskSize, writtenEnd).equals(Buffer.alloc(writtenEnd - diskSize)), "is zeroed");
+    assert.ok(bytes.subarray(writtenEnd).equals(OLD.subarray(writtenEnd)), "other bytes stay");
+  }
+
+  for (const size of [2 * MIB, 4096]) {
+    it(`is zeroed after a disk of ${size} bytes, also if a smaller import failed in between`, () =>
+      withOldBytes(async (device) => {
+        await refuse(device);
+        await refuse(device, LARGE.subarray(0, 3 * MIB));
+        await convert(Readable.from([noise(1, size)]), device, { verify: true });
+        assertClean(device, size, LARGE.length);
+      }));
+  }
+
+  it("is zeroed after a kill", () =>
+    withOldBytes(async (device, image) => {
+      const args = [path.join(ROOT, DECANT_ENTRY), "convert", "-", device];
+      const child = spawn(process.execPath, args, { stdio: ["pipe", "ignore", "ignore"] });
+      child.stdin.on("error", () => undefined).write(LARGE);
+      const isAt = (offset) =>
+        fs
+          .readFileSync(device)
+          .subarray(offset, offset + 99)
+          .includes("refused");
+      while (!isAt(5 * MIB)) await sleep(50);
+      child.kill("SIGKILL");
+      await once(child, "close");
+      await convert(image, device);
+      const bytes = fs.readFileSync(device);
+      assert.equal(bytes.indexOf("refused image"), -1);
+      assert.ok(bytes.subarray(LARGE.length).equals(OLD.subarray(LARGE.length)));
+    }));
+
+  it("stays if the device has had another use since", () =>
+    withOldBytes(async (device, image) => {
+      await refuse(device);
+      fs.writeFileSync(device, partitionedDisk(16 * MIB).subarray(0, 512), { flag: "r+" });
+      const before = fs.readFileSync(device);
+      await convert(image, device, { force: true });
+      assert.ok(
+        fs
+          .readFileSync(device)
+          .subarray(2 * MIB)
+          .equals(before.subarray(2 * MIB)),
+      );
+    }));
+});
