@@ -52,7 +52,7 @@ export class Credentials {
     const { plugin, username, password = "", impersonation } = this.#user;
     if (fresh) [this.#usesPlugin, this.#login, this.#fromFile] = [true, undefined, undefined];
     const login = plugin !== undefined && this.#usesPlugin ? await this.#pluginLogin(plugin) : undefined;
-    const token = login?.token ?? oidcToken(this.#user) ?? this.#storedToken();
+    const token = login?.token ?? this.#storedToken() ?? oidcToken(this.#user);
     const authorization = token ? `Bearer ${token.trim()}` : username && basicHeader({ user: username, password });
     return {
       headers: { ...(authorization && { authorization }), ...(impersonation && impersonationHeaders(impersonation)) },
@@ -98,22 +98,32 @@ export function clientCertificateOf(user: User): ClientCertificate | undefined {
   return cert === undefined || key === undefined ? undefined : { cert, key };
 }
 
-/** @throws Refusal if the token is damaged, or has expired and the user has no other login */
+/**
+ * As in kubectl, a token or a password takes precedence over the provider.
+ * @throws Refusal if the provider has no usable token, and the user no other login
+ */
 function oidcToken(user: User): string | undefined {
-  const config = user.authProvider?.["config"];
-  const token = isMap(config) ? config["id-token"] : undefined;
-  if (typeof token !== "string" || token === "") return undefined;
+  if (user.authProvider === undefined || user.username !== undefined) return undefined;
+  const config = user.authProvider["config"];
+  const token = isMap(config) && typeof config["id-token"] === "string" ? config["id-token"] : "";
+  const fault = idTokenFault(token);
+  if (fault === undefined) return token;
+  if (hasStoredLogin(user)) return undefined;
+  throw new Refusal(`the kubeconfig's id-token ${fault}`);
+}
+
+function idTokenFault(token: string): string | undefined {
+  const advice = "run kubectl once, as in kubectl get pods, to renew it";
+  if (token === "") return `is missing; ${advice}`;
   const [, payload = "", ...signature] = token.split(".");
-  let claims = { exp: 0 } as { readonly exp?: number };
+  let claims: unknown;
   try {
-    if (signature.length === 1) claims = JSON.parse(Buffer.from(payload, "base64url").toString()) as typeof claims;
+    if (signature.length === 1) claims = JSON.parse(Buffer.from(payload, "base64url").toString());
   } catch {
     // The parser's message quotes the token.
-    throw new Refusal("the kubeconfig's id-token is not a JSON web token");
   }
-  if ((claims.exp ?? Infinity) * 1000 >= Date.now()) return token;
-  if (hasStoredLogin(user)) return undefined;
-  throw new Refusal("the kubeconfig's id-token has expired; run kubectl once, as in kubectl get pods, to renew it");
+  if (!isMap(claims)) return "is not a JSON web token";
+  return Number(claims["exp"] ?? Infinity) * 1000 >= Date.now() ? undefined : `has expired; ${advice}`;
 }
 
 function impersonationHeaders({ user, uid, groups, extra }: Impersonation): Identity["headers"] {

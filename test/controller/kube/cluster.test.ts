@@ -222,6 +222,32 @@ describe("connect", () => {
     );
   });
 
+  it("prefers a token or password to an OIDC provider, and tells a missing id-token from a malformed one", async () => {
+    const valid = `e30.${Buffer.from('{"exp":99999999999}').toString("base64url")}.x`;
+    for (const [config, other, expected] of [
+      [{ "id-token": valid }, { token: "t" }, /^Bearer t$/],
+      [{ "id-token": "e30.s3cret.x" }, { token: "t" }, /^Bearer t$/],
+      [{ "id-token": valid }, { username: "u", password: "p" }, /^Basic dTpw$/],
+      [{ "refresh-token": "r" }, {}, /id-token is missing; run kubectl once/],
+      [undefined, {}, /id-token is missing; run kubectl once/],
+      [{ "id-token": "s3cret" }, {}, /^the kubeconfig's id-token is not a JSON web token$/],
+      [{ "id-token": "e30.bnVsbA.x" }, {}, /^the kubeconfig's id-token is not a JSON web token$/],
+    ])
+      await withKubeconfig(
+        { "auth-provider": { name: "oidc", ...(config && { config }) }, ...other },
+        async (kubeconfig) => {
+          const access = (await connect({ kubeconfig, env: {} })).access();
+          assert.match(
+            await access.then(
+              ({ headers }) => headers.authorization,
+              ({ message }) => message,
+            ),
+            expected,
+          );
+        },
+      );
+  });
+
   it("reads the JavaScript client's own keys for a token file, unless there is a token", async () => {
     await withTemporaryFolder(async (folder) => {
       const tokenFile = path.join(folder, "token");
