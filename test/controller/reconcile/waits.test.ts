@@ -244,13 +244,12 @@ describe("a driver that clones only within a class", () => {
     return { source: { snapshot: { namespace: GOLDEN, name: "snapshot" } } };
   }
 
-  it("copies a snapshot if the profile says so, but only once its refusal has lasted", async () => {
+  it("copies a snapshot if the profile says so, as soon as the driver calls the restore invalid", async () => {
     const cluster = await strictCluster();
     await setStrategy(cluster, CLONING_CLASS, "copy");
     await start(cluster, await withSnapshot(cluster), CLONING_CLASS);
-    await cluster.runFor(30);
-    assert.match(messages(cluster), /another pool/);
-    assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.cloneType], "snapshot");
+    await cluster.runFor(15);
+    assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.cloneType], "copy");
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
   });
 
