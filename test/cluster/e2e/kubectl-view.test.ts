@@ -65,6 +65,8 @@ describe("kubectl", { skip }, () => {
       assert.match(text, /^\s+Warning\s+Error\s.*404/m);
       const row = await cluster.kubectl(["get", "dv", "gone", "-n", imports.namespace, "--no-headers"]);
       assert.match(row, /^gone\s+ImportInProgress\s+N\/A\s+[1-9]\d*\s/);
+      const { status } = await imports.untilStopped("gone", "Error", /404/);
+      assert.equal(status.reason, "SourceNotFound");
     });
   });
 

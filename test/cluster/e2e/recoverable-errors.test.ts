@@ -74,6 +74,7 @@ describe("an import with a recoverable error", { skip, concurrency: 4 }, () => {
           await imports.start("disk", { http: { url: urlOf("disk"), certConfigMap: "authority" } });
           const message = /configmap "authority" not found/;
           const { status } = await imports.untilStopped("disk", "ContainerCreating", message);
+          assert.equal(status.reason, "PodNotStarting");
           assert.equal(status?.phase, "ImportScheduled");
           assert.equal(status?.restartCount, undefined);
           await imports.untilEvent("disk", "Warning ContainerCreating: ", message);

@@ -31,6 +31,9 @@ const AWAITS_CLAIM = /unbound immediate PersistentVolumeClaims|persistentvolumec
 /** The scheduler's words, old and new, for the nodes that cannot reach a pod's bound volumes. */
 export const VOLUME_AFFINITY = /volume node affinity conflict|PersistentVolume's node affinity/;
 
+/** The kubelet's reasons for a container that is yet to start, whether or not something prevents that. */
+export const STARTING: readonly string[] = ["ContainerCreating", "PodInitializing"];
+
 const BACK_OFF = "CrashLoopBackOff";
 
 /** Matches the messages for a full volume, both from decant's worker and from a worker that CDI left running. */

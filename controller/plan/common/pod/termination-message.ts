@@ -54,10 +54,10 @@ export function isTruncated(text: string | undefined): boolean {
 
 /**
  * Extracts the `[CODE]` at the end of a worker's error text. A worker that exits with a failure, so as to be restarted,
- * writes plain text instead of JSON with a `code` field.
+ * writes plain text instead of JSON with a `code` field. In a status, the controller's advice may follow.
  */
 export function errorCodeIn(text: string): ErrorCode | undefined {
-  const code = /\[([A-Z_]+)]$/.exec(text)?.[1];
+  const code = [...text.matchAll(/\[([A-Z_]+)](?=$|\. )/g)].at(-1)?.[1];
   return isCode(code) ? code : undefined;
 }
 

@@ -12,6 +12,7 @@ import type { MapChange } from "../../common/action-list.ts";
 import { stateWithWarning } from "../../common/pod/pod-warning.ts";
 import {
   COMPLETE,
+  STARTING,
   runningState,
   markTooSmall,
   stopped,
@@ -37,8 +38,6 @@ import { removeEndedWorker, removeWorker } from "./worker-removal.ts";
 
 /** A pod that has not started within this time is reported in the PVC's annotations. */
 const SLOW_START_MS = 10_000;
-
-const STARTING = ["ContainerCreating", "PodInitializing"];
 
 const PREALLOCATED_TEXT = "Preallocation applied";
 

@@ -3,7 +3,16 @@
  */
 import assert from "node:assert/strict";
 
-const NO_CAUSE = [undefined, "", "Pending", "Bound", "Completed", "Pod is running", "TransferRunning"];
+const NO_CAUSE = [
+  undefined,
+  "",
+  "Pending",
+  "Bound",
+  "Completed",
+  "Pod is running",
+  "TransferRunning",
+  "ContainerCreating",
+];
 
 /** @param explanation a message that the DataVolume's user has to act on */
 export function assertShowsReason({ metadata, status }, explanation: string): void {

@@ -10,6 +10,9 @@ const worker = (reason: string, isRunning = false) => ({
 const RUNNING = worker("Pod is running", true);
 const DONE = { ...worker("Completed"), [ANNOTATIONS.podPhase]: "Succeeded" };
 const NOT_PROVISIONED = { [ANNOTATIONS.provisioningError]: "no such class" };
+const stopped = (reason: string, message: string) => ({ ...worker(reason), [ANNOTATIONS.runningMessage]: message });
+const finishedWith = (codes: string) =>
+  ownClaim({ status: { phase: "Bound" }, annotations: { ...DONE, [ANNOTATIONS.warnings]: codes } });
 const pending = (annotations = {}) => ownPopulatedClaim({ annotations });
 
 describe("status.reason", () => {
@@ -35,6 +38,8 @@ describe("status.reason", () => {
     ["a lost volume", ownClaim({ status: { phase: "Lost" }, annotations: RUNNING }), undefined, "ClaimLost"],
     ["a running import", pending(RUNNING), undefined, "Pod is running"],
     ["a finished import", ownClaim({ status: { phase: "Bound" }, annotations: DONE }), undefined, "Completed"],
+    ["a disk with a warning", finishedWith("RAW_SHORTER_THAN_LAYOUT"), undefined, "DiskHasWarnings"],
+    ["a disk with only a note", finishedWith("RAW_UNRECOGNISED"), undefined, "Completed"],
     ["a PVC that is merely pending", pending(), undefined, undefined],
   ] as const) {
     it(`is ${reason ?? "absent"} for ${what}`, () => {
@@ -42,4 +47,28 @@ describe("status.reason", () => {
       assert.equal(status.reason, reason);
     });
   }
+
+  for (const [ofCondition, message, reason] of [
+    ["Error", "404 Not Found [SOURCE_NOT_FOUND]", "SourceNotFound"],
+    ["Error", "unknown CA [SOURCE_TLS]", "SourceTls"],
+    ["Error", "no room [TARGET_TOO_SMALL]. Give a size", "TargetTooSmall"],
+    ["Error", "member [SOURCE_TLS]. is cut off [FORMAT_CORRUPT]", "FormatCorrupt"],
+    ["Error", "[NO_SUCH_CODE]", "Error"],
+    ["ImagePullFailed", "failed to pull image [SOURCE_DENIED]", "SourceDenied"],
+    ["ChecksumError", "checksum mismatch [SOURCE_CHECKSUM]", "ChecksumError"],
+    ["ContainerCreating", 'secret "login" not found', "PodNotStarting"],
+    ["PodInitializing", 'configmap "ca" not found', "PodNotStarting"],
+    ["ContainerCreating", "", "ContainerCreating"],
+  ] as const) {
+    it(`is ${reason} for ${ofCondition}: ${message}`, () => {
+      const { status } = statusPass({ target: pending(stopped(ofCondition, message)) });
+      const running = status.conditions.find(({ type }) => type === "Running");
+      assert.deepEqual([status.reason, running.reason], [reason, ofCondition]);
+    });
+  }
+
+  it("names the error of the pod that measures an image, before there is a PVC", () => {
+    const problem = { reason: "Error", message: "403 [SOURCE_DENIED]", condition: "Running" } as const;
+    assert.equal(statusPass({ target: undefined }, { problem }).status.reason, "SourceDenied");
+  });
 });
