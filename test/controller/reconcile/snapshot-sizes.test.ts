@@ -71,15 +71,17 @@ describe("a new clone of a snapshot with a recorded size", () => {
         const spec = { ...OWN, [field]: claimSpec(CSI_CLASS, sizePatch("100Mi")) };
         await cluster.api.create(ADMIN, cdiObject("DataVolume", TEAM, "vm", spec));
         assert.deepEqual(await outcome(cluster), ["ErrExceededQuota", undefined]);
+        assert.match(messages(cluster), /quota.* raised to 1024Mi to hold the source, VolumeSnapshot golden\/own/);
         cluster.api.claimQuotas.clear();
         assert.deepEqual([await outcome(cluster), sizes(cluster)], [DONE, [GIB, GIB]]);
       });
 
-  it("is raised by the overhead too if it copies a block volume to a filesystem", async () => {
-    const cluster = await withSnapshot(USED, { [sourceSize]: "1Gi", [sourceVolumeMode]: "Block" });
-    await startWithStorage(cluster, OWN, { volumeMode: "Filesystem", ...sizePatch("100Mi") });
-    assert.deepEqual([await outcome(cluster), requestedBytes(target(cluster).spec)], [DONE, Math.ceil(1.06 * GIB)]);
-  });
+  for (const size of ["100Mi", "973Mi"])
+    it(`is raised from ${size} by the overhead too if it copies a block volume to a filesystem`, async () => {
+      const cluster = await withSnapshot(USED, { [sourceSize]: "1Gi", [sourceVolumeMode]: "Block" });
+      await startWithStorage(cluster, OWN, { volumeMode: "Filesystem", ...sizePatch(size) });
+      assert.deepEqual([await outcome(cluster), requestedBytes(target(cluster).spec)], [DONE, Math.ceil(1.06 * GIB)]);
+    });
 
   it("keeps its request if it copies only the disk out of a filesystem", async () => {
     const cluster = await withSnapshot(USED, { [sourceSize]: "2Gi" });

@@ -39,6 +39,8 @@ import {
 export interface CloneTarget {
   readonly source: FoundSource;
   readonly rendered: RenderedClaim;
+  /** A sentence on why the PVC requests more than the DataVolume, if its source is the cause. */
+  readonly whyRaised: string | undefined;
   readonly annotations: StringMap;
   /** Labels that the DataVolume inherits: the disk's default instance type and preference. */
   readonly labels: StringMap;
@@ -75,7 +77,13 @@ export function prepareCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolum
     ...firmwareHint(source.object),
     ...(isPermissive ? { [ANNOTATIONS.permissiveClone]: "true" } : {}),
   };
-  return { source, rendered, annotations, labels: inheritedLabels(dataVolume, source, draft.observed.lookup) };
+  const [asked = 0, bytes = 0] = [unrounded, rendered].map((one) => ("spec" in one ? requestedBytes(one.spec) : 0));
+  const whyRaised =
+    bytes > asked
+      ? `The request was raised to ${Math.ceil(bytes / MIB)}Mi to hold the source, ${describeSource(source)}`
+      : undefined;
+  const labels = inheritedLabels(dataVolume, source, draft.observed.lookup);
+  return { source, rendered, whyRaised, annotations, labels };
 }
 
 export function takesSourceSize(dataVolume: DataVolume | undefined): boolean {
@@ -127,7 +135,7 @@ function raiseToSnapshot(
   facts: ClusterFacts,
 ): ClaimSpec {
   const [bytes, request] = [sourceSizeOf(source.object), requestedBytes(spec)];
-  if (bytes <= request || (dropsFilesystem && bytes > roundedUp(request))) return spec;
+  if (dropsFilesystem && bytes > roundedUp(request)) return spec;
   return raisedTo(spec, volumeModeOf(source) === "Block" ? withOverhead(facts, spec, bytes) : bytes);
 }
 

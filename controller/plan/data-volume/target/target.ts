@@ -76,7 +76,7 @@ export function planTarget(draft: DataVolumeDraft): void {
   }
   if ("refused" in rendered)
     return draft.problem("ErrClaimNotValid", `Cannot create the PVC: ${rendered.refused}`, { phase: "" });
-  if (reportRejection(draft)) return;
+  if (reportRejection(draft, clone?.whyRaised)) return;
   const { spec } = rendered;
   if (volumes.length > 0)
     return draft.create(targetClaim(dataVolume, spec, { by: "volume", volumes }, cluster), "target");
@@ -96,16 +96,15 @@ export function planTarget(draft: DataVolumeDraft): void {
 }
 
 /** @returns whether the API server has just rejected the PVC or its populator source */
-function reportRejection(draft: DataVolumeDraft): boolean {
+function reportRejection(draft: DataVolumeDraft, whyRaised: string | undefined): boolean {
   const { rejected, name, dataVolume } = draft.observed;
   if (rejected?.do !== "create") return false;
   const isClaim = rejected.kind === "PersistentVolumeClaim" && rejected.name === name;
   if (!isClaim && operationOfKind(rejected.kind) === undefined) return false;
   const reason = rejectionReason(rejected, "ErrClaimNotValid");
-  const isOurSize = isClaim && reason === "ErrClaimNotValid" && takesSourceSize(dataVolume);
-  const message = isOurSize
-    ? `${rejected.message}. ${SIZE_REMEDY} if its source's size is not allowed`
-    : rejected.message;
+  const isOurSize = reason === "ErrClaimNotValid" && takesSourceSize(dataVolume);
+  const hint = isOurSize ? `${SIZE_REMEDY} if its source's size is not allowed` : whyRaised;
+  const message = isClaim && hint !== undefined ? `${rejected.message}. ${hint}` : rejected.message;
   draft.problem(reason, message, { phase: "Pending" });
   return true;
 }
