@@ -82,6 +82,14 @@ describe("the controller among backups, KubeVirt and tenants", () => {
       ]);
   });
 
+  it("lets a quota count a tenant's small PVC, whatever its annotations say", async () => {
+    for (const className of [0, 1, 2])
+      await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "pvc", isPermitted: true }, [
+        ["import", 0, 0, 200],
+        ...[0, 1, 2].map((annotation) => ["cloneAnnotated", annotation, className, 200]),
+      ]);
+  });
+
   it("finishes clones by itself after passing errors of the driver, also with a cordoned node", async () => {
     const drivers = ["local", "selectsNode"];
     for (const node of [0, 1, 2])

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
-import { capacityOf } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
 import { SNAPSHOT_CLASS, STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
 import { LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
@@ -21,6 +21,8 @@ import {
 import { BASE, IMMEDIATE, messages, outcome, start, target, vm } from "../../support/cluster/simulation/one-disk.ts";
 import { endPod } from "../../support/cluster/simulation/other-programs.ts";
 import { exitedWith } from "../../support/cluster/worker-plan.ts";
+
+const GIB = 1024 ** 3;
 
 describe("a snapshot class with the policy Retain", () => {
   for (const [what, from, expected] of [
@@ -65,7 +67,7 @@ describe("a clone without a size, whose source grows", () => {
 
   async function assertFollowed(cluster) {
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
-    assert.equal(capacityOf(target(cluster)), 2 * 1024 ** 3);
+    assert.deepEqual([requestedBytes(target(cluster).spec), capacityOf(target(cluster))], [2 * GIB, 2 * GIB]);
   }
 
   for (const cloneStrategy of Object.keys(STRATEGY_CLASSES)) {
@@ -85,6 +87,21 @@ describe("a clone without a size, whose source grows", () => {
     await cluster.run(200, () => cluster.all("Pod").length > 0);
     await expandSource(cluster);
     await assertFollowed(cluster);
+  });
+
+  it("keeps its PVC while that holds a source which is being deleted", async () => {
+    const cluster = await cloning(STRATEGY_CLASSES.copy);
+    await cluster.run(200, () => cluster.all("Pod").length > 0);
+    const { uid } = target(cluster).metadata;
+    cluster.model.step = () => false;
+    for (const pod of cluster.all("Pod")) cluster.model.remove(pod);
+    await cluster.patch(cluster.find(PVC, GOLDEN, "base"), {
+      metadata: { deletionTimestamp: cluster.model.now.toISOString() },
+      spec: { resources: { requests: { storage: "2Gi" } } },
+    });
+    await cluster.settle(3);
+    assert.partialDeepStrictEqual(target(cluster).metadata, { uid });
+    assert.ok(!cluster.writes.includes(`delete ${PVC} vm`), cluster.writes.join("\n"));
   });
 
   it("says how to start again if it is filled in place and does not fit", async () => {

@@ -44,11 +44,12 @@ import {
 import { nodeOfVolume } from "../worker/worker-placement.ts";
 import { METRICS_PORT } from "../worker/worker-pod.ts";
 import { isWorkerOf, removeWorker } from "../worker/worker-removal.ts";
-import { provideCopyClaim } from "./copy-size.ts";
+import { replaceOutgrownTarget } from "./outgrown-target.ts";
 import { restoreError, provideRestoredSource } from "./restored-source.ts";
 import { checkNoWriter, checkNotDeleted, contentOf, volumeModeOf, type ClaimSource } from "./source.ts";
 import { preferring, topologyOfSource } from "./source-place.ts";
 import {
+  createTemporaryClaim,
   readerPlacement,
   replaceMisplacedPod,
   temporaryMetadata,
@@ -96,8 +97,9 @@ function prepareCopy(clone: Clone): Copy | CloneProgress {
   if (blocker !== undefined) return { phase: "Pending", blocker };
   if (claim === undefined && isTerminating(source.object)) return { phase, blocker: checkNotDeleted(source) };
   const isCopying = claim !== undefined && !hasTerminalError(claim) && pods.length > 0;
-  const providing = isCopying ? undefined : provideCopyClaim(clone, claim);
-  if (providing !== undefined || claim === undefined) return providing ?? { phase };
+  const replacing = isCopying ? undefined : replaceOutgrownTarget(clone);
+  if (replacing !== undefined) return replacing;
+  if (claim === undefined) return { phase, blocker: createTemporaryClaim(clone) };
   if (isTerminating(claim) || (hasTerminalError(claim) && !isRetryDue(draft.observed, claim))) return { phase };
   const isDue = draft.observed.worker === undefined && mayFill(claim, draft.observed);
   return { clone, source, claim, sender, start: isDue ? { placement: admitWorker(draft, claim) } : undefined };

@@ -30,7 +30,7 @@ export function planClone(draft: DataVolumeDraft): void {
   // could not be accepted.
   if (progress?.phase === "Pending") stopCopy(draft);
   planWorker(draft, progress?.startPod ?? (() => undefined));
-  if (target === undefined) return;
+  if (target === undefined || draft.observed.target === undefined) return;
   if (progress === undefined) {
     if (fillPath(target) === "populator" && !isFilledOtherwise(draft.observed)) warnOfEmptyVolume(draft, target);
     return;

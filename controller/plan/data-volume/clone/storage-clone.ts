@@ -13,7 +13,7 @@ import { ageMs, isOlder } from "../../../api/time.ts";
 import { createHelper, supervisePod } from "../../common/helper-objects.ts";
 import { isUnschedulable, stopped } from "../../common/pod/running-state.ts";
 import { taskPod, type TaskPod } from "../../common/pod/task-pod.ts";
-import { sourceRecord } from "../../common/snapshot-source.ts";
+import { sourceClaimOf, sourceRecord } from "../../common/snapshot-source.ts";
 import { snapshotNotReady, snapshotOf, snapshotReference } from "../../common/snapshots.ts";
 import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts";
 import { capabilitiesOf } from "../../storage-profile/capabilities.ts";
@@ -21,17 +21,25 @@ import { fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { isOnDeletedNode } from "../prime/deleted-node.ts";
-import { awaitsNodeExpansion, capacityOf, requestedBytes, volumeSizeOf, resizeFailure } from "../target/claim-size.ts";
+import {
+  awaitsNodeExpansion,
+  capacityOf,
+  countedBytes,
+  requestedBytes,
+  volumeSizeOf,
+  resizeFailure,
+} from "../target/claim-size.ts";
 import { discard } from "../stalled-objects.ts";
 import { recordState } from "../worker/record-state.ts";
 import { targetAttachment } from "../worker/transfer-pod.ts";
 import { pinnedNode, workerPlacement } from "../worker/worker-placement.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { restartWithoutSnapshot } from "./clean-up.ts";
+import { replaceOutgrownTarget } from "./outgrown-target.ts";
 import { copyRemedy, lastCopyWarning, originOf, provisioningError } from "./remedies.ts";
 import { hasWrongSize, restoreRequest } from "./restore-size.ts";
 import { checkNoWriter, checkNotDeleted, snapshotSource, type ClaimSource, type SnapshotSource } from "./source.ts";
-import { snapshotClassFor } from "./strategy.ts";
+import { fallBack, recordStrategy, snapshotClassFor } from "./strategy.ts";
 import {
   createTemporaryClaim,
   temporaryMetadata,
@@ -42,6 +50,9 @@ import {
 
 /** A snapshot that is not ready within this time is reported to the user. */
 const SLOW_SNAPSHOT_MS = 30_000;
+
+/** The largest factor between a volume and its request that is taken for a driver's rounding. */
+const MAX_ROUNDING = 2;
 
 const PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity";
 
@@ -80,11 +91,36 @@ function readySnapshot({ lookup, target }: ObservedDataVolume, { namespace }: Cl
 
 export function startStorageClone(clone: Clone, strategy: StorageStrategy): CloneProgress {
   const { draft, source } = clone;
+  const replacing = replaceOutgrownTarget(clone);
+  if (replacing !== undefined) return replacing;
   if (source.kind === "snapshot") return restoreSnapshot(clone, source.object);
   const blocker = checkNotDeleted(source) ?? checkNoWriter(source, draft.observed);
   if (strategy === "snapshot") return { phase: "Snapshot", blocker: blocker ?? takeSnapshot(clone, source) };
-  const from = { reference: { kind: source.object.kind, name: source.name }, bytes: volumeSizeOf(source.object) };
-  return { phase: "CSIClone", blocker: blocker ?? createTemporaryClaim(clone, from) };
+  return { phase: "CSIClone", blocker: blocker ?? requestVolume(clone, source.object) };
+}
+
+/**
+ * Has the storage make the target's volume from a PVC or snapshot. A quota counts only the target's request, so if the
+ * storage needs a larger volume, pods copy the disk into one of the target's size instead, and find out whether it fits.
+ */
+function requestVolume(clone: Clone<CloneSource>, from: Claim | Snapshot): Blocker | undefined {
+  const { draft, target } = clone;
+  const [reference, bytes, original] =
+    from.kind === "VolumeSnapshot"
+      ? [snapshotReference(from), restoreRequest(from, target), sourceClaimOf(from, draft.observed.lookup)]
+      : [{ kind: from.kind, name: from.metadata.name }, volumeSizeOf(from), from];
+  if (isCounted(bytes, requestedBytes(target.spec), original)) return createTemporaryClaim(clone, { reference, bytes });
+  recordStrategy(draft, target, fallBack("SourceLargerThanRequest"));
+  return undefined;
+}
+
+/**
+ * Whether a request accounts for a volume of `bytes`. It also does if the driver has rounded up the original PVC, for
+ * which a quota counts no more. Some drivers round to 8Gi, but a far larger volume may be a static one.
+ */
+function isCounted(bytes: number, request: number, original: Claim | undefined): boolean {
+  const isRounded = original !== undefined && countedBytes(original) <= request && bytes <= MAX_ROUNDING * request;
+  return bytes <= request || isRounded;
 }
 
 function takeSnapshot(clone: Clone, source: ClaimSource): Blocker | undefined {
@@ -98,10 +134,8 @@ function takeSnapshot(clone: Clone, source: ClaimSource): Blocker | undefined {
 export function restoreSnapshot(clone: Clone<CloneSource>, snapshot: Snapshot): CloneProgress {
   const { draft, target } = clone;
   const { status } = snapshot;
-  if (status?.readyToUse === true && !isTerminating(snapshot)) {
-    const from = { reference: snapshotReference(snapshot), bytes: restoreRequest(snapshot, target) };
-    return { phase: "SnapshotClone", blocker: createTemporaryClaim(clone, from) };
-  }
+  if (status?.readyToUse === true && !isTerminating(snapshot))
+    return { phase: "SnapshotClone", blocker: requestVolume(clone, snapshot) };
   const isRoutine = status?.error === undefined && ageMs(snapshot, draft.observed.now) < SLOW_SNAPSHOT_MS;
   if (isRoutine) draft.requeue(SLOW_SNAPSHOT_MS);
   const remedy = lastCopyWarning(snapshot, draft.observed) ?? copyRemedy(target);

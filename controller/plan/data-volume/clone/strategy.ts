@@ -35,6 +35,7 @@ const FALLBACKS = {
   NoVolumeExpansion: "No volume expansion is possible",
   NoProvisionerMatch: "The storageclass provisioner does not match the snapshot's driver",
   SourceNotReachable: "The driver refused the clone on a node that cannot reach the source's volume",
+  SourceLargerThanRequest: "The storage would make a larger volume than the PVC requests",
 } as const;
 
 export function chooseStrategy(source: FoundSource, target: Claim, facts: ClusterFacts): StrategyChoice {
@@ -126,7 +127,7 @@ function driverOf({ volume, object }: ClaimSource, facts: ClusterFacts): string 
     : volume.spec.csi?.driver;
 }
 
-function fallBack(reason: keyof typeof FALLBACKS): StrategyChoice {
+export function fallBack(reason: keyof typeof FALLBACKS): StrategyChoice {
   return { strategy: "copy", fallback: { reason, message: FALLBACKS[reason] } };
 }
 
@@ -150,7 +151,11 @@ export function pinStrategy(draft: DataVolumeDraft, target: Claim, source: Found
   return strategy;
 }
 
-function recordStrategy(draft: DataVolumeDraft, target: Claim, { strategy, fallback }: StrategyChoice): CloneStrategy {
+export function recordStrategy(
+  draft: DataVolumeDraft,
+  target: Claim,
+  { strategy, fallback }: StrategyChoice,
+): CloneStrategy {
   const { dataVolume } = draft.observed;
   const choice = { [ANNOTATIONS.cloneType]: strategy, [ANNOTATIONS.cloneFallbackReason]: fallback?.message };
   // Annotate the DataVolume before the target. If only the target's patch succeeded, the strategy would count as

@@ -77,15 +77,15 @@ function crossesNamespaces({ target, source }: Clone<CloneSource>): boolean {
 
 /**
  * Creates the clone's prime.
- * @param from `bytes` is its size, or 0 for the target's size; `reference` is its data source, if the storage fills it
+ * @param from its data source and size, if the storage fills it. Otherwise it has the target's size.
  */
 export function createTemporaryClaim(
   clone: Clone<CloneSource>,
-  from: { readonly reference?: DataReference; readonly bytes: number },
+  from?: { readonly reference: DataReference; readonly bytes: number },
 ): Blocker | undefined {
   const { draft, target, names, selectedNode } = clone;
   const { accessModes, storageClassName, volumeMode, volumeAttributesClassName } = target.spec;
-  const resources = from.bytes ? { requests: { storage: String(from.bytes) } } : target.spec.resources;
+  const resources = from?.bytes ? { requests: { storage: String(from.bytes) } } : target.spec.resources;
   const metadata = temporaryClaimMetadata(clone, names.claim);
   const copied = [ANNOTATIONS.contentType, ANNOTATIONS.preallocationRequested, ANNOTATIONS.podRetain];
   const annotations = {
@@ -105,7 +105,7 @@ export function createTemporaryClaim(
       storageClassName,
       volumeMode,
       volumeAttributesClassName,
-      dataSourceRef: from.reference,
+      dataSourceRef: from?.reference,
     }),
   };
   const blocker = createHelper(draft, claim, draft.observed);

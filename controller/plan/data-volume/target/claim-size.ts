@@ -31,6 +31,11 @@ export function volumeSizeOf(claim: Claim): number {
   return Math.max(requestedBytes(claim.spec), capacityOf(claim), quantityInBytes(allocated ?? "0") ?? 0);
 }
 
+/** What a storage quota counts for the PVC, in bytes. */
+export function countedBytes({ spec, status }: Claim): number {
+  return Math.max(requestedBytes(spec), quantityInBytes(status?.allocatedResources?.["storage"] ?? "0") ?? 0);
+}
+
 /** The volume has grown, and a node has yet to finish the expansion. */
 export function awaitsNodeExpansion({ status }: Claim): boolean {
   return status?.conditions?.some(({ type }) => type === "FileSystemResizePending") === true;

@@ -96,6 +96,26 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
     await cluster.api.create(TENANT, applyPatch(dataVolume, { spec: { pvc: sizePatch("512Mi") } }));
     invariants.tickets.set(name, "");
   },
+  /** A PVC without a DataVolume asks for half of its source, with an annotation that skips the first check of sizes. */
+  async cloneAnnotated({ cluster, invariants, name }, a, b) {
+    const original = pick(
+      disks(cluster, TEAM).filter((one) => invariants.isFinished(one)),
+      a,
+    );
+    if (original === undefined) return;
+    const source = { kind: PVC, name: original.metadata.name };
+    await cluster.api.create(TENANT, cdiObject("VolumeCloneSource", TEAM, name, { source }));
+    const { permissiveClone, cloneType } = ANNOTATIONS;
+    const skipping = pick(
+      [{ [permissiveClone]: "true" }, { [cloneType]: "snapshot" }, { [cloneType]: "csi-clone" }],
+      a,
+    );
+    const spec = claimSpec(pick(Object.values(STRATEGY_CLASSES), b), {
+      ...cloneReference(name),
+      ...sizePatch("512Mi"),
+    });
+    await cluster.api.create(TENANT, claimIn(TEAM, name, spec, { annotations: { ...FORGED, ...skipping } }));
+  },
   async cloneFutureDataSource(world, a, b) {
     await request(world, fromDataSource("future", pick([GOLDEN, TEAM], a)), pick(CLASSES, b));
   },

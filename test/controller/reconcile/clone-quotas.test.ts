@@ -1,0 +1,63 @@
+/**
+ * A quota counts only a PVC's request, so a clone gets no larger volume, whatever its annotations say.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { capacityOf } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
+import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
+import {
+  GOLDEN,
+  PVC,
+  cdiObject,
+  claimIn,
+  claimSpec,
+  cloneReference,
+  sizePatch,
+} from "../../support/cluster/simulation/objects.ts";
+import { clusterWith, takeSnapshot } from "../../support/cluster/simulation/two-nodes.ts";
+
+const MIB = 1024 ** 2;
+const { cloneType, permissiveClone } = ANNOTATIONS;
+const DISK = { kind: PVC, name: "disk" };
+
+/** @returns the strategy and the capacity in MiB of a PVC without a DataVolume. The source has 1024 MiB. */
+async function cloned(cluster, source, strategy, size, annotations = {}) {
+  await cluster.api.create(ADMIN, cdiObject("VolumeCloneSource", GOLDEN, "from", { source }));
+  const spec = claimSpec(STRATEGY_CLASSES[strategy], { ...cloneReference("from"), ...sizePatch(size) });
+  await cluster.api.create(ADMIN, claimIn(GOLDEN, "plain", spec, { annotations }));
+  await cluster.settle(20);
+  const claim = cluster.find(PVC, GOLDEN, "plain");
+  return [claim.metadata.annotations[cloneType], capacityOf(claim) / MIB];
+}
+
+describe("a PVC that requests less than its source", () => {
+  for (const [source, strategy] of [
+    [DISK, "snapshot"],
+    [DISK, "csi-clone"],
+    [{ kind: "VolumeSnapshot", name: "own" }, "snapshot"],
+  ])
+    for (const annotations of [{ [permissiveClone]: "true" }, { [cloneType]: strategy }])
+      it(`is copied at its own size: ${source.kind}, ${strategy}, ${JSON.stringify(annotations)}`, async () => {
+        const cluster = await clusterWith({});
+        await takeSnapshot(cluster);
+        assert.deepEqual(await cloned(cluster, source, strategy, "1023Mi", annotations), ["copy", 1023]);
+      });
+});
+
+describe("a source whose volume is larger than its request", () => {
+  for (const strategy of ["snapshot", "csi-clone"])
+    for (const [title, size, status, expected] of [
+      ["is cloned by the storage if the driver has rounded it up", "600Mi", {}, [strategy, 1024]],
+      ["is copied if it is far larger", "500Mi", {}, ["copy", 500]],
+      ["is copied if a quota counts its expansion", "600Mi", { allocatedResources: { storage: "1Gi" } }, ["copy", 600]],
+    ])
+      it(`${title}, with the strategy ${strategy}`, async () => {
+        const cluster = await clusterWith({});
+        const { metadata } = cluster.find(PVC, GOLDEN, "disk");
+        const patch = { spec: sizePatch(size), status };
+        cluster.model.do({ do: "patch", object: { kind: PVC, ...metadata }, uid: metadata.uid, patch });
+        assert.deepEqual(await cloned(cluster, DISK, strategy, size), expected);
+      });
+});
