@@ -99,6 +99,14 @@ describe("the controller among backups, KubeVirt and tenants", () => {
       ]);
   });
 
+  it("leaves KubeVirt's restore to a driver that restores only on the source's node", async () => {
+    const drivers = ["restoresLocally", "selectsNode"];
+    await simulate(
+      { importsToKeep: 1, garbageCollect: "Outdated", format: "pvc", isPermitted: true, drivers },
+      ["upload", "replaceDataVolume", "kubevirtRestore"].map((name) => [name, 0, 0, 200]),
+    );
+  });
+
   it("does not advise deleting a restored disk whose size is edited while it waits for its VM", async () => {
     await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "pvc", isPermitted: true }, [
       ["import", 0, 4, 200],
