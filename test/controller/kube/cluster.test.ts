@@ -232,7 +232,7 @@ describe("connect", () => {
       [undefined, {}, /id-token is missing; run kubectl once/],
       [{ "id-token": "s3cret" }, {}, /^the kubeconfig's id-token is not a JSON web token$/],
       [{ "id-token": "e30.bnVsbA.x" }, {}, /^the kubeconfig's id-token is not a JSON web token$/],
-    ])
+    ] as const)
       await withKubeconfig(
         { "auth-provider": { name: "oidc", ...(config && { config }) }, ...other },
         async (kubeconfig) => {

@@ -14,9 +14,11 @@ import {
   claimIn,
   claimSpec,
   cloneReference,
+  fromClaim,
   sizePatch,
 } from "../../support/cluster/simulation/objects.ts";
-import { clusterWith, takeSnapshot } from "../../support/cluster/simulation/two-nodes.ts";
+import { outcome } from "../../support/cluster/simulation/one-disk.ts";
+import { DONE, clusterWith, deleteDisk, strategyOf, takeSnapshot } from "../../support/cluster/simulation/two-nodes.ts";
 
 const MIB = 1024 ** 2;
 const { cloneType, permissiveClone } = ANNOTATIONS;
@@ -37,7 +39,7 @@ describe("a PVC that requests less than its source", () => {
     [DISK, "snapshot"],
     [DISK, "csi-clone"],
     [{ kind: "VolumeSnapshot", name: "own" }, "snapshot"],
-  ])
+  ] as const)
     for (const annotations of [{ [permissiveClone]: "true" }, { [cloneType]: strategy }])
       it(`is copied at its own size: ${source.kind}, ${strategy}, ${JSON.stringify(annotations)}`, async () => {
         const cluster = await clusterWith({});
@@ -52,7 +54,7 @@ describe("a source whose volume is larger than its request", () => {
       ["is cloned by the storage if the driver has rounded it up", "600Mi", {}, [strategy, 1024]],
       ["is copied if it is far larger", "500Mi", {}, ["copy", 500]],
       ["is copied if a quota counts its expansion", "600Mi", { allocatedResources: { storage: "1Gi" } }, ["copy", 600]],
-    ])
+    ] as const)
       it(`${title}, with the strategy ${strategy}`, async () => {
         const cluster = await clusterWith({});
         const { metadata } = cluster.find(PVC, GOLDEN, "disk");
@@ -60,4 +62,20 @@ describe("a source whose volume is larger than its request", () => {
         cluster.model.do({ do: "patch", object: { kind: PVC, ...metadata }, uid: metadata.uid, patch });
         assert.deepEqual(await cloned(cluster, DISK, strategy, size), expected);
       });
+});
+
+it("a rounded source that is deleted after its snapshot was taken is copied from that snapshot", async () => {
+  const cluster = await clusterWith({});
+  const { metadata } = cluster.find(PVC, GOLDEN, "disk");
+  const patch = { spec: sizePatch("600Mi") };
+  cluster.model.do({ do: "patch", object: { kind: PVC, ...metadata }, uid: metadata.uid, patch });
+  const spec = { ...fromClaim("disk"), pvc: claimSpec(STRATEGY_CLASSES.snapshot, sizePatch("600Mi")) };
+  await cluster.api.create(ADMIN, cdiObject("DataVolume", GOLDEN, "vm", spec));
+  const restore = () => cluster.all(PVC).find((one) => one.metadata.name.startsWith("tmp-"));
+  cluster.model.isDriverFailing = true;
+  await cluster.run(200, restore);
+  await deleteDisk(cluster);
+  cluster.model.remove(restore());
+  cluster.model.isDriverFailing = false;
+  assert.deepEqual([await outcome(cluster), strategyOf(cluster)], [DONE, "copy"]);
 });

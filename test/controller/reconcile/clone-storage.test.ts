@@ -12,6 +12,8 @@ import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
 import {
   GOLDEN,
   PVC,
+  TEAM,
+  TENANT,
   cdiObject,
   claimSpec,
   fromClaim,
@@ -68,6 +70,8 @@ describe("a clone without a size, whose source grows", () => {
   async function assertFollowed(cluster) {
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
     assert.deepEqual([requestedBytes(target(cluster).spec), capacityOf(target(cluster))], [2 * GIB, 2 * GIB]);
+    const writes = cluster.writes.filter((one) => one.split(" ").slice(1, 3).join(" ") === `${PVC} vm`);
+    assert.match(writes[writes.findLastIndex((one) => one.startsWith("delete")) + 1], /^create/);
   }
 
   for (const cloneStrategy of Object.keys(STRATEGY_CLASSES)) {
@@ -86,6 +90,25 @@ describe("a clone without a size, whose source grows", () => {
     const cluster = await cloning(STRATEGY_CLASSES.copy);
     await cluster.run(200, () => cluster.all("Pod").length > 0);
     await expandSource(cluster);
+    await assertFollowed(cluster);
+  });
+
+  it("gets the new size after the copy has lost its pods", async () => {
+    const cluster = await cloning(STRATEGY_CLASSES.copy);
+    await cluster.run(200, () => cluster.all("Pod").length > 0);
+    await cluster.patch(cluster.find(PVC, GOLDEN, "base"), { spec: { resources: { requests: { storage: "2Gi" } } } });
+    for (const pod of cluster.all("Pod")) cluster.model.remove(pod);
+    await assertFollowed(cluster);
+  });
+
+  it("gets the new size in another namespace, if its requester still has the permission", async () => {
+    const cluster = await goldenCluster();
+    cluster.api.permissions.add(`${TENANT} ${GOLDEN}`);
+    const spec = { ...fromClaim("base"), storage: claimSpec(WAITING_CSI_CLASS, { resources: {} }) };
+    await cluster.api.create(TENANT, cdiObject("DataVolume", TEAM, "vm", spec));
+    await cluster.settle();
+    await expandSource(cluster);
+    await cluster.api.create(TENANT, userPod(TEAM, "consumer", "vm"));
     await assertFollowed(cluster);
   });
 
