@@ -150,10 +150,11 @@ describe("docs/reference/errors.md", () => {
   });
 
   it("lists every warning and note code under its severity", () => {
-    const [, text] = read("docs/reference/errors.md").split("\n## Warnings\n");
+    const [, refusals, text] = read("docs/reference/errors.md").split(/\n## (?:Refusals|Warnings)\n/);
     const codesIn = (part) => [...part.matchAll(/^\| `(\w+)`/gm)].map((found) => found[1]);
     const [aboutDisk, others, notes] = text.split(/\n### About the options.*\n|\n## Notes\n/).map(codesIn);
     const listed = {
+      refusal: codesIn(refusals).filter((code) => code !== "convert"),
       "disk-warning": aboutDisk,
       warning: others,
       "disk-note": notes.filter((code) => text.includes(`| the note \`${code}\``)),
@@ -161,7 +162,13 @@ describe("docs/reference/errors.md", () => {
     };
     // An item of these codes may override its row.
     const overrides = {
-      "disk-warning": ["TARGET_NOTE"],
+      "disk-warning": [
+        "TARGET_NOTE",
+        "OVERLAY_PARENT_MOVED",
+        "SOURCE_END_UNCONFIRMED",
+        "SOURCE_IN_USE",
+        "SOURCE_MAY_BE_PIECE",
+      ],
       warning: ["ARCHIVE_NOTE", "SOURCE_RESTARTED"],
       note: ["RAW_SHORTER_THAN_LAYOUT", "SECTOR_SIZE_DIFFERS", "TARGET_NOTE"],
     };

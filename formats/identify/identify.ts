@@ -78,10 +78,22 @@ export function identifyFile(head: Uint8Array, tail: Uint8Array, size: number): 
   return { name: `a corrupt or truncated ${wrapper} file`, remedy: "Download it again.", mayHoldDisk: true };
 }
 
+/** Whether the file is recognisably something else than a disk, so that its length need not be a disk's. */
+export function isOtherFile(head: Uint8Array): boolean {
+  const type = identifyStart(head);
+  return type === undefined ? isText(head) : !isMangled(type);
+}
+
+/** A disk that was changed on its way. */
+function isMangled(type: FileType): boolean {
+  return type === SHIFTED_IMAGE || type === SAVED_AS_UTF16;
+}
+
 /** @throws FormatError unless `type` is undefined */
 export function refuseFileType(type: FileType | undefined, subject = "the source"): void {
   if (type === undefined) return;
-  const remedy = [type.remedy, orUnderCdi(advise` To copy it unchanged, set ${PARSER_OPTION.format} to raw.`, "")];
+  const copy = orUnderCdi(advise` To copy it unchanged, set ${PARSER_OPTION.format} to raw.`, "");
+  const remedy = type === WEB_PAGE || isMangled(type) ? type.remedy : [type.remedy, copy];
   throw type.mayHoldDisk
     ? new FormatError("FORMAT_UNSUPPORTED", `${subject} is ${type.name}, which decant cannot read`, { remedy })
     : new FormatError("FORMAT_UNRECOGNISED", `${subject} is ${type.name}, not a disk image`, {

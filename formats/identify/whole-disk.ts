@@ -6,7 +6,9 @@ import { alignUp, SECTOR } from "../helpers/bytes.ts";
 import { readPartitionTable } from "../partitions/partition-table.ts";
 import type { Volume } from "../partitions/volumes.ts";
 import { footerAtEnd } from "../vpc/footer.ts";
-import { diskLayout, type DiskLayout } from "./disk-layout.ts";
+import { detectWrapper } from "../wrappers.ts";
+import { diskLayout, isCertainlyDisk, type DiskLayout } from "./disk-layout.ts";
+import { isOtherFile } from "./identify.ts";
 import { knownVolume } from "./known-volume.ts";
 import { requiredSize, volumeSize } from "./required-size.ts";
 
@@ -44,7 +46,10 @@ export async function shiftWarnings(
   hasOnlyCrLf: () => Promise<boolean> | boolean,
 ): Promise<Warning[]> {
   const { head, size } = disk;
-  if (!isLastInPlace(head, await disk.volumes(), size) || (await hasOnlyCrLf())) return partialSectorWarnings(size);
+  // Such a file gets here only if the user has asked for an unchanged copy.
+  const isCopy = !isCertainlyDisk(head) && (isOtherFile(head) || detectWrapper(head) !== undefined);
+  if (!isCopy && (!isLastInPlace(head, await disk.volumes(), size) || (await hasOnlyCrLf())))
+    return partialSectorWarnings(size);
   return [{ code: "RAW_PADDED", message: `the image's ${size} bytes were padded with zeros to a whole sector` }];
 }
 

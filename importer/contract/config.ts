@@ -180,6 +180,10 @@ export function allowsNodeIdentity(env: Environment): boolean {
   return env["DECANT_ALLOW_NODE_IDENTITY" satisfies SettingName] === "1";
 }
 
+export function acceptedIn(env: Environment): string | undefined {
+  return env["DECANT_ACCEPT" satisfies SettingName];
+}
+
 /** The TLS profile as JSON, for `tlsProfileOptions`. Works even if the rest of the environment is malformed. */
 export function tlsProfileOf(env: Environment): string | undefined {
   return env["DECANT_TLS_PROFILE" satisfies SettingName];

@@ -44,10 +44,10 @@ export function webPageWarnings(head: Uint8Array, size: number): Warning[] {
   return isShortHtmlPage(head, size) ? [{ code: "RAW_IS_WEB_PAGE", message }] : [];
 }
 
-/** A cut, and a web page, explain the length. So each fault has one code, which is all that a user has to accept. */
+/** A cut explains the length. So each fault has one code, which is all that a user has to accept. */
 async function warningsOf(disk: DiskFacts, isTranslated: () => Promise<boolean> | boolean): Promise<Warning[]> {
   const cut = await cutWarnings(disk);
-  const isExplained = cut.some(({ severity }) => severity !== "note") || isShortHtmlPage(disk.head, disk.size);
+  const isExplained = cut.some(({ severity }) => severity !== "note");
   return disk.size % SECTOR === 0 || isExplained ? cut : [...cut, ...(await shiftWarnings(disk, isTranslated))];
 }
 

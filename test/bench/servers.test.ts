@@ -11,7 +11,7 @@ import { isListening } from "../support/servers/server-process.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
-const CONTENT = Buffer.from("\0the bytes of an image ".repeat(1000));
+const CONTENT = Buffer.from("\0the bytes of an image ".repeat(1024));
 
 /** With an image in the folder `images`. */
 async function withImage(use: (images: string, registry: string) => Promise<void>): Promise<void> {

@@ -89,8 +89,8 @@ describe("decant convert", () => {
   it("prints only warnings with -q, and takes -f vhd for vpc", async () => {
     const vhd = await inFolder("vpc/fixed.vhd", (image) => ["-q", "-f", "vhd", image, "null:"]);
     assert.deepEqual([vhd.status, vhd.stdout, vhd.stderr], [0, "", ""]);
-    const dirty = await inFolder("qcow2/dirty.qcow2", (image) => ["-q", image, "null:"]);
-    assert.match(dirty.stderr, /^decant: warning: .*\[QCOW2_DIRTY\]\n$/);
+    const warned = await inFolder("vpc/fixed.vhd", (image) => ["-q", "--size=1G", image, "null:"]);
+    assert.match(warned.stderr, /^decant: warning: .*\[SIZE_IS_DECIMAL\]\n$/);
   });
 
   const toDisk =
@@ -135,7 +135,7 @@ describe("decant convert", () => {
       [6, /SOURCE_CHECKSUM/, (image, folder) => ["--checksum", wrong, image, path.join(folder, "disk.raw")]],
     ];
     for (const [status, code, args] of rows) {
-      const result = await inFolder("qcow2/dirty.qcow2", args);
+      const result = await inFolder("parallels/expanding.hds", args);
       assert.deepEqual([result.status, result.stdout, result.files], [status, "", ["image"]], result.stderr);
       assert.match(result.stderr, code);
     }

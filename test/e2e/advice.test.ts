@@ -257,7 +257,7 @@ describe("the manual's check", { skip }, () => {
     ],
     [
       "a worker's local file",
-      `${found(/`(decant convert FILE null:)`/)} 2>&1 | (! grep warning)`,
+      `${found(/`(decant convert FILE null:)`/)} 2>&1 | (! grep -E 'warning|^decant:')`,
       "image vmdk FILE",
       "head -c 512k disk.img > FILE",
     ],

@@ -132,7 +132,7 @@ describe("network options", () => {
   });
 
   it("--limit-rate 10M makes 3 MB take at least 0.2 s", async () => {
-    await withServer({ bytes: gzipSync(baseDisk(3_000_000), { level: 0 }) }, async ({ origin }) => {
+    await withServer({ bytes: gzipSync(baseDisk(3_072_000), { level: 0 }) }, async ({ origin }) => {
       const args = ["--json", "--limit-rate", "10M", `${origin}/disk`, "null:"];
       const { status, stdout } = await runCommand(convert, args);
       assert.equal(status, 0);

@@ -337,7 +337,7 @@ describe("decant convert oci-archive:", { skip: skip || skopeo }, () => {
       run("insert", "--rootless", "--image", "layout:gone", "--whiteout", "/disk");
       execFileSync("tar", ["cf", "../image.tar", "."], { cwd: path.join(folder, "layout") });
       const archive = path.join(folder, "image.tar");
-      await assertConverts(`oci-archive:${archive}:v1`);
+      await assertFails(`oci-archive:${archive}:v1`, 3, /chose "disk\/disk.raw".*IMAGE_DISK_IGNORED/);
       await assertFails(`oci-archive:${archive}:gone`, 3, /Failed to find VM disk image file/);
     });
   });

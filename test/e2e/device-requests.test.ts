@@ -19,10 +19,12 @@ import { writeInline } from "../support/system/inline-writes.ts";
 const MIB = 1024 * 1024;
 const SIZE = 64 * MIB;
 const [ISLAND, ISLANDS] = [64 * 1024, 192];
+/** A page for each MiB records how far the device was written. */
+const RECORDS = (SIZE / MIB + 1) * 4096;
 /** The data, and the disk's first and last MiB, which are zeroed first. */
-const THIN = ISLANDS * ISLAND + 3 * MIB;
+const THIN = ISLANDS * ISLAND + 3 * MIB + RECORDS;
 /** Every byte, the first and last MiB again, and the first page twice more at the start and at the commit. */
-const ONCE = SIZE + 2 * MIB + 4 * 4096;
+const ONCE = SIZE + 2 * MIB + 4 * 4096 + RECORDS;
 
 describe(
   "an image with many holes",

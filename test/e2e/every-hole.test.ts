@@ -57,7 +57,11 @@ function drawImport(roll, folder) {
   });
   if (roll(2) === 0) fs.writeFileSync(image, gzipSync(fs.readFileSync(image), { level: 1 }));
   const size = disk.length + roll(2) * 512 * roll(4096);
-  return { image, disk, options: { format, overlays, size, direct: roll(3) > 0, threads: 1 } };
+  return {
+    image,
+    disk,
+    options: { format, accept: "SOURCE_ENDS_IN_SECTOR", overlays, size, direct: roll(3) > 0, threads: 1 },
+  };
 }
 
 async function runCase(seed, folder) {
@@ -105,7 +109,7 @@ it("replaces all old data under the disk, wherever the writer thread takes over"
 it("zeroes the rest of a raw stream's last sector", { skip }, () =>
   withMirror({ size: 4 * MIB, fill: "random" }, async (device, leg) => {
     const disk = Buffer.alloc(2 * MIB + 1, 0x81);
-    await convert(Readable.from([disk]), device, { format: "raw", threads: 1 });
+    await convert(Readable.from([disk]), device, { format: "raw", accept: "SOURCE_ENDS_IN_SECTOR", threads: 1 });
     assertSame(leg.subarray(0, 2 * MIB + 512), Buffer.concat([disk], 2 * MIB + 512));
   }),
 );

@@ -180,7 +180,13 @@ describe("a body without a length over TLS", { skip: requireTools("openssl") }, 
   const disk = diskOf(MIB);
   for (const [what, body, end, options, codes] of [
     ["is whole if close_notify ends it", disk, "end", {}, []],
-    ["may be cut without close_notify", disk, "destroy", {}, ["SOURCE_END_UNCONFIRMED"]],
+    [
+      "may be cut without close_notify",
+      disk,
+      "destroy",
+      { accept: "SOURCE_END_UNCONFIRMED" },
+      ["SOURCE_END_UNCONFIRMED"],
+    ],
     ["is whole if its wrapper says so", gzipSync(disk), "destroy", {}, []],
     ["is whole if its checksum matches", disk, "destroy", { checksum: hash("sha256", disk) }, []],
   ] as const) {

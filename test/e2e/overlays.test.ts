@@ -128,7 +128,13 @@ async function checkCase({ baseSize, isBaseRaw, layers, target, options, forms }
         const [source, ...overlays] = save(folder, images).map((name, at) =>
           forms[at].place === "local" ? name : urls[at],
         );
-        const result = await convert(source, disk, { ...options, overlays, digest: true });
+        // Some files are read through a server, although a copy lies where their overlay expects it.
+        const result = await convert(source, disk, {
+          ...options,
+          overlays,
+          digest: true,
+          accept: "OVERLAY_PARENT_MOVED",
+        });
         assert.ok(fs.readFileSync(disk).subarray(0, expected.length).equals(expected), "the disk differs");
         assert.deepEqual([result.virtualSize, result.size], [chain.disk.length, expected.length]);
         assert.equal(result.digest, sha256(expected));

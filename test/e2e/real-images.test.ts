@@ -34,15 +34,15 @@ function unpack([program, ...args]: readonly [string, ...string[]], file: string
 }
 
 /** Converts from the file and from standard input. Both must give the disk that qemu-img reads. */
-async function assertSameDisk(image: string, format: string, folder: string): Promise<RunResult> {
+async function assertSameDisk(image: string, format: string, folder: string, ...args): Promise<RunResult> {
   const disk = path.join(folder, "disk.raw");
-  const run = await runDecant(["convert", "--json", image, disk]);
+  const run = await runDecant(["convert", "--json", ...args, image, disk]);
   assert.equal(run.status, 0, run.stderr);
   assertEqualDisks(format, image, disk);
   const stdinDisk = path.join(folder, "passed.raw");
   const stdin = fs.openSync(image, "r");
   try {
-    const fromStdin = await startDecant(["convert", "--json", "-", stdinDisk], { stdin }).ended;
+    const fromStdin = await startDecant(["convert", "--json", ...args, "-", stdinDisk], { stdin }).ended;
     assert.equal(fromStdin.status, 0, fromStdin.stderr);
   } finally {
     fs.closeSync(stdin);
@@ -63,18 +63,19 @@ function result(run: RunResult): { readonly format: string; readonly warnings: r
 }
 
 describe("images of other hypervisors", { skip: qemuSource.skip || requireTools("qemu-img", "bzip2") }, () => {
-  for (const [name, format, maker] of [
+  for (const [name, format, maker, ...args] of [
     ["virtualpc-dynamic.vhd", "vpc", "Virtual PC"],
     ["hyperv2012r2-dynamic.vhd", "vpc", "Hyper-V 2012 R2"],
     ["d2v-zerofilled.vhd", "vpc", "Disk2vhd"],
     ["iotest-dynamic-1G.vhdx", "vhdx", "Hyper-V"],
     ["test-disk2vhd.vhdx", "vhdx", "Disk2vhd"],
     ["iotest-version3.vmdk", "vmdk", "VMware, version 3"],
-    ["grub_mbr.raw", "raw", "GRUB"],
+    // Only the boot sector of a disk.
+    ["grub_mbr.raw", "raw", "GRUB", "--accept=RAW_SHORTER_THAN_LAYOUT"],
   ] as const) {
     it(`converts ${name} (${maker}) as qemu-img does`, async () => {
       await withFolder(async (folder) => {
-        const run = await assertSameDisk(unpackSample(name, folder), format, folder);
+        const run = await assertSameDisk(unpackSample(name, folder), format, folder, ...args);
         assert.equal(result(run).format, format);
       });
     });

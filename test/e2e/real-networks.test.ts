@@ -160,7 +160,7 @@ describe("object stores", () => {
 [profile ceph]\nservices = own\n[services own]\ns3 =\n  endpoint_url = http://b.test\n`;
     const resolve = async (env: Record<string, string>) => {
       const object = parseS3Object("s3://b/k", {
-        env: (await withProfileSettings({ AWS_CONFIG_FILE: saved("config", config), ...env })).env,
+        env: await withProfileSettings({ AWS_CONFIG_FILE: saved("config", config), ...env }),
       });
       return `${new URL(urlOf(object)).host} ${object.region}`;
     };

@@ -10,6 +10,7 @@ import { describe, it, mock } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert, type ConvertOptions } from "../../importer/index.ts";
+import { isBlank } from "../../importer/targets/device/partial-mark.ts";
 import { SavedProgress } from "../../importer/resume/saved-progress.ts";
 import { agedQcow2 } from "../support/builders/aged-qcow2.ts";
 import { dice } from "../support/builders/mutated-images.ts";
@@ -430,13 +431,7 @@ describe("--resume", () => {
         withFixture((fixture) =>
           withLoopDevice({ size: DISK.length }, async (device) => {
             await interrupt(fixture, device);
-            assert.ok(
-              fs
-                .readFileSync(device)
-                .subarray(64, MIB)
-                .every((byte) => byte === 0),
-              "nothing boots",
-            );
+            assert.ok(isBlank(fs.readFileSync(device).subarray(0, MIB)), "nothing boots");
             await use(device);
             assert.deepEqual(
               codesOf(await run(fixture, device)),

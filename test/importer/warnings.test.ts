@@ -20,10 +20,10 @@ describe("the collector", () => {
     kept.watch(() => late);
     dropped.add(item("VMDK_UNCLEAN"));
     warnings.add(item("NETRC_OPEN"), item("DISK_GROWN", { advice: { command: " -a", library: " b" } }));
-    late.push(item("QCOW2_DIRTY"), item("NETRC_OPEN"));
+    late.push(item("VHDX_LOG_REPLAYED"), item("NETRC_OPEN"));
     dropped.drop();
     assert.deepEqual(warnings.shown(), {
-      warnings: [item("NETRC_OPEN"), item("QCOW2_DIRTY")],
+      warnings: [item("NETRC_OPEN"), item("VHDX_LOG_REPLAYED")],
       notes: [{ code: "DISK_GROWN", message: "disk_grown b" }],
     });
   });
@@ -45,7 +45,7 @@ describe("the collector", () => {
 
   it("refuses in strict mode what the table or the item calls a warning about the disk", () => {
     const warnings = new Warnings();
-    warnings.add(item("TARGET_NOTE"), item("RAW_UNRECOGNISED"), item("QCOW2_DIRTY", { severity: "note" }));
+    warnings.add(item("TARGET_NOTE"), item("RAW_UNRECOGNISED"), item("VHDX_LOG_REPLAYED", { severity: "note" }));
     warnings.check({ strict: true });
     warnings.scope().add(item("TARGET_NOTE", { severity: "disk-warning" }));
     warnings.check({ strict: false });

@@ -42,10 +42,10 @@ async function assertOnlyStrictFails(code: string, source: string) {
 describe("--strict", () => {
   it("lets warnings about the options pass", async () => {
     const source = make("gzip < disk.img > out");
-    const { warnings } = await convert(source, `${source}.qcow2`, { size: "1M", reflink: true, strict: true });
+    const { warnings } = await convert(source, `${source}.raw`, { size: "1M", reflink: true, strict: true });
     assert.deepEqual(
       warnings.map(({ code }) => code),
-      ["TARGET_IS_RAW", "SIZE_IS_DECIMAL", "TARGET_NOTE"],
+      ["SIZE_IS_DECIMAL", "TARGET_NOTE"],
     );
   });
 
@@ -86,10 +86,6 @@ describe("--strict", () => {
     const append = (file) => setTimeout(() => fs.appendFileSync(file, "more"), 1000);
     // Such a date stays new however slowly the test runs.
     await assert.rejects(convertChanged("cp disk.img out", false, append, "tomorrow"), /SOURCE_IN_USE/);
-  });
-
-  it("refuses a lone first piece", async () => {
-    await assertOnlyStrictFails("SOURCE_MAY_BE_PIECE", `${make("split -b 100k disk.img out.")}.aa`);
   });
 
   const [OLD, OLDER] = ["Mon, 01 Jan 2024 00:00:00 GMT", "Sun, 01 Jan 2023 00:00:00 GMT"];

@@ -46,7 +46,7 @@ describe("decant convert arguments", { skip }, () => {
     const file = make("image qcow2 out");
     const args = ["-p", "-f", "qcow2", "-O", "raw"];
     const { disk, result } = await convertFile(`file://${file}`, path.dirname(file), { args, target: `${file}.qcow2` });
-    assert.deepEqual([disk?.equals(DISK), codes(result?.warnings)], [true, ["TARGET_IS_RAW"]]);
+    assert.deepEqual([disk?.equals(DISK), codes(result?.warnings)], [true, []]);
     assert.equal((await convertImage(DISK, { args: ["-O", "vmdk"] })).status, 2);
     const info = JSON.parse((await runDecant(["info", "--output=json", file])).stdout);
     assert.deepEqual([info.format, info["virtual-size"]], ["qcow2", DISK.length]);
@@ -102,7 +102,7 @@ describe("informational notes", { skip }, () => {
       () => made(`sed -i 's/capacity="[0-9]*"/capacity="7"/' vm.ovf; tar -czf out vm.ovf disk.vmdk`),
     ],
     ["OPENWRT_SIGNATURE_SKIPPED", () => signedGzip(DISK)],
-    ["RAW_PADDED", () => DISK.subarray(0, -1)],
+    ["RAW_PADDED", () => Buffer.from("#cloud-config\n"), "--format=raw"],
     ["DISK_GROWN", () => DISK, "--size=3Mi"],
   ] as const) {
     it(`${code} is reported and does not fail --strict`, async () => {

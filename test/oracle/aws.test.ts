@@ -136,16 +136,12 @@ describe("an AWS profile", { skip: requireTools("openssl") }, () => {
       assert.equal(observed(await run(CONVERT, KEYS)), "a.test ENV a-1"),
     ));
 
-  it("causes a warning if it is unknown, which a refusal keeps", () =>
+  it("is refused before any request if it is unknown, even with keys in variables", () =>
     withStore(...TWO_PROFILES, async (run) => {
-      const result = await run(CONVERT, { AWS_DEFAULT_PROFILE: "typo" });
-      assert.equal(observed(result), "a.test A a-1");
-      assert.match(result.stderr, /profile "typo".*PROFILE_NOT_FOUND/);
-      const env = { ...KEYS, AWS_ACCESS_KEY_ID: "WRONG", AWS_PROFILE: "typo", AWS_REGION: "eu-west-1" };
-      assert.match(
-        (await run(CONVERT, env)).stderr,
-        new RegExp(`warning: the AWS profile "typo".*\\n.*denied \\(403\\) at ${AMAZON}`),
-      );
+      for (const variable of ["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]) {
+        const result = await run(CONVERT, { ...KEYS, AWS_REGION: "eu-west-1", [variable]: "typo" });
+        assert.match(result.stderr, new RegExp(`profile "typo".* unset ${variable}\\. \\[USAGE]`));
+      }
     }));
 
   for (const [settings, region] of [

@@ -140,22 +140,23 @@ describe("decant convert of a qcow2", { skip }, () => {
     disk.fill(0x41, MIB, MIB + 64 * KIB);
     const { file } = await expectDisk(image, disk);
     assert.deepEqual(
-      file.result?.warnings.map((warning) => warning.code),
+      file.result?.notes.map((note) => note.code),
       ["QCOW2_DIRTY"],
     );
-    await expectRefusal(image, "FORMAT_INVALID", [/not closed properly/], { args: ["--strict"] });
+    await expectDisk(image, disk, { args: ["--strict"] });
   });
 
-  it("reads an image that is marked corrupt, and prints a warning", async () => {
+  it("reads an image that is marked corrupt only if that is accepted, and prints a warning", async () => {
     const image = withByte(imageOf(base, "qcow2"), 79, 0x02);
-    const { file } = await expectDisk(image, base);
+    await expectRefusal(image, "FORMAT_INVALID", [/marked corrupt/]);
+    const { file } = await expectDisk(image, base, { args: ["--accept=QCOW2_CORRUPT"] });
     assert.deepEqual(
       file.result?.warnings.map((warning) => warning.code),
       ["QCOW2_CORRUPT"],
     );
     await withTemporaryFolder(async (folder) => {
       fs.writeFileSync(path.join(folder, "image"), image);
-      const run = await runDecant(["convert", path.join(folder, "image"), "null:"]);
+      const run = await runDecant(["convert", "--accept=QCOW2_CORRUPT", path.join(folder, "image"), "null:"]);
       assert.equal(run.status, 0);
       assert.match(run.stderr, /warning: the image is marked corrupt/);
     });

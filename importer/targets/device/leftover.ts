@@ -43,7 +43,7 @@ export class Leftover {
   /** @returns whether the record is due */
   reach(end: number): boolean {
     this.#end = Math.max(this.#end, end);
-    if (this.end <= this.#recorded * (1 + MAX_LAG)) return false;
+    if (this.end < this.#recorded + Math.max(MIB, this.#recorded * MAX_LAG)) return false;
     this.#recorded = this.end;
     return true;
   }

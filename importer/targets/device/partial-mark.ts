@@ -40,12 +40,11 @@ export function isMarkedBy(head: Uint8Array, run: string): boolean {
   return mark?.run === run && isZero(head.subarray(markText(mark).length, SECTOR));
 }
 
-/** Whether a device's first MiB is all zeros, apart from a mark that says so, and its record (leftover.ts). */
+/** Whether a device's first MiB is all zeros, apart from a mark that says so, and the record of leftover.ts. */
 export function isBlank(head: Uint8Array): boolean {
   const mark = markOf(head);
-  if (mark === undefined) return isZero(head);
   const end = recordedEnd(head, RECORD_BEHIND_MARK) > 0 ? RECORD_BEHIND_MARK : head.length;
-  return !mark.isChanging && isZero(head.subarray(markText(mark).length, end));
+  return mark?.isChanging !== true && isZero(head.subarray(mark === undefined ? 0 : markText(mark).length, end));
 }
 
 /** Whether a device's first MiB holds nothing, or only what an unfinished import left. */
@@ -63,5 +62,5 @@ export function isUnused(head: Uint8Array): boolean {
 export function leftoverEnd(start: Uint8Array): number {
   const head = start.subarray(0, RECORD_AFTER_ABORT);
   if (!isUnused(head)) return 0;
-  return recordedEnd(start, markOf(head) === undefined ? RECORD_AFTER_ABORT : RECORD_BEHIND_MARK);
+  return recordedEnd(start, RECORD_BEHIND_MARK) || recordedEnd(start, RECORD_AFTER_ABORT);
 }

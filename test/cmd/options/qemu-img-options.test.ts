@@ -16,6 +16,7 @@ const MIB = 1024 * 1024;
 describe("qemu-img's options", () => {
   for (const [line, expected] of Object.entries({
     "-S 4k -t writeback -T none -W -m 16": {},
+    "-O raw": { outputFormat: "raw" },
     "-S 0": { preallocate: "full" },
     "-t none": { direct: true },
     "-o preallocation=falloc": { preallocate: "falloc" },
@@ -26,7 +27,7 @@ describe("qemu-img's options", () => {
       const { outputFormat, preallocate, direct } = fromQemuImg(command.opts(), "b");
       assert.deepEqual(
         { outputFormat, preallocate, direct },
-        { outputFormat: "raw", preallocate: "off", direct: false, ...expected },
+        { outputFormat: undefined, preallocate: "off", direct: false, ...expected },
       );
     });
   }

@@ -26,7 +26,7 @@ const ALL = Object.keys(SOURCES).join(" ");
 
 /** The sources for which an option gets no note, if they hold a bare image and the target is a file. */
 const TABLE = {
-  "signal env onProgress onNote format unwrap overlays size checksum checksumFile verify digest strict": ALL,
+  "signal env onProgress onNote format unwrap overlays size checksum checksumFile verify digest strict accept": ALL,
   "threads memoryLimit scratch force outputFormat compression compressionLevel direct flush preallocate limitWriteRate":
     ALL,
   // These have their own error, warning or note.

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  acceptedIn,
   allowsNodeIdentity,
   noScratchReasonOf,
   readConfig,
@@ -26,6 +27,7 @@ describe("settings", () => {
       },
     );
     readConfig(env);
+    acceptedIn(env);
     workerPaths(env);
     reportsTerminalErrors(env);
     allowsNodeIdentity(env);

@@ -227,14 +227,14 @@ describe("DataProcessor", () => {
   });
 
   it("reports a format warning, and fails on it in strict mode", async () => {
-    const dirty = sampleBytes("qcow2/dirty.qcow2");
-    const { report } = await runProcessor(dirty);
+    const layer = sampleBytes("parallels/expanding.hds");
+    const { report } = await runProcessor(layer);
     assert.deepEqual(
       report.warnings.map(({ code }) => code),
-      ["QCOW2_DIRTY"],
+      ["PARALLELS_ONE_LAYER"],
     );
-    await assert.rejects(runProcessor(dirty, { options: { strict: true } }), (error) => {
-      return error instanceof FormatError && /QCOW2_DIRTY/.test(error.message);
+    await assert.rejects(runProcessor(layer, { options: { strict: true } }), (error) => {
+      return error instanceof FormatError && /PARALLELS_ONE_LAYER/.test(error.message);
     });
   });
 

@@ -60,10 +60,13 @@ describe("lockImage", { skip }, () => {
 
   it("distinguishes a whole-file lock from QEMU's byte locks", async () => {
     await withImage((image) => {
-      const kernel: Kernel = { ...(loadKernel() ?? assert.fail()), lockOnByte: () => ({ first: 0, last: Infinity }) };
+      const kernel: Kernel = {
+        ...(loadKernel() ?? assert.fail()),
+        lockOnByte: () => ({ first: 0, last: Infinity, isExclusive: true }),
+      };
       assert.equal(
         withDescriptor(image, (fd) => lockHolder(fd, "read", kernel)),
-        "other",
+        "writer",
       );
     });
   });
@@ -108,9 +111,11 @@ describe("a source that QEMU has open for writing", { skip }, () => {
     });
   });
 
-  it("gives a warning if its writer takes no lock", async () => {
+  it("is refused if its writer takes no lock, and read with a warning under -U", async () => {
     await withImage(async (image) => {
-      const { warnings } = await convert(image, "null:", { onProgress: () => fs.appendFileSync(image, "more") });
+      const onProgress = () => fs.appendFileSync(image, "more");
+      await assert.rejects(convert(image, "null:", { onProgress }), /forceShare.*SOURCE_IN_USE/);
+      const { warnings } = await convert(image, "null:", { onProgress, forceShare: true });
       assert.deepEqual(
         warnings.map(({ code }) => code),
         ["SOURCE_IN_USE"],

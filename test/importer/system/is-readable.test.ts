@@ -11,7 +11,7 @@ it("default files that the permission model hides count as missing", () => {
     const { tryStoredLogins } = await import("${ROOT}/importer/sources/oci/stored-login.ts");
     const env = { HOME: "/hidden", XDG_CONFIG_HOME: "${ROOT}", DOCKER_CONFIG: "${ROOT}" };
     const logins = await tryStoredLogins({ registry: "registry.test", repository: "a" }, env);
-    console.log(logins, (await withProfileSettings(env)).warnings);`;
+    console.log(logins, (await withProfileSettings(env)).AWS_ENDPOINT_URL);`;
   // The network guard is in the temporary directory.
   const args = [
     "--permission",
@@ -21,5 +21,5 @@ it("default files that the permission model hides count as missing", () => {
     "--eval",
     program,
   ];
-  assert.equal(execFileSync(process.execPath, args, { env: isolatedEnv(), encoding: "utf8" }), "undefined []\n");
+  assert.equal(execFileSync(process.execPath, args, { env: isolatedEnv(), encoding: "utf8" }), "undefined undefined\n");
 });

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { loadKernel } from "../../../importer/system/kernel.ts";
+import { isBlank } from "../../../importer/targets/device/partial-mark.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { assertSame } from "../../suites/target.ts";
 import { withLoopDevice, withTmpfs } from "../../support/system/loop-device.ts";
@@ -78,7 +79,7 @@ describe("direct writes", { skip: requireLoopDevices() }, () => {
         await target.writeAt(randomBytes(6 * MIB), 0);
         assert.throws(() => target.commit(), { code: /^TARGET_(IO|NO_SPACE)$/ });
         target.abort();
-        assertSame(fs.readFileSync(device).subarray(0, MIB), Buffer.alloc(MIB));
+        assert.ok(isBlank(fs.readFileSync(device).subarray(0, MIB)));
       });
     });
   });

@@ -87,12 +87,12 @@ describe("openMemberStream", () => {
   });
 
   it("selects the image beside a larger unidentified file, and warns about that file", async () => {
-    const archive = buildTar([image, { name: "kernel", content: Buffer.alloc(MIB, "\x01\x02\x03") }]);
+    const archive = buildTar([image, { name: "data", content: Buffer.alloc(MIB, "\x01\x02\x03") }]);
     const messages: string[] = [];
     const onChosen = ({ warnings }: ChosenMember) =>
       messages.push(...warnings.map(({ code, message }) => `${code} ${message}`));
     assert.ok((await readAll(await openMemberStream(tar, streamOf(archive), undefined, { onChosen }))).equals(disk));
-    assert.match(messages.join(), /^ARCHIVE_MEMBER_IGNORED .*"disk\.qcow2".*"kernel"$/);
+    assert.match(messages.join(), /^ARCHIVE_MEMBER_IGNORED .*"disk\.qcow2".*"data"$/);
   });
 
   it("rejects a duplicate member name, unless the first member is still buffered", async () => {

@@ -11,7 +11,11 @@ it("copies an image that is called raw, and notes what it looks like", { skip: r
     for (const kind of ["raw", "qcow2", "vmdk", "vpc -o subformat=fixed"]) {
       execSync(`qemu-img create -qf ${kind} image 1M`, { cwd });
       for (const source of [`${cwd}/image`, fs.createReadStream(`${cwd}/image`)]) {
-        const { format, notes } = await convert(source, "null:", { format: "raw", strict: true });
+        const { format, notes } = await convert(source, "null:", {
+          format: "raw",
+          strict: true,
+          accept: "SOURCE_ENDS_IN_SECTOR",
+        });
         const [, named = "raw"] =
           /looks like a (\w+) image.* omit the option format /.exec(JSON.stringify(notes)) ?? [];
         assert.deepEqual([format, named], ["raw", kind.split(" ")[0]]);

@@ -32,7 +32,10 @@ describe("a disk in a streamed tar", () => {
   for (const [what, { pack = (bytes) => bytes, manifest = "sha256", to, ...options }] of Object.entries({
     "a raw disk": {},
     "a raw disk with SHA-512 that is grown": { manifest: "sha512", size: 16 * MIB },
-    "a raw disk that ends inside a sector": { pack: (bytes) => bytes.subarray(0, -77) },
+    "a raw disk that ends inside a sector": {
+      pack: (bytes) => bytes.subarray(0, -77),
+      accept: "SOURCE_ENDS_IN_SECTOR",
+    },
     "a raw disk that becomes a compressed qcow2": { outputFormat: "qcow2", compression: "zstd" },
     "a raw disk that is not written": { to: "null:" },
     "a fixed VHD": { pack: (bytes) => Buffer.concat([bytes, buildFooter({ type: 2, currentSize: bytes.length })]) },
@@ -46,7 +49,10 @@ describe("a disk in a streamed tar", () => {
         const run = (content) => convert(piped([{ ...member, content }, ...rest]), to ?? `${folder}/disk`, options);
         await assert.rejects(run(pack(damaged)), { code: "FORMAT_CORRUPT", message: /match the OVA's manifest/ });
         assert.deepEqual(fs.readdirSync(folder), []);
-        assert.deepEqual((await run(member.content)).warnings, []);
+        assert.deepEqual(
+          (await run(member.content)).warnings.map(({ code }) => code),
+          [options.accept ?? []].flat(),
+        );
       }));
   }
 });

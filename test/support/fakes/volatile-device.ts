@@ -2,6 +2,7 @@
  * A block device with a volatile write cache, behind node:fs. It is divided into regions, of which the first is one
  * sector. A power loss leaves each region with any content that it has had since the last flush, which drops, tears and
  * reorders writes. A region's content is a string: the text of the first sector, or the byte that fills another region.
+ * A record of leftover.ts follows that byte as `@OFFSET TEXT`.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -62,17 +63,26 @@ export class VolatileDevice implements Disposable {
   *#parts(bytes: Buffer, offset: number) {
     for (const [index, [start, end]] of this.#regions.entries()) {
       const part = bytes.subarray(Math.max(0, start - offset), Math.max(0, end - offset));
-      if (part.length > 0) yield { index, part, isWhole: part.length === end - start };
+      if (part.length > 0) yield { index, part, isWhole: part.length === end - start, at: Math.max(start, offset) };
     }
   }
 
   #read(into: Buffer, offset: number): number {
-    for (const { index, part } of this.#parts(into, offset)) part.fill(this.content[index], "latin1");
+    for (const { index, part, at } of this.#parts(into, offset)) {
+      const [, filler = this.content[index], recordAt, text] = /^(.)@(\d+) (.*)/s.exec(this.content[index]) ?? [];
+      part.fill(filler, "latin1");
+      if (text !== undefined && recordAt - at < part.length) part.write(text.padEnd(4096, "\0"), recordAt - at);
+    }
     return into.length;
   }
 
   #write(bytes: Buffer, offset: number): number {
     for (const { index, part, isWhole } of this.#parts(bytes, offset)) {
+      const [record] = /^decant-wrote \d+\n/.exec(part.toString("latin1", 0, 32)) ?? [];
+      if (record !== undefined) {
+        this.versions[index].push(`${this.content[index][0]}@${offset} ${record}`);
+        continue;
+      }
       const isFilled = part.subarray(1).equals(part.subarray(0, -1));
       assert.ok(isWhole && (isFilled || index === 0), `the model cannot hold ${bytes.length} bytes at ${offset}`);
       this.versions[index].push(part.toString("latin1", 0, isFilled ? 1 : part.length));

@@ -83,7 +83,7 @@ describe("AWS credentials", () => {
     process.env["AWS_CONFIG_FILE"] = write("upper-config", `[profile Two]\n${keys}ENDPOINT_URL=http://127.0.0.1/A`);
     for (const AWS_PROFILE of ["One", "Two"])
       assert.partialDeepStrictEqual(await found({ AWS_PROFILE }), { accessKeyId: "Key", secretAccessKey: "Se=Cret" });
-    const { env } = await withProfileSettings({ ...process.env, AWS_PROFILE: "Two" });
+    const env = await withProfileSettings({ ...process.env, AWS_PROFILE: "Two" });
     assert.equal(env["AWS_ENDPOINT_URL"], "http://127.0.0.1/A");
   });
 

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { isUnused } from "../../../../importer/targets/device/partial-mark.ts";
+import { RECORD_BEHIND_MARK } from "../../../../importer/targets/device/leftover.ts";
 import { openTarget } from "../../../../importer/targets/open-target.ts";
 import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../../suites/target.ts";
 import { withExt4, withFolder, withLoopDevice } from "../../../support/system/loop-device.ts";
@@ -85,7 +86,7 @@ for (const sectorSize of [512, 4096] as const) {
           assert.equal(offset % sectorSize, 0, `${length} bytes at ${offset}`);
         }
         // The start and the commit each write the first sector, the rest of the first MiB, and that sector again.
-        const offsets = calls.map(([, offset]) => offset).filter((offset) => offset < MIB);
+        const offsets = calls.map(([, offset]) => offset).filter((offset) => offset < RECORD_BEHIND_MARK);
         assert.deepEqual(offsets, [0, sectorSize, 0, 0, sectorSize, 0]);
         assert.deepEqual(calls.at(-1), [sectorSize, 0]);
       });
@@ -97,7 +98,8 @@ for (const sectorSize of [512, 4096] as const) {
         const disk = await writeDisk(target, false);
         const before = readDevice(device);
         assert.match(before.toString("latin1", 0, 512), /^decant-partial [0-9a-f]{32}\0+$/);
-        assertEmpty(before.subarray(512, MIB));
+        assertEmpty(before.subarray(512, RECORD_BEHIND_MARK));
+        assert.match(before.toString("latin1", RECORD_BEHIND_MARK, MIB), /^decant-wrote \d+\n\0+$/);
         assertSame(before.subarray(MIB), disk.subarray(MIB));
         target.commit();
         assertSame(readDevice(device), disk);

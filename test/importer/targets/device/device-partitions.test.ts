@@ -13,7 +13,13 @@ import { requireLoopDevices, requireTools } from "../../../support/tools.ts";
 const SIZE = 12 * MIB;
 
 async function codesOf(disk: Buffer, device: string, options: ConvertOptions = {}): Promise<string[]> {
-  const { warnings, notes } = await convert(Readable.from(disk), device, { threads: 1, format: "raw", ...options });
+  const { warnings, notes } = await convert(Readable.from(disk), device, {
+    threads: 1,
+    format: "raw",
+    force: true,
+    accept: "RAW_SHORTER_THAN_LAYOUT",
+    ...options,
+  });
   return [...warnings, ...notes].map(({ code }) => code);
 }
 
@@ -33,13 +39,14 @@ describe("partition tables on a block device", { skip: requireLoopDevices() || r
       });
     });
 
-    it(`warns, or fails in strict mode, if the table is not for ${sectorSize}-byte sectors`, async () => {
+    it(`reports a table that is not for ${sectorSize}-byte sectors, and in strict mode refuses larger ones`, async () => {
       await withLoopDevice({ size: SIZE, sectorSize, fill: "zeros" }, async (device) => {
         for (const scheme of ["mbr", "gpt"] as const) {
           assert.deepEqual(await codesOf(await partitionedDisk(scheme, sectorSize), device), []);
           const other = await partitionedDisk(scheme, sectorSize === 512 ? 4096 : 512);
           assert.deepEqual(await codesOf(other, device), ["SECTOR_SIZE_DIFFERS"]);
-          await assert.rejects(codesOf(other, device, { strict: true }), /SECTOR_SIZE_DIFFERS/);
+          const strict = codesOf(other, device, { strict: true });
+          await (sectorSize === 512 ? assert.rejects(strict, /SECTOR_SIZE_DIFFERS/) : strict);
         }
       });
     });

@@ -10,12 +10,12 @@ import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 const DISK = Buffer.from(noise(0, 4096));
 
 /** Converts to a path that is relative to an empty directory, and checks the disk. */
-function warningsOf(target: string) {
+function warningsOf(target: string, options = {}) {
   return withTemporaryFolder(async (folder) => {
     const before = process.cwd();
     process.chdir(folder);
     try {
-      const { warnings } = await convert(Readable.from(DISK), target, { strict: true, threads: 1 });
+      const { warnings } = await convert(Readable.from(DISK), target, { strict: true, threads: 1, ...options });
       assert.deepEqual(fs.readFileSync(target), DISK);
       return warnings.map(({ code, message }) => `${code} ${message}`).join();
     } finally {
@@ -30,6 +30,9 @@ describe("a target that is named like storage", () => {
     ["nbd://127.0.0.1:1/name", /nbd-client/],
     ["nbd+unix:///name?socket=nbd.sock", /nbd-client/],
     ["local:100/vm-100-disk-0.raw", /pvesm path/],
+    ["local-lvm:vm-100-disk-0", /pvesm path.* start it with \.\/$/],
+    ["oci:layout", /container image/],
+    ["docker-archive:disk.img", /container image/],
     ["iscsi://user%hunter2@127.0.0.1/iqn/1", /a file or a block device/],
   ] as const) {
     it(`is refused with the way to its device, and without secrets: ${target}`, async () => {
@@ -40,11 +43,18 @@ describe("a target that is named like storage", () => {
     });
   }
 
-  it("becomes a file where it can, with a warning that strict mode accepts", async () => {
-    assert.match(await warningsOf("local-lvm:vm-100-disk-0"), /^TARGET_IS_LOCAL .*pvesm path.* start it with \.\/$/);
-  });
-
   it("gets no warning after ./, and neither does another name with a colon", async () => {
     for (const target of ["./local-lvm:vm-100-disk-0", "backup-12:30.raw"]) assert.equal(await warningsOf(target), "");
   });
+});
+
+describe("a target that is named like another format", () => {
+  for (const target of ["disk.qcow2", "DISK.VMDK", "disk.vhdx", "disk.raw.gz", "./vm.ova"]) {
+    it(`needs its format stated: ${target}`, async () => {
+      await assert.rejects(warningsOf(target), { code: "USAGE", remedy: /outputFormat: "raw"/ });
+      assert.equal(await warningsOf(target, { outputFormat: "raw" }), "");
+    });
+  }
+
+  it("may be a flat extent, which is raw", async () => assert.equal(await warningsOf("disk-flat.vmdk"), ""));
 });
