@@ -14,6 +14,7 @@ import { runOf, type Timings, type RowResult, type RunContext, type Workload } f
 import type { Place } from "./servers.ts";
 
 export const EXPORT = "curl the export; qemu-img -W -m 16";
+export const ARIA2 = "aria2c -x16; qemu-img -W -m 16";
 export const NBDCOPY = "nbdcopy";
 export const NBDKIT = "nbdkit curl + qemu-img -W -m 16";
 /** As people type it, and with its fastest options. */
@@ -25,6 +26,7 @@ const MORE_PEERS = {
   [EXPORT]: `curl -sSfg --url "$EXPORT" -o "$SCRATCH/image" && qemu-img convert -W -m 16 -f vmdk -O raw "$SCRATCH/image" "$TARGET"`,
   // nbdkit does not take the server's CA from the environment.
   [NBDKIT]: `nbdkit -r -U - curl url="$SOURCE" cainfo="$CURL_CA_BUNDLE" --run 'qemu-img convert -W -m 16 -f qcow2 -O raw "$uri" "$TARGET"'`,
+  [ARIA2]: `aria2c -q -x16 -s16 -k1M --file-allocation=none -d "$SCRATCH" -o image "$SOURCE" && qemu-img convert -W -m 16 -f qcow2 -O raw "$SCRATCH/image" "$TARGET"`,
   [NBDCOPY]: `nbdcopy "$SOURCE" "$TARGET"`,
   "qemu-img, no flush": `qemu-img convert -f qcow2 -O raw "$SOURCE" "$TARGET"`,
   "qemu-img -W -m 16, no flush": `qemu-img convert -W -m 16 -f qcow2 -O raw "$SOURCE" "$TARGET"`,

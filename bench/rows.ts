@@ -2,7 +2,7 @@
  * The rows of `npm run bench`.
  */
 import { GIB, MIB } from "../formats/helpers/bytes.ts";
-import { conversion, EXPORT, NBDCOPY, NBDKIT, UNFLUSHED } from "./conversion.ts";
+import { ARIA2, conversion, EXPORT, NBDCOPY, NBDKIT, UNFLUSHED } from "./conversion.ts";
 import { LONG } from "./corpus.ts";
 import type { Row, Workload } from "./row.ts";
 import { clone } from "./transfer/clone.ts";
@@ -80,6 +80,8 @@ export const SHORT_ROWS: readonly Row[] = [
     conversion("raw.gz", "http", [`curl | igzip | ${DD}`, `curl | rapidgzip | ${DD}`])),
   row("http-xz", "Small raw disk in xz over HTTP",
     conversion("small-6.raw.xz", "http", ["curl | xz"])),
+  row("http-throttled", "Compressed qcow2 over HTTP, 10 MiB/s per connection",
+    conversion("zlib.qcow2", "http 10 MiB/s", [ARIA2])),
   row("registry", "Container image from a registry",
     conversion("zlib.qcow2", "registry", [`skopeo + tar + ${QEMU}`])),
   row("vsphere", "Export from vSphere",

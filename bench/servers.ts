@@ -14,14 +14,17 @@ import { tlsDirectives, withNginx } from "../test/support/servers/nginx.ts";
 import { withTemporaryFolder } from "../test/support/system/temporary-folder.ts";
 import { EXPORT_DIRECTIVES, withExportedVm } from "./vsphere.ts";
 
-/** Where an image is read from. With `100 ms`, each response starts that late. */
-export type Place = "local" | "http" | "http 100 ms" | "https" | "registry" | "vsphere" | "nbd";
+/** Where an image is read from. With `100 ms`, each response starts that late. `10 MiB/s` is for each connection. */
+export type Place = "local" | "http" | "http 100 ms" | "http 10 MiB/s" | "https" | "registry" | "vsphere" | "nbd";
 
 /** An object store's time to the first byte. */
 const DELAY_MS = 100;
 
 /** No log, which would go to the measured disk, and no `tcp_nopush`, which holds up small ranges. */
 const DIRECTIVES = "sendfile on; keepalive_requests 1000000; access_log off;";
+
+/** Small chunks keep the rate even. */
+const THROTTLED = "limit_rate 10m; sendfile_max_chunk 64k;";
 
 export interface Servers {
   /** The URL of a file in the folder. @throws Error for a server that was not asked for */
@@ -49,22 +52,24 @@ export async function withServers<T>(
 ): Promise<T> {
   return await optional(places.has("http"), plainNginx(folder), (plain) =>
     optional(places.has("http 100 ms"), lateNginx(folder), (late) =>
-      optional(places.has("https") || places.has("vsphere"), secureNginx(folder), (secure) =>
-        optional(places.has("registry"), registryOver(registryFolder), (registry) => {
-          const origins = { http: plain, "http 100 ms": late, https: secure?.origin };
-          const vsphere: Start<string> = (useVm) => withExportedVm(folder, started(secure), useVm);
-          return optional(places.has("vsphere"), vsphere, (vm) =>
-            optional(places.has("nbd"), qemuNbd(path.join(folder, "plain.qcow2")), (nbd) =>
-              use({
-                nbd: () => started(nbd),
-                vm: () => started(vm),
-                urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
-                registry: () => started(registry),
-                caFile: secure?.caFile,
-              }),
-            ),
-          );
-        }),
+      optional(places.has("http 10 MiB/s"), plainNginx(folder, THROTTLED), (throttled) =>
+        optional(places.has("https") || places.has("vsphere"), secureNginx(folder), (secure) =>
+          optional(places.has("registry"), registryOver(registryFolder), (registry) => {
+            const origins = { http: plain, "http 100 ms": late, "http 10 MiB/s": throttled, https: secure?.origin };
+            const vsphere: Start<string> = (useVm) => withExportedVm(folder, started(secure), useVm);
+            return optional(places.has("vsphere"), vsphere, (vm) =>
+              optional(places.has("nbd"), qemuNbd(path.join(folder, "plain.qcow2")), (nbd) =>
+                use({
+                  nbd: () => started(nbd),
+                  vm: () => started(vm),
+                  urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
+                  registry: () => started(registry),
+                  caFile: secure?.caFile,
+                }),
+              ),
+            );
+          }),
+        ),
       ),
     ),
   );
