@@ -36,6 +36,7 @@ export const OPTION = {
   compress: option("-c", "compression"),
   compressionLevel: option("--compression-level", "compressionLevel"),
   configuration: shared("--configuration", "configuration"),
+  connections: shared("--connections", "connections"),
   digest: shared("--digest", "digest"),
   direct: option("--direct", "direct"),
   directSource: option("-T", "directSource"),

@@ -24,7 +24,7 @@ export interface ShellFlags {
 }
 
 /** Peers do the same work without these options. */
-const HARMLESS = ["format", "accept", "stallTimeout", "outageTimeout", "memoryLimit", "scratch"];
+const HARMLESS = ["format", "accept", "connections", "stallTimeout", "outageTimeout", "memoryLimit", "scratch"];
 
 /** Headers and client certificates are not among them, because curl would send those to the target of a redirect. */
 const KNOWN_TO_CURL = ["cacert", "insecure", "netrcFile", "limitRate"];

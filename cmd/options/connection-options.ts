@@ -6,6 +6,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { MAX_STALL_SECONDS } from "../../importer/api/check-options.ts";
 import type { CommonOptions } from "../../importer/api/types.ts";
+import { readCount } from "../../importer/contract/shared-options.ts";
 import { defaultHttpOptions } from "../../importer/http/http-options.ts";
 import { DEFAULT_OUTAGE_SECONDS } from "../../importer/http/timing/outage.ts";
 import { URL_KINDS, type UrlKind } from "../../importer/sources/registry.ts";
@@ -46,6 +47,10 @@ export function addConnectionOptions(command: Command): Command {
       "read any source, also a local one, at this many bytes per second, e.g. 10M",
     ).argParser(rate),
     new Option(
+      "--connections <n>",
+      "the most connections of a download; 1 turns parallel downloads off; default: 17",
+    ).argParser(count),
+    new Option(
       "--stall-timeout <seconds>",
       `reconnect after this long without data; default: ${defaultHttpOptions.stallMs / 1000}`,
     ).argParser(seconds),
@@ -81,6 +86,12 @@ function rate(text: string): number {
   const bytesPerSecond = quantityArgument(text.replace(/\/s$/, ""));
   if (bytesPerSecond < 1) throw new InvalidArgumentError("Expected at least 1 byte per second.");
   return bytesPerSecond;
+}
+
+function count(text: string): number {
+  const value = readCount(text);
+  if (value === undefined) throw new InvalidArgumentError("Expected a positive integer.");
+  return value;
 }
 
 function seconds(text: string): number {

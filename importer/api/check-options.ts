@@ -47,6 +47,7 @@ const COMMON_RULES: Rules<CommonOptions> = {
   headers: ["an object of strings or an array of [name, value] pairs", areHeaders],
   netrcFile: TEXT,
   limitRate: RATE,
+  connections: ["a positive integer", (value) => Number.isSafeInteger(value) && Number(value) > 0],
   outageTimeout: [`a number of seconds up to ${MAX_STALL_SECONDS}`, (value) => isBetween(value, 0, MAX_STALL_SECONDS)],
   stallTimeout: [
     `a positive number of seconds up to ${MAX_STALL_SECONDS}`,

@@ -30,6 +30,7 @@ export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOpt
     proxies: proxySettings(env),
     headers: Symbol.iterator in headers ? headers : Object.entries(headers),
     stallMs: stallTimeout === undefined ? defaultHttpOptions.stallMs : stallTimeout * 1000,
+    maxConnections: options.connections,
     outage: outagePolicy(options.outageTimeout),
     rateLimit: limitRate === undefined ? undefined : new RateLimit(limitRate),
   };

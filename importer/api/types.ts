@@ -72,6 +72,8 @@ export type CommonOptions = Optional<{
    * the blocks that are decoded in parallel (default: 1 GiB, or a quarter of the available memory if less).
    */
   memoryLimit: number;
+  /** The most connections that one download opens at once. 1 turns parallel downloads off. */
+  connections: number;
   /** Seconds without data before reconnecting. Default: 60. */
   stallTimeout: number;
   /** Seconds to keep retrying a server that goes away during the transfer. Default: 300. */

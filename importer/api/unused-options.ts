@@ -27,7 +27,7 @@ const RULES: readonly Rule[] = [
   [["cacert", "cert", "key", "insecure"], "an HTTPS server", SERVERS],
   [["headers"], "a web server, an object store or a registry", WEB],
   [["netrcFile"], "a plain http(s) or vi:// source", ["http", "vddk"]],
-  [["outageTimeout"], "an HTTP server", SERVERS],
+  [["outageTimeout", "connections"], "an HTTP server", SERVERS],
   [["stallTimeout"], "a server", [...SERVERS, "nbd"]],
   [["limitRate"], "a source with data", [...SERVERS, "nbd", ...LOCAL, "stream"]],
   [["follow", "followDir"], "the path of a local image", ["file"]],

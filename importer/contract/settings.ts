@@ -95,6 +95,10 @@ export const settings = {
     meaning: "seconds to keep retrying a server that becomes unavailable mid-transfer",
     default: "300",
   },
+  DECANT_CONNECTIONS: {
+    meaning: "the most connections of a download; 1 turns parallel downloads off",
+    default: "17",
+  },
   DECANT_TLS_PROFILE: {
     meaning: "a tlsSecurityProfile as JSON, for the worker's servers",
     default: "Intermediate",

@@ -23,6 +23,7 @@ export const SHARED_OPTIONS = [
   { option: "insecure", variable: "INSECURE_TLS", parse: readTruth },
   { option: "stallTimeout", variable: "DECANT_STALL_SECONDS", parse: (text) => readSeconds(text) || undefined },
   { option: "outageTimeout", variable: "DECANT_OUTAGE_SECONDS", parse: readSeconds },
+  { option: "connections", variable: "DECANT_CONNECTIONS", parse: readCount },
 ] as const satisfies readonly SharedOption[];
 
 export type SharedOptions = {
@@ -48,6 +49,10 @@ const FALSEHOODS = ["0", "f", "F", "FALSE", "false", "False"];
 
 export function readTruth(text: string): boolean | undefined {
   return TRUTHS.includes(text) || (FALSEHOODS.includes(text) ? false : undefined);
+}
+
+export function readCount(text: string): number | undefined {
+  return /^[1-9]\d{0,5}$/.test(text) ? Number(text) : undefined;
 }
 
 /** More than one day counts as malformed. */

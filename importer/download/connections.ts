@@ -82,6 +82,10 @@ export class Connections {
     this.#mainUsedMs = this.#nowMs;
   }
 
+  get maxExtras(): number {
+    return (this.#file.client.options.maxConnections ?? Infinity) - 1;
+  }
+
   /**
    * Calls `use` with a function that reads parts of `span` in ascending order. `use` must not wait for a later
    * `readRun` call, because that call may itself be waiting for this one to end.
@@ -114,7 +118,8 @@ export class Connections {
         if (await this.#onExtra(run, ({ reader }) => readFully(reader, into))) return this.#release(run);
       } else if (this.#extras.size > 0) await this.#changed.next();
       else if ((isOptional || this.keepsFirstGet) && this.#refusal !== undefined) throw this.#refusal.error;
-      else if (isOptional) throw new SourceError("SOURCE_UNAVAILABLE", "only one connection is allowed");
+      else if (isOptional || this.keepsFirstGet)
+        throw new SourceError("SOURCE_UNAVAILABLE", "only one connection is allowed");
       else return await this.#onMain(() => this.#readInstead(into, offset));
     }
   }
@@ -180,8 +185,7 @@ export class Connections {
 
   /** Opens an extra connection for `run`. @returns false if the connection limit does not allow it */
   #takesExtra(run: Run, offset: number): boolean {
-    const { maxConnections = Infinity } = this.#file.client.options;
-    if (this.#extras.size >= Math.min(this.#limit, maxConnections - 1)) return false;
+    if (this.#extras.size >= Math.min(this.#limit, this.maxExtras)) return false;
     run.extra = this.#open(offset, run.end);
     run.extra.reader.isOptional = true;
     this.#extras.add(run.extra.reader);

@@ -275,9 +275,9 @@ export class Download {
 
   /** One connection is enough for the start of a file or under a rate limit, and proxies cache a whole GET best. */
   get #isSingle(): boolean {
-    const { rateLimit, proxies } = this.file.client.options;
+    const { rateLimit, proxies, maxConnections } = this.file.client.options;
     const isProxied = proxyFor(this.file.location.current, proxies) !== undefined;
-    return !this.prefersRanges || this.isPartial || rateLimit !== undefined || isProxied;
+    return !this.prefersRanges || this.isPartial || rateLimit !== undefined || isProxied || maxConnections === 1;
   }
 
   /** The file without its ETag and date, for bytes that a checksum covers. */

@@ -10,7 +10,7 @@ import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { asError, Interrupted } from "../errors.ts";
 import { endOf, MAX_GAP, type PieceDownloader, type PieceSink, type Span } from "../io/pieces.ts";
-import { tuneConnections, type RateSample, type TunedDownload } from "./connection-tuner.ts";
+import { MAX_PARALLEL, tuneConnections, type RateSample, type TunedDownload } from "./connection-tuner.ts";
 import type { Connections } from "./connections.ts";
 import { ChangeSignal } from "../system/change-signal.ts";
 
@@ -32,9 +32,13 @@ const MIN_SEGMENT = 2 * MIB;
  */
 const PROBE_LENGTH = 4 * MIB;
 
+/** How long a trial may send headers but no data. An overloaded machine causes shorter silences. */
+const SILENCE = { steps: 8, stepMs: 250 };
+
 export class Downloader implements PieceDownloader, TunedDownload {
   readonly size: number;
   connections = 1;
+  readonly limit: number;
   readonly #server: Connections;
   readonly #tuned = new ChangeSignal();
   readonly #closing = new AbortController();
@@ -46,7 +50,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
 
   /** @param isSingle never download on several connections at once */
   constructor(server: Connections, size: number, isSingle = false) {
-    this.#isTuned = isSingle;
+    this.limit = Math.min(MAX_PARALLEL, server.maxExtras);
+    this.#isTuned = isSingle || this.limit <= 1;
     this.#server = server;
     this.size = size;
   }
@@ -102,18 +107,26 @@ export class Downloader implements PieceDownloader, TunedDownload {
     return this.#server.meter.during(this.#sleep(ms));
   }
 
-  async probe(ms: number): Promise<number> {
+  async probe(minLeft: number, use: Parameters<TunedDownload["probe"]>[1]): Promise<void> {
     const offset = this.size - PROBE_LENGTH;
-    if (!this.#mayProbe || offset - this.#position < PROBE_LENGTH) return 0;
-    let [rate, hasData] = [0, false];
+    if (!this.#mayProbe || offset - this.#position < PROBE_LENGTH + minLeft) return;
+    let hasData = false;
     const refusal = await this.#server.probe({ offset, length: PROBE_LENGTH }, async (body) => {
-      const reading = this.#discard(body, () => (hasData = true));
-      rate = (await this.#server.meter.during(Promise.race([reading, this.#sleep(ms)]))).bytesPerMs;
+      hasData = await this.#hasFirstByte(body);
+      if (!hasData) return;
+      let rate: number | undefined;
+      let isOver = false;
+      const ended = this.#discard(body).then(() => (isOver = true));
+      await use(async (ms) => {
+        // A fast trial ends early, and its rate then stands.
+        if (rate === undefined || !isOver)
+          rate = (await this.#server.meter.during(Promise.race([ended, this.#sleep(ms)]))).bytesPerMs;
+        return rate;
+      });
     });
     // Stop probing if the probe got no data. The likely cause is a caching proxy that does not have the file yet. It
     // sends nothing while it fetches the file up to the probed range, and would repeat that fetch for every probe.
     this.#mayProbe = refusal === undefined ? hasData : refusal.context.stalled !== true;
-    return rate;
   }
 
   close(): void {
@@ -162,12 +175,18 @@ export class Downloader implements PieceDownloader, TunedDownload {
     if (this.#closing.signal.aborted) throw new Interrupted();
   }
 
-  async #discard(body: ByteStream, onData: () => void): Promise<void> {
+  /** Waits in steps, so that a pause of this process uses up only one of them. */
+  async #hasFirstByte(body: ByteStream): Promise<boolean> {
+    const first = Promise.resolve(body.read(new Uint8Array(1)));
+    for (let step = 0; step < SILENCE.steps; step++)
+      if ((await Promise.race([first, this.#sleep(SILENCE.stepMs)])) !== undefined) return true;
+    return false;
+  }
+
+  async #discard(body: ByteStream): Promise<void> {
     const buffer = new Uint8Array(64 * 1024);
-    for (let count = await body.read(buffer); count > 0; count = await body.read(buffer)) {
+    for (let count = await body.read(buffer); count > 0; count = await body.read(buffer))
       this.#server.meter.bytes += count;
-      onData();
-    }
   }
 
   #sleep(ms: number): Promise<void> {

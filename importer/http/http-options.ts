@@ -32,8 +32,8 @@ export interface HttpOptions extends AgentSettings {
    * file is requested.
    */
   readonly firstLength?: number | undefined;
-  /** The server's limit on concurrent connections for one download. */
-  readonly maxConnections?: number;
+  /** The most concurrent connections for one download, including that of the first GET. */
+  readonly maxConnections?: number | undefined;
   /** Shared by all clients created from these options or a copy. Undefined means unlimited. */
   readonly rateLimit?: RateLimit | undefined;
 }

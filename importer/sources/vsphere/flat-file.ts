@@ -54,7 +54,7 @@ export async function openFlatFile(
   const locationOf = (names: readonly string[], query: string): SourceLocation =>
     SourceLocation.parse(`${session.url.origin}/folder/${names.map(encodeURIComponent).join("/")}?${query}`);
   const client = new HttpClient(
-    { ...session.http, maxConnections: MAX_CONNECTIONS },
+    { ...session.http, maxConnections: Math.min(MAX_CONNECTIONS, session.http.maxConnections ?? Infinity) },
     session.clock,
     session.authorizer,
   );

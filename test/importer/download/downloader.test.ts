@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { syncBuiltinESMExports } from "node:module";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { MIB } from "../../../formats/helpers/bytes.ts";
@@ -177,6 +178,45 @@ describe("Downloader", () => {
       });
     });
   }
+});
+
+describe("Downloader.probe", () => {
+  /** A download whose trials get headers, and then data once `send` is called. */
+  function withSilentTrial(context) {
+    context.mock.timers.enable({ apis: ["setTimeout"] });
+    syncBuiltinESMExports();
+    context.after(() => {
+      context.mock.timers.reset();
+      syncBuiltinESMExports();
+    });
+    const { promise, resolve: send } = Promise.withResolvers();
+    const counts = { trials: 0, measured: 0 };
+    const probe = (_, use) => (counts.trials++, use({ read: () => promise }));
+    const downloader = new Downloader({ maxExtras: Infinity, probe }, 100 * MIB);
+    const trial = () => downloader.probe(0, () => Promise.resolve(void counts.measured++));
+    const pause = (ms) => nextTurn().then(() => context.mock.timers.tick(ms));
+    return { counts, trial, pause, send };
+  }
+
+  it("measures a trial whose data is late because this process was paused", async (context) => {
+    const { counts, trial, pause, send } = withSilentTrial(context);
+    const first = trial();
+    await pause(10_000);
+    await nextTurn();
+    send(0);
+    await first;
+    await trial();
+    assert.deepEqual(counts, { trials: 2, measured: 2 });
+  });
+
+  it("makes no further trial after one that stays silent", async (context) => {
+    const { counts, trial, pause } = withSilentTrial(context);
+    const first = trial();
+    for (let step = 0; step < 8; step++) await pause(250);
+    await first;
+    await trial();
+    assert.deepEqual(counts, { trials: 1, measured: 0 });
+  });
 });
 
 describe("DownloadStream", () => {

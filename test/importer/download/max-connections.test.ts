@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Connections } from "../../../importer/download/connections.ts";
+import { Downloader } from "../../../importer/download/downloader.ts";
 import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
 import { HttpClient } from "../../../importer/http/http-client.ts";
 import { defaultHttpOptions } from "../../../importer/http/http-options.ts";
@@ -22,6 +23,7 @@ describe("Connections with maxConnections", () => {
       connections.close();
       client.close();
       assert.equal(opened, 3);
+      assert.equal(new Downloader(connections, SIZE).limit, 3);
     });
   });
 });
