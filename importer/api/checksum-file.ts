@@ -64,7 +64,8 @@ export async function readChecksumFile(
   return {
     checksumOf(image, pieces) {
       const path = pathOf(image, call);
-      return findChecksum(list, path && pieces ? joinedName(list, path, pieces, opened.name) : path, shown);
+      const isUrl = typeof image === "string" && /^https?:\/\//i.test(image);
+      return findChecksum(list, path && pieces ? joinedName(list, path, pieces, opened.name) : path, shown, isUrl);
     },
     revalidates: opened.download !== undefined,
   };

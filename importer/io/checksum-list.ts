@@ -33,12 +33,16 @@ const PIECE_SUFFIX = /(?:[._-]part)?[._-]?(?:\d+|aa+)$/i;
 
 /** By the suffix of a packed file, the command that writes its content to a pipe. */
 const UNPACKERS: ReadonlyMap<string, string> = new Map([
-  [".gz", "gzip -dc FILE"],
-  [".bz2", "bzip2 -dc FILE"],
-  [".xz", "xz -dc FILE"],
-  [".lzma", "xz -dc FILE"],
-  [".zst", "zstd -dc FILE"],
-  [".lz4", "lz4 -dc FILE"],
+  [".gz", "gzip -dc"],
+  [".bz2", "bzip2 -dc"],
+  [".xz", "xz -dc"],
+  [".lzma", "xz -dc"],
+  [".zst", "zstd -dc"],
+  [".lz4", "lz4 -dc"],
+]);
+
+/** The same for archives, which these commands cannot read from a pipe. */
+const EXTRACTORS: ReadonlyMap<string, string> = new Map([
   [".zip", "unzip -p FILE MEMBER"],
   [".7z", "7z x -so FILE MEMBER"],
 ]);
@@ -82,7 +86,12 @@ export function parseChecksumList(text: string): ChecksumList {
  * @param listName the list's name for messages, without secrets
  * @throws UsageError
  */
-export function findChecksum({ entries }: ChecksumList, file: string | undefined, listName: string): Checksum {
+export function findChecksum(
+  { entries }: ChecksumList,
+  file: string | undefined,
+  listName: string,
+  isUrl = false,
+): Checksum {
   if (entries.length === 0) throw new UsageError(`${listName} contains no MD5, SHA-1, SHA-256 or SHA-512 checksum`);
   const names = [...new Set(entries.map(({ name }) => name))];
   const remedy = advise`Pass the checksum itself to ${OPTION.checksum}.`;
@@ -90,15 +99,18 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
     throw new UsageError(`${listName} lists several files, and the source has no file name`, { remedy });
   }
   const wanted = file?.split(SEPARATOR).reverse() ?? [];
+  // SourceForge's links end in NAME/download.
+  if (isUrl && wanted[0] === "download" && wanted[1] && entriesFor(entries, wanted).length === 0) wanted.shift();
+  const shown = file === undefined ? "the source" : quoted(wanted[0] ?? "");
+  const only = `${listName} has no checksum for ${shown}, only for`;
+  const named = entriesFor(entries, wanted);
   // The list may name the file differently. openSUSE lists its "Current" image under the name of a specific build, and
   // sha256sum prints the name "-" for input from a pipe.
   const isRenamed = names.length === 1 && BUILD_OR_ALIAS.test(`${names[0]} ${wanted[0]}`);
   const isForAny = file === undefined || isRenamed || names.every((name) => name === "" || name === "-");
-  const [first, ...others] = isForAny ? strongest(entries) : entriesFor(entries, wanted);
-  const shown = file === undefined ? "the source" : quoted(wanted[0] ?? "");
+  if (named.length === 0) refuseIfListedUnpacked(entries, wanted, { only, isRenamed, isUrl });
+  const [first, ...others] = isForAny ? strongest(entries) : named;
   if (first === undefined) {
-    const only = `${listName} has no checksum for ${shown}, only for`;
-    refuseIfListedUnpacked(entries, wanted, only);
     throw new UsageError(`${only} ${listed(names)}`, {
       remedy: advise`${remedy} It must be that of this very file, not of a packed or unpacked copy.`,
     });
@@ -118,15 +130,19 @@ function strongest(entries: readonly ChecksumEntry[]): ChecksumEntry[] {
   return best(entries, ({ hex }) => hex.length);
 }
 
-/** The unpacked file's checksum would mismatch only after the import. @param only the start of the message */
+/** The unpacked file's checksum would mismatch only after the import. `only` starts the message. */
 function refuseIfListedUnpacked(
   entries: readonly ChecksumEntry[],
   [name = "", ...folders]: readonly string[],
-  only: string,
+  { only, isRenamed, isUrl }: { readonly only: string; readonly isRenamed: boolean; readonly isUrl: boolean },
 ): void {
   const suffix = extname(name);
-  const unpack = UNPACKERS.get(suffix.toLowerCase());
-  const [entry] = entriesFor(entries, [basename(name, suffix), ...folders]);
+  const unpack = unpackCommand(suffix.toLowerCase(), isUrl);
+  const unpacked = basename(name, suffix);
+  // An alias and its build have different names, but the same ending.
+  const isAlike = (other: string): boolean => extname(other) !== "" && extname(other) === extname(unpacked);
+  const ofBuild = isRenamed ? strongest(entries).filter((one) => isAlike(one.name)) : [];
+  const [entry] = [...entriesFor(entries, [unpacked, ...folders]), ...ofBuild];
   if (unpack === undefined || entry === undefined) return;
   const sum = `${entry.algorithm}:${entry.hex}`;
   throw new UsageError(`${only} the unpacked file ${quoted(entry.name)}`, {
@@ -136,6 +152,14 @@ function refuseIfListedUnpacked(
       pod: "Import the unpacked file, or list the checksum of the packed one.",
     },
   });
+}
+
+function unpackCommand(suffix: string, isUrl: boolean): string | undefined {
+  const [filter, extractor] = [UNPACKERS.get(suffix), EXTRACTORS.get(suffix)];
+  if (filter !== undefined) return isUrl ? `curl -fL URL | ${filter}` : `${filter} FILE`;
+  return extractor !== undefined && isUrl
+    ? `curl -fL -o packed${suffix} URL && ${extractor.replace("FILE", `packed${suffix}`)}`
+    : extractor;
 }
 
 /**
