@@ -72,6 +72,8 @@ export class CodedError<Code extends string, Context extends ErrorContext = Erro
   readonly context: Context;
   /** The warnings that arose before a function of the library failed. One of them may explain the failure. */
   declare readonly warnings?: readonly ShownWarning[];
+  /** Set by the functions of the library: `transient` if another attempt may help. */
+  declare readonly retry?: "transient" | "terminal";
 
   constructor(code: Code, message: string, details: ErrorDetails<Context> = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -102,6 +104,8 @@ export type FormatErrorContext = ErrorContext & {
   readonly members?: readonly string[];
   /** The directory that the user would have to allow. */
   readonly followDir?: string | undefined;
+  /** The value of `member` that selects a disk which a stream has passed. */
+  readonly passedMember?: string;
   readonly holdsDisk?: boolean;
   readonly isTar?: boolean;
   readonly isWebPage?: boolean;

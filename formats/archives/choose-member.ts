@@ -184,13 +184,14 @@ export class MemberChoice {
     };
   }
 
-  /** The error for a stream whose provisional choice was wrong and whose source cannot be read again. */
+  /** The error for a stream whose provisional choice was wrong. */
   tooLate(chosen: ChosenMember): FormatError {
     const { member, usedMember } = this.#options;
     const message = `the disk ${quoted(chosen.name)} was identified only after the stream had passed it`;
     const path = [usedMember, chosen.name, this.#isOuter ? member : undefined].filter((part) => part !== undefined);
     return new FormatError("FORMAT_UNSUPPORTED", message, {
       remedy: advise`Select it with ${PARSER_OPTION.member} ${listed([path.join("/")])}.`,
+      context: { passedMember: path.join("/") },
     });
   }
 

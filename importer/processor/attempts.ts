@@ -25,12 +25,14 @@ import type { Warnings } from "../warnings.ts";
 /** A tar that is read again as a raw disk has not changed, but may be the wrong file. */
 const SUSPECT_CAUSES: readonly Cause[] = ["mixed-versions", "tar-without-disk"];
 
+const LOCAL_CAUSES: readonly (Cause | undefined)[] = ["no-room-for-hint", "passed-member"];
+
 export interface ImportEndpoints {
   readonly source: Source;
   readonly target: AnyTarget;
   /** The scope that the source was opened with. It gets the warnings of the current attempt. */
   readonly scope?: Warnings;
-  /** Reopens a local file. Used only to retry without the extent size hint. */
+  /** Reopens a local file. Used only for `LOCAL_CAUSES`. */
   readonly reopenFile?: (() => Promise<Source>) | undefined;
   /** Reopens the target after it was aborted. */
   readonly reopenTarget: (aborted: AnyTarget) => AnyTarget;
@@ -41,7 +43,7 @@ export class ImportAttempts {
   readonly #signal: AbortSignal;
   #processor: DataProcessor;
   #role: Role;
-  readonly #options: RunOptions;
+  #options: RunOptions;
   #scope: Warnings;
   readonly #history: Restart[];
   #sawChange = false;
@@ -112,7 +114,7 @@ export class ImportAttempts {
   async #startAgain(error: unknown): Promise<void> {
     const { source: first, reopenFile } = this.#endpoints;
     const restart = nextAttempt(this.#history, failureOf(error, this.#processor, this.#options));
-    const reopen = first.reopen?.bind(first) ?? (restart?.cause === "no-room-for-hint" ? reopenFile : undefined);
+    const reopen = first.reopen?.bind(first) ?? (LOCAL_CAUSES.includes(restart?.cause) ? reopenFile : undefined);
     if (restart === undefined || reopen === undefined || this.#signal.aborted)
       throw explainHint(error, this.#processor.target);
     this.#history.push(restart);
@@ -120,6 +122,7 @@ export class ImportAttempts {
     this.#sawChange ||= error instanceof SourceError && error.code === "SOURCE_CHANGED";
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
     if (restart.cause === "no-room-for-hint") this.#role = { ...this.#role, omitsHint: true };
+    if (restart.cause === "passed-member") this.#options = { ...this.#options, member: passedMember(error) };
     const wasComplete =
       restart.cause === "mixed-versions" && this.progress.phase === "Complete" && error instanceof SourceError;
     const isWatched = this.#options.strict && wasComplete;
@@ -163,7 +166,12 @@ function failureOf(
     causes.push("no-room-for-hint");
   if (error instanceof FormatError && error.context.holdsDisk === false && keepsTar === true)
     causes.push("tar-without-disk");
+  if (source.path !== undefined && passedMember(error) !== undefined) causes.push("passed-member");
   return { causes, isEarlyChange: isSeenChange(source, error) && phases.length === 0 };
+}
+
+function passedMember(error: unknown): string | undefined {
+  return error instanceof FormatError ? error.context.passedMember : undefined;
 }
 
 /** For an import that cannot restart. A disk with a checkpoint keeps its hint, so it has to be deleted first. */

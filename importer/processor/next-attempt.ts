@@ -6,11 +6,18 @@ import type { SourceCause } from "../sources/restart-causes.ts";
 
 /**
  * Why an import starts again. `tar-without-disk`: the tar itself is then imported as a raw disk. `no-room-for-hint`: the
- * space that an extent size hint relied on was taken after all, as by another import.
+ * space that an extent size hint relied on was taken after all, as by another import. `passed-member`: a local
+ * archive's disk was identified only after the stream had passed it, and is then selected by name.
  */
-export type Cause = SourceCause | CopyCause | "tar-without-disk" | "no-room-for-hint";
+export type Cause = SourceCause | CopyCause | "tar-without-disk" | "no-room-for-hint" | "passed-member";
 
-const HARMLESS: readonly Cause[] = ["needs-ranges", "bad-copy", "no-room-for-copy", "no-room-for-hint"];
+const HARMLESS: readonly Cause[] = [
+  "needs-ranges",
+  "bad-copy",
+  "no-room-for-copy",
+  "no-room-for-hint",
+  "passed-member",
+];
 
 export interface Restart {
   readonly cause: Cause;
