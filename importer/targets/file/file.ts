@@ -8,6 +8,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { GIB, isZero, MIB } from "../../../formats/helpers/bytes.ts";
+import { amended } from "../../../formats/errors.ts";
 import { advise } from "../../../formats/remedy.ts";
 import { OPTION } from "../../options.ts";
 import { canUseDirectIo } from "../../system/direct-io.ts";
@@ -144,6 +145,7 @@ class FileTarget implements Owned<Target> {
   #size: number | undefined;
   #open = true;
   #mayBeOnlyCopy = false;
+  #hasReplaced = false;
   #replacedLock: Disposable | undefined;
 
   constructor({ name, finalPath, partial, fd }: OpenFile, options: FileOptions, warnings: Warnings) {
@@ -276,12 +278,18 @@ class FileTarget implements Owned<Target> {
       this.requireOwn();
       if (this.#options.force) this.#replace();
       else this.#link();
-      // The disk is now complete and in place, so abort must not touch it.
-      this.#open = false;
+    });
+    // The disk is now complete and in place, so abort must not touch it.
+    this.#open = false;
+    try {
       if (flushes) syncFolder(path.dirname(this.#finalPath));
       fs.closeSync(this.#fd);
       clearHiddenAttribute(this.#finalPath, this.#options.kernel);
-    });
+    } catch (cause) {
+      const replaced = this.#hasReplaced ? " and has replaced the old file" : "";
+      const remedy = `The new disk is already in place${replaced}, but may not survive a power loss.`;
+      throw amended(toTargetError(cause, "finish", this.name), { remedy });
+    }
   }
 
   abort(): void {
@@ -388,6 +396,7 @@ class FileTarget implements Owned<Target> {
     const replaces = fs.existsSync(osPath(this.#finalPath));
     try {
       fs.renameSync(osPath(this.#partial), osPath(this.#finalPath));
+      this.#hasReplaced = replaces;
     } catch (cause) {
       if (!replaces || !fs.existsSync(osPath(this.#partial))) throw cause;
       this.#mayBeOnlyCopy = true;
