@@ -139,6 +139,8 @@ export class Interrupted extends Error {
   readonly remedy: string | undefined = undefined;
   readonly context: ErrorContext;
   declare readonly warnings?: readonly ShownWarning[];
+  /** Set by the functions of the library: `transient` if another attempt may help. */
+  declare readonly retry?: "transient" | "terminal";
 
   constructor(message = "interrupted", details: ErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });

@@ -3,6 +3,7 @@
  */
 import { amended, CodedError } from "../../formats/errors.ts";
 import { asError, Interrupted, UsageError } from "../errors.ts";
+import { consequences, errorCode } from "../contract/outcome.ts";
 import { hostRemedy } from "../system/host-remedy.ts";
 import { Warnings } from "../warnings.ts";
 import type { Audience, ShownWarning } from "../../formats/remedy.ts";
@@ -18,9 +19,13 @@ export async function enter<T>(audience: Audience, body: (warnings: Warnings) =>
   }
 }
 
-/** Gives one of our errors the warnings, since one of them may explain it. The caller's own errors stay as they are. */
+/**
+ * Gives one of our errors its `retry`, and the warnings, since one of them may explain it. The caller's own errors stay
+ * as they are.
+ */
 export function withWarnings(error: unknown, warnings: readonly ShownWarning[]): unknown {
-  return error instanceof CodedError || error instanceof Interrupted ? Object.assign(error, { warnings }) : error;
+  if (!(error instanceof CodedError || error instanceof Interrupted)) return error;
+  return Object.assign(error, { warnings, retry: consequences[errorCode(error)].retry });
 }
 
 /** Gives an error a remedy if the calling program has caused it, as a bundle does. */

@@ -3,7 +3,7 @@
  */
 import { OPTION } from "../options.ts";
 import { alignUp, SECTOR } from "../../formats/helpers/bytes.ts";
-import { quantityInBytes } from "../contract/quantity.ts";
+import { decimalWarning, quantityInBytes } from "../contract/quantity.ts";
 import { UsageError } from "../errors.ts";
 import type { Warnings } from "../warnings.ts";
 
@@ -22,10 +22,7 @@ export function parseQuantity(text: string, warnings?: Warnings): number {
   if (bytes === undefined || !Number.isSafeInteger(bytes)) {
     throw new UsageError(`"${text.slice(0, 100)}" is not a quantity of bytes such as 10Gi, 10G or 10737418240`);
   }
-  if (isDecimal) {
-    const message = `${trimmed} is decimal, ${bytes} bytes; write ${binary} for the binary unit that qemu-img uses`;
-    warnings?.add({ code: "SIZE_IS_DECIMAL", message });
-  }
+  if (isDecimal) warnings?.add(decimalWarning(trimmed, bytes, binary));
   return bytes;
 }
 

@@ -6,6 +6,7 @@
  * or `E` with an integer; `E` alone is exa). Arithmetic is exact. As in Kubernetes, a fraction of a byte is rounded up
  * and values are clamped to 2^63 - 1. Negative sizes are rejected.
  */
+import type { Warning } from "../../formats/disk-format.ts";
 
 /** Longer than any realistic quantity. */
 const MAX_TEXT_LENGTH = 100;
@@ -66,4 +67,9 @@ function factorOf(suffix: string): Factor | undefined {
   if (!/^[eE][+-]?\d+$/.test(suffix)) return undefined;
   const exponent = Math.max(-MAX_EXPONENT, Math.min(MAX_EXPONENT, Number(suffix.slice(1))));
   return { base: 10n, exponent };
+}
+
+export function decimalWarning(given: string, bytes: number, binary: string): Warning {
+  const message = `${given} is decimal, ${bytes} bytes; write ${binary} for the binary unit that qemu-img uses`;
+  return { code: "SIZE_IS_DECIMAL", message };
 }

@@ -4,8 +4,9 @@
 import { packExtents } from "../../formats/archives/packed-extents.ts";
 import { UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
-import { quantityInBytes } from "../contract/quantity.ts";
+import { decimalWarning, quantityInBytes } from "../contract/quantity.ts";
 import { openLocalAccess, type RandomAccess } from "../io/random-access.ts";
+import type { Warnings } from "../warnings.ts";
 import type { Source } from "./source.ts";
 
 /** The prefix of a blank source. Write `./blank:…` for a file of that name. */
@@ -15,13 +16,15 @@ export const BLANK = "blank:";
  * @param name `blank:10Gi`
  * @throws UsageError without a size
  */
-export function openBlank(name: string): Source {
-  const size = quantityInBytes(name.slice(BLANK.length));
+export function openBlank(name: string, warnings?: Warnings): Source {
+  const quantity = name.slice(BLANK.length);
+  const size = quantityInBytes(quantity);
   if (size === undefined || size === 0 || !Number.isSafeInteger(size)) {
     throw new UsageError(`${name.slice(0, 100)} has no valid size`, {
       remedy: "Put the size after the colon, e.g. blank:10Gi",
     });
   }
+  if (/\d[kMGTP]$/.test(quantity)) warnings?.add(decimalWarning(quantity, size, `${quantity.toUpperCase()}i`));
   return blankSource(size, name);
 }
 

@@ -76,7 +76,7 @@ interface SourceType {
 const sourceTypes = {
   file: { open: (name, { signal, locks, directReads }) => openPath(name, signal, locks, directReads) },
   stdin: { pattern: /^-$/, open: (_, { locks, directReads }) => openStandardInput(locks, directReads) },
-  blank: { pattern: new RegExp(`^${BLANK}`), open: (name) => openBlank(name) },
+  blank: { pattern: new RegExp(`^${BLANK}`), open: (name, { warnings }) => openBlank(name, warnings) },
   http: {
     pattern: /^https?:\/\//i,
     open: async (name, options) => await (await import("./http.ts")).openUrl(name, options),
