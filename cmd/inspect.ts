@@ -52,7 +52,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const command = define(io);
   if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   const { json, output, ...flags } = command.opts<ImageOptions & ConnectionFlags & { json?: true; output?: string }>();
-  const inspection = await inspect(command.args[0] ?? "", libraryOptions(flags, io), "command");
+  const inspection = await inspect(command.args[0] ?? "", libraryOptions(flags, io), "command", output === "json");
   const qemuKeys = output === "json" ? { filename: inspection.source, "virtual-size": inspection.virtualSize } : {};
   io.stdout.write(
     json === true || output === "json"

@@ -104,6 +104,8 @@ export interface DiskFormat {
   openOverlay?(hostSize: number | undefined): Parsing<OverlayImage>;
   /** Lists the other files that the image needs, if any. `open` rejects such images. */
   links?(hostSize: number): Parsing<Links | undefined>;
+  /** What the headers tell qemu-img, also those of an overlay. @param name the file's own name */
+  info?(hostSize: number, name: string): Parsing<HeaderInfo>;
   /** Of a format whose snapshots record their parent's identity. */
   readonly snapshots?: {
     /** Matches the names of the format's files. */
@@ -113,6 +115,14 @@ export interface DiskFormat {
     /** What a snapshot of this image records. */
     identify(hostSize: number): Parsing<Identity>;
   };
+}
+
+/** With the keys of `qemu-img info --output=json`. File names are untrusted. */
+export interface HeaderInfo {
+  readonly "cluster-size"?: number | undefined;
+  readonly "backing-filename"?: string | undefined;
+  readonly "backing-filename-format"?: string | undefined;
+  readonly "format-specific"?: { readonly type: string; readonly data: object };
 }
 
 /** File names are untrusted. */
@@ -168,6 +178,8 @@ export interface DiskImage {
   readonly features: readonly string[];
   /** Warnings and notes. */
   readonly warnings: readonly Warning[];
+  /** The block size that qemu-img reports, for a format without `info`. */
+  readonly clusterSize?: number;
   /** The block size, for formats in which two blocks must not share a host offset. See alias-check.ts. */
   readonly exclusiveBlockSize?: number;
   /**

@@ -90,6 +90,7 @@ class VdiImage implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings = [];
+  readonly clusterSize: number;
   readonly exclusiveBlockSize: number;
   readonly #header: VdiHeader;
   readonly #hostSize: number | undefined;
@@ -110,6 +111,7 @@ class VdiImage implements DiskImage {
       header.type === TYPE_DIFFERENCING ? "differencing" : allocation,
       `block size ${sizeText(header.blockSize)}`,
     ];
+    this.clusterSize = header.blockSize;
     this.exclusiveBlockSize = header.blockSize;
     this.#header = header;
     this.#hostSize = hostSize;

@@ -22,6 +22,8 @@ export interface Header {
   /** Host offset; not validated, because reading the disk does not depend on it. */
   readonly refcountTableOffset: number;
   readonly refcountTableClusters: number;
+  /** Not validated. */
+  readonly refcountBits: number;
   readonly snapshotCount: number;
   readonly compression: "zlib" | "zstd";
   readonly extendedL2: boolean;
@@ -134,6 +136,7 @@ function parseHeader(
     l1TableOffset: readL1TableOffset(view, l1Size, clusterSize),
     refcountTableOffset: (view.getUint32(48) & 0x001f_ffff) * 2 ** 32 + view.getUint32(52),
     refcountTableClusters,
+    refcountBits: version === 2 ? 16 : 2 ** view.getUint32(96),
     snapshotCount: view.getUint32(60),
     compression: readCompression(head, headerLength, (incompatible & COMPRESSION_TYPE) !== 0),
     extendedL2,

@@ -30,6 +30,22 @@ export const qcow2: DiskFormat = {
     const header = yield* readHeader(true);
     return { image: new Qcow2Image(header, geometryOf(header, hostSize)), parent: header.backingFile };
   },
+  *info() {
+    const header = yield* readHeader(true);
+    const { version, lazyRefcounts, corrupt, extendedL2 } = header;
+    const data = {
+      compat: version === 2 ? "0.10" : "1.1",
+      "compression-type": header.compression,
+      "refcount-bits": header.refcountBits,
+      ...(version === 3 && { "lazy-refcounts": lazyRefcounts, corrupt, "extended-l2": extendedL2 }),
+    };
+    return {
+      "cluster-size": 2 ** header.clusterBits,
+      "backing-filename": header.backingFile,
+      "backing-filename-format": header.extensions.backingFormat,
+      "format-specific": { type: "qcow2", data },
+    };
+  },
   *links(hostSize) {
     const header = yield* readHeader(true);
     const { backingFile: name, extensions } = header;

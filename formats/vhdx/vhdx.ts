@@ -78,6 +78,7 @@ class VhdxImage implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings: readonly Warning[];
+  readonly clusterSize: number;
   readonly exclusiveBlockSize: number;
   readonly #file: HostFile;
   readonly #regions: RegionTable;
@@ -92,6 +93,7 @@ class VhdxImage implements DiskImage {
     this.#blockSize = disk.blockSize;
     this.#disk = disk;
     // A partial block need not show its first sector.
+    this.clusterSize = disk.blockSize;
     this.exclusiveBlockSize = disk.parent === undefined ? disk.blockSize : disk.logicalSectorSize;
     this.#bat = bat;
     this.virtualSize = disk.virtualSize;

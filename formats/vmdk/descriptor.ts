@@ -53,6 +53,8 @@ export interface Descriptor {
   readonly identity: Identity;
   readonly parent: SnapshotLink | undefined;
   readonly createType: string | undefined;
+  /** NaN if they are missing. */
+  readonly cids: { readonly own: number; readonly parent: number };
   readonly extents: readonly DescribedExtent[];
 }
 
@@ -106,6 +108,10 @@ export function parseDescriptor(stored: Uint8Array, isStrict = false): Descripto
   return {
     identity: { ids: [...cidOf(values.get("cid")), ...uuidOf(values.get("ddb.uuid.image"))] },
     parent: parentOf(values, hints, extents),
+    cids: {
+      own: Number.parseInt(values.get("cid") ?? "", 16),
+      parent: Number.parseInt(values.get("parentcid") ?? "", 16),
+    },
     createType: values.get("createtype"),
     extents: extents.map((extent) => {
       const [fileName, declaredName] = spellingsOf(extent.fileName);

@@ -73,6 +73,36 @@ export const vmdk: DiskFormat = {
     if (parent === undefined) return undefined;
     return { kind: "overlay", image: yield* openSparse(header, hostSize, checkWholeDisk(header, descriptor)), parent };
   },
+  *info(hostSize, name) {
+    // A stream of unknown length is described from its first bytes, which may hold the whole descriptor.
+    const { descriptor, header } = yield* findDescriptor(Number.isFinite(hostSize) ? hostSize : 0);
+    const { cids, createType, parent } = descriptor;
+    const folder = name.slice(0, name.lastIndexOf("/") + 1);
+    const extents = header
+      ? [
+          {
+            filename: name,
+            format: "",
+            "virtual-size": header.virtualSize,
+            "cluster-size": header.grainSize,
+            ...(header.compressed && { compressed: true }),
+          },
+        ]
+      : descriptor.extents.map(({ fileName, type, sizeInSectors }) => ({
+          filename: fileName.startsWith("/") ? fileName : folder + fileName,
+          format: type,
+          "virtual-size": sizeInSectors * SECTOR,
+        }));
+    return {
+      "cluster-size": header?.grainSize,
+      "backing-filename": parent?.names[0],
+      "backing-filename-format": parent && "vmdk",
+      "format-specific": {
+        type: "vmdk",
+        data: { cid: cids.own, "parent-cid": cids.parent, "create-type": createType, extents },
+      },
+    };
+  },
   snapshots: {
     imageName: /\.vmdk$/i,
     snapshotName: /(?:-\d{6}|^\{[\da-f-]{36}\})\.vmdk$/i,

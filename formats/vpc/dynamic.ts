@@ -35,6 +35,7 @@ export class DynamicImage implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings: Warning[];
+  readonly clusterSize: number;
   readonly exclusiveBlockSize: number;
   readonly #header: DynamicHeader;
   readonly #hostSize: number | undefined;
@@ -75,6 +76,7 @@ export class DynamicImage implements DiskImage {
     this.#statedEnd = Math.max(this.virtualSize, Math.min(footer.currentSize, covered, this.virtualSize + MAX_CUT_OFF));
     if (footer.currentSize > this.virtualSize + MAX_CUT_OFF) this.#warnOfCutOff();
     // A block of a differencing disk need not show its first sector.
+    this.clusterSize = blockSize;
     this.exclusiveBlockSize = this.#hasParent ? SECTOR : blockSize;
     this.#header = header;
     this.#hostSize = hostSize;

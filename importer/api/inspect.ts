@@ -26,6 +26,8 @@ import { adoptSource, Call } from "./call.ts";
 import { IMAGE_RULES } from "./check-options.ts";
 import { bareDescriptor, listsOf } from "./disk-list.ts";
 import { checkNeighbours } from "./neighbours.ts";
+import { headOf, qemuInfo } from "./qemu-info.ts";
+import { contentSize } from "../../formats/codecs/zstd/content-size.ts";
 import { unwrapImage } from "./open-image.ts";
 import type { ImageOptions, ImageSource, Inspection } from "./types.ts";
 import { enter } from "./entry.ts";
@@ -49,9 +51,14 @@ export async function inspect(
   source: ImageSource,
   options: ImageOptions = {},
   /** @internal */ to: Audience = "library",
+  /** @internal */ asQemuImg = false,
 ): Promise<Inspection> {
   return await enter(to, async (warnings) => {
-    const inspection = await inspectOr(source, options, warnings, () => undefined);
+    const more: Details = async (opened, unwrapped, image) => ({
+      ...(image !== undefined && image.virtualSize === undefined && (await statedSizeOf(opened, unwrapped))),
+      ...(asQemuImg && (await qemuInfo(opened, unwrapped, image))),
+    });
+    const inspection = await inspectOr(source, options, warnings, () => undefined, more);
     try {
       if (inspection.refused === null) warnings.check({ accept: options.accept });
       return inspection;
@@ -60,6 +67,18 @@ export async function inspect(
       return { ...inspection, refused: refusalOf(error, warnings) };
     }
   });
+}
+
+/** Gives further keys of an inspection. `image` is undefined if it was refused. */
+type Details = (source: Source, unwrapped: Unwrapped, image: DiskImage | undefined) => Promise<object>;
+
+/** The size that the wrapper of a local raw disk states. The header of zstd or LZ4 covers only the first frame. */
+async function statedSizeOf({ file }: Source, { wrappers, statedSize }: Unwrapped): Promise<object> {
+  if (file === undefined) return {};
+  const innermost = wrappers.at(-1);
+  let virtualSize = innermost === "zstd" || innermost === "lz4" ? undefined : statedSize;
+  if (wrappers.join() === "zstd") virtualSize = await unlessUnreadable(contentSize(file));
+  return virtualSize === undefined ? {} : { virtualSize };
 }
 
 function refusalOf(error: FormatError, { audience }: Warnings): Inspection["refused"] {
@@ -72,6 +91,7 @@ export async function inspectOr(
   options: ImageOptions,
   warnings: Warnings,
   onRefusal: (error: FormatError) => void,
+  details?: Details,
 ): Promise<Inspection> {
   await using resources = new Resources();
   const pending = adoptSource(source, resources);
@@ -91,7 +111,7 @@ export async function inspectOr(
     count++;
     descriptor = count === 1 ? xml : undefined;
   };
-  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal), call.signal);
+  const inspection = await orInterrupted(inspectSource(call, opened, onDescriptor, onRefusal, details), call.signal);
   const machines = listedMachines(descriptor, options.configuration);
   warnings.scope().add(...leftOutWarnings(machines, [...machines.disks, ...machines.cdroms]));
   return { ...inspection, warnings: warnings.shown().warnings, ...listsOf(descriptor, options.configuration) };
@@ -102,6 +122,7 @@ async function inspectSource(
   source: Source,
   onDescriptor: (xml: Uint8Array) => void,
   onRefusal: (error: FormatError) => void,
+  details: Details | undefined,
 ): Promise<Inspection> {
   let unwrapped: Unwrapped | undefined;
   try {
@@ -111,21 +132,23 @@ async function inspectSource(
     // Only the headers decide whether an image is readable, and a running VM may be changing the rest.
     const layout = await unlessUnreadable(localLayoutWarnings(source, unwrapped, call.decoding.decoders));
     unwrapped.warnings.add(...(layout ?? []));
-    return describe(source, unwrapped, headers, null, call.warnings);
+    const more = await details?.(source, unwrapped, headers.image);
+    return { ...describe(source, unwrapped, headers, null, call.warnings), ...more };
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
     onRefusal(error);
     const refused = refusalOf(error, call.warnings);
     const virtualSize = unwrapped === undefined ? null : await linkedSize(unwrapped);
-    return { ...describe(source, unwrapped, {}, refused, call.warnings), virtualSize };
+    const more = unwrapped && (await details?.(source, unwrapped, undefined));
+    return { ...describe(source, unwrapped, {}, refused, call.warnings), virtualSize, ...more };
   }
 }
 
 /** Reads the virtual size of an image that was refused because it needs other files, such as an overlay. */
-async function linkedSize({ format, file, head }: Unwrapped): Promise<number | null> {
-  const ofHead = { readAt: (into: Uint8Array, offset: number) => Buffer.from(head.subarray(offset)).copy(into) };
+async function linkedSize(unwrapped: Unwrapped): Promise<number | null> {
+  const { format, file } = unwrapped;
   try {
-    const links = format.links && (await driveParser(format.links(file?.size ?? Infinity), file ?? ofHead));
+    const links = format.links && (await driveParser(format.links(file?.size ?? Infinity), file ?? headOf(unwrapped)));
     if (links?.kind === "extents") return links.extents.reduce((sum, { size }) => sum + size, 0);
     return links?.image.virtualSize ?? null;
   } catch (error) {
