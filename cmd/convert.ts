@@ -110,6 +110,10 @@ export function define(io: CommandIo): Command {
         "overwrite a file or used device, which is then lost",
       ),
     )
+    .option(
+      "--if-changed",
+      "do nothing if the file is up to date; replace it if the source or the options have changed, unless it was written since",
+    )
     .addOption(preallocateOption())
     .option("--resume", "continue an interrupted download; keeps a checkpoint or a copy of it until the end")
     .addOption(directOption())

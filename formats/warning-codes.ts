@@ -35,6 +35,7 @@ export const WARNING_CODES = {
   OLD_SIGNATURE_KEPT: "disk-warning",
   OPENWRT_SIGNATURE_SKIPPED: "note",
   OPTION_UNUSED: "note",
+  SOURCE_UNVERSIONED: "note",
   OVA_DISK_NOT_IN_MANIFEST: "disk-warning",
   OVA_FILE_LEFT_OUT: "disk-warning",
   OVA_ISO_MISSING: "disk-warning",

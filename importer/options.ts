@@ -46,6 +46,7 @@ export const OPTION = {
   fileOrder: shared("--file-order", "fileOrder"),
   forceShare: { ...shared("--force-share", "forceShare"), upload: "--force-share" },
   headers: shared("--header-file", "headers"),
+  ifChanged: option("--if-changed", "ifChanged"),
   ignoreExcess: option("--ignore-excess", "ignoreExcess"),
   insecure: option("--insecure", "insecure", { job: "INSECURE_TLS=true" }),
   insecureRegistry: option("--insecure", "insecure", {

@@ -14,6 +14,7 @@ export function summaryText(
   isVerbose = false,
   options: ConvertOptions = {},
 ): string {
+  if (result.unchanged === true) return `${result.target}: unchanged, up to date with ${result.source}\n`;
   const { checksum, checksumFile, verify } = options;
   const unwrapped = [...result.wrappers, result.format].join(" → ");
   const lines = [

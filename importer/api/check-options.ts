@@ -108,6 +108,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   unwrittenIsZero: FLAG,
   strict: FLAG,
   force: FLAG,
+  ifChanged: FLAG,
   resume: FLAG,
   scratch: TEXT,
   onProgress: FUNCTION,

@@ -21,6 +21,7 @@ import type { BaseTarget, Owned, Target } from "../targets/target.ts";
 import { Call, pathOrUrl, type PendingSource } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
 import { defaultThreads, spillFolderOf, unflushedBytes } from "./defaults.ts";
+import type { IfChanged } from "./if-changed/if-changed.ts";
 import { importSource, type Policy } from "./import-source.ts";
 import { growthTo } from "./size.ts";
 import { checkTargetName } from "./target-names.ts";
@@ -60,11 +61,31 @@ export async function convertOne(
   const { onProgress, onNote } = options;
   const callbacks = new Callbacks(call);
   warnings.onNote = onNote && callbacks.guard(onNote);
+  const ifChanged =
+    options.ifChanged === true
+      ? new (await import("./if-changed/if-changed.ts")).IfChanged(call, pending, targetName, options)
+      : undefined;
+  const output = {
+    ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" as const }),
+    ...(options.compression !== undefined && { compression: options.compression }),
+  };
+  const unchanged = await ifChanged?.unchanged();
+  if (unchanged !== undefined) {
+    const seconds = Math.round(performance.now() - started) / 1000;
+    return { ...unchanged, seconds, ...warnings.shown(), target: targetName, ...output };
+  }
   const { report, ...opened } = await importSource(call, {
     source: pending,
     options,
     targetName,
-    openTarget: targetOpener(targetName, options, call, { role, onTarget, sourceMode: sourceMode ?? call.sourceMode }),
+    openTarget: targetOpener(
+      targetName,
+      options,
+      call,
+      { role, onTarget, sourceMode: sourceMode ?? call.sourceMode },
+      ifChanged,
+    ),
+    listed: ifChanged?.listed,
     // A local source is opened first, since it may be the same file as the target.
     opensTargetFirst: isRemote(pending),
     saving: {
@@ -73,7 +94,7 @@ export async function convertOne(
     },
     policy(source) {
       warnings.add(...(warningsOf?.(source) ?? []));
-      return policy;
+      return { ...policy, beforeCommit: ifChanged?.beforeCommit };
     },
     run: (running) =>
       onProgress === undefined ? running.run() : runWithProgress(running, callbacks, onProgress, options),
@@ -89,6 +110,7 @@ export async function convertOne(
   );
   return {
     source: opened.source.name,
+    ...(report.sourceVersion && { sourceVersion: report.sourceVersion }),
     wrappers: report.wrappers,
     format: report.format,
     virtualSize: report.virtualSize,
@@ -110,8 +132,7 @@ export async function convertOne(
     ...(cpuUse !== undefined && { cpuUse }),
     ...warnings.shown(),
     target: opened.target.name,
-    ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" }),
-    ...(options.compression !== undefined && { compression: options.compression }),
+    ...output,
     ...(report.digest === undefined ? {} : { digest: report.digest }),
   };
 }
@@ -125,13 +146,15 @@ function targetOpener(
   options: ConvertOptions,
   { env, warnings }: Call,
   { role, onTarget, sourceMode }: { readonly [Key in "role" | "onTarget" | "sourceMode"]: ConvertHooks[Key] },
+  ifChanged: IfChanged | undefined,
 ): (aborted?: BaseTarget) => Owned<Target> {
   const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
   const settings = {
     compression: compressionOf(options),
     format,
-    force,
+    force: force || ifChanged?.ownsTarget === true,
+    record: ifChanged?.record,
     sourceMode,
     preallocate,
     direct,

@@ -20,7 +20,7 @@ export function checkExclusive(options: ConvertOptions, follows: boolean): void 
     });
   }
   checkCompression(options);
-  const needsFlush = (["direct", "verify", "resume"] as const).find((key) => options[key] === true);
+  const needsFlush = (["direct", "verify", "resume", "ifChanged"] as const).find((key) => options[key] === true);
   if (options.flush === false && needsFlush !== undefined) {
     throw new UsageError(
       advise`${OPTION.noFlush} and ${OPTION[needsFlush]} are mutually exclusive: ${OPTION[needsFlush]} needs the data on the storage`,

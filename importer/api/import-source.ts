@@ -13,7 +13,7 @@ import type { Source } from "../sources/source.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import type { AnyTarget } from "../extract/directory-target.ts";
 import { pathOrUrl, type Call, type PendingSource } from "./call.ts";
-import { readChecksumFile } from "./checksum-file.ts";
+import { readChecksumFile, type ChecksumFile } from "./checksum-file.ts";
 import { checkExclusive } from "./exclusive-options.ts";
 import { checkNeighbours, JOIN_PIECES } from "./neighbours.ts";
 import { probeOverlays } from "./overlays.ts";
@@ -22,7 +22,10 @@ import type { ConvertOptions } from "./types.ts";
 import { unusedOptionNotes } from "./unused-options.ts";
 
 /** The options of a run that depend on the front end. */
-export type Policy = Pick<RunOptions, "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar">;
+export type Policy = Pick<
+  RunOptions,
+  "finalSize" | "checkRoom" | "spillFolder" | "onPhase" | "keepsTar" | "beforeCommit"
+>;
 
 export interface ImportPlan {
   readonly source: PendingSource;
@@ -32,6 +35,8 @@ export interface ImportPlan {
   readonly openTarget: (aborted?: AnyTarget) => AnyTarget;
   /** Opens the target before the source, so that a bad target does not waste a one-time download link. */
   readonly opensTargetFirst?: boolean;
+  /** The checksum list, if it was already read. */
+  readonly listed?: ChecksumFile | undefined;
   readonly saving?: Omit<SaveOptions, "isExplicit">;
   /** Called once the source is open. */
   readonly policy: (source: Source) => Policy;
@@ -70,10 +75,16 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   if (early !== undefined && role?.followedBy === undefined) call.resources.use({ close: () => early.abort() });
   const { checksumFile, overlays: names = [] } = options;
   const listed =
-    checksumFile === undefined ? undefined : await readChecksumFile(checksumFile, pending, names.map(pathOrUrl), call);
+    plan.listed ??
+    (checksumFile === undefined
+      ? undefined
+      : await readChecksumFile(checksumFile, pending, names.map(pathOrUrl), call));
   const overlays = names.length === 0 ? [] : await probeOverlays(pending, targetName, options, call, listed);
   // A redirect from https to http is allowed if there is a checksum, which would reveal any tampering.
-  const http = { allowsDowngrade: (listed ?? given) !== undefined, revalidates: listed?.revalidates };
+  const http = {
+    allowsDowngrade: (listed ?? given) !== undefined,
+    revalidates: options.ifChanged === true || listed?.revalidates,
+  };
   const scope = call.warnings.scope();
   const open = (): Promise<Source> => call.open(pending, { ...http, copy: saved.copy, scope });
   const source = await open();

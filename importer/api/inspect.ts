@@ -17,6 +17,7 @@ import { Interrupted, SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { localLayoutWarnings } from "../processor/layout.ts";
 import { unlessUnreadable } from "../unwrap/find-parent.ts";
+import { sourceVersionOf } from "../sources/source-version.ts";
 import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
@@ -205,6 +206,7 @@ function describe(
   warnings.scope().add(...ofImage, ...(unwrapped && image ? unrecognisedNotes(unwrapped, image) : []));
   return {
     source: source.name,
+    ...sourceVersionOf(source),
     wrappers: unwrapped?.wrappers ?? [],
     format: unwrapped?.format.name ?? null,
     virtualSize: image?.virtualSize ?? (source.guestDisk === "plain" ? source.size : undefined) ?? null,

@@ -6,10 +6,11 @@ import type { DiskFormat } from "../../formats/disk-format.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
 import type { Firmware } from "../../formats/partitions/firmware.ts";
 import type { CpuUse } from "../contract/cpu-use.ts";
+import type { SourceVersion } from "../contract/source-version.ts";
 import type { Bottleneck } from "../contract/throughput.ts";
 import type { Phase, PhaseRecord, Progress, Stages } from "../phases.ts";
 
-export type { Bottleneck, CpuUse, Firmware, Phase, PhaseRecord, Progress, Stages };
+export type { Bottleneck, CpuUse, Firmware, Phase, PhaseRecord, Progress, SourceVersion, Stages };
 
 export interface Warning {
   /** A stable identifier, such as `QCOW2_DIRTY`. Later releases may add codes. */
@@ -156,6 +157,11 @@ export type ConvertOptions = ImageOptions &
     /** Replaces an existing file once the new one is complete, or overwrites a device that is recognisably in use. */
     force: boolean;
     /**
+     * Keeps a record with the file, and converts nothing while the source's version, the options and the file are the
+     * same. Otherwise it replaces the file, unless that has no record or was written since.
+     */
+    ifChanged: boolean;
+    /**
      * Keeps a checkpoint or a copy of the download, and continues an interrupted import of the same remote image. A
      * device needs `DECANT_STATE_DIR`.
      */
@@ -171,7 +177,7 @@ export type ConvertOptions = ImageOptions &
     onNote: (note: Warning) => void;
   }>;
 
-export type AllDisksOptions = Omit<ConvertOptions, "member" | "size" | "overlays" | "resume" | "unwrap">;
+export type AllDisksOptions = Omit<ConvertOptions, "member" | "size" | "overlays" | "resume" | "unwrap" | "ifChanged">;
 
 /** `format` describes the first image. `member`, `configuration` and `snapshot` apply to each image that has them. */
 export type CompareOptions = ImageOptions &
@@ -189,6 +195,10 @@ export type CompareOptions = ImageOptions &
 export interface ConvertResult {
   /** The source's path or URL, without credentials or query string. */
   readonly source: string;
+  /** Absent if nothing is known of it. */
+  readonly sourceVersion?: SourceVersion;
+  /** Present if `ifChanged` found the target up to date. */
+  readonly unchanged?: true;
   readonly target: string;
   /** Absent for a raw disk. */
   readonly outputFormat?: "qcow2";
@@ -249,7 +259,7 @@ export interface ListedDisk {
 export interface ConvertedDisk extends ConvertResult, Pick<ListedDisk, "vm" | "label" | "file"> {}
 
 /** The warnings and notes here concern the source as a whole; each disk also has its own. */
-export interface AllDisksResult extends Pick<ConvertResult, "source" | "warnings" | "notes"> {
+export interface AllDisksResult extends Pick<ConvertResult, "source" | "sourceVersion" | "warnings" | "notes"> {
   /** In the VM's order. */
   readonly disks: readonly ConvertedDisk[];
   /** The ISO files of the CD drives. Absent if there is none. */
@@ -259,6 +269,8 @@ export interface AllDisksResult extends Pick<ConvertResult, "source" | "warnings
 /** Unknown values are null. */
 export interface Inspection {
   readonly source: string;
+  /** Absent if nothing is known of it. */
+  readonly sourceVersion?: SourceVersion;
   readonly wrappers: readonly string[];
   readonly format: string | null;
   readonly virtualSize: number | null;

@@ -2,6 +2,8 @@
  * The report of a finished run.
  */
 import type { Firmware } from "../../formats/partitions/firmware.ts";
+import type { SourceVersion } from "../contract/source-version.ts";
+import { sourceVersionOf } from "../sources/source-version.ts";
 import type { Totals } from "../engine/threads/counters.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Context } from "./state.ts";
@@ -10,6 +12,7 @@ import type { AnyTarget } from "../extract/directory-target.ts";
 
 /** Sizes are in bytes. */
 export interface Report {
+  readonly sourceVersion?: SourceVersion | undefined;
   readonly wrappers: readonly string[];
   /** The image's format, or `tar` if an archive was unpacked. */
   readonly format: string;
@@ -51,6 +54,7 @@ export function reportOf(context: Context<AnyTarget>, completion: Completion, ph
   };
   return {
     ...completion,
+    ...sourceVersionOf(context.source, context.options.checksum),
     bytesRead: usage.bytesRead,
     bytesZeroed: Math.max(0, virtualSize - bytesWritten - resumedBytes),
     resumes: meter.resumes,

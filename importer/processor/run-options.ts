@@ -4,11 +4,23 @@ import type { SizeKnown } from "../contract/target-size.ts";
 import type { Budget } from "../../formats/codecs/budget.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskFormat } from "../../formats/disk-format.ts";
+import type { Firmware } from "../../formats/partitions/firmware.ts";
+import type { Source } from "../sources/source.ts";
 import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
 import type { SavedProgress } from "../resume/saved-progress.ts";
 import type { SpillLocation } from "../engine/stream/spill-file.ts";
 import type { Warnings } from "../warnings.ts";
+
+/** What results say about a finished disk. */
+export interface DiskFacts {
+  readonly wrappers: readonly string[];
+  readonly format: string;
+  readonly virtualSize: number;
+  readonly size: number;
+  readonly firmware: Firmware;
+  readonly digest: string | undefined;
+}
 
 export interface RunOptions extends Budget {
   /**
@@ -43,6 +55,8 @@ export interface RunOptions extends Budget {
   readonly saved?: SavedProgress | undefined;
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;
+  /** Called once a disk has passed its checks. */
+  readonly beforeCommit?: ((source: Source, disk: DiskFacts) => void) | undefined;
   readonly decoders: DecoderChoice;
   /** The collector of the whole import. A run adds to its own scope in it. */
   readonly warnings: Warnings;

@@ -82,6 +82,8 @@ interface ContainerCapability {
    * The rest of the path, if any, names a member of the archive that this file is.
    */
   readonly selectedBy?: string | undefined;
+  /** The digest of the manifest or index that the name refers to. */
+  readonly manifestDigest?: string | undefined;
   /** `NAME=value` entries from the configuration of a container image. */
   readonly environment?: readonly string[];
   /**

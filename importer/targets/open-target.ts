@@ -11,6 +11,7 @@ import { absolutePath, osPath, realPath } from "../system/os-path.ts";
 import { reportUnmet, type FileAttributes } from "./file/attributes.ts";
 import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file/file.ts";
+import type { RecordOptions } from "./file/record.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./device/open-device.ts";
 import { refuseUsedDevice } from "./device/used-device.ts";
@@ -32,6 +33,8 @@ export interface TargetOptions extends FileAttributes, Pick<WriterSpec, "unflush
   readonly compression?: (Omit<CompressionOptions, "folder"> & { readonly folder: string | undefined }) | undefined;
   /** Replace an existing file once the new one is complete, or overwrite a used device. Default: refuse. */
   readonly force?: boolean;
+  /** Keep a record with a file. */
+  readonly record?: RecordOptions | undefined;
   /** The permission bits of a local source, which limit those of a new file. Asked at the commit. */
   readonly sourceMode?: (() => number) | undefined;
   /** Default `off`. On a device `falloc` and `full` both mean that zeros are written and nothing is unmapped. */
@@ -119,7 +122,7 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
   }
   const { extentSizeHint, nocow, reflink, unflushedBytes } = options;
   const attributes = { extentSizeHint, nocow, reflink, mayRepeat: force };
-  const file = { ...attributes, preallocate, force, direct, resume, kernel, unflushedBytes };
+  const file = { ...attributes, preallocate, force, direct, resume, kernel, unflushedBytes, record: options.record };
   if (stat === undefined) {
     checkFolder(name);
     // `missing/../disk` fails to stat but resolves to `disk`, which may exist, so check the resolved path too.

@@ -177,6 +177,7 @@ function logReport({ report, source, checksum }: Imported, settings: ImportSetti
   for (const { phase, outcome, seconds } of phases) log.detail(2, "phase finished", { phase, outcome, seconds });
   log.info(unpacksArchive(config) ? "archive unpacked" : "disk written", {
     source: source.name,
+    sourceVersion: report.sourceVersion,
     wrappers,
     format,
     virtualSize,

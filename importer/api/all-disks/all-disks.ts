@@ -62,12 +62,13 @@ export async function convertAllDisks(
   });
 }
 
-function refuseSingleDiskOptions({ member, size, overlays, resume, unwrap }: ConvertOptions): void {
+function refuseSingleDiskOptions({ member, size, overlays, resume, unwrap, ifChanged }: ConvertOptions): void {
   const given = [
     [OPTION.member, member !== undefined],
     [OPTION.size, size !== undefined],
     [OPTION.overlay, overlays?.[0] !== undefined],
     [OPTION.resume, resume === true],
+    [OPTION.ifChanged, ifChanged === true],
     [OPTION.noUnwrap, unwrap === false],
   ] as const;
   const [flag] = given.find(([, isGiven]) => isGiven) ?? [];

@@ -19,6 +19,7 @@ import { pathOrUrl, type Call, type PendingSource } from "../call.ts";
 import { readChecksumFile } from "../checksum-file.ts";
 import { listEntryOf } from "../disk-list.ts";
 import type { AllDisksOptions, AllDisksResult, ConvertedDisk, ConvertOptions } from "../types.ts";
+import { sourceVersionOf } from "../../sources/source-version.ts";
 import type { DiskDirectory } from "./disk-directory.ts";
 import { commit } from "../../targets/owner.ts";
 import type { Warnings } from "../../warnings.ts";
@@ -124,7 +125,12 @@ export async function convertOva(
         return { ...result, ...scope.shown() };
       });
   const isos = resultsOf(cdroms);
-  return { source: source.name, disks: resultsOf(disks), ...(isos.length > 0 && { cdroms: isos }) };
+  return {
+    source: source.name,
+    ...sourceVersionOf(source, checksum),
+    disks: resultsOf(disks),
+    ...(isos.length > 0 && { cdroms: isos }),
+  };
 }
 
 function readerOf(

@@ -1,5 +1,5 @@
 /**
- * Combines the reports of a base and its overlays. The format and wrappers come from the base, the sizes from the last
+ * Combines the reports of a base and its overlays. The version, format and wrappers come from the base, the sizes from the last
  * overlay, and the counts are summed.
  */
 import type { Counter } from "../../engine/threads/counters.ts";
@@ -13,6 +13,7 @@ export function addOverlayReport(below: Report, overlay: Report): Report {
   const bytesWritten = below.bytesWritten + overlay.bytesWritten;
   return {
     ...overlay,
+    sourceVersion: below.sourceVersion,
     wrappers: below.wrappers,
     format: below.format,
     bytesRead: below.bytesRead + overlay.bytesRead,

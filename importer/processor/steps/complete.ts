@@ -58,18 +58,16 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   // Check again, because flushing and verifying may have added warnings.
   options.warnings.check(options);
   dropCopy(context);
+  const { wrappers } = input.unwrapped;
+  const disk = { wrappers, format: input.image.format, virtualSize, size: finalSize, firmware, digest };
+  options.beforeCommit?.(source, disk);
   await meter.timeTarget("flush", context.commit);
   return {
-    wrappers: input.unwrapped.wrappers,
-    format: input.image.format,
-    virtualSize,
-    size: finalSize,
-    firmware,
+    ...disk,
     bytesWritten: totals.bytesWritten + target.zeros.writtenBytes,
     spilledBytes: spilledBytes + (input.unwrapped.spilledBytes ?? 0),
     resumedBytes,
     totals,
-    digest,
   };
 }
 

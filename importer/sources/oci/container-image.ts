@@ -102,11 +102,12 @@ export async function openContainerImage(text: string, options: ContainerImageOp
 async function openIn(store: ImageStore, text: string, options: ContainerImageOptions): Promise<ContainerImage> {
   const reference = parseImageReference(text);
   return await closeOnFailure(store, options.signal, async () => {
-    const { manifest, member, warnings } = await chooseManifest(store, options);
+    const { manifest, rootDigest, member, warnings } = await chooseManifest(store, options);
     const source = await openManifest(store, manifest, reference, { ...options, member });
     return {
       ...source,
       revision: [manifest.config, ...manifest.layers].map(({ digest }) => digest.text).join(),
+      manifestDigest: rootDigest,
       selectedBy: member === undefined ? options.member : source.selectedBy,
       confirm: async () => [...warnings, ...((await source.confirm?.()) ?? [])],
       reopen: () => openContainerImage(text, { ...options, asOneStream: true }),
@@ -155,6 +156,7 @@ function givenLogin(reference: RegistryReference, options: ContainerImageOptions
 
 interface ChosenManifest {
   readonly manifest: ImageManifest;
+  readonly rootDigest: string;
   /**
    * The `member` option, which names the file to import. Undefined if the option was already used to select this
    * manifest from an index, so that it does not name a file.
@@ -168,6 +170,7 @@ async function chooseManifest(store: ImageStore, options: ContainerImageOptions)
   let isMatched = false;
   const architecture = options.architecture ?? goArchitecture(process.arch);
   let manifest = await store.root();
+  const { digest } = manifest;
   for (let indexes = 0; manifest.kind === "index"; indexes++) {
     if (indexes === MAX_INDEXES) {
       throw new FormatError(
@@ -182,7 +185,12 @@ async function chooseManifest(store: ImageStore, options: ContainerImageOptions)
   }
   const { member } = options;
   const selectsBlob = member !== undefined && manifest.layers.some((blob) => isSelected(blob, member));
-  return { manifest, member: isMatched && !selectsBlob ? undefined : member, warnings };
+  return {
+    manifest,
+    rootDigest: digest ?? manifest.digest,
+    member: isMatched && !selectsBlob ? undefined : member,
+    warnings,
+  };
 }
 
 async function openManifest(

@@ -5,6 +5,7 @@
  * rejected, since two readers could see different images in it. The obsolete schema 1 gets its own error.
  * @see OCI image specification, "Image manifest", "Image index"; Docker "Image manifest version 2, schema 2"
  */
+import { hash } from "node:crypto";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { parseContentDigest, type ContentDigest } from "./content-digest.ts";
@@ -30,11 +31,14 @@ export interface Descriptor {
 
 export interface ImageIndex {
   readonly kind: "index";
+  /** Absent for a selection from an archive's index. */
+  readonly digest?: string;
   readonly manifests: readonly Descriptor[];
 }
 
 export interface ImageManifest {
   readonly kind: "image";
+  readonly digest: string;
   readonly config: Descriptor;
   /** The base layer comes first. */
   readonly layers: readonly Descriptor[];
@@ -65,9 +69,10 @@ export const MANIFEST_TYPES = [
  * @param bytes at most MAX_MANIFEST_LENGTH
  * @throws FormatError FORMAT_INVALID, FORMAT_UNSUPPORTED (schema 1), FORMAT_OUT_OF_BOUNDS
  */
-export function parseManifest(bytes: Uint8Array): ImageIndex | ImageManifest {
+export function parseManifest(bytes: Uint8Array): Required<ImageIndex> | ImageManifest {
   const document = parseObject(bytes, "the image's manifest");
   if (document["schemaVersion"] === 1 || "fsLayers" in document) throw schemaOne();
+  const digest = `sha256:${hash("sha256", bytes)}`;
   const manifests = arrayAt(document, "manifests");
   const layers = arrayAt(document, "layers");
   if (manifests !== undefined && (layers !== undefined || "config" in document)) {
@@ -75,12 +80,13 @@ export function parseManifest(bytes: Uint8Array): ImageIndex | ImageManifest {
   }
   if (manifests !== undefined) {
     if (manifests.length > MAX_MANIFESTS) throw tooMany("manifests", manifests.length, MAX_MANIFESTS);
-    return { kind: "index", manifests: manifests.map((value) => readDescriptor(value, "a manifest")) };
+    return { kind: "index", digest, manifests: manifests.map((value) => readDescriptor(value, "a manifest")) };
   }
   if (layers === undefined) throw invalid("has neither layers nor manifests");
   if (layers.length > MAX_LAYERS) throw tooMany("layers", layers.length, MAX_LAYERS);
   return {
     kind: "image",
+    digest,
     config: readDescriptor(document["config"], "the config"),
     layers: layers.map((value) => readDescriptor(value, "a layer")),
     artifactType: textAt(document, "artifactType"),

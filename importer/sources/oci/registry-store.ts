@@ -5,7 +5,6 @@
  * `http://`. Blobs are often redirected to other hosts, which do not get the token (see redirects.ts). Interrupted blob
  * downloads are resumed.
  */
-import { createHash } from "node:crypto";
 import { advise } from "../../../formats/remedy.ts";
 import { JOB_CREDENTIALS } from "../../options.ts";
 import { SourceError } from "../../errors.ts";
@@ -123,8 +122,7 @@ export class RegistryStore implements ImageStore {
   async rootDigest(): Promise<string> {
     const { tag = "latest", digest } = this.#reference;
     const bytes = await this.#manifestBytes(digest?.text ?? tag, digest);
-    parseManifest(bytes);
-    return `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
+    return parseManifest(bytes).digest;
   }
 
   async #manifest(version: string, digest?: ContentDigest): Promise<ImageIndex | ImageManifest> {

@@ -27,6 +27,7 @@ import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } fr
 import { PositionedWriter, writerSpec, type WriterSpec } from "../positioned-writer.ts";
 import { CommandPace } from "../command-pace.ts";
 import type { Range } from "../range-set.ts";
+import { readRecord, reserveRecord, writeRecord, type RecordOptions } from "./record.ts";
 import { clearHiddenAttribute, ignoresFallocate } from "./smb.ts";
 import { syncFolder } from "../sync-folder.ts";
 import { takenOver } from "../taken-over.ts";
@@ -45,6 +46,7 @@ export interface FileOptions extends FileAttributes, Pick<WriterSpec, "unflushed
   readonly direct: boolean;
   /** Keep a checkpoint beside the partial file, and resume from an existing checkpoint. */
   readonly resume?: boolean;
+  readonly record?: RecordOptions | undefined;
   /** The mode of the finished file. */
   readonly mode: number | (() => number);
   /** The owner of the file that the disk replaces. Set only if the disk is to keep that file's access rights. */
@@ -80,6 +82,7 @@ export function openFileTarget(name: string, finalPath: string, options: FileOpt
       warnings.add({ code: "TARGET_NOTE", message });
     }
     target = new FileTarget({ name, finalPath, partial, fd }, { ...options, direct: isDirect }, warnings);
+    if (options.record !== undefined) reserveRecord(fd, name, options.kernel);
     target.lockReplaced();
     return target;
   } catch (error) {
@@ -269,14 +272,19 @@ class FileTarget implements Owned<Target> {
     const flushes = this.writer.unflushedBytes === undefined;
     targetCall("finish", this.name, () => {
       if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
+      const { record, kernel, force } = this.#options;
+      if (record !== undefined) writeRecord(this.#fd, record.content(), kernel);
       this.#adopt();
       this.#settle(flushes);
       // Lock again, because another file may have taken the target's name since the import started.
       this.lockReplaced();
       this.checkpoints?.discard();
+      // A VM may have written the old file during the download.
+      const replaces =
+        force && (record?.replacesOnlyRecorded !== true || readRecord(this.#finalPath, kernel) !== undefined);
       // The file is published by its name, so no slow call may come between this check and the rename.
       this.requireOwn();
-      if (this.#options.force) this.#replace();
+      if (replaces) this.#replace();
       else this.#link();
     });
     // The disk is now complete and in place, so abort must not touch it.

@@ -1,0 +1,121 @@
+/**
+ * The option `ifChanged`: decides from the target's record whether a conversion is needed, and makes the next record.
+ */
+import fs from "node:fs";
+import { advise } from "../../../formats/remedy.ts";
+import { UsageError } from "../../errors.ts";
+import { parseChecksum, withAlgorithm, type Checksum } from "../../io/checksum.ts";
+import { OPTION } from "../../options.ts";
+import type { DiskFacts } from "../../processor/run-options.ts";
+import { sourceVersionOf } from "../../sources/source-version.ts";
+import type { Source } from "../../sources/source.ts";
+import { loadKernel } from "../../system/kernel.ts";
+import { osPath } from "../../system/os-path.ts";
+import { readRecord, type RecordOptions } from "../../targets/file/record.ts";
+import { NULL_TARGET } from "../../targets/null.ts";
+import type { Call, PendingSource } from "../call.ts";
+import { readChecksumFile, type ChecksumFile } from "../checksum-file.ts";
+import { checkExclusive } from "../exclusive-options.ts";
+import type { ConvertOptions, ConvertResult } from "../types.ts";
+import { requestKey } from "./request-key.ts";
+import { currentVersion, versionOf } from "./current-version.ts";
+
+/** Stored data: a change of its meaning needs a new version in `record.ts`. Without `keys`, nothing is ever skipped. */
+interface Content {
+  readonly request?: string;
+  /** The source is the same if it has one of these, and matches the stamp. */
+  readonly keys?: readonly string[];
+  readonly stamp?: string | undefined;
+  readonly disk?: DiskFacts;
+}
+
+const NO_WORK = {
+  bytesRead: 0,
+  bytesWritten: 0,
+  bytesZeroed: 0,
+  spilledBytes: 0,
+  resumes: 0,
+  phases: [],
+  stages: { sourceWaitMs: 0, readMs: 0, unwrapMs: 0, decodeMs: 0, zeroSearchMs: 0, writeMs: 0, flushMs: 0 },
+} as const;
+
+export class IfChanged {
+  /** The checksum list, which may be a pipe and so is read only here. */
+  listed: ChecksumFile | undefined;
+  readonly record: RecordOptions;
+  readonly #call: Call;
+  readonly #source: PendingSource;
+  readonly #options: ConvertOptions;
+  readonly #old: Content | undefined;
+  #checksum: Checksum | undefined;
+  #new: Content = {};
+
+  /** @param target undefined for a pipe @throws UsageError unless the target is a file, or will be one */
+  constructor(call: Call, source: PendingSource, target: string | undefined, options: ConvertOptions) {
+    checkExclusive(options, call.follows);
+    if (target === undefined || target === "-" || target === NULL_TARGET || isOtherThanFile(target))
+      throw new UsageError(advise`${OPTION.ifChanged} needs a file as the target, to keep its record with`);
+    this.#call = call;
+    this.#source = source;
+    this.#options = options;
+    this.#old = readRecord(target, loadKernel());
+    this.record = { content: () => this.#new, replacesOnlyRecorded: options.force !== true };
+  }
+
+  /** Whether the target is as an earlier run has left it, and so may be replaced. */
+  get ownsTarget(): boolean {
+    return this.#old !== undefined;
+  }
+
+  /** @returns what the record and the source say, if the target is up to date @throws UsageError, SourceError */
+  async unchanged(): Promise<Omit<ConvertResult, "seconds" | "target" | "warnings" | "notes"> | undefined> {
+    const name = this.#name;
+    if (name === undefined) return undefined;
+    const { checksum, checksumFile } = this.#options;
+    if (checksumFile !== undefined) this.listed = await readChecksumFile(checksumFile, name, [], this.#call);
+    const given = checksum === undefined ? undefined : parseChecksum(withAlgorithm(checksum));
+    this.#checksum = this.listed?.checksumOf(name) ?? given;
+    const { request, keys, stamp, disk } = this.#old ?? {};
+    // Asking the server could use up a one-time link, so it is asked only if its answer may save the download.
+    if (request !== requestKey(name, this.#options, this.#checksum) || !Array.isArray(keys)) return undefined;
+    if (!Array.isArray(disk?.wrappers) || typeof (stamp ?? "") !== "string") return undefined;
+    const current = await currentVersion(this.#call, name, this.#checksum !== undefined);
+    if (!current.keys.some((key) => keys.includes(key)) || current.stamp?.matches(stamp ?? "", 0) === false)
+      return undefined;
+    const { wrappers, format, virtualSize, size, firmware, digest } = disk;
+    return {
+      source: current.name,
+      ...sourceVersionOf(current.source, this.#checksum),
+      unchanged: true,
+      wrappers,
+      format,
+      virtualSize,
+      size,
+      firmware,
+      ...NO_WORK,
+      ...(digest !== undefined && { digest }),
+    };
+  }
+
+  /** @param source that of the last attempt, which may be newer than the one that `unchanged` saw */
+  readonly beforeCommit = (source: Source, disk: DiskFacts): void => {
+    const name = this.#name;
+    const { keys, stamp } = versionOf(source, this.#checksum !== undefined);
+    if (name !== undefined && keys.length > 0) {
+      this.#new = { request: requestKey(name, this.#options, this.#checksum), keys, stamp: stamp?.stamp, disk };
+      return;
+    }
+    const advice = advise`the source has no version, so ${OPTION.ifChanged} converts it each time`;
+    this.#call.warnings.add({ code: "SOURCE_UNVERSIONED", message: "", advice });
+  };
+
+  /** Undefined for a stream, and for a disk of several files, which one version does not cover. */
+  get #name(): string | undefined {
+    const { overlays = [], join } = this.#options;
+    return typeof this.#source === "string" && overlays.length === 0 && join !== true ? this.#source : undefined;
+  }
+}
+
+function isOtherThanFile(name: string): boolean {
+  return fs.existsSync(osPath(name)) && !fs.statSync(osPath(name)).isFile();
+}

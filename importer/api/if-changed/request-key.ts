@@ -1,0 +1,53 @@
+/**
+ * The key of what a conversion was asked for. It is a hash, because a URL may contain a secret.
+ */
+import { hash } from "node:crypto";
+import { parseUrl } from "../../../formats/helpers/url.ts";
+import { withoutSignature } from "../../http/request/signed-url.ts";
+import type { Checksum } from "../../io/checksum.ts";
+import type { ConvertOptions } from "../types.ts";
+
+/** The options that are known to leave the file and its checks the same. Any other option, also a new one, counts. */
+const NEUTRAL: ReadonlySet<string> = new Set<keyof ConvertOptions>([
+  "cacert",
+  "cert",
+  "checksum",
+  "checksumFile",
+  "connections",
+  "direct",
+  "directSource",
+  "env",
+  "fileOrder",
+  "force",
+  "forceShare",
+  "headers",
+  "ifChanged",
+  "insecure",
+  "key",
+  "limitRate",
+  "limitWriteRate",
+  "memoryLimit",
+  "netrcFile",
+  "onNote",
+  "onProgress",
+  "outageTimeout",
+  "resume",
+  "scratch",
+  "signal",
+  "stallTimeout",
+  "threads",
+]);
+
+/** @param checksum stands for the options that give it */
+export function requestKey(source: string, options: ConvertOptions, checksum: Checksum | undefined): string {
+  const url = parseUrl(source);
+  const shaping = Object.entries(options)
+    .filter(([name, value]) => value !== undefined && !NEUTRAL.has(name))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+  // The machine's architecture chooses among the platforms of a container image.
+  return keyOf([(url && withoutSignature(url)) ?? source, shaping, checksum?.algorithm, checksum?.hex, process.arch]);
+}
+
+export function keyOf(facts: readonly unknown[]): string {
+  return hash("sha256", JSON.stringify(facts), "base64url");
+}

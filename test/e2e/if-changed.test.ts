@@ -1,0 +1,183 @@
+/**
+ * The option `ifChanged`, and the version that results name.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { hash } from "node:crypto";
+import fs from "node:fs";
+import { describe, it } from "node:test";
+import { gzipSync } from "node:zlib";
+import { MIB } from "../../formats/helpers/bytes.ts";
+import { requestKey } from "../../importer/api/if-changed/request-key.ts";
+import { convert, convertAllDisks, inspect } from "../../importer/index.ts";
+import { loadKernel } from "../../importer/system/kernel.ts";
+import { reserveRecord } from "../../importer/targets/file/record.ts";
+import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
+import { withStubRegistry } from "../support/servers/stub-registry.ts";
+import { noise } from "../support/builders/noise.ts";
+import { isolatedEnv } from "../support/isolation.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+
+const [OLD, NEW] = [noise(0, MIB), noise(MIB, MIB)];
+const DATE = "Sat, 01 Jan 2022 00:00:00 GMT";
+const EXISTS = { code: "USAGE", message: /already exists/ };
+
+/** `served` can be changed between runs. */
+function withJob(use, settings = {}) {
+  const served = { bytes: OLD, etag: '"1"', lastModified: DATE, ...settings };
+  return withTemporaryFolder((folder) =>
+    withServer(served, (server) => {
+      const [url, out] = [`${server.origin}/disk`, `${folder}/out`];
+      const run = (options = {}, source = url, target = out) =>
+        convert(source, target, { ifChanged: true, threads: 1, env: isolatedEnv(), ...options });
+      const skips = async (...args) => (await run(...args)).unchanged === true;
+      return use({ run, skips, served, server, url, out, folder, holds: (disk) => fs.readFileSync(out).equals(disk) });
+    }),
+  );
+}
+
+describe("ifChanged", () => {
+  for (const options of [{}, { outputFormat: "qcow2" }, { outputFormat: "qcow2", compression: "zlib" }]) {
+    it(`asks for one byte, and repeats the result, with ${JSON.stringify(options)}`, () =>
+      withJob(async ({ run, server, url }) => {
+        const first = await run({ ...options, digest: true });
+        const before = server.served();
+        const second = await run({ ...options, digest: true, connections: 2, force: true });
+        assert.deepEqual([first.unchanged, second.unchanged, server.served() - before], [undefined, true, 1]);
+        for (const key of ["source", "sourceVersion", "target", "format", "size", "digest", "outputFormat"])
+          assert.deepEqual(second[key], first[key]);
+        assert.deepEqual(first.sourceVersion, { etag: '"1"', lastModified: DATE, size: MIB });
+        assert.deepEqual((await inspect(url, { env: isolatedEnv() })).sourceVersion, first.sourceVersion);
+      }));
+  }
+
+  for (const change of [{ etag: '"2"' }, { lastModified: "Sun, 02 Jan 2022 00:00:00 GMT" }]) {
+    it(`replaces the file after ${JSON.stringify(change)}`, () =>
+      withJob(async ({ run, skips, served, holds }) => {
+        await run();
+        Object.assign(served, change, { bytes: NEW });
+        assert.deepEqual([await skips(), holds(NEW), await skips()], [false, true, true]);
+      }));
+  }
+
+  it("converts again for other options, another URL or another redirect", () =>
+    withJob(async ({ run, skips, served, url }) => {
+      await run();
+      assert.deepEqual(
+        [await skips({ size: "2Mi" }), await skips(), await skips({}, `${url}?v=2`)],
+        [false, false, false],
+      );
+      for (const location of ["/one", "/two"]) {
+        served.fault = (_, request) => (request.url === "/disk" ? { status: 302, headers: { location } } : {});
+        assert.deepEqual([await skips(), await skips()], [false, true]);
+      }
+    }));
+
+  it("counts an option that it does not know", () => {
+    assert.notEqual(requestKey("a", { future: 1 }, undefined), requestKey("a", {}, undefined));
+  });
+
+  it("records the version of the attempt that succeeded", () =>
+    withJob(async ({ run, skips, served, holds }) => {
+      served.fault = (number) => {
+        if (number === 1) return { cutAfter: MIB / 2 };
+        Object.assign(served, { bytes: NEW, etag: '"2"' });
+        return {};
+      };
+      assert.equal((await run()).sourceVersion.etag, '"2"');
+      Object.assign(served, { bytes: OLD, etag: '"1"', fault: undefined });
+      assert.deepEqual([await skips(), holds(OLD)], [false, true]);
+    }));
+
+  it("converts a source without a version each time", () =>
+    withJob(
+      async ({ run, skips, folder }) => {
+        fs.writeFileSync(`${folder}/local`, OLD);
+        for (const source of [undefined, `${folder}/local`]) {
+          assert.ok((await run({}, source)).notes.some(({ code }) => code === "SOURCE_UNVERSIONED"));
+          assert.equal(await skips({}, source), false);
+        }
+      },
+      { bytes: gzipSync(OLD), etag: 'W/"1"', lastModified: undefined },
+    ));
+
+  it("takes a listed checksum as the version, but not against the server's word", () =>
+    withJob(
+      async ({ run, skips, served, folder, holds }) => {
+        const options = { checksumFile: `${folder}/SUMS` };
+        for (const bytes of [OLD, NEW]) {
+          served.bytes = bytes;
+          fs.writeFileSync(options.checksumFile, `${hash("sha256", bytes)}  disk\n`);
+          assert.equal((await run(options)).sourceVersion.checksum, `sha256:${hash("sha256", bytes)}`);
+          assert.deepEqual([holds(bytes), await skips(options)], [true, true]);
+        }
+        Object.assign(served, { bytes: OLD, etag: '"new"' });
+        await assert.rejects(run(options), { code: "SOURCE_CHECKSUM" });
+      },
+      { etag: undefined, lastModified: undefined },
+    ));
+
+  it("reads only the manifest of an unchanged container image", () =>
+    withJob(({ run, holds }) => {
+      const images = {};
+      return withStubRegistry({ images }, async ({ host, requests }) => {
+        for (const disk of [OLD, NEW]) {
+          const { digest } = (images["os:latest"] = buildImage([buildLayer([file("disk/image", disk)])]));
+          const first = await run({}, `docker://${host}/os`);
+          assert.deepEqual([first.sourceVersion, holds(disk)], [{ manifestDigest: digest }, true]);
+          const before = requests.length;
+          const { unchanged, source, sourceVersion } = await run({}, `docker://${host}/os`);
+          assert.deepEqual([unchanged, source, sourceVersion], [true, first.source, first.sourceVersion]);
+          assert.ok(requests.slice(before).every(({ path }) => !path.includes("/blobs/")));
+        }
+      });
+    }));
+
+  it("keeps a file without a record, a copy, and a file that was written since", () =>
+    withJob(async ({ run, skips, url, out, holds }) => {
+      await run({ ifChanged: false });
+      await assert.rejects(run(), EXISTS);
+      await run({ force: true });
+      execFileSync("cp", ["-a", out, `${out}.copy`]);
+      await assert.rejects(run({}, url, `${out}.copy`), EXISTS);
+      fs.writeFileSync(out, NEW, { flag: "r+" });
+      await assert.rejects(run(), EXISTS);
+      assert.deepEqual([holds(NEW), await skips({ force: true }), holds(OLD)], [true, false, true]);
+    }));
+
+  it("dates the file back, so that a write in the same clock tick shows", () =>
+    withJob(async ({ run, out }) => {
+      await run();
+      const { mtimeMs, ctimeMs } = fs.statSync(out);
+      assert.ok(ctimeMs - mtimeMs >= 999);
+    }));
+
+  it("keeps a file that is written during the download", () =>
+    withJob(async ({ run, served, out, holds }) => {
+      await run();
+      served.etag = '"2"';
+      served.fault = () => void fs.writeFileSync(out, NEW, { flag: "r+" });
+      await assert.rejects(run(), EXISTS);
+      assert.ok(holds(NEW));
+    }));
+
+  it("keeps no secret in its record, and ignores a record of another version", () =>
+    withJob(async ({ run, url, out }) => {
+      await run({}, `${url}?token=hunter22`);
+      const record = loadKernel().readAttribute(Buffer.from(out), "user.decant.record").toString();
+      assert.doesNotMatch(record, /hunter22|127\.0/);
+      const later = Buffer.from(record.replace('"version":1', '"version":2'));
+      loadKernel().setAttribute(Buffer.from(out), "user.decant.record", later);
+      await assert.rejects(run(), EXISTS);
+    }));
+
+  it("refuses what cannot keep a record", () =>
+    withJob(async ({ run, url, folder, server }) => {
+      for (const target of ["null:", "-", "/dev/null"]) await assert.rejects(run({}, url, target), /needs a file/);
+      await assert.rejects(run({ flush: false }), /mutually exclusive/);
+      await assert.rejects(convertAllDisks(url, folder, { ifChanged: true }), /mutually exclusive/);
+      assert.equal(server.requests.length, 0);
+      assert.throws(() => reserveRecord(0, "out", { writeAttribute: () => "ENOTSUP" }), /no extended attributes/);
+    }));
+});
