@@ -104,8 +104,6 @@ export type FormatErrorContext = ErrorContext & {
   readonly members?: readonly string[];
   /** The directory that the user would have to allow. */
   readonly followDir?: string | undefined;
-  /** The value of `member` that selects a disk which a stream has passed. */
-  readonly passedMember?: string;
   readonly holdsDisk?: boolean;
   readonly isTar?: boolean;
   readonly isWebPage?: boolean;

@@ -5,7 +5,7 @@
  * arrives, possibly before the deciding information, so the answer is provisional until `finish`.
  */
 import type { Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, isError } from "../errors.ts";
 import type { MemberClass } from "./classify-member.ts";
 import type { ArchiveEntry } from "./compressed-archive.ts";
 import { MAX_MANIFEST_LENGTH, manifestTooLong, type DigestAlgorithm, type ManifestDigest } from "./manifest.ts";
@@ -44,6 +44,22 @@ export interface ChosenMember {
   readonly warnings: readonly Warning[];
   /** The size of the disk according to the OVF descriptor. */
   readonly capacity?: number | undefined;
+}
+
+/** A stream has passed the disk. Reading it again with `member` gets the disk, but not the doubts about that choice. */
+export class PassedMember extends FormatError {
+  readonly #choice: { readonly member: string; readonly doubts: readonly Warning[] };
+
+  constructor(message: string, member: string, doubts: readonly Warning[]) {
+    super("FORMAT_UNSUPPORTED", message, {
+      remedy: advise`Select it with ${PARSER_OPTION.member} ${listed([member])}.`,
+    });
+    this.#choice = { member, doubts };
+  }
+
+  static of(error: unknown): { readonly member: string; readonly doubts: readonly Warning[] } | undefined {
+    return isError(error) && #choice in error ? error.#choice : undefined;
+  }
 }
 
 /** Metadata files that macOS archivers add. */
@@ -189,10 +205,7 @@ export class MemberChoice {
     const { member, usedMember } = this.#options;
     const message = `the disk ${quoted(chosen.name)} was identified only after the stream had passed it`;
     const path = [usedMember, chosen.name, this.#isOuter ? member : undefined].filter((part) => part !== undefined);
-    return new FormatError("FORMAT_UNSUPPORTED", message, {
-      remedy: advise`Select it with ${PARSER_OPTION.member} ${listed([path.join("/")])}.`,
-      context: { passedMember: path.join("/") },
-    });
+    return new PassedMember(message, path.join("/"), chosen.warnings);
   }
 
   #decide(): Decision {

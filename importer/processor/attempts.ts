@@ -6,6 +6,7 @@ import { DataProcessor } from "./data-processor.ts";
 import { expectChanges } from "../sources/changes/changes.ts";
 import { reopenWhenStable } from "../sources/changes/reopen-when-stable.ts";
 import type { Report } from "./report.ts";
+import { PassedMember } from "../../formats/archives/choose-member.ts";
 import { amended, FormatError } from "../../formats/errors.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
@@ -122,7 +123,11 @@ export class ImportAttempts {
     this.#sawChange ||= error instanceof SourceError && error.code === "SOURCE_CHANGED";
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
     if (restart.cause === "no-room-for-hint") this.#role = { ...this.#role, omitsHint: true };
-    if (restart.cause === "passed-member") this.#options = { ...this.#options, member: passedMember(error) };
+    const passed = PassedMember.of(error);
+    if (passed !== undefined) {
+      this.#options = { ...this.#options, member: passed.member };
+      this.#options.warnings.add(...passed.doubts);
+    }
     const wasComplete =
       restart.cause === "mixed-versions" && this.progress.phase === "Complete" && error instanceof SourceError;
     const isWatched = this.#options.strict && wasComplete;
@@ -166,12 +171,8 @@ function failureOf(
     causes.push("no-room-for-hint");
   if (error instanceof FormatError && error.context.holdsDisk === false && keepsTar === true)
     causes.push("tar-without-disk");
-  if (source.path !== undefined && passedMember(error) !== undefined) causes.push("passed-member");
+  if (source.path !== undefined && PassedMember.of(error) !== undefined) causes.push("passed-member");
   return { causes, isEarlyChange: isSeenChange(source, error) && phases.length === 0 };
-}
-
-function passedMember(error: unknown): string | undefined {
-  return error instanceof FormatError ? error.context.passedMember : undefined;
 }
 
 /** For an import that cannot restart. A disk with a checkpoint keeps its hint, so it has to be deleted first. */

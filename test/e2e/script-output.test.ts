@@ -72,6 +72,21 @@ describe("a local tar.gz with a large file before its disk", { skip }, () => {
       assert.ok(fs.readFileSync(`${folder}/out`).equals(DISK));
       assert.deepEqual(warnings, []);
     }));
+
+  it("says the same about the other file as if the disk came first", () =>
+    inFolder(async (folder, sh) => {
+      fs.writeFileSync(`${folder}/other`, noise(0, 9 * MIB));
+      sh(
+        "qemu-img convert -O qcow2 disk.raw vm.qcow2; tar c other vm.qcow2 | gzip -1 > a; tar c vm.qcow2 other | gzip -1 > b",
+      );
+      const said = async (name) => {
+        const { warnings, notes = [] } = await convert(`${folder}/${name}`, "null:").catch((error) => error);
+        return [...warnings, ...notes];
+      };
+      const expected = await said("b");
+      assert.notDeepEqual(expected, []);
+      assert.deepEqual(await said("a"), expected);
+    }));
 });
 
 describe("a blank disk", () => {

@@ -29,6 +29,7 @@ describe("a VMDK descriptor", () => {
     assert.deepEqual(parsed(text), {
       identity: { ids: [] },
       parent: undefined,
+      cids: { own: Number.NaN, parent: 0xffff_ffff },
       createType: "custom",
       extents: [
         { type: "FLAT", sizeInSectors: 20, fileName: "a b.vmdk", offsetInSectors: 7 },

@@ -30,12 +30,12 @@ const TABLE = {
   "threads memoryLimit scratch force outputFormat compression compressionLevel direct flush preallocate limitWriteRate":
     ALL,
   // These have their own error, warning or note.
-  "snapshot join resume reflink extentSizeHint nocow": ALL,
+  "snapshot join resume reflink extentSizeHint nocow ifChanged": ALL,
   service: "http",
   region: "s3",
   architecture: "layout registry",
   thumbprint: "vi",
-  "cacert cert key insecure outageTimeout": "http s3 gcs registry vi",
+  "cacert cert key insecure outageTimeout connections": "http s3 gcs registry vi",
   headers: "http s3 gcs registry",
   netrcFile: "http vi",
   stallTimeout: "http s3 gcs registry nbd vi",
