@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { quoted } from "../../formats/archives/shown-names.ts";
+import { OUTPUT_FORMAT_NAMES, outputFormatNamed } from "../../formats/output/registry.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import { storageRemedy } from "../../importer/api/target-names.ts";
 import { UsageError } from "../../importer/errors.ts";
@@ -12,16 +13,10 @@ import { osPath } from "../../importer/system/os-path.ts";
 import { ATTRIBUTES_HELP, creationOptions, takeAttributes } from "./attribute-options.ts";
 import { CommonOption } from "./short-help.ts";
 
-const OUTPUT_FORMATS = ["raw", "qcow2", "host_device"] as const;
+const OUTPUT_FORMATS = [...OUTPUT_FORMAT_NAMES, "host_device"] as const;
 const PREALLOCATIONS = ["off", "falloc", "full"] as const;
 const DIRECT_MODES = ["none", "off", "directsync"];
 const CACHE_MODES = [...DIRECT_MODES, "writeback", "writethrough", "unsafe"];
-
-/** The creation options that describe the one kind of qcow2 that decant writes. */
-const QCOW2_DEFAULTS =
-  /^(?:compat=(?:1\.1|v3)|cluster_size=(?:64[kK]|65536)|refcount_bits=16|(?:lazy_refcounts|extended_l2)=off)$/;
-
-const COMPRESSIONS = ["zlib", "zstd"] as const;
 
 export interface QemuImgFlags {
   readonly O?: (typeof OUTPUT_FORMATS)[number];
@@ -40,12 +35,14 @@ export function outputFormatOption(): Option {
   return new CommonOption(
     "-O <format>",
     "the output format; default: raw, but a target that is named like another format is refused",
-    "raw or qcow2; default: raw",
+    `${OUTPUT_FORMAT_NAMES.join(" or ")}; default: raw`,
   )
     .choices(OUTPUT_FORMATS)
     .argParser((name) => {
       if (OUTPUT_FORMATS.some((known) => known === name)) return name;
-      throw new InvalidArgumentError("decant writes only raw and qcow2; use qemu-img convert for other formats.");
+      throw new InvalidArgumentError(
+        `decant writes only ${OUTPUT_FORMAT_NAMES.join(" and ")}; use qemu-img convert for other formats.`,
+      );
     });
 }
 
@@ -127,8 +124,11 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   let { preallocate } = flags;
   let compression: ConvertOptions["compression"] = "zlib";
   const { attributes, others } = takeAttributes(creation);
-  for (const option of others.filter((one) => format !== "qcow2" || !QCOW2_DEFAULTS.test(one))) {
-    const type = COMPRESSIONS.find((name) => format === "qcow2" && option === `compression_type=${name}`);
+  const outputFormat = format === undefined || format === "host_device" ? "raw" : format;
+  const output = outputFormatNamed(outputFormat);
+  const known = Object.entries(output.options).flatMap(([name, values]) => values.map((value) => `${name}=${value}`));
+  for (const option of others.filter((one) => !known.includes(one))) {
+    const type = output.compression?.types.find((name) => option === `compression_type=${name}`);
     if (type === "zstd" && compresses !== true) throw new UsageError("-o compression_type=zstd needs -c");
     compression = type ?? compression;
     if (type !== undefined) continue;
@@ -144,7 +144,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   return {
     ...flags,
     ...attributes,
-    outputFormat: format === "host_device" ? "raw" : format,
+    outputFormat: format && outputFormat,
     compression: compresses === true ? compression : undefined,
     preallocate: sparse === 0 ? "full" : preallocate,
     direct: flags.direct === true || isDirectMode(cache),

@@ -23,7 +23,8 @@ export function printDigest(disk: ConvertResult, io: CommandIo): void {
 
 /** What sha256sum would read from the target, unless that is exactly the disk. */
 function otherContent({ target, outputFormat, size }: ConvertResult): string | undefined {
-  if (outputFormat === "qcow2") return "the qcow2 file; run sha256sum on the file for a checksum to publish";
+  if (outputFormat !== undefined)
+    return `the ${outputFormat} file; run sha256sum on the file for a checksum to publish`;
   const stat = fs.existsSync(osPath(target)) ? fs.statSync(osPath(target)) : undefined;
   const capacity = stat?.isBlockDevice() ? Number(readOrEmpty(`${deviceFolder(stat.rdev)}/size`)) * SYSFS_SECTOR : 0;
   return capacity > size ? `the larger device; compare it with head -c ${size} DEVICE | sha256sum` : undefined;

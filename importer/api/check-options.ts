@@ -3,6 +3,7 @@
  * would otherwise skip the check silently.
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
+import { OUTPUT_FORMAT_NAMES } from "../../formats/output/registry.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { acceptedCodes, WARNING_CODES, type Accepted } from "../../formats/warning-codes.ts";
 import { UsageError } from "../errors.ts";
@@ -82,7 +83,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
     'a number of bytes or a quantity such as "10Gi"',
     (value) => isText(value) || (Number.isSafeInteger(value) && Number(value) >= 0),
   ],
-  outputFormat: oneOf(["raw", "qcow2"]),
+  outputFormat: oneOf(OUTPUT_FORMAT_NAMES),
   compression: oneOf(["zlib", "zstd"]),
   compressionLevel: ["an integer", Number.isInteger],
   preallocate: oneOf(["off", "falloc", "full"]),

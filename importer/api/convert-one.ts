@@ -58,7 +58,7 @@ export async function convertOne(
   const call = new Call(options, CONVERT_RULES, resources, warnings, targetName);
   checkTargetName(targetName, options.outputFormat);
   const policy = policyOf(targetName, options, call);
-  const { onProgress, onNote } = options;
+  const { onProgress, onNote, outputFormat = "raw" } = options;
   const callbacks = new Callbacks(call);
   warnings.onNote = onNote && callbacks.guard(onNote);
   const ifChanged =
@@ -66,7 +66,7 @@ export async function convertOne(
       ? new (await import("./if-changed/if-changed.ts")).IfChanged(call, pending, targetName, options)
       : undefined;
   const output = {
-    ...(options.outputFormat === "qcow2" && { outputFormat: "qcow2" as const }),
+    ...(outputFormat !== "raw" && { outputFormat }),
     ...(options.compression !== undefined && { compression: options.compression }),
   };
   const unchanged = await ifChanged?.unchanged();
@@ -148,7 +148,7 @@ function targetOpener(
   { role, onTarget, sourceMode }: { readonly [Key in "role" | "onTarget" | "sourceMode"]: ConvertHooks[Key] },
   ifChanged: IfChanged | undefined,
 ): (aborted?: BaseTarget) => Owned<Target> {
-  const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format } = options;
+  const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format = "raw" } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
   const settings = {
     compression: compressionOf(options),
@@ -162,8 +162,8 @@ function targetOpener(
     nocow: options.nocow,
     reflink: options.reflink,
     unflushedBytes: options.flush === false ? unflushedBytes(role !== undefined) : undefined,
-    // A qcow2 has no checkpoints, because its tables are in memory until the end.
-    resume: resume && format !== "qcow2",
+    // Other formats have no checkpoints, because their tables are in memory until the end.
+    resume: resume && format === "raw",
     stateFolder: stateFolderOf(env),
   };
   return (aborted) => {

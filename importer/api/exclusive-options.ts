@@ -2,6 +2,7 @@
  * The options of convert() that cannot be combined.
  */
 import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
+import { outputFormatNamed } from "../../formats/output/registry.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { UsageError } from "../errors.ts";
@@ -14,8 +15,9 @@ export function checkExclusive(options: ConvertOptions, follows: boolean): void 
     ["preallocation", (options.preallocate ?? "off") !== "off"],
   ] as const;
   const [refused] = onlyRaw.find(([, isSet]) => isSet === true) ?? [];
-  if (options.outputFormat === "qcow2" && refused !== undefined) {
-    throw new UsageError(advise`${refused} is not supported for qcow2 output`, {
+  const format = outputFormatNamed(options.outputFormat);
+  if (format.layout.kind !== "flat" && refused !== undefined) {
+    throw new UsageError(advise`${refused} is not supported for ${format.name} output`, {
       remedy: "Omit it, or write a raw disk.",
     });
   }
@@ -56,8 +58,9 @@ function checkCompression({ compression, compressionLevel: level, outputFormat }
     if (level !== undefined) throw new UsageError(advise`${OPTION.compressionLevel} needs ${OPTION.compress}`);
     return;
   }
-  if (outputFormat !== "qcow2")
-    throw new UsageError(advise`${OPTION.compress} needs ${OPTION.qcow2}: a raw disk cannot be compressed`);
+  const format = outputFormatNamed(outputFormat);
+  if (format.compression === undefined)
+    throw new UsageError(advise`${OPTION.compress} needs ${OPTION.qcow2}: a ${format.title} cannot be compressed`);
   const { most } = COMPRESSION_LEVELS[compression];
   if (level !== undefined && (level < 1 || level > most))
     throw new UsageError([OPTION.compressionLevel, ` must be from 1 to ${most} for ${compression}`]);

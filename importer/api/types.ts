@@ -4,6 +4,7 @@
  */
 import type { DiskFormat } from "../../formats/disk-format.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
+import type { OutputFormatName } from "../../formats/output/registry.ts";
 import type { Firmware } from "../../formats/partitions/firmware.ts";
 import type { CpuUse } from "../contract/cpu-use.ts";
 import type { SourceVersion } from "../contract/source-version.ts";
@@ -115,7 +116,7 @@ export type ConvertOptions = ImageOptions &
     /** On Btrfs, turns off copy-on-write for the file, and with it checksums and compression. */
     nocow: boolean;
     /** Default: raw, unless the target is named like another format, which is refused. A qcow2 must be a file. */
-    outputFormat: "raw" | "qcow2";
+    outputFormat: OutputFormatName;
     /** Compresses the clusters of a qcow2. Reading zstd needs QEMU 5.1. */
     compression: "zlib" | "zstd";
     /** From 1, the fastest, to 9 for zlib or 19 for zstd. Default: 4 for zlib, 3 for zstd. */
@@ -201,7 +202,7 @@ export interface ConvertResult {
   readonly unchanged?: true;
   readonly target: string;
   /** Absent for a raw disk. */
-  readonly outputFormat?: "qcow2";
+  readonly outputFormat?: Exclude<OutputFormatName, "raw">;
   /** Absent unless the qcow2 is compressed. */
   readonly compression?: "zlib" | "zstd";
   /** Compression and archive layers, outermost first. */

@@ -20,12 +20,13 @@ import { CompressedQcow2Target, type CompressionOptions } from "./qcow2/compress
 import { Qcow2Target } from "./qcow2/qcow2.ts";
 import type { BaseTarget, Owned, Preallocation, Target } from "./target.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+import { outputFormatNamed, type OutputFormatName } from "../../formats/output/registry.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 
 export interface TargetOptions extends FileAttributes, Pick<WriterSpec, "unflushedBytes"> {
-  /** Default: raw. qcow2 cannot be combined with `preallocate` or `resume`. */
-  readonly format?: "raw" | "qcow2" | undefined;
+  /** Default: raw. Only a flat format can be combined with `preallocate`, and only raw with `resume`. */
+  readonly format?: OutputFormatName | undefined;
   /**
    * Compresses a qcow2. `folder` is for the temporary file of data that waits to be compressed, and defaults to the
    * target's directory.
@@ -70,9 +71,10 @@ export function openTarget(name: string, options: TargetOptions = {}): Owned<Tar
     reportUnmet(target, options);
     return target;
   }
-  if (options.format !== "qcow2") return openRaw(name, options);
+  const format = outputFormatNamed(options.format);
+  if (format.name === "raw") return openRaw(name, options);
   if (statTarget(name)?.isBlockDevice() === true) {
-    throw new UsageError(`qcow2 can only be written to a file, and ${name} is a block device`, {
+    throw new UsageError(`${format.name} can only be written to a file, and ${name} is a block device`, {
       remedy: "Write a raw disk to the device.",
     });
   }

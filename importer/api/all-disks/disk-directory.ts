@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { outputFormatNamed } from "../../../formats/output/registry.ts";
 import { asError, targetCall, UsageError, toCreationError } from "../../errors.ts";
 import { absolutePath, osPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
@@ -139,7 +140,7 @@ export class DiskDirectory implements Disposable {
 
   #fileOf(index: number, kind: DriveKind = "disk"): string {
     if (this.#name === NULL_TARGET) return NULL_TARGET;
-    const suffix = kind === "cdrom" ? "iso" : (this.#options.outputFormat ?? "raw");
+    const suffix = kind === "cdrom" ? "iso" : outputFormatNamed(this.#options.outputFormat).suffix;
     return `${this.#name.replace(/\/+$/, "")}/${kind}${index + 1}.${suffix}`;
   }
 }

@@ -1,0 +1,20 @@
+/**
+ * The formats that decant writes. The command's and the library's choices, suffixes and limits all derive from this list.
+ */
+import type { OutputFormat } from "./output-format.ts";
+import { qcow2Output } from "./qcow2.ts";
+import { rawOutput } from "./raw.ts";
+
+const FORMATS = [rawOutput, qcow2Output] as const;
+
+export type OutputFormatName = (typeof FORMATS)[number]["name"];
+
+export const outputFormats: readonly (OutputFormat & { readonly name: OutputFormatName })[] = FORMATS;
+
+export const OUTPUT_FORMAT_NAMES: readonly OutputFormatName[] = [...new Set(FORMATS.map(({ name }) => name))];
+
+export function outputFormatNamed(name: OutputFormatName = "raw"): OutputFormat {
+  const format = outputFormats.find((one) => one.name === name);
+  if (format === undefined) throw new Error(`${name} is no output format`);
+  return format;
+}
