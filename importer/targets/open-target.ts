@@ -12,12 +12,13 @@ import { reportUnmet, type FileAttributes } from "./file/attributes.ts";
 import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file/file.ts";
 import type { RecordOptions } from "./file/record.ts";
+import { formatted, type OwnedLayout } from "./formatted.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./device/open-device.ts";
 import { refuseUsedDevice } from "./device/used-device.ts";
 import { modeOfNewFiles, withinSourceMode } from "./file/file-access.ts";
-import { CompressedQcow2Target, type CompressionOptions } from "./qcow2/compressed.ts";
-import { Qcow2Target } from "./qcow2/qcow2.ts";
+import { CompressedQcow2Layout, type CompressionOptions } from "./qcow2/compressed.ts";
+import { Qcow2Layout } from "./qcow2/qcow2.ts";
 import type { BaseTarget, Owned, Preallocation, Target } from "./target.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { outputFormatNamed, type OutputFormatName } from "../../formats/output/registry.ts";
@@ -78,15 +79,20 @@ export function openTarget(name: string, options: TargetOptions = {}): Owned<Tar
       remedy: "Write a raw disk to the device.",
     });
   }
-  const [file, { compression }] = [openRaw(name, options), options];
-  if (compression === undefined) return new Qcow2Target(file);
+  const file = openRaw(name, options);
   try {
-    const folder = compression.folder ?? path.dirname(statTarget(name) ? realPath(name) : absolutePath(name));
-    return new CompressedQcow2Target(file, { ...compression, folder });
+    return formatted(file, openQcow2(file, options), format.maxSize);
   } catch (error) {
     file.abort();
     throw error;
   }
+}
+
+function openQcow2(file: Target, { compression }: TargetOptions): OwnedLayout {
+  if (compression === undefined) return new Qcow2Layout(file);
+  const { name } = file;
+  const folder = compression.folder ?? path.dirname(statTarget(name) ? realPath(name) : absolutePath(name));
+  return new CompressedQcow2Layout(file, { ...compression, folder });
 }
 
 function openRaw(name: string, options: TargetOptions): Owned<Target> {

@@ -1,5 +1,6 @@
 /**
- * The interface of a target: a raw or qcow2 file, a block device, or `null:`.
+ * The interface of a target. Its storage is a file, a block device or `null:`, and its `Layout` says how the disk is stored
+ * there. The storage holds a raw disk by itself, and formatted.ts gives it the layout of another format.
  *
  * A target lives in the main thread. It hands writes, zeroing and flushes to its writer thread, and jobs write through a
  * DiskWriter created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize,
@@ -55,21 +56,27 @@ interface Ending {
 }
 
 /** A target that holds a disk. */
-export interface Target extends BaseTarget {
+export interface Target extends BaseTarget, Layout {
   readonly kind: "file" | "block-device" | "null";
-  /** Takes the ranges that must read as zeros. The target decides how and when to zero them. */
-  readonly zeros: ZeroRanges;
   /** The disk is padded to a multiple of this many bytes: 1 for a file, or a device's logical sector (512 or 4096). */
   readonly sectorSize: number;
   readonly capacity: number | undefined;
+  /** Warns of what the target would keep beyond a disk of this size, such as a RAID signature. @throws TargetError */
+  warningsFor?(diskSize: number): readonly Warning[];
+  /** Reads the whole disk in order, if the target has a faster way than `readAt`. @throws TargetError */
+  readBack?(size: number): AsyncIterable<ReadPiece>;
+}
+
+/** Writes and reads a disk in one output format. */
+export interface Layout {
+  /** Takes the ranges that must read as zeros. The target decides how and when to zero them. */
+  readonly zeros: ZeroRanges;
   /**
    * What a worker thread needs to write to this target; undefined if nothing is written. It may change until `begin`
    * has returned.
    */
   readonly writer: DiskWriterSpec | undefined;
 
-  /** Warns of what the target would keep beyond a disk of this size, such as a RAID signature. @throws TargetError */
-  warningsFor?(diskSize: number): readonly Warning[];
   /**
    * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's
    * first and last MiB. A file's length is set on the main thread.
@@ -93,8 +100,6 @@ export interface Target extends BaseTarget {
    * @throws TargetError TARGET_IO; UsageError for `null:`
    */
   readAt(into: Uint8Array, offset: number): number;
-  /** Reads the whole disk in order, if the target has a faster way than `readAt`. @throws TargetError */
-  readBack?(size: number): AsyncIterable<ReadPiece>;
   /** Skips holes: returns the first offset from `offset` on that may hold data, or Infinity. */
   nextData(offset: number): number;
   /** Sets the final length. A device only checks and records it. @throws TargetError as `begin` does */

@@ -1,5 +1,5 @@
 /**
- * A new qcow2 file with compressed clusters.
+ * The layout of a new qcow2 with compressed clusters.
  *
  * Each cluster is written to the file once, so the file has no gaps. Data that may still change is staged uncompressed
  * in a temporary file: clusters that arrive in pieces, and the whole disk if overlays follow. `finish` compresses the
@@ -13,16 +13,16 @@ import { TargetError } from "../../errors.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
-import type { Warnings } from "../../warnings.ts";
+import type { OwnedLayout } from "../formatted.ts";
 import { openNullTarget } from "../null.ts";
-import type { Owned, Target } from "../target.ts";
+import type { Target } from "../target.ts";
 import { TemporaryFile } from "../temporary-file.ts";
 import type { ZeroRanges } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec, type StoredCluster } from "./cluster-map.ts";
 import { storedForm } from "./compressing-writer.ts";
 import { writeMetadata } from "./metadata.ts";
 import { Qcow2Storage } from "./qcow2-calls.ts";
-import { Qcow2Target } from "./qcow2.ts";
+import { Qcow2Layout } from "./qcow2.ts";
 
 export interface CompressionOptions extends Compression {
   /** The directory for the temporary file of data that waits to be compressed. */
@@ -35,23 +35,17 @@ export interface CompressionOptions extends Compression {
   readonly threads: number;
 }
 
-export class CompressedQcow2Target implements Owned<Target> {
-  readonly kind = "file";
-  readonly name: string;
-  readonly sectorSize = 1;
-  readonly capacity: number;
+export class CompressedQcow2Layout implements OwnedLayout {
   readonly writer: DiskWriterSpec;
-  readonly warnings: Warnings;
   /**
    * Zeroes ranges in the uncompressed temporary file, not in the final qcow2. That is enough: only an overlay has to
    * zero anything, and with overlays the whole disk is in the temporary file.
    */
   readonly zeros: ZeroRanges;
-  readonly thread: Thread;
   readonly #storage: Qcow2Storage;
-  readonly #file: Owned<Target>;
+  readonly #file: Target;
   readonly #temporary: TemporaryFile;
-  readonly #staging: Qcow2Target;
+  readonly #staging: Qcow2Layout;
   readonly #options: CompressionOptions;
   readonly #clusters = clusterMapSpec();
   readonly #map: ClusterMap;
@@ -62,28 +56,20 @@ export class CompressedQcow2Target implements Owned<Target> {
   #dataStart = 0;
 
   /** @param file a new, sparse file @throws TargetError */
-  constructor(file: Owned<Target>, options: CompressionOptions) {
+  constructor(file: Target, options: CompressionOptions) {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     const { type, level, folder, hasOverlays } = options;
     this.#file = file;
-    this.thread = file.thread;
     this.#storage = new Qcow2Storage(file.thread, { ...file.writer, clusters: this.#clusters });
     this.#options = options;
     this.#temporary = new TemporaryFile(folder, file.thread);
-    this.#staging = new Qcow2Target(asTarget(this.#temporary, file.thread));
+    this.#staging = new Qcow2Layout(asTarget(this.#temporary, file.thread));
     this.#map = new ClusterMap(this.#clusters, file.writer);
-    this.name = file.name;
-    this.warnings = file.warnings;
-    this.capacity = this.#staging.capacity;
     this.zeros = this.#staging.zeros;
     const staging = this.#staging.writer;
     this.writer = hasOverlays
       ? staging
       : { ...file.writer, clusters: this.#clusters, compression: { type, level, staging } };
-  }
-
-  get hasOptionalHint(): boolean | undefined {
-    return this.#file.hasOptionalHint;
   }
 
   async begin(virtualSize: number | undefined, mostSpace = Infinity): Promise<void> {
@@ -142,7 +128,7 @@ export class CompressedQcow2Target implements Owned<Target> {
     for (const result of results) if (result.status === "rejected") throw result.reason;
     await this.#storage.writeTables();
     this.#isStaging = false;
-    this.#staging.abort();
+    this.#closeStaging();
   }
 
   async flush(verifies = false): Promise<void> {
@@ -150,18 +136,14 @@ export class CompressedQcow2Target implements Owned<Target> {
     await writeMetadata(this.#file, this.#layout(), verifies);
   }
 
-  requireOwn(): void {
-    this.#file.requireOwn?.();
-  }
-
-  commit(): void {
-    this.#file.commit();
-  }
-
-  abort(): void {
-    this.#staging.abort();
+  close(): void {
+    this.#closeStaging();
     void this.#storage.close();
-    this.#file.abort();
+  }
+
+  #closeStaging(): void {
+    this.#staging.close();
+    this.#temporary.close();
   }
 
   *#stagedClusters(): Generator<number> {
@@ -174,9 +156,13 @@ export class CompressedQcow2Target implements Owned<Target> {
     try {
       if (isCompressed) this.#decoder.decode(this.#options.type === "zlib" ? "deflate" : "zstd", stored, cluster);
     } catch (cause) {
-      throw new TargetError("TARGET_IO", `the cluster at ${hostOffset} of ${this.name} differs from what was written`, {
-        cause,
-      });
+      throw new TargetError(
+        "TARGET_IO",
+        `the cluster at ${hostOffset} of ${this.#file.name} differs from what was written`,
+        {
+          cause,
+        },
+      );
     }
   }
 
@@ -203,13 +189,12 @@ export class CompressedQcow2Target implements Owned<Target> {
   }
 }
 
-function asTarget(file: TemporaryFile, thread: Thread): Owned<Target> {
+function asTarget(file: TemporaryFile, thread: Thread): Target {
   return {
     ...openNullTarget(),
     thread,
     name: file.writer.name,
     writer: file.writer,
     readAt: (into, offset) => file.readAt(into, offset),
-    abort: () => file.close(),
   };
 }

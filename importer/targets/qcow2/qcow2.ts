@@ -1,5 +1,5 @@
 /**
- * A new qcow2 file as a target. The file holds, in order: the header, the L1 table, L2 tables and data, and the
+ * The layout of a new qcow2. The file holds, in order: the header, the L1 table, L2 tables and data, and the
  * refcounts. Zeros stay unallocated.
  *
  * Threads translate offsets through a shared map, which appends a cluster at its first write. Every cluster is used
@@ -7,27 +7,20 @@
  */
 import { dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
-import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
-import type { Warnings } from "../../warnings.ts";
+import type { OwnedLayout } from "../formatted.ts";
 import type { Range } from "../range-set.ts";
-import type { Owned, Target } from "../target.ts";
+import type { Target } from "../target.ts";
 import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import { writeMetadata } from "./metadata.ts";
 import { Qcow2Storage } from "./qcow2-calls.ts";
 
-export class Qcow2Target implements Owned<Target> {
-  readonly kind = "file";
-  readonly name: string;
-  readonly sectorSize = 1;
-  readonly capacity = MAX_TABLES * TABLE_COVERAGE;
+export class Qcow2Layout implements OwnedLayout {
   readonly writer: DiskWriterSpec;
-  readonly warnings: Warnings;
   readonly zeros: ZeroRanges;
-  readonly thread: Thread;
   readonly #storage: Qcow2Storage;
-  readonly #file: Owned<Target>;
+  readonly #file: Target;
   readonly #clusters = clusterMapSpec();
   readonly #map: ClusterMap;
   #size = 0;
@@ -35,13 +28,10 @@ export class Qcow2Target implements Owned<Target> {
   #needsCompacting = false;
 
   /** @param file a new, sparse file */
-  constructor(file: Owned<Target>) {
+  constructor(file: Target) {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
     this.#file = file;
-    this.thread = file.thread;
     this.#storage = new Qcow2Storage(file.thread, { ...file.writer, clusters: this.#clusters });
-    this.name = file.name;
-    this.warnings = file.warnings;
     this.writer = { ...file.writer, clusters: this.#clusters };
     this.#map = new ClusterMap(this.#clusters, file.writer);
     this.zeros = new ZeroRanges({
@@ -49,10 +39,6 @@ export class Qcow2Target implements Owned<Target> {
       clear: (ranges) => this.#clear(ranges),
       drain: () => this.#storage.drain(),
     });
-  }
-
-  get hasOptionalHint(): boolean | undefined {
-    return this.#file.hasOptionalHint;
   }
 
   async begin(virtualSize: number | undefined, mostSpace = Infinity): Promise<void> {
@@ -89,18 +75,9 @@ export class Qcow2Target implements Owned<Target> {
     await writeMetadata(this.#file, { virtualSize: this.#size, tables: this.#tables, end: this.#map.end }, verifies);
   }
 
-  requireOwn(): void {
-    this.#file.requireOwn?.();
-  }
-
-  commit(): void {
-    this.#file.commit();
-  }
-
-  abort(): void {
+  close(): void {
     this.zeros.close();
     void this.#storage.close();
-    this.#file.abort();
   }
 
   get #tables(): Float64Array {
@@ -108,7 +85,7 @@ export class Qcow2Target implements Owned<Target> {
   }
 
   #setSize(size: number): void {
-    const { capacity } = this;
+    const capacity = MAX_TABLES * TABLE_COVERAGE;
     if (size > capacity) {
       throw new TargetError("TARGET_TOO_SMALL", "the disk is larger than the 2 PiB that a qcow2 can hold", {
         context: { size, capacity },

@@ -1,0 +1,48 @@
+/**
+ * Joins a storage and the layout of an output format into one target. A layout therefore knows nothing of names, ownership or
+ * the commit.
+ */
+import type { Layout, Owned, Target } from "./target.ts";
+
+export interface OwnedLayout extends Layout {
+  /** Releases its temporary files and its objects on the writer thread. It never throws, and may be called again. */
+  close(): void;
+}
+
+/** @param capacity the largest disk that the format can hold */
+export function formatted(storage: Owned<Target>, layout: OwnedLayout, capacity: number): Owned<Target> {
+  const { kind, name, warnings, thread, sectorSize } = storage;
+  return {
+    kind,
+    name,
+    warnings,
+    thread,
+    sectorSize,
+    capacity,
+    get hasOptionalHint() {
+      return storage.hasOptionalHint;
+    },
+    requireOwn: () => storage.requireOwn?.(),
+    commit() {
+      layout.close();
+      storage.commit();
+    },
+    abort() {
+      layout.close();
+      storage.abort();
+    },
+
+    zeros: layout.zeros,
+    get writer() {
+      return layout.writer;
+    },
+    begin: (...args) => layout.begin(...args),
+    reach: (size) => layout.reach?.(size),
+    writeAt: (bytes, offset) => layout.writeAt(bytes, offset),
+    readAt: (into, offset) => layout.readAt(into, offset),
+    nextData: (offset) => layout.nextData(offset),
+    resize: (size) => layout.resize(size),
+    finish: async (signal) => await layout.finish?.(signal),
+    flush: (verifies) => layout.flush(verifies),
+  };
+}
