@@ -231,6 +231,11 @@ export default defineConfig({
           ...MACHINE_PROPERTIES,
           ...CONNECTION_PROPERTIES,
           { property: "download", message: ENDPOINT_INTERNALS.message },
+          {
+            object: "target",
+            property: "kind",
+            message: "Ask the target for the fact that matters, such as keepsData.",
+          },
         ],
       },
     },

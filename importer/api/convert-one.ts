@@ -34,6 +34,8 @@ const PROGRESS_INTERVAL_MS = 100;
 /** Hooks that convertAllDisks() uses when the disk is one of several. */
 export interface ConvertHooks {
   readonly role?: Role;
+  /** The bytes to leave for later disks. */
+  readonly reservedSpace?: number;
   /** The rate limit under which the archive is read. */
   readonly rateLimit?: Call["rateLimit"];
   /** Called with each target that is opened, so that the caller can commit all disks together at the end. */
@@ -48,8 +50,9 @@ export async function convertOne(
   target: string | URL,
   options: ConvertOptions,
   warnings: Warnings,
-  { warningsOf, role, onTarget, rateLimit, sourceMode }: ConvertHooks = {},
+  hooks: ConvertHooks = {},
 ): Promise<ConvertResult> {
+  const { warningsOf, role, rateLimit } = hooks;
   const started = performance.now();
   await using resources = new Resources();
   const pending = adopt(resources);
@@ -78,13 +81,7 @@ export async function convertOne(
     source: pending,
     options,
     targetName,
-    openTarget: targetOpener(
-      targetName,
-      options,
-      call,
-      { role, onTarget, sourceMode: sourceMode ?? call.sourceMode },
-      ifChanged,
-    ),
+    openTarget: targetOpener(targetName, options, call, hooks, ifChanged),
     listed: ifChanged?.listed,
     // A local source is opened first, since it may be the same file as the target.
     opensTargetFirst: isRemote(pending),
@@ -144,10 +141,10 @@ export function isRemote(source: PendingSource): boolean {
 function targetOpener(
   name: string,
   options: ConvertOptions,
-  { env, warnings }: Call,
-  { role, onTarget, sourceMode }: { readonly [Key in "role" | "onTarget" | "sourceMode"]: ConvertHooks[Key] },
+  { env, warnings, sourceMode: ownMode }: Call,
+  { role, onTarget, reservedSpace, sourceMode = ownMode }: ConvertHooks,
   ifChanged: IfChanged | undefined,
-): (aborted?: BaseTarget) => Owned<Target> {
+): (aborted?: BaseTarget, savesSpace?: boolean) => Owned<Target> {
   const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format = "raw" } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
   const settings = {
@@ -161,19 +158,20 @@ function targetOpener(
     extentSizeHint: options.extentSizeHint,
     nocow: options.nocow,
     reflink: options.reflink,
+    reservedSpace,
     unflushedBytes: options.flush === false ? unflushedBytes(role !== undefined) : undefined,
     // Other formats have no checkpoints, because their tables are in memory until the end.
     resume: resume && format === "raw",
     stateFolder: stateFolderOf(env),
   };
-  return (aborted) => {
+  return (aborted, savesSpace) => {
     // An aborted attempt may have written data, so the next attempt cannot assume that the whole device is zero
     // (`assumeZero`), only that its unwritten blocks are (`unwrittenIsZero`).
     const zeros =
       aborted === undefined
         ? { assumeZero, unwrittenIsZero }
         : { aborted, unwrittenIsZero: unwrittenIsZero || assumeZero };
-    const target = openTarget(name, { ...settings, ...zeros });
+    const target = openTarget(name, { ...settings, ...zeros, savesSpace });
     if (aborted === undefined && resume && target.kind === "block-device" && target.checkpoints === undefined) {
       const advice = advise`${OPTION.resume} has no effect on a device without DECANT_STATE_DIR`;
       warnings.add({ code: "NO_CHECKPOINT", message: "", advice });

@@ -32,7 +32,7 @@ export interface ImportPlan {
   readonly options: ConvertOptions;
   readonly targetName: string;
   /** Called for each attempt. */
-  readonly openTarget: (aborted?: AnyTarget) => AnyTarget;
+  readonly openTarget: (aborted?: AnyTarget, savesSpace?: boolean) => AnyTarget;
   /** Opens the target before the source, so that a bad target does not waste a one-time download link. */
   readonly opensTargetFirst?: boolean;
   /** The checksum list, if it was already read. */

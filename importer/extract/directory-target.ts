@@ -22,6 +22,10 @@ import { storageFolders } from "./storage-folders.ts";
 
 export type AnyTarget = Owned<Target> | Owned<DirectoryTarget>;
 
+export function holdsDisk(target: BaseTarget): target is Target {
+  return target.kind !== "directory";
+}
+
 export interface DirectoryTarget extends BaseTarget {
   readonly kind: "directory";
   /** The directory whose entries the commit moves into place. */

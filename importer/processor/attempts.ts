@@ -9,7 +9,6 @@ import type { Report } from "./report.ts";
 import { PassedMember } from "../../formats/archives/choose-member.ts";
 import { amended, FormatError } from "../../formats/errors.ts";
 import { advise } from "../../formats/remedy.ts";
-import { OPTION } from "../options.ts";
 import { isFull, SourceError } from "../errors.ts";
 import { isSameVersion, isSeenChange, restartCauses, showsChange } from "../sources/restart-causes.ts";
 import { errorText } from "../contract/outcome.ts";
@@ -26,7 +25,7 @@ import type { Warnings } from "../warnings.ts";
 /** A tar that is read again as a raw disk has not changed, but may be the wrong file. */
 const SUSPECT_CAUSES: readonly Cause[] = ["mixed-versions", "tar-without-disk"];
 
-const LOCAL_CAUSES: readonly (Cause | undefined)[] = ["no-room-for-hint", "passed-member"];
+const LOCAL_CAUSES: readonly (Cause | undefined)[] = ["no-room", "passed-member"];
 
 export interface ImportEndpoints {
   readonly source: Source;
@@ -35,8 +34,8 @@ export interface ImportEndpoints {
   readonly scope?: Warnings;
   /** Reopens a local file. Used only for `LOCAL_CAUSES`. */
   readonly reopenFile?: (() => Promise<Source>) | undefined;
-  /** Reopens the target after it was aborted. */
-  readonly reopenTarget: (aborted: AnyTarget) => AnyTarget;
+  /** Reopens the target after it was aborted. @param savesSpace an attempt has run out of space */
+  readonly reopenTarget: (aborted: AnyTarget, savesSpace: boolean) => AnyTarget;
 }
 
 export class ImportAttempts {
@@ -117,12 +116,11 @@ export class ImportAttempts {
     const restart = nextAttempt(this.#history, failureOf(error, this.#processor, this.#options));
     const reopen = first.reopen?.bind(first) ?? (LOCAL_CAUSES.includes(restart?.cause) ? reopenFile : undefined);
     if (restart === undefined || reopen === undefined || this.#signal.aborted)
-      throw explainHint(error, this.#processor.target);
+      throw adviseLessSpace(error, this.#processor.target);
     this.#history.push(restart);
     this.#scope.drop();
     this.#sawChange ||= error instanceof SourceError && error.code === "SOURCE_CHANGED";
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
-    if (restart.cause === "no-room-for-hint") this.#role = { ...this.#role, omitsHint: true };
     const passed = PassedMember.of(error);
     if (passed !== undefined) {
       this.#options = { ...this.#options, member: passed.member };
@@ -143,7 +141,7 @@ export class ImportAttempts {
     const source = await reopenWhenStable(reopen, failed, this.#signal);
     try {
       if (warns && !isSuspect) this.#warn(error, !isSameVersion(failed, source, this.#options.checksum !== undefined));
-      this.replace(source, this.#endpoints.reopenTarget(this.#processor.target));
+      this.replace(source, this.#endpoints.reopenTarget(this.#processor.target, hasCause(this.#history, "no-room")));
     } catch (failure) {
       source.close();
       throw failure;
@@ -166,20 +164,17 @@ function failureOf(
 ): AttemptFailure {
   const causes: Cause[] = restartCauses(source, error);
   if (saved?.restartCause !== undefined) causes.unshift(saved.restartCause);
-  // A disk that is kept for resuming cannot lose its hint.
-  if (isFull(error) && target.hasOptionalHint === true && target.checkpoints?.exists !== true)
-    causes.push("no-room-for-hint");
+  if (isFull(error) && target.lessSpace?.canRestart === true) causes.push("no-room");
   if (error instanceof FormatError && error.context.holdsDisk === false && keepsTar === true)
     causes.push("tar-without-disk");
   if (source.path !== undefined && PassedMember.of(error) !== undefined) causes.push("passed-member");
   return { causes, isEarlyChange: isSeenChange(source, error) && phases.length === 0 };
 }
 
-/** For an import that cannot restart. A disk with a checkpoint keeps its hint, so it has to be deleted first. */
-function explainHint(error: unknown, { hasOptionalHint, checkpoints }: AnyTarget): unknown {
-  if (!isFull(error) || hasOptionalHint !== true) return error;
+/** For an import that cannot restart. */
+function adviseLessSpace(error: unknown, { lessSpace }: AnyTarget): unknown {
+  if (!isFull(error) || lessSpace === undefined) return error;
   const { advice = "" } = error;
-  const first = checkpoints?.exists === true ? ", once its saved progress is deleted" : "";
-  const local = advise`${advice} A sparse disk takes less space with ${OPTION.noHint}${first}.`;
+  const local = advise`${advice} ${lessSpace.advice}`;
   return amended(error, { remedy: { local, job: local, pod: advice } });
 }

@@ -22,7 +22,7 @@ import { resize } from "./steps/resize.ts";
 import { transfer } from "./steps/transfer.ts";
 import { completeArchive, openArchive, unpack } from "./steps/unpack.ts";
 import type { Usage } from "./usage.ts";
-import type { AnyTarget, DirectoryTarget } from "../extract/directory-target.ts";
+import { holdsDisk, type AnyTarget, type DirectoryTarget } from "../extract/directory-target.ts";
 import { confirmDamaged } from "../sources/changes/changes.ts";
 import { openNullTarget } from "../targets/null.ts";
 import { commit, withTarget } from "../targets/owner.ts";
@@ -53,7 +53,7 @@ export class DataProcessor {
       target,
       options,
       signal,
-      meter: new Meter(source, target.kind === "directory" ? undefined : target.zeros, target.thread.pendingWrites),
+      meter: new Meter(source, holdsDisk(target) ? target.zeros : undefined, target.thread.pendingWrites),
       warnings: scope.scope(),
       activities: new Resources(),
       inputs: new Resources(),
@@ -126,10 +126,9 @@ export class DataProcessor {
   async #runPhases(): Promise<Report> {
     const { source, target, signal, role } = this.#context;
     await using activities = this.#context.activities;
-    const phases =
-      target.kind === "directory"
-        ? this.#unpackArchive({ ...this.#context, target })
-        : this.#writeDisk({ ...this.#context, target });
+    const phases = holdsDisk(target)
+      ? this.#writeDisk({ ...this.#context, target })
+      : this.#unpackArchive({ ...this.#context, target });
     const work = phases.catch(async (error: unknown) => {
       if (role.sums === undefined) await confirmDamaged(source, error, signal);
       throw error;

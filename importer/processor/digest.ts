@@ -18,7 +18,7 @@ const zeros = Buffer.alloc(1024 * 1024);
  */
 export async function digestTarget(context: Context, size: number, source: ImageFile | undefined): Promise<string> {
   const pieces =
-    context.target.kind === "null" && source !== undefined
+    !context.target.keepsData && source !== undefined
       ? readPieces(source.image, source.file, context.options.decoders)
       : readBack(context, size);
   return (await hashPieces(context, "sha256", pieces, size)).digest("hex");

@@ -1,6 +1,5 @@
 /**
- * The most space that an import may take on its target's filesystem, if the disk had no holes. A file gets the
- * optional extent size hint only if that much is free.
+ * The most space that an import may take on its target's filesystem, if the disk had no holes.
  */
 import type { Context, StateOf } from "./state.ts";
 
@@ -25,5 +24,5 @@ export function mostSpace(
   const withOverlays = role.followedBy === "overlay" ? (1 + SPILLED_DISKS) * (finalSize ?? Infinity) : 0;
   // The temporary files are gone by the time that a VM fills the grown disk.
   const grown = finalSize ?? options.finalSize(0);
-  return Math.max(Math.max(disk + spill, withOverlays) + copy, grown) + (role.reservedSpace ?? 0);
+  return Math.max(Math.max(disk + spill, withOverlays) + copy, grown);
 }

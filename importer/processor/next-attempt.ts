@@ -5,19 +5,13 @@ import type { CopyCause } from "../resume/saved-progress.ts";
 import type { SourceCause } from "../sources/restart-causes.ts";
 
 /**
- * Why an import starts again. `tar-without-disk`: the tar itself is then imported as a raw disk. `no-room-for-hint`: the
- * space that an extent size hint relied on was taken after all, as by another import. `passed-member`: a local
- * archive's disk was identified only after the stream had passed it, and is then selected by name.
+ * Why an import starts again. `tar-without-disk`: the tar itself is then imported as a raw disk. `no-room`: the
+ * storage is full, and the target can do with less space. `passed-member`: a local archive's disk was identified only
+ * after the stream had passed it, and is then selected by name.
  */
-export type Cause = SourceCause | CopyCause | "tar-without-disk" | "no-room-for-hint" | "passed-member";
+export type Cause = SourceCause | CopyCause | "tar-without-disk" | "no-room" | "passed-member";
 
-const HARMLESS: readonly Cause[] = [
-  "needs-ranges",
-  "bad-copy",
-  "no-room-for-copy",
-  "no-room-for-hint",
-  "passed-member",
-];
+const HARMLESS: readonly Cause[] = ["needs-ranges", "bad-copy", "no-room-for-copy", "no-room", "passed-member"];
 
 export interface Restart {
   readonly cause: Cause;

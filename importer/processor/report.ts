@@ -8,7 +8,7 @@ import type { Totals } from "../engine/threads/counters.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Context } from "./state.ts";
 import type { Usage } from "./usage.ts";
-import type { AnyTarget } from "../extract/directory-target.ts";
+import { holdsDisk, type AnyTarget } from "../extract/directory-target.ts";
 
 /** Sizes are in bytes. */
 export interface Report {
@@ -49,7 +49,7 @@ export function reportOf(context: Context<AnyTarget>, completion: Completion, ph
   const usage = {
     ...meter.usage(),
     bytesWritten,
-    bytesFilled: target.kind === "directory" ? 0 : target.zeros.filledBytes,
+    bytesFilled: holdsDisk(target) ? target.zeros.filledBytes : 0,
     wrappers: completion.wrappers,
   };
   return {

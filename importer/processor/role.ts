@@ -13,8 +13,6 @@ export interface OverlayHeader {
 
 /** What earlier attempts of the same run have shown. */
 interface Lessons {
-  /** An earlier attempt ran out of space with the optional extent size hint. */
-  readonly omitsHint?: boolean;
   /** Range requests fail (`unusable`), or would avoid a spill file (`needed`). */
   readonly ranges?: "unusable" | "needed" | undefined;
   /**
@@ -32,8 +30,6 @@ export interface Role extends Lessons {
   readonly overlay?: OverlayHeader;
   /** Set if an overlay or other disks follow this run. The run then leaves the commit to its caller. */
   readonly followedBy?: "overlay" | "other disks" | undefined;
-  /** The bytes that this run must leave for later disks. */
-  readonly reservedSpace?: number;
   /** If set, the run writes nothing. It only decodes the source again and computes the disk's checksums in `sums`. */
   readonly sums?: DiskSums;
   /** Lets the next run reuse a successful run's stream buffer (`slab`), since V8 is slow to free shared memory. */

@@ -11,7 +11,7 @@ import { addTarget } from "./verify.ts";
 
 /** Whether reading the target back gives exactly this image. False for `null:` and in an overlay chain. */
 export function canReadBack({ target, role }: Context): boolean {
-  return target.kind !== "null" && role.followedBy !== "overlay" && role.overlay === undefined;
+  return target.keepsData && role.followedBy !== "overlay" && role.overlay === undefined;
 }
 
 /**

@@ -21,10 +21,10 @@ export async function openSecondReading(
   first: Unwrapped,
   unwrapping: UnwrapOptions,
 ): Promise<ImageFile | undefined> {
-  if (options.verify && target.kind === "null") {
+  if (options.verify && !target.keepsData) {
     throw new UsageError(advise`${OPTION.verify} reads the target back, but ${target.name} discards its data`);
   }
-  const isRequired = options.digest && target.kind === "null";
+  const isRequired = options.digest && !target.keepsData;
   if (!isRequired && !(options.verify && source.file !== undefined && source.file.spec.remote === undefined))
     return undefined;
   const again = first.file === undefined && source.file !== undefined && first.wrappers.every((name) => name === "tar");

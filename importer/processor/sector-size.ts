@@ -12,8 +12,9 @@ import { SECTOR } from "../../formats/helpers/bytes.ts";
  * file, and for a table of 512-byte sectors, which a VM gets by default on any storage. Called once the disk is written.
  */
 export function sectorSizeWarnings(target: Target, virtualSize: number): Warning[] {
-  const isFile = target.kind === "file";
-  const usual = isFile ? SECTOR : target.sectorSize;
+  if (!target.keepsData) return [];
+  const isFile = target.guestSectorSize === undefined;
+  const usual = target.guestSectorSize ?? SECTOR;
   const head = new Uint8Array(Math.min(HEAD_LENGTH, virtualSize));
   const table = readPartitionTable(head.subarray(0, target.readAt(head, 0)));
   const sectorSize = table && likelySectorSize(table, virtualSize);

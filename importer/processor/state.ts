@@ -10,7 +10,6 @@ import type { RandomAccess } from "../io/random-access.ts";
 import type { Outcome, Phase, transitions } from "../phases.ts";
 import type { Source } from "../sources/source.ts";
 import type { Resources } from "../system/resources.ts";
-import type { EarlyFlush } from "../targets/early-flush.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
 import type { LateManifest } from "../unwrap/manifest-check.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
@@ -73,7 +72,6 @@ export interface Output {
   readonly outlet: DiskOutlet;
   /** Aborted by an interrupt or a failure. */
   readonly signal: AbortSignal;
-  readonly earlyFlush: EarlyFlush | undefined;
   /** Checksums of the decoded data. Set if the data will be compared later. */
   readonly sums: DiskSums | undefined;
   /** The disk's first bytes, if the target cannot be read back. */

@@ -8,12 +8,25 @@
 import fs from "node:fs";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { toTargetError, type TargetError } from "../errors.ts";
+import { tuningOf } from "../system/tuning.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+import type { Target, WritePlan } from "./target.ts";
 import { bytesWritten } from "./write-behind.ts";
 
 /** The minimum number of bytes written between two flushes. */
 const FLUSH_LENGTH = 64 * MIB;
 const POLL_MS = 50;
+
+/** Undefined where early flushes would not help, or would be unsafe. */
+export function startEarlyFlush(
+  writer: WriterSpec,
+  checkpoints: Target["checkpoints"],
+  { onError }: WritePlan,
+): EarlyFlush | undefined {
+  // The kernel reports a write error to only one of two flushes, and a checkpoint's own flush must not miss it.
+  if (onError === undefined || checkpoints?.isInUse === true || writer.unflushedBytes !== undefined) return undefined;
+  return tuningOf(writer).flushesEarly ? new EarlyFlush(writer, onError) : undefined;
+}
 
 export class EarlyFlush {
   readonly #writer: WriterSpec;
@@ -33,12 +46,17 @@ export class EarlyFlush {
     this.#timer = setInterval(() => this.#poll(), POLL_MS).unref();
   }
 
+  /** Does not wait for a flush in progress, which would delay an interrupt. */
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
   /**
    * Stops flushing, and waits for a flush in progress.
    * @throws TargetError if a flush failed: the kernel reports an error only once, so the final flush would miss it
    */
   async close(): Promise<void> {
-    clearInterval(this.#timer);
+    this.stop();
     await this.#flushing;
     if (this.#failure !== undefined) throw this.#failure;
   }

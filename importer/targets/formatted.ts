@@ -19,8 +19,9 @@ export function formatted(storage: Owned<Target>, layout: OwnedLayout, capacity:
     thread,
     sectorSize,
     capacity,
-    get hasOptionalHint() {
-      return storage.hasOptionalHint;
+    keepsData: storage.keepsData,
+    get lessSpace() {
+      return storage.lessSpace;
     },
     requireOwn: () => storage.requireOwn?.(),
     commit() {

@@ -15,6 +15,7 @@ export function openNullTarget(): Owned<Target> {
     name: NULL_TARGET,
     sectorSize: 1,
     capacity: undefined,
+    keepsData: false,
     writer: undefined,
     warnings: new Warnings(),
     thread: new Thread(),

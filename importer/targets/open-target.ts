@@ -128,8 +128,8 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
     reportUnmet(device, options);
     return device;
   }
-  const { extentSizeHint, nocow, reflink, unflushedBytes } = options;
-  const attributes = { extentSizeHint, nocow, reflink, mayRepeat: force };
+  const { extentSizeHint, nocow, reflink, savesSpace, reservedSpace, unflushedBytes } = options;
+  const attributes = { extentSizeHint, nocow, reflink, savesSpace, reservedSpace, mayRepeat: force };
   const file = { ...attributes, preallocate, force, direct, resume, kernel, unflushedBytes, record: options.record };
   if (stat === undefined) {
     checkFolder(name);

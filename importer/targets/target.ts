@@ -9,6 +9,7 @@
  */
 import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
+import type { Remedy } from "../../formats/remedy.ts";
 import type { ReadPiece } from "../io/range-reader.ts";
 import type { Thread } from "../system/threads/thread.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
@@ -36,10 +37,17 @@ export interface BaseTarget {
    * the data only if a checkpoint exists.
    */
   readonly checkpoints?: CheckpointStore | undefined;
-  /** Whether the file has an extent size hint that nobody asked for, without which it may take less space. */
-  readonly hasOptionalHint?: boolean | undefined;
+  /** Set if the target would take less space if it were opened with `savesSpace`. */
+  readonly lessSpace?: LessSpace | undefined;
   /** Checks that the unfinished result still belongs to this run, as `commit` does. @throws TargetError TARGET_BUSY */
   requireOwn?(): void;
+}
+
+interface LessSpace {
+  /** False while saved progress keeps the target as it is. */
+  readonly canRestart: boolean;
+  /** How the user can ask for it. */
+  readonly advice: Remedy;
 }
 
 /** A target as its owner sees it (owner.ts). The steps that write to it cannot end it. */
@@ -61,10 +69,22 @@ export interface Target extends BaseTarget, Layout {
   /** The disk is padded to a multiple of this many bytes: 1 for a file, or a device's logical sector (512 or 4096). */
   readonly sectorSize: number;
   readonly capacity: number | undefined;
+  /** Whether the disk can be read back. */
+  readonly keepsData: boolean;
+  /** The sector size that a virtual machine gets, unless its configuration decides. */
+  readonly guestSectorSize?: number | undefined;
   /** Warns of what the target would keep beyond a disk of this size, such as a RAID signature. @throws TargetError */
   warningsFor?(diskSize: number): readonly Warning[];
   /** Reads the whole disk in order, if the target has a faster way than `readAt`. @throws TargetError */
   readBack?(size: number): AsyncIterable<ReadPiece>;
+}
+
+/** What is known about the writes before they start. */
+export interface WritePlan {
+  /** The most bytes that the import takes with its temporary files, or that the disk takes once it is full. */
+  readonly mostSpace?: number | undefined;
+  /** Lets the target work in the background, and gets the errors of that work at once. `flush` repeats them. */
+  readonly onError?: ((error: Error) => void) | undefined;
 }
 
 /** Writes and reads a disk in one output format. */
@@ -81,11 +101,9 @@ export interface Layout {
    * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's
    * first and last MiB. A file's length is set on the main thread.
    * @param virtualSize the final disk size; undefined if unknown until the stream ends
-   * @param mostSpace the most bytes that the import takes with its temporary files, or that the disk takes once it is
-   *   full; default: no bound
    * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE, stating the needed and the available size; TARGET_IO
    */
-  begin(virtualSize: number | undefined, mostSpace?: number): Promise<void>;
+  begin(virtualSize: number | undefined, plan?: WritePlan): Promise<void>;
   /**
    * Reports that the disk is at least `size` bytes long, if `begin` was given no size. Called before those bytes are
    * written.

@@ -35,7 +35,7 @@ export interface ImportSettings extends Worker {
 
 /** @param onStart gets the import just before it runs */
 export async function importInto(
-  openTarget: (aborted?: AnyTarget) => AnyTarget,
+  openTarget: (aborted?: AnyTarget, savesSpace?: boolean) => AnyTarget,
   { call, ...request }: WorkerCall<PendingSource>,
   settings: ImportSettings,
   onStart?: (running: Import) => void,

@@ -239,9 +239,9 @@ class WorkerRun {
       // Errors in the stage "connect" get CDI's wording, which would not say which overlay is missing.
       onOpen: (isEndpoint) => (this.#stage = isEndpoint ? "connect" : "choice"),
     });
-    const openTarget = (aborted?: AnyTarget): AnyTarget => {
+    const openTarget = (aborted?: AnyTarget, savesSpace?: boolean): AnyTarget => {
       this.#stage = "Transfer";
-      return this.#openTarget(volume, request, aborted);
+      return this.#openTarget(volume, request, aborted, savesSpace);
     };
     const settings = { ...this.#worker, config: request, volume };
     const { report, source, throughput } = await importInto(openTarget, call, settings, (running) => {
@@ -262,8 +262,8 @@ class WorkerRun {
     });
   }
 
-  #openTarget({ kind }: Volume, request: ImportRequest, aborted?: AnyTarget): AnyTarget {
-    const target = openWorkerTarget(kind, this.#worker, request, this.#resumes(kind, request), aborted);
+  #openTarget({ kind }: Volume, request: ImportRequest, aborted?: AnyTarget, savesSpace?: boolean): AnyTarget {
+    const target = openWorkerTarget(kind, this.#worker, request, this.#resumes(kind, request), aborted, savesSpace);
     try {
       // Check again now that the target is locked: another pod may have finished while this one was connecting.
       checkVolume(kind, this.#worker, request);

@@ -79,12 +79,7 @@ export async function convertOva(
     const [index, settings] = [(isCd ? cdroms : disks).indexOf(drive), { ...OF_ARCHIVE, ...own, ...(isCd && AS_ISO) }];
     const later = [...disks, ...cdroms].filter((other) => other !== drive && !written.has(other));
     const reservedSpace = later.reduce((sum, { capacity }) => sum + (capacity ?? Infinity), 0);
-    const hooks = {
-      role: { ...role, reservedSpace },
-      onTarget,
-      rateLimit: call.rateLimit,
-      sourceMode: call.sourceMode,
-    };
+    const hooks = { role, reservedSpace, onTarget, rateLimit: call.rateLimit, sourceMode: call.sourceMode };
     const { result: converted, scope } = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, hooks);
     const { virtualSize: _, ...names } = listEntryOf(drive);
     const { virtualSize } = converted;

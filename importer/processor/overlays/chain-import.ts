@@ -17,7 +17,7 @@ import { addUsage, type Usage } from "../usage.ts";
 import { addOverlayReport } from "./chain-report.ts";
 import { checkCovers, checkOrder } from "./order.ts";
 import { inOverlay, isRereadable, type Overlay } from "./overlay.ts";
-import type { AnyTarget } from "../../extract/directory-target.ts";
+import { holdsDisk, type AnyTarget } from "../../extract/directory-target.ts";
 import { allocatedSize } from "../../sources/source-facts.ts";
 import { withTarget } from "../../targets/owner.ts";
 import type { Warnings } from "../../warnings.ts";
@@ -176,7 +176,8 @@ class ChainImport implements Import {
       checkCovers(first, virtualSize);
       return this.#options.finalSize((overlays.at(-1) ?? first).virtualSize);
     };
-    const endpoints = { source, target: this.#target, scope: this.#scope, reopenTarget: () => this.#renewTarget() };
+    const reopenTarget = (_: AnyTarget, savesSpace: boolean): AnyTarget => this.#renewTarget(savesSpace);
+    const endpoints = { source, target: this.#target, scope: this.#scope, reopenTarget };
     const options = { ...this.#options, finalSize, digest: false };
     this.#attempts = new ImportAttempts(endpoints, options, this.#signal, { followedBy: "overlay" });
     return await this.#attempts.run();
@@ -219,12 +220,12 @@ class ChainImport implements Import {
     }
   }
 
-  #renewTarget(): Owned<Target> {
-    return (this.#target = asDisk(this.#endpoints.reopenTarget(this.#target)));
+  #renewTarget(savesSpace = false): Owned<Target> {
+    return (this.#target = asDisk(this.#endpoints.reopenTarget(this.#target, savesSpace)));
   }
 }
 
 function asDisk(target: AnyTarget): Owned<Target> {
-  if (target.kind === "directory") throw new Error("overlays need a disk as their target");
+  if (!holdsDisk(target)) throw new Error("overlays need a disk as their target");
   return target;
 }

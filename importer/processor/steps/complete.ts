@@ -37,14 +37,13 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
         ? uncertainEndWarnings(source, input.unwrapped, input.image, virtualSize)
         : []),
       ...(await writtenLayoutWarnings(context, state)),
-      ...(target.kind === "block-device" ? sectorSizeWarnings(target, virtualSize) : []),
+      ...(target.guestSectorSize === undefined ? [] : sectorSizeWarnings(target, virtualSize)),
       ...(target.warningsFor?.(finalSize) ?? []),
       ...reflinkWarnings(options, totals),
       ...notesOf(input, virtualSize, finalSize, context, totals.bytesWritten + resumedBytes === 0),
     );
   options.warnings.check(options);
   await meter.timeTarget("flush", async () => {
-    if (output.earlyFlush !== undefined) await target.thread.pendingWrites.track(output.earlyFlush.close());
     throwIfInterrupted(signal);
     if (role.followedBy !== "overlay") await target.flush(options.verify);
   });
@@ -54,7 +53,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   for (const late of input.lateManifests) await checkLateManifest(context, late);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
-  if (target.kind === "file") context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize));
+  if (target.guestSectorSize === undefined) context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize));
   // Check again, because flushing and verifying may have added warnings.
   options.warnings.check(options);
   dropCopy(context);
@@ -111,7 +110,7 @@ export function changeCheck(
 }
 
 function firmwareOn(target: Target, virtualSize: number): Firmware {
-  if (target.kind === "null") return "unknown";
+  if (!target.keepsData) return "unknown";
   return readFirmware((into, offset) =>
     offset < virtualSize ? target.readAt(into.subarray(0, virtualSize - offset), offset) : 0,
   );

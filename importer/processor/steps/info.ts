@@ -7,6 +7,7 @@ import { spillInto } from "../../engine/stream/spill-file.ts";
 import { StreamCopier } from "../../engine/stream/copy-stream.ts";
 import { Slab } from "../../engine/jobs/slab.ts";
 import { SourceError } from "../../errors.ts";
+import { holdsDisk } from "../../extract/directory-target.ts";
 import { wantedWithin } from "../../../formats/archives/member-names.ts";
 import type { DiskImage } from "../../../formats/disk-format.ts";
 import { localLayoutWarnings } from "../layout.ts";
@@ -75,7 +76,7 @@ function checkCapacity({ name, capacity }: Source, { virtualSize }: DiskImage): 
 }
 
 function unwrapOptions({ options, source, target, activities }: Context<BaseTarget>): UnwrapOptions {
-  const isTree = target.kind === "directory";
+  const isTree = !holdsDisk(target);
   return {
     decoders: options.decoders,
     memoryLimit: options.memoryLimit,

@@ -31,8 +31,9 @@ import { PositionedWriter, writerSpec, type WriterSpec } from "../positioned-wri
 import type { Range } from "../range-set.ts";
 import { allocateLocks } from "../shared-locks.ts";
 import { takenOver } from "../taken-over.ts";
-import { BOOT_AREA, type BaseTarget, type Owned, type Preallocation, type Target } from "../target.ts";
+import { BOOT_AREA, type BaseTarget, type Owned, type Preallocation, type Target, type WritePlan } from "../target.ts";
 import { pathsOfDevice } from "../progress-paths.ts";
+import { startEarlyFlush, type EarlyFlush } from "../early-flush.ts";
 import { Storage } from "../storage-calls.ts";
 import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import type { Warnings } from "../../warnings.ts";
@@ -75,6 +76,8 @@ export class BlockDeviceTarget implements Owned<Target> {
   readonly zeros: ZeroRanges;
   readonly sectorSize: number;
   readonly capacity: number;
+  readonly keepsData = true;
+  readonly guestSectorSize: number;
   readonly writer: WriterSpec;
   readonly warnings: Warnings;
   readonly checkpoints: CheckpointStore | undefined;
@@ -95,6 +98,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   #end = 0;
   /** The old content of the device's last sector, if that was a backup GPT header and has been zeroed. */
   #oldBackup: Uint8Array | undefined;
+  #earlyFlush: EarlyFlush | undefined;
   #isVerifying = false;
   #open = true;
 
@@ -107,7 +111,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     const geometry = deviceGeometry(fd, rdev, kernel);
     const preallocate = options.preallocate !== "off";
     this.name = name;
-    this.sectorSize = geometry.logicalSectorSize;
+    this.sectorSize = this.guestSectorSize = geometry.logicalSectorSize;
     this.capacity = geometry.size;
     this.warnings = warnings;
     this.#fd = fd;
@@ -161,7 +165,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     return oldSignatureWarnings(this, diskSize);
   }
 
-  async begin(virtualSize: number | undefined): Promise<void> {
+  async begin(virtualSize: number | undefined, plan: WritePlan = {}): Promise<void> {
     if (virtualSize !== undefined) this.#fits(virtualSize);
     if (this.checkpoints?.isRestored === false) this.#discardCheckpoint();
     // A disk of unknown size has at least one sector.
@@ -172,6 +176,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     });
     this.#probeZeroing();
     this.#putRecord(RECORD_BEHIND_MARK);
+    this.#earlyFlush = startEarlyFlush(this.writer, this.checkpoints, plan);
   }
 
   reach(size: number): void {
@@ -223,6 +228,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   }
 
   async flush(verifies = false): Promise<void> {
+    if (this.#earlyFlush !== undefined) await this.thread.pendingWrites.track(this.#earlyFlush.close());
     await this.#storage.flush();
     this.writer.ownership?.isDirty.fill(0);
     this.#isVerifying ||= verifies;
@@ -249,6 +255,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   abort(): void {
     if (!this.#open) return;
     this.#open = false;
+    this.#earlyFlush?.stop();
     clearInterval(this.#stallTimer);
     this.zeros.close();
     void this.#storage.close();

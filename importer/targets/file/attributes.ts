@@ -21,6 +21,10 @@ export interface FileAttributes {
   readonly reflink?: boolean | undefined;
   /** The user has allowed replacing a disk, and so is likely to replace this one too. */
   readonly mayRepeat?: boolean | undefined;
+  /** An earlier attempt ran out of space, so the file gets no optional hint. */
+  readonly savesSpace?: boolean | undefined;
+  /** The bytes to leave for later disks. */
+  readonly reservedSpace?: number | undefined;
 }
 
 interface NewFile {
@@ -38,11 +42,12 @@ const O_TMPFILE = 0o2000_0000 | fs.constants.O_DIRECTORY;
 /**
  * Gives an empty file the attributes that were asked for, or else those of the file that it replaces, or else those of
  * any new file.
- * @param mostSpace as for `Target.begin`
+ * @param needed the `mostSpace` of the `WritePlan`
  * @throws errors of node:fs
  */
-export function chooseAttributes(file: NewFile, asked: FileAttributes, mostSpace: number): void {
+export function chooseAttributes(file: NewFile, asked: FileAttributes, needed: number): void {
   const { name, fd, finalPath, kernel, warnings } = file;
+  const mostSpace = asked.savesSpace === true ? Infinity : needed + (asked.reservedSpace ?? 0);
   if (kernel === undefined) return;
   const { kind, free } = orUndefined(() => filesystemAt(path.dirname(finalPath))) ?? { kind: "other", free: 0 };
   const isAsked = asked.extentSizeHint !== undefined || asked.nocow === true;

@@ -19,7 +19,7 @@ export interface HintFacts {
   /** Under a quota, the free space proves nothing. */
   readonly hasQuota: boolean;
   readonly free: number;
-  /** See `Target.begin`. */
+  /** See `WritePlan`. */
   readonly mostSpace: number;
   /** A later run is likely to write a replacement beside this disk. */
   readonly mayRepeat: boolean;

@@ -19,6 +19,7 @@ import { osPath } from "../../system/os-path.ts";
 import { Thread } from "../../system/threads/thread.ts";
 import { tuningOf } from "../../system/tuning.ts";
 import { CheckpointStore, removeCheckpoint } from "../checkpoint-store.ts";
+import { startEarlyFlush, type EarlyFlush } from "../early-flush.ts";
 import { chooseAttributes, hasOptionalHint, reportUnmet, type FileAttributes } from "./attributes.ts";
 import { keepAccess, setMode } from "./file-access.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
@@ -33,7 +34,7 @@ import { syncFolder } from "../sync-folder.ts";
 import { takenOver } from "../taken-over.ts";
 import { lockReplaced } from "../target-locks.ts";
 import { readTarget } from "../target-reader.ts";
-import type { Owned, Preallocation, Target } from "../target.ts";
+import type { Owned, Preallocation, Target, WritePlan } from "../target.ts";
 import { Storage } from "../storage-calls.ts";
 import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import { Warnings } from "../../warnings.ts";
@@ -119,6 +120,7 @@ class FileTarget implements Owned<Target> {
   readonly name: string;
   readonly sectorSize = 1;
   readonly capacity = undefined;
+  readonly keepsData = true;
   readonly writer: WriterSpec;
   readonly warnings: Warnings;
   readonly checkpoints: CheckpointStore | undefined;
@@ -130,7 +132,6 @@ class FileTarget implements Owned<Target> {
     isSlow: () => !this.#startsZeroed || this.#hidesHoles,
     drain: () => this.#storage.drain(),
   });
-  hasOptionalHint = false;
   readonly #finalPath: string;
   readonly #partial: string;
   readonly #options: FileOptions;
@@ -138,6 +139,8 @@ class FileTarget implements Owned<Target> {
   readonly #writer: PositionedWriter;
   readonly #storage: Storage;
   readonly #pace = new CommandPace();
+  #earlyFlush: EarlyFlush | undefined;
+  #hasOptionalHint = false;
   #startsZeroed: boolean;
   /** Whether the partial file of an earlier run shows no holes, as on sshfs or NFS 3. */
   #hidesHoles = false;
@@ -179,6 +182,14 @@ class FileTarget implements Owned<Target> {
     });
   }
 
+  get lessSpace(): Target["lessSpace"] {
+    if (!this.#hasOptionalHint) return undefined;
+    // A disk that is kept for resuming cannot lose its hint.
+    const canRestart = this.checkpoints?.exists !== true;
+    const first = canRestart ? "" : ", once its saved progress is deleted";
+    return { canRestart, advice: advise`A sparse disk takes less space with ${OPTION.noHint}${first}.` };
+  }
+
   /** Locks the existing file that the commit will replace, if any. @throws TargetError TARGET_BUSY */
   lockReplaced(): void {
     this.#unlockReplaced();
@@ -190,7 +201,7 @@ class FileTarget implements Owned<Target> {
     if (!targetCall("stat", this.#partial, () => leadsTo(this.#partial, this.#fd))) throw takenOver(this.name);
   }
 
-  async begin(virtualSize: number | undefined, mostSpace = Infinity): Promise<void> {
+  async begin(virtualSize: number | undefined, plan: WritePlan = {}): Promise<void> {
     this.requireOwn();
     const { kernel } = this.#options;
     const file = { name: this.name, warnings: this.warnings, fd: this.#fd, finalPath: this.#finalPath, kernel };
@@ -200,9 +211,9 @@ class FileTarget implements Owned<Target> {
         removeCheckpoint(checkpointPath(this.#finalPath));
         if (fs.fstatSync(this.#fd).size > 0) fs.ftruncateSync(this.#fd, 0);
       });
-      targetCall("create", this.name, () => chooseAttributes(file, this.#options, mostSpace));
+      targetCall("create", this.name, () => chooseAttributes(file, this.#options, plan.mostSpace ?? Infinity));
     }
-    this.hasOptionalHint = hasOptionalHint(file, this.#options);
+    this.#hasOptionalHint = hasOptionalHint(file, this.#options);
     reportUnmet(file, this.#options);
     // Not on the writer thread, so that the source is already read while that thread starts.
     if (virtualSize !== undefined)
@@ -211,6 +222,7 @@ class FileTarget implements Owned<Target> {
     // A stream's size is known only at its end, so reserve one byte for now. That shows whether fallocate works, or
     // whether the file has to be preallocated by writing zeros.
     await this.#reserve(virtualSize ?? 1);
+    if (this.#open) this.#earlyFlush = startEarlyFlush(this.writer, this.checkpoints, plan);
   }
 
   reach(size: number): void {
@@ -261,6 +273,7 @@ class FileTarget implements Owned<Target> {
   }
 
   async flush(verifies = false): Promise<void> {
+    if (this.#earlyFlush !== undefined) await this.thread.pendingWrites.track(this.#earlyFlush.close());
     await this.#storage.flush();
     if (verifies) dropCache(this.#fd, this.name, this.#options.kernel, this.warnings);
   }
@@ -303,6 +316,7 @@ class FileTarget implements Owned<Target> {
   abort(): void {
     if (!this.#open) return;
     this.#open = false;
+    this.#earlyFlush?.stop();
     this.zeros.close();
     void this.#storage.close();
     this.#writer.close();

@@ -15,7 +15,7 @@ import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { OwnedLayout } from "../formatted.ts";
 import { openNullTarget } from "../null.ts";
-import type { Target } from "../target.ts";
+import type { Target, WritePlan } from "../target.ts";
 import { TemporaryFile } from "../temporary-file.ts";
 import type { ZeroRanges } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec, type StoredCluster } from "./cluster-map.ts";
@@ -72,10 +72,10 @@ export class CompressedQcow2Layout implements OwnedLayout {
       : { ...file.writer, clusters: this.#clusters, compression: { type, level, staging } };
   }
 
-  async begin(virtualSize: number | undefined, mostSpace = Infinity): Promise<void> {
+  async begin(virtualSize: number | undefined, plan: WritePlan = {}): Promise<void> {
     await this.#staging.begin(virtualSize);
     // The temporary file may hold the whole disk once more.
-    await this.#file.begin(undefined, 2 * mostSpace);
+    await this.#file.begin(undefined, { ...plan, mostSpace: 2 * (plan.mostSpace ?? Infinity) });
     this.#map.end = this.#dataStart = dataStart(virtualSize ?? 0);
   }
 

@@ -10,7 +10,7 @@ import { TargetError } from "../../errors.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { OwnedLayout } from "../formatted.ts";
 import type { Range } from "../range-set.ts";
-import type { Target } from "../target.ts";
+import type { Target, WritePlan } from "../target.ts";
 import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import { writeMetadata } from "./metadata.ts";
@@ -41,9 +41,9 @@ export class Qcow2Layout implements OwnedLayout {
     });
   }
 
-  async begin(virtualSize: number | undefined, mostSpace = Infinity): Promise<void> {
+  async begin(virtualSize: number | undefined, plan?: WritePlan): Promise<void> {
     this.#setSize(virtualSize ?? 0);
-    await this.#file.begin(undefined, mostSpace);
+    await this.#file.begin(undefined, plan);
     this.#map.end = dataStart(this.#size);
   }
 

@@ -68,7 +68,7 @@ export class VolumeReceiver {
       const disk = openWorkerDisk(kind, { ...this.#worker, paths: { ...paths, data } }, this.#config);
       this.#target = this.#inUse = disk;
       await withTarget(disk, { ...owner, expectedBytes: diskSize }, async () => {
-        await disk.begin(diskSize, this.#total);
+        await disk.begin(diskSize, { mostSpace: this.#total });
         await writeDisk(this.#decode(wire), disk, diskSize, signal);
         await finish(disk);
       });

@@ -37,8 +37,9 @@ export function openWorkerTarget(
   config: WorkerConfig,
   resume = false,
   aborted?: BaseTarget,
+  savesSpace = false,
 ): AnyTarget {
-  if (!unpacksArchive(config)) return openWorkerDisk(kind, worker, config, resume, aborted);
+  if (!unpacksArchive(config)) return openWorkerDisk(kind, worker, config, resume, aborted, savesSpace);
   const { paths, mode, log } = worker;
   if (kind === "filesystem") return openDirectoryTarget(paths.data, mode.volumePolicy.isNew, (text) => log.warn(text));
   throw new UsageError("cannot unpack an archive to a block volume", {
@@ -53,6 +54,7 @@ export function openWorkerDisk(
   config: WorkerConfig,
   resume = false,
   aborted?: BaseTarget,
+  savesSpace = false,
 ): Owned<Target> {
   const target = diskPath(kind, paths, config);
   const kernel = loadKernel();
@@ -74,6 +76,7 @@ export function openWorkerDisk(
   return openFileTarget(target, target, {
     ...common,
     ...attributes,
+    savesSpace,
     force: mode.volumePolicy.overwrites,
     mayRepeat: mode.volumePolicy.overwrites && !mode.volumePolicy.isNew,
     resume,
