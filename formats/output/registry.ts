@@ -9,7 +9,7 @@ const FORMATS = [rawOutput, qcow2Output] as const;
 
 export type OutputFormatName = (typeof FORMATS)[number]["name"];
 
-export const outputFormats: readonly (OutputFormat & { readonly name: OutputFormatName })[] = FORMATS;
+export const outputFormats: readonly OutputFormat[] = FORMATS;
 
 export const OUTPUT_FORMAT_NAMES: readonly OutputFormatName[] = [...new Set(FORMATS.map(({ name }) => name))];
 

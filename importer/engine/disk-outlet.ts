@@ -3,18 +3,19 @@
  */
 import type { Extent } from "../../formats/disk-format.ts";
 import { TargetError } from "../errors.ts";
-import { minHoleLengthOf } from "../targets/disk-writer.ts";
 import type { Target } from "../targets/target.ts";
 import type { DiskSums } from "./disk-sums.ts";
 import type { JobLedger } from "./jobs/job-ledger.ts";
 import type { JobPool } from "./threads/job-pool.ts";
-import type { JobResult } from "./jobs/job.ts";
+import { inlineJob, type JobResult } from "./jobs/job.ts";
 import type { DataExtent } from "./jobs/planner.ts";
 
 export interface DiskOutlet {
   readonly pool: JobPool;
-  /** Holes shorter than this many bytes are written with the data around them. Set for a compressed qcow2. */
+  /** Holes shorter than this many bytes are written with the data around them. Set for a compressed output. */
   readonly minHoleLength?: number | undefined;
+  /** Whether the order of the data decides where the target puts it. */
+  readonly isOrdered?: boolean;
   /** Tracks finished jobs and saves checkpoints. Set only for a resumable import. */
   readonly ledger?: JobLedger | undefined;
   /**
@@ -78,9 +79,10 @@ export function checkFits({ capacity, name }: Target, end: number, size?: number
 export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, sums?: DiskSums): DiskOutlet {
   const { zeros } = target;
   let lastInline: Promise<void> | undefined;
-  return {
+  const outlet: DiskOutlet = {
     pool,
-    minHoleLength: minHoleLengthOf(target.writer),
+    minHoleLength: target.ordered?.blocks?.size,
+    isOrdered: target.ordered !== undefined,
     checkFits: (end) => checkFits(target, end),
     data: (offset, length) => zeros.remove(offset, length),
     zero: (offset, length) => zeros.add(offset, length),
@@ -90,9 +92,12 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
       await zeros.settle(signal);
     },
     inline(bytes, offset) {
-      sums?.add(bytes, offset);
+      if (target.ordered === undefined) {
+        sums?.add(bytes, offset);
+        lastInline = target.writeAt(bytes, offset);
+      } else lastInline = pool.submitNow(inlineJob(bytes, offset), (result) => outlet.jobDone(result));
       // The error of an earlier write is repeated by every later call.
-      (lastInline = target.writeAt(bytes, offset)).catch(() => undefined);
+      lastInline.catch(() => undefined);
     },
     jobDone: ({ zeroRanges }) => {
       // On resuming, the ranges of finished jobs are read back from the target and checked. So with checkpoints, a
@@ -101,4 +106,5 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
       for (let i = 0; i < zeroRanges.length; i += 2) zeros.add(zeroRanges[i] ?? 0, zeroRanges[i + 1] ?? 0, isDue);
     },
   };
+  return outlet;
 }

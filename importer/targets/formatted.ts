@@ -37,6 +37,9 @@ export function formatted(storage: Owned<Target>, layout: OwnedLayout, capacity:
     get writer() {
       return layout.writer;
     },
+    get ordered() {
+      return layout.ordered;
+    },
     begin: (...args) => layout.begin(...args),
     reach: (size) => layout.reach?.(size),
     writeAt: (bytes, offset) => layout.writeAt(bytes, offset),

@@ -7,6 +7,7 @@
  * flush, commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths
  * are in bytes of the disk. The zeroed and written ranges of one image never overlap.
  */
+import type { Compression } from "../../formats/codecs/cluster-encoder.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { Remedy } from "../../formats/remedy.ts";
@@ -87,6 +88,31 @@ export interface WritePlan {
   readonly onError?: ((error: Error) => void) | undefined;
 }
 
+export interface Piece {
+  readonly offset: number;
+  /** Valid until its write has resolved. */
+  readonly bytes: Uint8Array;
+  /** Whether it stands for a whole block of a compressed format. A target gets the block compressed. */
+  readonly isBlock: boolean;
+}
+
+/** How threads compress a format's blocks, as plain data that can be sent to them. */
+export interface BlockSpec {
+  /** The index in the registry of output formats. */
+  readonly format: number;
+  readonly size: number;
+  readonly compression: Compression;
+}
+
+/** Takes an image's data in the order in which it was read, whichever thread decoded it. */
+export interface OrderedWrites {
+  readonly blocks?: BlockSpec | undefined;
+  /** Whether a thread that runs all jobs may write through the target's `writer` instead, which saves two copies. */
+  readonly allowsWriter?: boolean;
+  /** Called for one piece at a time. @throws TargetError */
+  write(piece: Piece): Promise<void>;
+}
+
 /** Writes and reads a disk in one output format. */
 export interface Layout {
   /** Takes the ranges that must read as zeros. The target decides how and when to zero them. */
@@ -96,6 +122,8 @@ export interface Layout {
    * has returned.
    */
   readonly writer: DiskWriterSpec | undefined;
+  /** Set if the order of the writes decides where their data goes. It may change until `begin` has returned. */
+  readonly ordered?: OrderedWrites | undefined;
 
   /**
    * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's

@@ -10,7 +10,6 @@ import zlib from "node:zlib";
 import { KIB, MIB } from "../../formats/helpers/bytes.ts";
 import { openClusterEncoder } from "../../formats/codecs/cluster-encoder.ts";
 import { convert } from "../../importer/index.ts";
-import { openDiskWriter } from "../../importer/targets/disk-writer.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";
 import { noise } from "../support/builders/noise.ts";
 import { qemuImg } from "../support/builders/qcow2.ts";
@@ -69,11 +68,11 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
     }
   });
 
-  it("stages nothing of a sparse raw file but its last, short cluster", (t) =>
+  it("stages nothing of a local image", (t) =>
     withDisk(async (at) => {
       const { mock } = t.mock.method(zlib, "deflateRaw");
       await convert(at("raw"), at("out"), { ...ZLIB, threads: 1 });
-      assert.equal(mock.callCount(), 1);
+      assert.equal(mock.callCount(), 0);
     }));
 
   it("never writes a cluster twice", () =>
@@ -81,9 +80,9 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
       const compression = { type: "zlib", level: 1, hasOverlays: false, threads: 1 };
       const target = openTarget(at("out"), { format: "qcow2", compression });
       await target.begin(MIB);
-      const write = () => openDiskWriter(target.writer).write(Buffer.alloc(CLUSTER, 1), 0);
-      write();
-      assert.throws(write, /written twice/);
+      const write = () => target.ordered.write({ bytes: Buffer.alloc(CLUSTER, 1), offset: 0, isBlock: true });
+      await write();
+      await assert.rejects(write, /written twice/);
       target.abort();
     }));
 
@@ -99,7 +98,9 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
           return writeSync(...args);
         });
         deflate = t.mock.method(zlib, "deflateRaw");
-        await assert.rejects(convert(at("raw"), at("out"), { ...ZLIB, threads: 1 }), { code: "TARGET_NO_SPACE" });
+        // Out of disk order, the last, short cluster is staged.
+        const converting = convert(at("raw"), at("out"), { ...ZLIB, threads: 1, fileOrder: true });
+        await assert.rejects(converting, { code: "TARGET_NO_SPACE" });
         write.mock.restore();
         assert.deepEqual(fs.readdirSync(folder), ["raw"]);
       }
@@ -120,21 +121,6 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
 });
 
 describe("-c on mixed data", { skip: requireTools("qemu-img") }, () => {
-  it("pads little more on several threads than on one", () =>
-    withTemporaryFolder(async (folder) => {
-      const packed = noise(1, 2 * MIB);
-      const pair = Buffer.concat([packed.map((byte) => byte & 0x8f), packed]);
-      fs.writeFileSync(`${folder}/disk`, Buffer.alloc(48 * MIB, pair));
-      for (const threads of [1, 4])
-        await convert(`${folder}/disk`, `${folder}/${threads}`, {
-          outputFormat: "qcow2",
-          compression: "zlib",
-          threads,
-        });
-      const excess = fs.statSync(`${folder}/4`).size - fs.statSync(`${folder}/1`).size;
-      assert.ok(excess < MIB, `${excess} bytes`);
-    }));
-
   it("does not flush the temporary file in the background, where it may be closed by then", (context) =>
     withTemporaryFolder(async (folder) => {
       fs.writeFileSync(`${folder}/base`, Buffer.alloc(70 * MIB, 1));

@@ -6,11 +6,13 @@ import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import { createBlockDecoder, type BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
+import type { BlockEncoder } from "../../../formats/output/output-format.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
 import { beat } from "../../system/threads/pending-writes.ts";
 import type { ReadSpec } from "../../io/random-access.ts";
-import { minHoleLengthOf, openDiskWriter, type DiskWriter, type DiskWriterSpec } from "../../targets/disk-writer.ts";
+import { openDiskWriter, type DiskWriter, type DiskWriterSpec } from "../../targets/disk-writer.ts";
+import { Collector, openBlockEncoder, type Blocks } from "../ordered/collector.ts";
 import { Counters } from "../threads/counters.ts";
 import { DiskSums } from "../disk-sums.ts";
 import { beyondEnd, decodingFailed } from "../extent-errors.ts";
@@ -23,8 +25,10 @@ import { splitZeros } from "../../io/zero-search.ts";
 export interface ExecutorSpec {
   /** The local image file, if there is one. */
   readonly read: ReadSpec | undefined;
-  /** Where to write. If undefined, the data is decoded and discarded. */
+  /** Where a job without an `output` writes. If undefined, its data is decoded and discarded. */
   readonly writer: DiskWriterSpec | undefined;
+  /** Set if the output is compressed. */
+  readonly blocks?: Blocks | undefined;
   /** Whether unwritten ranges of the target read as zeros. */
   readonly startsZeroed: boolean;
   /** Reflink unencoded data from the image file instead of writing it, where possible. */
@@ -54,6 +58,10 @@ export class JobExecutor {
   readonly counters: Counters;
   readonly #spec: ExecutorSpec;
   readonly #writer: DiskWriter | undefined;
+  readonly #encoder: BlockEncoder | undefined;
+  readonly #ownCollector: Collector;
+  /** Set while a job with an `output` runs. */
+  #collector: Collector | undefined;
   readonly #reflink: Reflink | undefined;
   readonly #sums: DiskSums | undefined;
   readonly #decoder: BlockDecoder;
@@ -68,7 +76,10 @@ export class JobExecutor {
   constructor(spec: ExecutorSpec) {
     this.#spec = spec;
     this.counters = new Counters(spec.counters);
-    this.#writer = spec.writer && openDiskWriter(spec.writer, spec.decoders, (ms) => this.#computed("compressMs", ms));
+    this.#writer = spec.writer && openDiskWriter(spec.writer);
+    this.#encoder =
+      spec.blocks && openBlockEncoder(spec.blocks, spec.decoders, (ms) => this.#computed("compressMs", ms));
+    this.#ownCollector = new Collector(spec.blocks, this.#encoder);
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
     this.#sums = spec.sums && new DiskSums(spec.sums);
     this.#decoder = createBlockDecoder(spec.decoders);
@@ -80,6 +91,7 @@ export class JobExecutor {
     this.#zeroRanges = [];
     this.#crc = job.needsCrc === true ? 0 : undefined;
     this.#isSequential = job.isSequential === true;
+    this.#collector = job.output && this.#ownCollector.begin(job.output);
     const { bytes, items, positions } = job;
     for (let row = 0; row < items.length / ITEM_FIELDS;) {
       if (Atomics.load(this.#stopped, 0) !== 0) break;
@@ -91,11 +103,12 @@ export class JobExecutor {
       }
     }
     this.#flush();
-    return { zeroRanges: Float64Array.from(this.#zeroRanges), crc: this.#crc };
+    return { zeroRanges: Float64Array.from(this.#zeroRanges), crc: this.#crc, pieces: this.#collector?.finish() };
   }
 
   [Symbol.dispose](): void {
     this.#decoder.close();
+    this.#encoder?.close?.();
   }
 
   /**
@@ -166,12 +179,12 @@ export class JobExecutor {
 
   #write(bytes: Uint8Array, offset: number): void {
     const { limit, heartbeat } = this.#spec;
-    if (limit === undefined || this.#writer === undefined)
-      return this.#writer?.write(bytes, offset, this.#isSequential);
+    const writer: DiskWriter | undefined = this.#collector ?? this.#writer;
+    if (limit === undefined || writer === undefined) return writer?.write(bytes, offset, this.#isSequential);
     for (let at = 0; at < bytes.length; at += limit.pieceLength) {
       const piece = bytes.subarray(at, at + limit.pieceLength);
       waitToWrite(limit, piece.length, this.#stopped, heartbeat);
-      this.#writer.write(piece, offset + at);
+      writer.write(piece, offset + at);
     }
   }
 
@@ -187,6 +200,9 @@ export class JobExecutor {
       if (zero && (this.#spec.startsZeroed || end - start >= MIN_ZERO_RANGE)) {
         this.counters.add("bytesZeroed", end - start);
         if (!this.#spec.startsZeroed) this.#zeroRanges.push(offset + start, end - start);
+        // Out of disk order, a block is known to be complete only if its zeros arrive too.
+        if (this.#spec.blocks?.isAscending === false)
+          this.#collector?.write(bytes.subarray(start, end), offset + start);
         return;
       }
       const before = performance.now();
@@ -197,7 +213,7 @@ export class JobExecutor {
       this.counters.add("bytesWritten", end - start);
       this.counters.add("writes", 1);
     };
-    splitZeros(bytes, offset, putRun, minHoleLengthOf(this.#spec.writer));
+    splitZeros(bytes, offset, putRun, this.#spec.blocks?.size);
     beat(this.#spec.heartbeat);
     this.counters.add("writeMs", writeMs);
     this.counters.add("zeroSearchMs", performance.now() - started - writeMs);

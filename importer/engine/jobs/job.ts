@@ -5,6 +5,7 @@
  */
 import type { EncodedStored, Extent, Stored } from "../../../formats/disk-format.ts";
 import type { Span } from "../../io/pieces.ts";
+import type { CollectedPiece } from "../ordered/collector.ts";
 
 /** Columns of a row. */
 export const ITEM = {
@@ -41,6 +42,8 @@ export interface Job {
   readonly needsCrc?: boolean;
   /** The jobs come in disk order, and one thread runs them all. */
   readonly isSequential?: boolean;
+  /** Shared memory in which the job leaves its data, instead of writing it. */
+  readonly output?: Uint8Array | undefined;
 }
 
 /** A job whose input, a contiguous range of the image file, is still to be downloaded. */
@@ -57,6 +60,15 @@ export interface JobResult {
   readonly zeroRanges: Float64Array;
   /** The CRC-32 of the job's decoded bytes, in row order. Present if the job has `needsCrc`. */
   readonly crc?: number | undefined;
+  /** What the job's `output` holds. */
+  readonly pieces?: readonly CollectedPiece[] | undefined;
+}
+
+/** A job for data that is in memory already. */
+export function inlineJob(bytes: Uint8Array, offset: number): Job {
+  const [items, { length }] = [new Float64Array(ITEM_FIELDS), bytes];
+  setItem(items, 0, { offset, length, stored: { encoding: "plain", offset: 0, length } });
+  return { bytes: new Uint8Array(bytes), items, positions: Uint32Array.of(0) };
 }
 
 export function setItem(

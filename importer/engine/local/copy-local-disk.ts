@@ -30,7 +30,9 @@ export async function copyLocalDisk(
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
     // Further threads run only to decode or compress, and each has the buffers of several jobs.
-    const length = outlet.pool.threads === 1 ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
+    // An ordered output gets the same jobs whatever the threads.
+    const length =
+      outlet.pool.threads === 1 && outlet.isOrdered !== true ? runLength : Math.min(runLength, ENCODED_RUN_LENGTH);
     const order = options.fileOrder === true ? planner.hostOrder() : undefined;
     await reader.run(localJobs(planner.pieces(length, order), file.size, length, options.fileOrder));
   };
@@ -44,7 +46,9 @@ export async function copyLocalDisk(
           outlet.expect?.(listedBytes + (await dataBytesFrom(part.offset, { image, file, holes }, yieldTurn)));
           needsTotal = false;
         }
-        if (planner.isFull) await runBatch();
+        // Inline data is written at once, and would overtake the batch.
+        const isInline = part.kind === "data" && part.stored.encoding === "inline";
+        if (planner.isFull || (isInline && outlet.isOrdered === true)) await runBatch();
         const data = routeExtent(part, outlet);
         if (data !== undefined) planner.add(data);
         listedBytes += data?.length ?? 0;

@@ -219,6 +219,8 @@ export class StreamCopier {
    */
   #isZero(slot: LiveSlot, hostOffset: number, length: number): boolean {
     if (slot.end - slot.start > SLOT_LENGTH) return true;
+    // Whether a retired slot is still here depends on the threads' speed, which must not change the output.
+    if (slot.retired) return false;
     const start = slot.slabAt + hostOffset - slot.start;
     return length >= MIN_ZERO_RANGE && (slot.isUnwritten || isZero(this.#slab.bytes, start, start + length));
   }

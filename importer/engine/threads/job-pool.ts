@@ -10,10 +10,11 @@ import { Hosted } from "../../system/threads/hosted.ts";
 import { Thread } from "../../system/threads/thread.ts";
 import { JobExecutor, type ExecutorSpec } from "../jobs/executor.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN, type Job, type JobResult } from "../jobs/job.ts";
+import type { OrderedOutput } from "../ordered/ordered-output.ts";
 import { Counters, sumTotals, type Totals } from "./counters.ts";
 import { mostJobs, type ThreadPlan } from "./plan-threads.ts";
 
-export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped" | "heartbeat">;
+export type PoolSpec = Omit<ExecutorSpec, "blocks" | "counters" | "stopped" | "heartbeat">;
 
 /** After one thread has crashed, how long the others may take to end by themselves. */
 const CRASH_GRACE_MS = 10_000;
@@ -48,10 +49,12 @@ export class JobPool {
   readonly #spec: PoolSpec;
   readonly #plan: ThreadPlan;
   readonly #writer: Thread;
+  readonly #ordered: OrderedOutput | undefined;
   #unfinished = 0;
   #error: Error | undefined;
 
-  constructor(spec: PoolSpec, plan: ThreadPlan, writer: Thread) {
+  constructor(spec: PoolSpec, plan: ThreadPlan, writer: Thread, ordered?: OrderedOutput) {
+    this.#ordered = ordered;
     this.#spec = spec;
     this.#plan = plan;
     this.#writer = writer;
@@ -77,10 +80,21 @@ export class JobPool {
    */
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#prepareFor(job);
-    while (this.#error === undefined && this.#unfinished >= mostJobs(this.#plan, this.threads))
-      await this.#changed.next();
+    const parts = this.#collects ? (this.#ordered?.split(job) ?? []) : [job];
+    const partDone = done && joinResults(parts.length, done);
+    for (const part of parts) {
+      while (this.#error === undefined && this.#unfinished >= mostJobs(this.#plan, this.threads))
+        await this.#changed.next();
+      await this.submitNow(part, partDone);
+    }
+  }
+
+  /** Like `submit`, but the job is queued before this returns, however full the queues are. */
+  async submitNow(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#throwIfFailed();
-    const runner = this.#runners.reduce((least, one) => (one.load < least.load ? one : least));
+    // An ordered output waits for the writer thread, so that is the last choice.
+    const runners = this.#ordered === undefined ? this.#runners : this.#runners.toReversed();
+    const runner = runners.reduce((least, one) => (one.load < least.load ? one : least));
     const running = this.#run(runner, this.threads === 1 ? job : { ...job, isSequential: false }, done);
     if (runner.thread.isRunning) return;
     await running;
@@ -102,6 +116,12 @@ export class JobPool {
     while (await this.waitForJob());
   }
 
+  /** Called once all of an image's jobs have been submitted. Rejects with the first error of any job. */
+  async finish(): Promise<void> {
+    await this.drain();
+    await this.#ordered?.finish();
+  }
+
   totals(): Totals {
     return sumTotals(this.#allCounters);
   }
@@ -116,6 +136,12 @@ export class JobPool {
     }, CRASH_GRACE_MS);
     await Promise.all(this.#runners.map((runner) => runner.close()));
     await Promise.all(this.#ownThreads.map(async (thread) => await thread[Symbol.asyncDispose]()));
+    this.#ordered?.close();
+  }
+
+  /** A single thread that writes by itself keeps the order too. */
+  get #collects(): boolean {
+    return this.#ordered !== undefined && (this.threads > 1 || this.#spec.writer === undefined);
   }
 
   #prepareFor({ items }: Job): void {
@@ -140,6 +166,7 @@ export class JobPool {
     const counters = new Counters();
     const spec = {
       ...this.#spec,
+      blocks: this.#ordered?.blocks,
       counters: counters.shared,
       stopped: this.#stopped,
       heartbeat: thread.pendingWrites.heartbeat,
@@ -151,7 +178,7 @@ export class JobPool {
   async #run(runner: JobRunner, job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {
     this.#unfinished++;
     try {
-      const result = await runner.run(job);
+      const result = await (this.#ordered?.run(job, this.#collects, (one) => runner.run(one)) ?? runner.run(job));
       // After a failure or `close`, the thread may have abandoned the job halfway.
       if (this.#error === undefined) done?.(result);
     } catch (error) {
@@ -169,4 +196,13 @@ export class JobPool {
   #throwIfFailed(): void {
     if (this.#error !== undefined) throw this.#error;
   }
+}
+
+/** Calls `done` once, after the last part of a job. */
+function joinResults(count: number, done: (result: JobResult) => void): (result: JobResult) => void {
+  if (count === 1) return done;
+  const ranges: Float64Array[] = [];
+  return ({ zeroRanges }) => {
+    if (ranges.push(zeroRanges) === count) done({ zeroRanges: Float64Array.from(ranges.flatMap((one) => [...one])) });
+  };
 }

@@ -12,6 +12,8 @@ export interface ThreadFacts {
   /** The stream's decoder is too slow to keep a second writer busy. */
   readonly hasSlowWrapper?: boolean | undefined;
   readonly output: "buffered" | "direct" | "compressed";
+  /** A job's output waits in memory for the jobs before it. */
+  readonly isOrdered?: boolean;
 }
 
 export interface ThreadPlan {
@@ -32,6 +34,8 @@ const WRITERS = { buffered: 1, direct: 2 } as const;
  * need more. A stream's jobs cost no memory, since they point into a fixed set of slots.
  */
 const QUEUE_DEPTH = { local: 2, download: 4, stream: 8, "raw stream": 8 } as const;
+/** One job runs, one is queued, and one waits for its turn to be written. */
+const ORDERED_DEPTH = 3;
 /** A single thread that only copies would run out of jobs whenever the main thread waits for a core. */
 const MIN_JOBS = 4;
 
@@ -40,8 +44,9 @@ export function mostJobs({ queueDepth }: ThreadPlan, threads: number): number {
   return Math.max(MIN_JOBS, threads * queueDepth);
 }
 
-export function planThreads({ threads, source, fileSize = Infinity, hasSlowWrapper, output }: ThreadFacts): ThreadPlan {
-  const queueDepth = QUEUE_DEPTH[source];
+export function planThreads(facts: ThreadFacts): ThreadPlan {
+  const { threads, source, fileSize = Infinity, hasSlowWrapper, output } = facts;
+  const queueDepth = facts.isOrdered === true ? ORDERED_DEPTH : QUEUE_DEPTH[source];
   const fixed = (count: number): ThreadPlan => ({ atStart: count, forCopying: count, forDecoding: count, queueDepth });
   // Compressing takes so much CPU that even a small image is worth all threads.
   if (output === "compressed") return fixed(threads);

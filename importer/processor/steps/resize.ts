@@ -12,6 +12,7 @@ export async function resize(context: Context, before: Before<"Resize">): Promis
   const { virtualSize } = state;
   const { signal } = state.output;
   const { zeros } = target;
+  await state.output.outlet.pool.finish();
   const finalSize = options.finalSize(virtualSize);
   // Pads the disk to the device's sector size.
   const end = alignUp(finalSize, target.sectorSize);

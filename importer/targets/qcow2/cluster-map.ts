@@ -25,7 +25,6 @@ const SLOTS = 1024;
 const SLICE_COVERAGE = (SLICE_LENGTH / ENTRY_SIZE) * CLUSTER_SIZE;
 
 const TABLE_LOCK = 0;
-const BATCH_LOCK = 1;
 
 /**
  * The cluster map's shared state, as plain data that can be sent to a thread. The arrays use memory only for the pages
@@ -137,11 +136,6 @@ export class ClusterMap {
       return true;
     });
     return host;
-  }
-
-  /** Runs `action` while no other thread is in this method. */
-  exclusively(action: () => void): void {
-    withLock(this.#shared.locks, BATCH_LOCK, action);
   }
 
   /** The allocated clusters of a compressed image that overlap a range, ascending. @throws TargetError */

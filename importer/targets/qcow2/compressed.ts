@@ -2,24 +2,26 @@
  * The layout of a new qcow2 with compressed clusters.
  *
  * Each cluster is written to the file once, so the file has no gaps. Data that may still change is staged uncompressed
- * in a temporary file: clusters that arrive in pieces, and the whole disk if overlays follow. `finish` compresses the
+ * in a temporary file: clusters whose parts do not arrive one after the other, and the whole disk if overlays follow. `finish` compresses the
  * staged data.
  */
 import { alignDown, isZero } from "../../../formats/helpers/bytes.ts";
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import { encodeInBackground, freeEncoded, type Compression } from "../../../formats/codecs/cluster-encoder.ts";
+import { qcow2Output, storedForm } from "../../../formats/output/qcow2.ts";
+import { outputFormats } from "../../../formats/output/registry.ts";
 import { CLUSTER_SIZE, dataStart, TABLE_COVERAGE, type ImageLayout } from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
+import { runAhead } from "../../io/read-ahead.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { OwnedLayout } from "../formatted.ts";
 import { openNullTarget } from "../null.ts";
-import type { Target, WritePlan } from "../target.ts";
+import type { OrderedWrites, Piece, Target, WritePlan } from "../target.ts";
 import { TemporaryFile } from "../temporary-file.ts";
 import type { ZeroRanges } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec, type StoredCluster } from "./cluster-map.ts";
-import { storedForm } from "./compressing-writer.ts";
 import { writeMetadata } from "./metadata.ts";
 import { Qcow2Storage } from "./qcow2-calls.ts";
 import { Qcow2Layout } from "./qcow2.ts";
@@ -37,6 +39,7 @@ export interface CompressionOptions extends Compression {
 
 export class CompressedQcow2Layout implements OwnedLayout {
   readonly writer: DiskWriterSpec;
+  readonly ordered: OrderedWrites | undefined;
   /**
    * Zeroes ranges in the uncompressed temporary file, not in the final qcow2. That is enough: only an overlay has to
    * zero anything, and with overlays the whole disk is in the temporary file.
@@ -66,10 +69,11 @@ export class CompressedQcow2Layout implements OwnedLayout {
     this.#staging = new Qcow2Layout(asTarget(this.#temporary, file.thread));
     this.#map = new ClusterMap(this.#clusters, file.writer);
     this.zeros = this.#staging.zeros;
-    const staging = this.#staging.writer;
-    this.writer = hasOverlays
-      ? staging
-      : { ...file.writer, clusters: this.#clusters, compression: { type, level, staging } };
+    this.writer = this.#staging.writer;
+    const blocks = { format: outputFormats.indexOf(qcow2Output), size: CLUSTER_SIZE, compression: { type, level } };
+    const write = ({ bytes, offset, isBlock }: Piece): Promise<void> =>
+      isBlock ? this.#storage.store(bytes, offset) : this.writeAt(bytes, offset);
+    this.ordered = hasOverlays ? undefined : { blocks, write };
   }
 
   async begin(virtualSize: number | undefined, plan: WritePlan = {}): Promise<void> {
@@ -110,22 +114,23 @@ export class CompressedQcow2Layout implements OwnedLayout {
 
   async finish(signal: AbortSignal): Promise<void> {
     await this.#temporary.sync();
-    const staged = this.#stagedClusters();
-    // Several `work` loops run at once, and share the generator `staged`. If a loop throws, it closes the generator,
-    // which ends the other loops.
-    const work = async (): Promise<void> => {
-      const cluster = new Uint8Array(CLUSTER_SIZE);
-      for (const offset of staged) {
-        throwIfInterrupted(signal);
-        if (isZero(cluster.fill(0, this.#staging.readAt(cluster, offset)))) continue;
-        const encoded = await encodeInBackground(this.#options, cluster);
-        throwIfInterrupted(signal);
-        await this.#storage.store(storedForm(cluster, encoded), offset);
-        freeEncoded(encoded);
-      }
+    const spare: Uint8Array[] = [];
+    const compress = async (offset: number): Promise<readonly [Uint8Array, Uint8Array] | undefined> => {
+      throwIfInterrupted(signal);
+      const cluster = spare.pop() ?? new Uint8Array(CLUSTER_SIZE);
+      if (!isZero(cluster.fill(0, this.#staging.readAt(cluster, offset))))
+        return [cluster, await encodeInBackground(this.#options, cluster)];
+      spare.push(cluster);
+      return undefined;
     };
-    const results = await Promise.allSettled(Array.from({ length: this.#options.threads }, work));
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    for await (const { request: offset, result } of runAhead(this.#stagedClusters(), compress, this.#options.threads)) {
+      if (result === undefined) continue;
+      const [cluster, encoded] = result;
+      throwIfInterrupted(signal);
+      await this.#storage.store(storedForm(cluster, encoded), offset);
+      freeEncoded(encoded);
+      spare.push(cluster);
+    }
     await this.#storage.writeTables();
     this.#isStaging = false;
     this.#closeStaging();

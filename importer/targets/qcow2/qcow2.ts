@@ -2,7 +2,7 @@
  * The layout of a new qcow2. The file holds, in order: the header, the L1 table, L2 tables and data, and the
  * refcounts. Zeros stay unallocated.
  *
- * Threads translate offsets through a shared map, which appends a cluster at its first write. Every cluster is used
+ * Offsets are translated through a shared map, which appends a cluster at its first write. Every cluster is used
  * once, so all refcounts are 1, and they can be appended last.
  */
 import { dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
@@ -10,7 +10,7 @@ import { TargetError } from "../../errors.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { OwnedLayout } from "../formatted.ts";
 import type { Range } from "../range-set.ts";
-import type { Target, WritePlan } from "../target.ts";
+import type { OrderedWrites, Target, WritePlan } from "../target.ts";
 import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
 import { writeMetadata } from "./metadata.ts";
@@ -18,6 +18,7 @@ import { Qcow2Storage } from "./qcow2-calls.ts";
 
 export class Qcow2Layout implements OwnedLayout {
   readonly writer: DiskWriterSpec;
+  readonly ordered: OrderedWrites = { allowsWriter: true, write: ({ bytes, offset }) => this.writeAt(bytes, offset) };
   readonly zeros: ZeroRanges;
   readonly #storage: Qcow2Storage;
   readonly #file: Target;

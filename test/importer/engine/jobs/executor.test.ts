@@ -227,8 +227,13 @@ it("compressing shows its progress for each cluster, so that it does not pass fo
     let beats = 0;
     const heartbeat = new Proxy([], { set: () => ++beats > 0 });
     await target.begin(bytes.length);
-    using executor = new JobExecutor({ writer: target.writer, startsZeroed: true, decoders: "portable", heartbeat });
-    executor.run(localJob(bytes, plain(0, bytes.length, 0)));
+    using executor = new JobExecutor({
+      blocks: target.ordered.blocks,
+      startsZeroed: true,
+      decoders: "portable",
+      heartbeat,
+    });
+    executor.run({ ...localJob(bytes, plain(0, bytes.length, 0)), output: Buffer.alloc(bytes.length) });
     target.abort();
     assert.equal(beats, 17);
   }));
