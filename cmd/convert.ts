@@ -1,5 +1,5 @@
 /**
- * decant convert: converts an image to a raw disk or a qcow2 file.
+ * decant convert: converts an image to a raw disk or another output format.
  */
 import { Option, type Command } from "commander";
 import { convert, convertAllDisks, type ConvertOptions, type ConvertResult } from "../importer/index.ts";
@@ -7,6 +7,7 @@ import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { adviceFor } from "./options/other-tools.ts";
 import {
   addQemuImgOptions,
+  compressOption,
   directOption,
   fromQemuImg,
   outputFormatOption,
@@ -23,7 +24,7 @@ import { printDigest } from "./output/digest-line.ts";
 import { progressDisplay, type ProgressStyle } from "./output/progress-display.ts";
 import { summaryText } from "./output/summary.ts";
 import { CommonOption } from "./options/short-help.ts";
-import { printWarnings } from "./output/report-error.ts";
+import { printWarnings, report } from "./output/report-error.ts";
 
 interface ConvertFlags extends ConvertOptions, ConnectionFlags, QemuImgFlags {
   readonly overlay?: readonly string[];
@@ -44,7 +45,8 @@ const EXAMPLES = `Source: a path, - for standard input, http(s)://…, s3://BUCK
 oci-archive:FILE, nbd://HOST/EXPORT, nbd+unix:///EXPORT?socket=PATH, vi://HOST/DATACENTER/vm/NAME for a vSphere VM,
 or blank:SIZE for a blank disk.
 
-Target: a new file, a block device, or null: to decode and discard.
+Target: a new file, a block device, - for standard output, or null: to decode and discard.
+With -, the output of --json and --digest goes to standard error.
 Compression and archives are detected by content and unpacked on the fly.
 
 Passwords and tokens come from files and the environment: netrc, AWS profiles and variables, GOOGLE_APPLICATION_CREDENTIALS,
@@ -53,6 +55,8 @@ Passwords and tokens come from files and the environment: netrc, AWS profiles an
 Examples:
   decant convert disk.qcow2 disk.raw
   decant convert -O qcow2 appliance.ova disk.qcow2
+  decant convert -O vpc -o subformat=fixed disk.qcow2 disk.vhd
+  decant convert -O vmdk -o subformat=streamOptimized disk.qcow2 - | ssh host 'cat > disk.vmdk'
   decant convert --all-disks appliance.ova disks/
   decant convert --size 20Gi --digest appliance.ova /dev/vg0/disk
   decant convert --overlay mon.qcow2 --overlay tue.qcow2 full.qcow2 disk.raw
@@ -71,7 +75,7 @@ const SHORT_EXAMPLES = [
 export function define(io: CommandIo): Command {
   const command = newCommand(
     "convert",
-    "Converts an image to a raw disk or a qcow2 file.",
+    "Converts an image to a raw disk or another format.",
     EXAMPLES,
     io,
     SHORT_EXAMPLES,
@@ -88,13 +92,7 @@ export function define(io: CommandIo): Command {
     )
     .optionsGroup("Target options:")
     .addOption(outputFormatOption())
-    .addOption(
-      new CommonOption(
-        "-c",
-        "compress the qcow2's clusters: with zlib, or with -o compression_type=zstd",
-        "compress the qcow2",
-      ),
-    )
+    .addOption(compressOption())
     .option("--compression-level <n>", "from 1, the fastest, to 9 for zlib or 19 for zstd; default: 4 and 3", Number)
     .addOption(
       new CommonOption(
@@ -133,7 +131,7 @@ export function define(io: CommandIo): Command {
     .addOption(memoryLimitOption())
     .option(
       "--scratch <dir>",
-      "directory for the spill file of a stream whose tables follow its data, and for data that waits for -c; default: the target's directory",
+      "directory for the spill file of a stream whose tables follow its data, and for data that waits to be compressed or put in order; default: the target's directory, or TMPDIR for a pipe",
     )
     .optionsGroup("Output options:")
     .option("--json", "print one JSON object instead of the summary")
@@ -153,6 +151,15 @@ export function define(io: CommandIo): Command {
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const command = define(io);
   if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
+  if (command.args[1] !== "-") return await runConversion(command, io);
+  // Standard output carries the disk, and nothing else.
+  const beside: CommandIo = Object.create(io, { stdout: { value: io.stderr } });
+  return await runConversion(command, beside).catch((error: unknown) =>
+    report(error, beside, args.includes("--json"), ["convert", ...args]),
+  );
+}
+
+async function runConversion(command: Command, io: CommandIo): Promise<number> {
   const [source = "", target = ""] = command.args;
   const {
     allDisks = false,

@@ -21,7 +21,7 @@ interface Subcommand {
 
 const subcommands: Readonly<Record<CommandName, Subcommand>> = {
   convert: {
-    summary: "convert an image to a raw disk or a qcow2 file",
+    summary: "convert an image to a raw disk or another format",
     load: () => import("./convert.ts"),
   },
   inspect: {
@@ -61,7 +61,7 @@ async function definitions(): Promise<readonly Completable[]> {
 
 function help(): string {
   const rows = Object.entries(subcommands).map(([name, { summary }]) => `  ${name.padEnd(12)}  ${summary}`);
-  return `decant converts a virtual-machine image into a raw disk or a qcow2, sparsely and while it downloads.
+  return `decant converts a virtual-machine image into a raw disk or another format, sparsely and while it downloads.
 
 Usage: decant <command> [options]
 

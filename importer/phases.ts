@@ -41,8 +41,8 @@ export interface Progress {
   readonly total: number | undefined;
   /** The part of `total` that is zeroed after the data is copied, at a rate that is not known yet. */
   readonly pendingZeros?: number;
-  /** The part of `done` and `total` that verifying and hashing read of the finished disk. It is added once they start. */
-  readonly checking?: { readonly done: number; readonly total: number } | undefined;
+  /** The part of `done` and `total` that verifying, hashing and encoding read of the finished disk. It is added once they start. */
+  readonly checking?: { readonly done: number; readonly total: number; readonly encoding?: true } | undefined;
   /** Present while the server is unavailable and requests are being retried. */
   readonly reconnecting?: true;
   /** What the import is waiting for while no data is copied, such as "the source to stop changing". */
@@ -75,7 +75,7 @@ export interface Stages {
   /** Decoding clusters and grains. */
   readonly decodeMs: number;
   readonly zeroSearchMs: number;
-  /** Compressing the clusters of a qcow2 target; absent if there was none. */
+  /** Compressing the output; absent if there was none. */
   readonly compressMs?: number;
   /** Writing data and zeros. */
   readonly writeMs: number;

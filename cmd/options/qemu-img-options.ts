@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import { OUTPUT_FORMAT_NAMES, outputFormatNamed } from "../../formats/output/registry.ts";
+import { OUTPUT_FORMAT_NAMES, outputFormats } from "../../formats/output/registry.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import { storageRemedy } from "../../importer/api/target-names.ts";
 import { UsageError } from "../../importer/errors.ts";
@@ -14,9 +14,14 @@ import { ATTRIBUTES_HELP, creationOptions, takeAttributes } from "./attribute-op
 import { CommonOption } from "./short-help.ts";
 
 const OUTPUT_FORMATS = [...OUTPUT_FORMAT_NAMES, "host_device"] as const;
+const COMPRESSIONS = ["zlib", "zstd"] as const;
 const PREALLOCATIONS = ["off", "falloc", "full"] as const;
 const DIRECT_MODES = ["none", "off", "directsync"];
 const CACHE_MODES = [...DIRECT_MODES, "writeback", "writethrough", "unsafe"];
+
+const SUBFORMATS = outputFormats.flatMap(({ name, subformat }) =>
+  subformat === undefined ? [] : [`${name} needs -o subformat=${subformat}`],
+);
 
 export interface QemuImgFlags {
   readonly O?: (typeof OUTPUT_FORMATS)[number];
@@ -34,16 +39,24 @@ export interface QemuImgFlags {
 export function outputFormatOption(): Option {
   return new CommonOption(
     "-O <format>",
-    "the output format; default: raw, but a target that is named like another format is refused",
-    `${OUTPUT_FORMAT_NAMES.join(" or ")}; default: raw`,
+    `the output format; default: raw, but a target that is named like another format is refused. ${SUBFORMATS.join(", and ")}`,
+    `${OUTPUT_FORMAT_NAMES.join(", ")}; default: raw`,
   )
     .choices(OUTPUT_FORMATS)
     .argParser((name) => {
       if (OUTPUT_FORMATS.some((known) => known === name)) return name;
       throw new InvalidArgumentError(
-        `decant writes only ${OUTPUT_FORMAT_NAMES.join(" and ")}; use qemu-img convert for other formats.`,
+        `decant writes only ${OUTPUT_FORMAT_NAMES.join(", ")}; use qemu-img convert for other formats.`,
       );
     });
+}
+
+export function compressOption(): Option {
+  return new CommonOption(
+    "-c",
+    "compress the qcow2's clusters: with zlib, or with -o compression_type=zstd",
+    "compress the qcow2",
+  );
 }
 
 export function preallocateOption(): Option {
@@ -76,7 +89,7 @@ export function addQemuImgOptions(command: Command): Command {
     .optionsGroup("Options of qemu-img convert:")
     .option(
       "-o <options>",
-      `preallocation=MODE, ${ATTRIBUTES_HELP}, compression_type=zlib or zstd, or the default of a qcow2 option, such as compat=1.1`,
+      `preallocation=MODE, ${ATTRIBUTES_HELP}, compression_type=zlib or zstd, or an option of the output format, such as subformat=fixed, adapter_type=lsilogic or compat=1.1`,
       creationOptions,
     )
     .option("-S <size>", "0 means --preallocate full; any other size leaves the disk sparse", (size: string) =>
@@ -125,26 +138,32 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   let compression: ConvertOptions["compression"] = "zlib";
   const { attributes, others } = takeAttributes(creation);
   const outputFormat = format === undefined || format === "host_device" ? "raw" : format;
-  const output = outputFormatNamed(outputFormat);
-  const known = Object.entries(output.options).flatMap(([name, values]) => values.map((value) => `${name}=${value}`));
-  for (const option of others.filter((one) => !known.includes(one))) {
-    const type = output.compression?.types.find((name) => option === `compression_type=${name}`);
+  const formatOptions: [name: string, value: string][] = [];
+  for (const option of others) {
+    const [, name = "", value = "on"] = /^([^=]*)(?:=(.*))?$/s.exec(option) ?? [];
+    const type = COMPRESSIONS.find((one) => format === "qcow2" && option === `compression_type=${one}`);
     if (type === "zstd" && compresses !== true) throw new UsageError("-o compression_type=zstd needs -c");
+    const mode = PREALLOCATIONS.find((one) => option === `preallocation=${one}`);
     compression = type ?? compression;
-    if (type !== undefined) continue;
-    preallocate = PREALLOCATIONS.find((mode) => option === `preallocation=${mode}`);
-    if (preallocate !== undefined) continue;
-    if (OUTPUT_FORMATS.some((name) => name === option))
+    preallocate = mode ?? preallocate;
+    if ((type ?? mode) !== undefined) continue;
+    if (OUTPUT_FORMATS.some((one) => one === option))
       throw new UsageError("-o takes creation options, not a format", {
         remedy: `Write -O ${option}, with a capital O.`,
       });
-    const remedy = option.includes("=") ? "Omit it, or use qemu-img convert." : "The target is the second argument.";
-    throw new UsageError(`-o ${quoted(option)} is not supported for ${format ?? "raw"}`, { remedy });
+    // qemu-img takes a bare name as a switch, but a raw disk has none.
+    if (!option.includes("=") && (outputFormat === "raw" || !/^\w+$/.test(option))) {
+      throw new UsageError(`-o ${quoted(option)} is not supported for ${outputFormat}`, {
+        remedy: "The target is the second argument.",
+      });
+    }
+    formatOptions.push([name, value]);
   }
   return {
     ...flags,
     ...attributes,
     outputFormat: format && outputFormat,
+    formatOptions: Object.fromEntries(formatOptions),
     compression: compresses === true ? compression : undefined,
     preallocate: sparse === 0 ? "full" : preallocate,
     direct: flags.direct === true || isDirectMode(cache),

@@ -1,7 +1,7 @@
 /**
  * The options that say what a conversion reads and how it is checked, which convert shares with import and bench.
  */
-import type { Command } from "commander";
+import type { Command, Option } from "commander";
 import { addChoiceOptions, addFileOptions, acceptOption, forceShareOption, strictOption } from "./image-options.ts";
 import { CommonOption } from "./short-help.ts";
 
@@ -23,24 +23,28 @@ export function addSourceOptions(command: Command): Command {
     .addOption(acceptOption());
 }
 
+export function checksumOption(): Option {
+  return new CommonOption(
+    "--checksum <sum|list>",
+    "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS; " +
+      "for a container image it covers the disk file, for an artifact the blob",
+    "expected checksum of the source as stored",
+  );
+}
+
+export function verifyOption(): Option {
+  return new CommonOption(
+    "--verify",
+    "read the target back from its storage and compare it with the source",
+    "read the target back and compare it",
+  );
+}
+
 export function addVerificationOptions(command: Command): Command {
   return command
     .optionsGroup("Verification options:")
-    .addOption(
-      new CommonOption(
-        "--checksum <sum|list>",
-        "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS; " +
-          "for a container image it covers the disk file, for an artifact the blob",
-        "expected checksum of the source as stored",
-      ),
-    )
-    .addOption(
-      new CommonOption(
-        "--verify",
-        "read the target back from its storage and compare it with the source",
-        "read the target back and compare it",
-      ),
-    )
+    .addOption(checksumOption())
+    .addOption(verifyOption())
     .option("--digest", "print the SHA-256 of the disk as its guest sees it")
     .addOption(strictOption());
 }

@@ -92,12 +92,13 @@ function lineOf(progress: Progress, rate: Rate): string {
 function describe(progress: Progress, rate: Rate): ProgressText {
   const { checking, disk } = progress;
   const { done, total } = checking ?? progress;
-  const { phase, waitingFor } = checking === undefined ? progress : { phase: "Check", waitingFor: undefined };
+  const pass = checking?.encoding === true ? "Encode" : "Check";
+  const { phase, waitingFor } = checking === undefined ? progress : { phase: pass, waitingFor: undefined };
   const wait = progress.reconnecting ? "server unavailable, retrying" : waitingFor && `waiting for ${waitingFor}`;
   const speed = wait ? 0 : rate.sample(progress);
   const known = total !== undefined && total > 0;
   return {
-    phase: disk === undefined ? phase : `${checking === undefined ? "Disk" : "Check disk"} ${disk}`,
+    phase: disk === undefined ? phase : `${checking === undefined ? "Disk" : `${pass} disk`} ${disk}`,
     percent: known ? `${((100 * done) / total).toFixed(1)} %` : "",
     done: known ? `${showBytes(done)} of ${showBytes(total)}` : showBytes(done),
     rate: speed > 0 ? showRate(speed) : (wait ?? ""),

@@ -19,7 +19,7 @@ export const COMPRESSION_LEVELS = { zlib: { usual: 4, most: 9 }, zstd: { usual: 
 const WINDOW_BITS = 12;
 
 /** Holds the result of any cluster, so that node:zlib need not join pieces. */
-const CHUNK_SIZE = 65 * KIB;
+export const CHUNK_SIZE = 65 * KIB;
 
 /** The result is valid until the next call, and may be longer than the cluster. */
 export type EncodeCluster = (cluster: Uint8Array) => Uint8Array;

@@ -8,18 +8,20 @@ import type { DiskFormat } from "../disk-format.ts";
 export interface OutputFormat {
   /** The value of `-O`, and the name of the parser that reads the result. */
   readonly name: DiskFormat["name"];
+  /** The value of `-o subformat`, which the user must then give. Several formats may share a name if this differs. */
+  readonly subformat?: string;
   /** What messages call it, after "a". */
   readonly title: string;
   /** Without the dot. */
   readonly suffix: string;
   readonly maxSize: number;
-  /** The disk grows to a multiple of this size. */
+  /** The disk grows to a multiple of this size. With 1, it may be empty or end inside a sector. */
   readonly sizeUnit: number;
   /** qemu-img's creation options (`-o`), each with the values that are accepted. The first value is the default. */
   readonly options: Readonly<Record<string, readonly [string, ...string[]]>>;
   /** Absent if the format is never compressed. */
   readonly compression?: BlockCompression;
-  readonly layout: FlatLayout | ClusterLayout;
+  readonly layout: FlatLayout | ClusterLayout | SequentialLayout;
 }
 
 export interface BlockEncoder {
@@ -33,18 +35,48 @@ export interface BlockEncoder {
 interface BlockCompression {
   /** The first is the default. */
   readonly types: readonly [Compression["type"], ...Compression["type"][]];
+  /** Whether it needs no `-c`. */
+  readonly isAlways?: boolean;
   /** A power of two, up to 64 KiB. */
   readonly blockSize: number;
   /** Called once in each thread. */
   openEncoder(compression: Compression, libraries: DecoderChoice): BlockEncoder;
 }
 
-/** Placed: each byte lies at its offset on the disk. */
+/** Placed, in any order: each byte lies at its offset on the disk. */
 export interface FlatLayout {
   readonly kind: "flat";
+  /** What follows the disk. @param id a UUID that depends only on the disk */
+  readonly trailer?: (size: number, id: Uint8Array) => Uint8Array;
 }
 
-/** Placed: qcow2's tables say where each cluster lies. */
+/** Placed, in any order: qcow2's tables say where each cluster lies. */
 interface ClusterLayout {
   readonly kind: "clusters";
+}
+
+/** Encoded in disk order, from the file's first byte to its last. */
+interface SequentialLayout {
+  readonly kind: "sequential";
+  /** Whether the head has the same length for every size. A stream of unknown size then needs no temporary disk. */
+  readonly hasFixedHead?: boolean;
+  /** @param options has a value for each of the format's options */
+  open(options: Readonly<Record<string, string>>): Encoder;
+}
+
+/** Bytes, which need to stay valid only until the next chunk is taken, or a number of zeros. */
+export type Chunk = Uint8Array | number;
+
+/** The file consists of the chunks of `head`, of each call of `data`, and of `tail`. The size is already rounded. */
+export interface Encoder {
+  /** With `hasFixedHead`, it may be called with 0 first, and again after `tail`. */
+  head(size: number): Iterable<Chunk>;
+  /**
+   * Called with ascending offsets. What it does not get reads as zeros.
+   * @param bytes one compressed block if the output is compressed. Otherwise a range of any length and alignment, which depend
+   *   on the source and must not change the file.
+   * @throws FormatError if the file outgrows the format
+   */
+  data(bytes: Uint8Array, offset: number): Iterable<Chunk>;
+  tail(size: number): Iterable<Chunk>;
 }

@@ -4,17 +4,13 @@
 import type { OutputFormat } from "./output-format.ts";
 import { qcow2Output } from "./qcow2.ts";
 import { rawOutput } from "./raw.ts";
+import { fixedVhdOutput } from "./vhd.ts";
+import { streamVmdkOutput } from "./vmdk.ts";
 
-const FORMATS = [rawOutput, qcow2Output] as const;
+const FORMATS = [rawOutput, qcow2Output, fixedVhdOutput, streamVmdkOutput] as const;
 
 export type OutputFormatName = (typeof FORMATS)[number]["name"];
 
 export const outputFormats: readonly OutputFormat[] = FORMATS;
 
 export const OUTPUT_FORMAT_NAMES: readonly OutputFormatName[] = [...new Set(FORMATS.map(({ name }) => name))];
-
-export function outputFormatNamed(name: OutputFormatName = "raw"): OutputFormat {
-  const format = outputFormats.find((one) => one.name === name);
-  if (format === undefined) throw new Error(`${name} is no output format`);
-  return format;
-}

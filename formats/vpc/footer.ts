@@ -19,7 +19,7 @@ const CREATOR_VERSION_AT = 32;
 const CURRENT_SIZE_AT = 48;
 const GEOMETRY_AT = 56; // cylinders (2 bytes), heads, sectors per track
 const DISK_TYPE_AT = 60;
-const CHECKSUM_AT = 64;
+export const CHECKSUM_AT = 64;
 export const UNIQUE_ID_AT = 68;
 
 export const MAX_GEOMETRY = 65_535 * 16 * 255 * SECTOR; // larger disks cannot be expressed as a CHS geometry

@@ -84,6 +84,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
     (value) => isText(value) || (Number.isSafeInteger(value) && Number(value) >= 0),
   ],
   outputFormat: oneOf(OUTPUT_FORMAT_NAMES),
+  formatOptions: ["an object of strings", (value) => isPlainObject(value) && Object.values(value).every(isText)],
   compression: oneOf(["zlib", "zstd"]),
   compressionLevel: ["an integer", Number.isInteger],
   preallocate: oneOf(["off", "falloc", "full"]),

@@ -3,7 +3,7 @@
  * package's public declarations must not import it.
  */
 import { performance } from "node:perf_hooks";
-import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
+import type { OutputFormat } from "../../formats/output/output-format.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { asError, UsageError } from "../errors.ts";
@@ -15,17 +15,19 @@ import { stagesOf, throughputOf } from "../processor/usage.ts";
 import { sourceTypeOf } from "../sources/registry.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
-import { openTarget, type TargetOptions } from "../targets/open-target.ts";
+import { openTarget } from "../targets/open-target.ts";
+import { chooseOutput, sizeIn } from "../targets/output/output.ts";
+import { pipeOf, type Pipe } from "../targets/pipe.ts";
 import { progressPaths } from "../targets/progress-paths.ts";
 import type { BaseTarget, Owned, Target } from "../targets/target.ts";
 import { Call, pathOrUrl, type PendingSource } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
-import { defaultThreads, spillFolderOf, unflushedBytes } from "./defaults.ts";
+import { spillFolderOf, unflushedBytes } from "./defaults.ts";
 import type { IfChanged } from "./if-changed/if-changed.ts";
 import { importSource, type Policy } from "./import-source.ts";
 import { growthTo } from "./size.ts";
 import { checkTargetName } from "./target-names.ts";
-import type { ConvertOptions, ConvertResult } from "./types.ts";
+import type { ConvertOptions, ConvertResult, DiskStream } from "./types.ts";
 import type { Warnings } from "../warnings.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 
@@ -47,7 +49,7 @@ export interface ConvertHooks {
 
 export async function convertOne(
   adopt: (resources: Resources) => PendingSource,
-  target: string | URL,
+  target: string | URL | DiskStream,
   options: ConvertOptions,
   warnings: Warnings,
   hooks: ConvertHooks = {},
@@ -55,12 +57,17 @@ export async function convertOne(
   const { warningsOf, role, rateLimit } = hooks;
   const started = performance.now();
   await using resources = new Resources();
+  const pipe = resources.use(pipeOf(target));
   const pending = adopt(resources);
-  if (typeof target !== "string" && !(target instanceof URL)) throw new UsageError("the target must be a path");
-  const targetName = pathOrUrl(target);
+  if (pipe === undefined && typeof target !== "string" && !(target instanceof URL))
+    throw new UsageError("the target must be a path or a writable stream");
+  const targetName = pipe?.path ?? pathOrUrl(target as string | URL);
   const call = new Call(options, CONVERT_RULES, resources, warnings, targetName);
   checkTargetName(targetName, options.outputFormat);
-  const policy = policyOf(targetName, options, call);
+  if (pipe !== undefined && options.verify === true)
+    throw new UsageError(advise`${OPTION.verify} reads the target back, which a pipe does not allow`);
+  const { format, compression } = chooseOutput(options);
+  const policy = policyOf(targetName, options, call, format);
   const { onProgress, onNote, outputFormat = "raw" } = options;
   const callbacks = new Callbacks(call);
   warnings.onNote = onNote && callbacks.guard(onNote);
@@ -70,7 +77,7 @@ export async function convertOne(
       : undefined;
   const output = {
     ...(outputFormat !== "raw" && { outputFormat }),
-    ...(options.compression !== undefined && { compression: options.compression }),
+    ...(compression !== undefined && { compression: compression.type }),
   };
   const unchanged = await ifChanged?.unchanged();
   if (unchanged !== undefined) {
@@ -81,12 +88,12 @@ export async function convertOne(
     source: pending,
     options,
     targetName,
-    openTarget: targetOpener(targetName, options, call, hooks, ifChanged),
+    openTarget: targetOpener(pipe ?? targetName, options, call, hooks, ifChanged),
     listed: ifChanged?.listed,
     // A local source is opened first, since it may be the same file as the target.
     opensTargetFirst: isRemote(pending),
     saving: {
-      paths: progressPaths(targetName, stateFolderOf(call.env)),
+      paths: pipe === undefined ? progressPaths(targetName, stateFolderOf(call.env)) : undefined,
       preallocates: (options.preallocate ?? "off") !== "off",
     },
     policy(source) {
@@ -139,17 +146,21 @@ export function isRemote(source: PendingSource): boolean {
 }
 
 function targetOpener(
-  name: string,
+  place: string | Pipe,
   options: ConvertOptions,
-  { env, warnings, sourceMode: ownMode }: Call,
+  { env, warnings, decoding, sourceMode: ownMode }: Call,
   { role, onTarget, reservedSpace, sourceMode = ownMode }: ConvertHooks,
   ifChanged: IfChanged | undefined,
 ): (aborted?: BaseTarget, savesSpace?: boolean) => Owned<Target> {
-  const { force = false, preallocate = "off", direct = false, resume = false, outputFormat: format = "raw" } = options;
+  const { force = false, preallocate = "off", direct = false, resume = false } = options;
+  const { outputFormat = "raw", formatOptions, compression, compressionLevel, scratch, overlays = [] } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
   const settings = {
-    compression: compressionOf(options),
-    format,
+    outputFormat,
+    formatOptions,
+    compression,
+    compressionLevel,
+    layout: { scratch, hasOverlays: overlays.length > 0, threads: decoding.threads, libraries: decoding.decoders },
     force: force || ifChanged?.ownsTarget === true,
     record: ifChanged?.record,
     sourceMode,
@@ -160,8 +171,8 @@ function targetOpener(
     reflink: options.reflink,
     reservedSpace,
     unflushedBytes: options.flush === false ? unflushedBytes(role !== undefined) : undefined,
-    // Other formats have no checkpoints, because their tables are in memory until the end.
-    resume: resume && format === "raw",
+    // Other formats have no checkpoints, because their metadata is written last.
+    resume: resume && outputFormat === "raw",
     stateFolder: stateFolderOf(env),
   };
   return (aborted, savesSpace) => {
@@ -171,7 +182,7 @@ function targetOpener(
       aborted === undefined
         ? { assumeZero, unwrittenIsZero }
         : { aborted, unwrittenIsZero: unwrittenIsZero || assumeZero };
-    const target = openTarget(name, { ...settings, ...zeros, savesSpace });
+    const target = openTarget(place, { ...settings, ...zeros, savesSpace });
     if (aborted === undefined && resume && target.kind === "block-device" && target.checkpoints === undefined) {
       const advice = advise`${OPTION.resume} has no effect on a device without DECANT_STATE_DIR`;
       warnings.add({ code: "NO_CHECKPOINT", message: "", advice });
@@ -183,13 +194,6 @@ function targetOpener(
 
 function stateFolderOf(env: Call["env"]): string | undefined {
   return env["DECANT_STATE_DIR"] || undefined;
-}
-
-function compressionOf(options: ConvertOptions): TargetOptions["compression"] {
-  const { compression: type, compressionLevel, scratch, overlays = [], threads = defaultThreads() } = options;
-  if (type === undefined) return undefined;
-  const level = compressionLevel ?? COMPRESSION_LEVELS[type].usual;
-  return { type, level, folder: scratch, hasOverlays: overlays.length > 0, threads };
 }
 
 /** An exception that the caller's function throws in a timer would end the process, so it cancels the call instead. */
@@ -239,9 +243,11 @@ async function runWithProgress(
   return report;
 }
 
-function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call): Policy {
+function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call, format: OutputFormat): Policy {
+  const grown = growthTo(options.size, warnings);
   return {
-    finalSize: growthTo(options.size, warnings),
+    finalSize: (virtualSize) => sizeIn(format, grown(virtualSize)),
+    checkRoom: (leastSize) => void sizeIn(format, leastSize),
     spillFolder: spillFolderOf(targetName, options.scratch),
   };
 }

@@ -1,21 +1,21 @@
 /**
- * convert(): writes the disk in an image to a file or block device.
+ * convert(): writes the disk in an image to a file, a block device or a pipe.
  */
 import { adoptSource } from "./call.ts";
 import { convertOne } from "./convert-one.ts";
-import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
+import type { ConvertOptions, ConvertResult, DiskStream, ImageSource } from "./types.ts";
 import { enter } from "./entry.ts";
 import type { Audience } from "../../formats/remedy.ts";
 
 /**
- * Converts an image to a raw disk or a qcow2 file. After a failure or an abort, an existing file is unchanged, and a
+ * Converts an image to a raw disk or another output format. After a failure or an abort, an existing file is unchanged, and a
  * device that was written to holds nothing bootable.
- * @param target a file, a block device, or `null:`
+ * @param target a file, a block device, `null:`, `-` for standard output, or a stream
  * @throws FormatError, SourceError, TargetError, UsageError, Interrupted
  */
 export async function convert(
   source: ImageSource,
-  target: string | URL,
+  target: string | URL | DiskStream,
   options: ConvertOptions = {},
   /** @internal */ to: Audience = "library",
 ): Promise<ConvertResult> {

@@ -1,11 +1,10 @@
 /**
  * The options of convert() that cannot be combined.
  */
-import { COMPRESSION_LEVELS } from "../../formats/codecs/cluster-encoder.ts";
-import { outputFormatNamed } from "../../formats/output/registry.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { UsageError } from "../errors.ts";
+import { chooseOutput } from "../targets/output/output.ts";
 import type { ConvertOptions } from "./types.ts";
 
 /** @throws UsageError */
@@ -15,13 +14,12 @@ export function checkExclusive(options: ConvertOptions, follows: boolean): void 
     ["preallocation", (options.preallocate ?? "off") !== "off"],
   ] as const;
   const [refused] = onlyRaw.find(([, isSet]) => isSet === true) ?? [];
-  const format = outputFormatNamed(options.outputFormat);
+  const { format } = chooseOutput(options);
   if (format.layout.kind !== "flat" && refused !== undefined) {
     throw new UsageError(advise`${refused} is not supported for ${format.name} output`, {
       remedy: "Omit it, or write a raw disk.",
     });
   }
-  checkCompression(options);
   const needsFlush = (["direct", "verify", "resume", "ifChanged"] as const).find((key) => options[key] === true);
   if (options.flush === false && needsFlush !== undefined) {
     throw new UsageError(
@@ -51,17 +49,4 @@ export function checkExclusive(options: ConvertOptions, follows: boolean): void 
       advise`${OPTION.resume} and ${OPTION.assumeZero} are mutually exclusive: an interrupted run leaves data on the device`,
     );
   }
-}
-
-function checkCompression({ compression, compressionLevel: level, outputFormat }: ConvertOptions): void {
-  if (compression === undefined) {
-    if (level !== undefined) throw new UsageError(advise`${OPTION.compressionLevel} needs ${OPTION.compress}`);
-    return;
-  }
-  const format = outputFormatNamed(outputFormat);
-  if (format.compression === undefined)
-    throw new UsageError(advise`${OPTION.compress} needs ${OPTION.qcow2}: a ${format.title} cannot be compressed`);
-  const { most } = COMPRESSION_LEVELS[compression];
-  if (level !== undefined && (level < 1 || level > most))
-    throw new UsageError([OPTION.compressionLevel, ` must be from 1 to ${most} for ${compression}`]);
 }

@@ -1,9 +1,11 @@
 /**
  * Refuses a target whose name promises something other than what would be written.
  */
+import { outputFormats } from "../../formats/output/registry.ts";
 import { advise, type Remedy } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import { OPTION } from "../options.ts";
+import { spellingOf } from "../targets/output/output.ts";
 import type { ConvertOptions } from "./types.ts";
 
 /** How qemu-img, Proxmox VE and container tools name storage. To decant they would be relative paths. */
@@ -18,13 +20,19 @@ const STORAGE_NAMES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   [/^[a-z][\w+]*:\/\//, "Specify the path of a file or a block device."],
 ];
 
-/** Suffixes that promise something other than a raw disk, and how to get that. VMware's flat extents are raw. */
+/** Suffixes that promise something other than a raw disk, and how to get that. */
 const NOT_RAW_SUFFIXES: readonly (readonly [RegExp, Remedy])[] = [
-  [/\.qcow2?$/i, advise`Use ${OPTION.qcow2} for a qcow2.`],
-  [
-    /(?<!-flat)\.(?:qed|vmdk|vdi|vhdx?|vpc)$/i,
-    "Write a raw disk under another name, and give that to qemu-img convert.",
-  ],
+  ...outputFormats
+    .filter(({ name }) => name !== "raw")
+    .map(
+      (one) =>
+        [
+          new RegExp(`\\.(?:${one.suffix}|${one.name})$`, "i"),
+          advise`Use ${spellingOf(one)} for a ${one.title}.`,
+        ] as const,
+    ),
+  [/\.qcow$/i, advise`Use ${OPTION.qcow2} for a qcow2.`],
+  [/\.(?:qed|vdi|vhdx)$/i, "Write a raw disk under another name, and give that to qemu-img convert."],
   [/\.(?:ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i, "Choose another name, and then compress or pack the disk."],
 ];
 
@@ -45,7 +53,8 @@ export function checkTargetName(target: string, format: ConvertOptions["outputFo
     });
   }
   const [, remedy] = NOT_RAW_SUFFIXES.find(([suffix]) => suffix.test(target)) ?? [];
-  if (format !== undefined || remedy === undefined) return;
+  // VMware's flat extents are raw.
+  if (format !== undefined || remedy === undefined || /-flat\.vmdk$/i.test(target)) return;
   throw new UsageError(`${target} is named like another format, but would be a raw disk`, {
     remedy: advise`${remedy} For a raw disk under this name, use ${OPTION.raw}.`,
     context: { path: target },

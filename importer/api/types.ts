@@ -22,6 +22,13 @@ export interface Warning {
 /** A path or URL as on the command line, or a Node.js or web stream, which the call consumes and closes. */
 export type ImageSource = string | URL | AsyncIterable<Uint8Array>;
 
+/** A Node.js `Writable`. The call ends it after success, and destroys it after a failure. */
+export interface DiskStream {
+  write(chunk: Uint8Array, callback: (error?: Error | null) => void): unknown;
+  end(callback: () => void): unknown;
+  destroy(): unknown;
+}
+
 /** Every property may be absent or undefined. */
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 
@@ -115,8 +122,13 @@ export type ConvertOptions = ImageOptions &
     extentSizeHint: number;
     /** On Btrfs, turns off copy-on-write for the file, and with it checksums and compression. */
     nocow: boolean;
-    /** Default: raw, unless the target is named like another format, which is refused. A qcow2 must be a file. */
+    /**
+     * Default: raw, unless the target is named like another format, which is refused. A device takes only raw, and a pipe no
+     * qcow2.
+     */
     outputFormat: OutputFormatName;
+    /** The format's options, as for `-o`: `{ subformat: "fixed" }` for `vpc`, or `{ subformat: "streamOptimized" }` for `vmdk`. */
+    formatOptions: Readonly<Record<string, string>>;
     /** Compresses the clusters of a qcow2. Reading zstd needs QEMU 5.1. */
     compression: "zlib" | "zstd";
     /** From 1, the fastest, to 9 for zlib or 19 for zstd. Default: 4 for zlib, 3 for zstd. */
@@ -169,7 +181,7 @@ export type ConvertOptions = ImageOptions &
     resume: boolean;
     /**
      * The directory for temporary files: the spill file of a stream whose data precedes its tables, and data that waits
-     * to be compressed. Default: the target's directory, or the system's temporary directory for `null:` and /dev.
+     * to be compressed or encoded. Default: the target's directory, or the system's temporary directory for a pipe, `null:` and /dev.
      */
     scratch: string;
     /** Called at the start, every 100 ms, and after success. An exception from it rejects the call. */
@@ -203,7 +215,7 @@ export interface ConvertResult {
   readonly target: string;
   /** Absent for a raw disk. */
   readonly outputFormat?: Exclude<OutputFormatName, "raw">;
-  /** Absent unless the qcow2 is compressed. */
+  /** Absent unless the output is compressed. */
   readonly compression?: "zlib" | "zstd";
   /** Compression and archive layers, outermost first. */
   readonly wrappers: readonly string[];
@@ -212,7 +224,7 @@ export interface ConvertResult {
   readonly virtualSize: number;
   /** Size of the disk that was written. */
   readonly size: number;
-  /** The firmware that the partition table suggests; `unknown` for the target `null:`. */
+  /** The firmware that the partition table suggests; `unknown` for `null:`, and for a local image in a pipe. */
   readonly firmware: Firmware;
   readonly bytesRead: number;
   readonly bytesWritten: number;

@@ -36,7 +36,7 @@ const RULES: readonly Rule[] = [
   [["member"], "an archive, a container image or a VM", ["archive", "registry", "layout", "vddk"]],
   [["configuration"], "an OVA or OVF", ["archive"]],
   [["assumeZero", "unwrittenIsZero"], "a device as the target", ["to block-device"]],
-  [["direct", "preallocate"], "a target other than null:", ["to file", "to block-device"]],
+  [["direct", "preallocate"], "a file or a device as the target", ["to file", "to block-device"]],
 ];
 
 const ARCHIVES = ["tar", "zip", "7z"];

@@ -117,7 +117,8 @@ export class DataProcessor {
     } catch (error) {
       await source.finish?.(false);
       // Progress has shown the disk as written, so a user may think that only the check was skipped.
-      if (error instanceof Interrupted && this.#context.meter.checking !== undefined)
+      const { checking } = this.#context.meter;
+      if (error instanceof Interrupted && checking !== undefined && checking.encoding !== true)
         throw new Interrupted("interrupted during the check; the new disk is not usable, so repeat the import");
       throw source.explain?.(error) ?? error;
     }

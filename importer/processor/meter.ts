@@ -25,6 +25,8 @@ export function withChecks(progress: Progress, checking: Progress["checking"]): 
 }
 
 export class Meter {
+  /** Set while the finished disk is read for its encoder, and not for a check. */
+  isEncoding = false;
   readonly #source: Source;
   readonly #zeros: ZeroRanges | undefined;
   #counted: CountedStream | undefined;
@@ -98,7 +100,7 @@ export class Meter {
     this.#reached = Math.max(this.#reached, offset);
   }
 
-  /** Announces that verifying and hashing will read so many bytes of the finished disk. */
+  /** Announces that verifying, hashing and encoding will read so many bytes of the finished disk. */
   expectChecks(total: number): void {
     if (total > 0) this.#checks = { done: 0, total };
   }
@@ -108,7 +110,7 @@ export class Meter {
   }
 
   get checking(): Progress["checking"] {
-    return this.#checks && { ...this.#checks };
+    return this.#checks && { ...this.#checks, ...(this.isEncoding && { encoding: true }) };
   }
 
   /** The progress of copying, zeroing and checking. */

@@ -5,13 +5,14 @@
 import type { Layout, Owned, Target } from "./target.ts";
 
 export interface OwnedLayout extends Layout {
+  /** Default: as its storage. */
+  readonly keepsData?: boolean;
   /** Releases its temporary files and its objects on the writer thread. It never throws, and may be called again. */
   close(): void;
 }
 
-/** @param capacity the largest disk that the format can hold */
-export function formatted(storage: Owned<Target>, layout: OwnedLayout, capacity: number): Owned<Target> {
-  const { kind, name, warnings, thread, sectorSize } = storage;
+export function formatted(storage: Owned<Target>, layout: OwnedLayout): Owned<Target> {
+  const { kind, name, warnings, thread, sectorSize, capacity, isIrrevocable } = storage;
   return {
     kind,
     name,
@@ -19,7 +20,10 @@ export function formatted(storage: Owned<Target>, layout: OwnedLayout, capacity:
     thread,
     sectorSize,
     capacity,
-    keepsData: storage.keepsData,
+    isIrrevocable,
+    get keepsData() {
+      return layout.keepsData ?? storage.keepsData;
+    },
     get lessSpace() {
       return storage.lessSpace;
     },
@@ -39,6 +43,9 @@ export function formatted(storage: Owned<Target>, layout: OwnedLayout, capacity:
     },
     get ordered() {
       return layout.ordered;
+    },
+    get staged() {
+      return layout.staged;
     },
     begin: (...args) => layout.begin(...args),
     reach: (size) => layout.reach?.(size),

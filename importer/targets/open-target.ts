@@ -1,9 +1,10 @@
 /**
- * Opens a target by name: `null:`, a block device, or a new or existing file.
+ * Opens a target in its output format: `null:`, a pipe, a block device, or a new or existing file.
  *
  * Symbolic links such as /dev/disk/by-id/… are followed. A linked file is replaced at its real path, so the link stays.
  */
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
 import { errnoName, toTargetError, UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
@@ -12,27 +13,22 @@ import { reportUnmet, type FileAttributes } from "./file/attributes.ts";
 import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file/file.ts";
 import type { RecordOptions } from "./file/record.ts";
-import { formatted, type OwnedLayout } from "./formatted.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./device/open-device.ts";
 import { refuseUsedDevice } from "./device/used-device.ts";
 import { modeOfNewFiles, withinSourceMode } from "./file/file-access.ts";
-import { CompressedQcow2Layout, type CompressionOptions } from "./qcow2/compressed.ts";
-import { Qcow2Layout } from "./qcow2/qcow2.ts";
+import { inFormat, type LayoutOptions } from "./output/open-layout.ts";
+import { chooseOutput, type OutputRequest } from "./output/output.ts";
+import { STDOUT_TARGET, type Pipe } from "./pipe.ts";
 import type { BaseTarget, Owned, Preallocation, Target } from "./target.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
-import { outputFormatNamed, type OutputFormatName } from "../../formats/output/registry.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 
-export interface TargetOptions extends FileAttributes, Pick<WriterSpec, "unflushedBytes"> {
-  /** Default: raw. Only a flat format can be combined with `preallocate`, and only raw with `resume`. */
-  readonly format?: OutputFormatName | undefined;
-  /**
-   * Compresses a qcow2. `folder` is for the temporary file of data that waits to be compressed, and defaults to the
-   * target's directory.
-   */
-  readonly compression?: (Omit<CompressionOptions, "folder"> & { readonly folder: string | undefined }) | undefined;
+/** Only a flat format can be combined with `preallocate`, and only raw with `resume`. */
+export interface TargetOptions extends OutputRequest, FileAttributes, Pick<WriterSpec, "unflushedBytes"> {
+  /** A `scratch` that is undefined stands for the target's directory. */
+  readonly layout?: Omit<LayoutOptions, "scratch"> & { readonly scratch?: string | undefined };
   /** Replace an existing file once the new one is complete, or overwrite a used device. Default: refuse. */
   readonly force?: boolean;
   /** Keep a record with a file. */
@@ -66,39 +62,32 @@ const PERMISSION_BITS = 0o777;
  * @throws UsageError if the target exists, is a directory, is in a missing directory or is a missing device;
  *   TargetError TARGET_DENIED, TARGET_BUSY, TARGET_IO
  */
-export function openTarget(name: string, options: TargetOptions = {}): Owned<Target> {
-  if (name === NULL_TARGET) {
-    const target = openNullTarget();
-    reportUnmet(target, options);
-    return target;
+export function openTarget(place: string | Pipe, options: TargetOptions = {}): Owned<Target> {
+  const output = chooseOutput(options);
+  const { layout = { hasOverlays: false, threads: 1, libraries: "auto" } } = options;
+  if (typeof place !== "string" || place === NULL_TARGET) {
+    const storage = typeof place === "string" ? openNullTarget() : place.open();
+    reportUnmet(storage, options);
+    return place === NULL_TARGET
+      ? storage
+      : inFormat(storage, output, { ...layout, scratch: layout.scratch ?? os.tmpdir() });
   }
-  const format = outputFormatNamed(options.format);
-  if (format.name === "raw") return openRaw(name, options);
-  if (statTarget(name)?.isBlockDevice() === true) {
-    throw new UsageError(`${format.name} can only be written to a file, and ${name} is a block device`, {
+  const { name, title } = output.format;
+  if (name === "raw") return openRaw(place, options);
+  const stat = statTarget(place);
+  if (stat?.isBlockDevice() === true) {
+    throw new UsageError(`a ${title} can only be written to a file, and ${place} is a block device`, {
       remedy: "Write a raw disk to the device.",
     });
   }
-  const file = openRaw(name, options);
-  try {
-    return formatted(file, openQcow2(file, options), format.maxSize);
-  } catch (error) {
-    file.abort();
-    throw error;
-  }
-}
-
-function openQcow2(file: Target, { compression }: TargetOptions): OwnedLayout {
-  if (compression === undefined) return new Qcow2Layout(file);
-  const { name } = file;
-  const folder = compression.folder ?? path.dirname(statTarget(name) ? realPath(name) : absolutePath(name));
-  return new CompressedQcow2Layout(file, { ...compression, folder });
+  const scratch = layout.scratch ?? path.dirname(stat ? realPath(place) : absolutePath(place));
+  return inFormat(openRaw(place, options), output, { ...layout, scratch });
 }
 
 function openRaw(name: string, options: TargetOptions): Owned<Target> {
-  if (name === "-") {
-    // Refuse "-". qemu-img would create a file of that name, which is never what the user intends.
-    throw new UsageError("cannot write a disk to standard output: the target must be seekable", {
+  if (name === STDOUT_TARGET) {
+    // qemu-img would create a file of that name, which is never what the user intends.
+    throw new UsageError("this command cannot write to standard output", {
       remedy: "Specify a file or a block device.",
     });
   }
@@ -146,7 +135,7 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
   if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Specify a file in it." });
   if (!stat.isFile()) {
     throw new UsageError(`${name} is neither a file nor a block device`, {
-      remedy: `To discard the output, use ${NULL_TARGET}`,
+      remedy: `For a pipe, use ${STDOUT_TARGET} and redirect standard output. To discard the output, use ${NULL_TARGET}`,
     });
   }
   if (!force) throw targetExists(name);

@@ -1,5 +1,5 @@
 /**
- * The interface of a target. Its storage is a file, a block device or `null:`, and its `Layout` says how the disk is stored
+ * The interface of a target. Its storage is a file, a block device, a pipe or `null:`, and its `Layout` says how the disk is stored
  * there. The storage holds a raw disk by itself, and formatted.ts gives it the layout of another format.
  *
  * A target lives in the main thread. It hands writes, zeroing and flushes to its writer thread, and jobs write through a
@@ -11,6 +11,7 @@ import type { Compression } from "../../formats/codecs/cluster-encoder.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { Remedy } from "../../formats/remedy.ts";
+import type { RandomAccess } from "../io/random-access.ts";
 import type { ReadPiece } from "../io/range-reader.ts";
 import type { Thread } from "../system/threads/thread.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
@@ -66,12 +67,14 @@ interface Ending {
 
 /** A target that holds a disk. */
 export interface Target extends BaseTarget, Layout {
-  readonly kind: "file" | "block-device" | "null";
+  readonly kind: "file" | "block-device" | "null" | "pipe";
   /** The disk is padded to a multiple of this many bytes: 1 for a file, or a device's logical sector (512 or 4096). */
   readonly sectorSize: number;
   readonly capacity: number | undefined;
-  /** Whether the disk can be read back. */
+  /** Whether the disk can be read back. For a pipe, `begin` decides that. */
   readonly keepsData: boolean;
+  /** Whether a reader sees each write at once, which `abort` cannot undo. */
+  readonly isIrrevocable?: boolean | undefined;
   /** The sector size that a virtual machine gets, unless its configuration decides. */
   readonly guestSectorSize?: number | undefined;
   /** Warns of what the target would keep beyond a disk of this size, such as a RAID signature. @throws TargetError */
@@ -84,6 +87,10 @@ export interface Target extends BaseTarget, Layout {
 export interface WritePlan {
   /** The most bytes that the import takes with its temporary files, or that the disk takes once it is full. */
   readonly mostSpace?: number | undefined;
+  /** Whether all data will come through `ordered` in disk order. */
+  readonly isAscending?: boolean;
+  /** Whether the checks have passed, apart from those that find a damaged or changing image as it is read. */
+  readonly isChecked?: boolean;
   /** Lets the target work in the background, and gets the errors of that work at once. `flush` repeats them. */
   readonly onError?: ((error: Error) => void) | undefined;
 }
@@ -113,6 +120,11 @@ export interface OrderedWrites {
   write(piece: Piece): Promise<void>;
 }
 
+export interface Staged {
+  /** Called after `flush`, and followed by another. @param copy passes the temporary raw disk to `ordered`, in disk order */
+  encode(copy: (file: RandomAccess) => Promise<void>): Promise<void>;
+}
+
 /** Writes and reads a disk in one output format. */
 export interface Layout {
   /** Takes the ranges that must read as zeros. The target decides how and when to zero them. */
@@ -124,6 +136,8 @@ export interface Layout {
   readonly writer: DiskWriterSpec | undefined;
   /** Set if the order of the writes decides where their data goes. It may change until `begin` has returned. */
   readonly ordered?: OrderedWrites | undefined;
+  /** Set by `begin` if the disk goes to a temporary file first. */
+  readonly staged?: Staged | undefined;
 
   /**
    * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's

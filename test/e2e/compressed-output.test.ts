@@ -77,8 +77,7 @@ describe("compressed qcow2 output", { skip: requireTools("qemu-img") }, () => {
 
   it("never writes a cluster twice", () =>
     withDisk(async (at) => {
-      const compression = { type: "zlib", level: 1, hasOverlays: false, threads: 1 };
-      const target = openTarget(at("out"), { format: "qcow2", compression });
+      const target = openTarget(at("out"), ZLIB);
       await target.begin(MIB);
       const write = () => target.ordered.write({ bytes: Buffer.alloc(CLUSTER, 1), offset: 0, isBlock: true });
       await write();

@@ -113,7 +113,7 @@ describe("qcow2 output", { skip: requireTools("qemu-img", "qemu-io") }, () => {
 
   it("counts refcounts that spill into another block", () =>
     inFolder(async (at) => {
-      const target = openTarget(at("out"), { format: "qcow2" });
+      const target = openTarget(at("out"), QCOW2);
       await target.begin(2 * GIB);
       // With the header, the L1 table and four L2 tables, one cluster of the first refcount block is left.
       for (let cluster = 0; cluster < 32_761; cluster++) await target.writeAt(Buffer.of(1), cluster * 64 * KIB);
@@ -124,7 +124,7 @@ describe("qcow2 output", { skip: requireTools("qemu-img", "qemu-io") }, () => {
 
   it("fails verification if its metadata did not reach the file", (t) =>
     inFolder(async (at) => {
-      const target = openTarget(at("out"), { format: "qcow2" });
+      const target = openTarget(at("out"), QCOW2);
       await target.begin(MIB);
       t.mock.method(fs, "fsyncSync", (fd) => fs.writeSync(fd, "x", 64 * KIB));
       await assert.rejects(() => target.flush(true), { code: "TARGET_IO" });

@@ -89,7 +89,6 @@ describe("decant convert refuses, and changes no file, for", { skip: requireTool
       exit: 2,
       message: /neither a file nor a block device.*null:/,
     },
-    { name: "standard output as target", args: ["image", "-"], exit: 2, message: /standard output.*Specify a file/ },
     {
       name: "the source as target",
       args: ["--force", "image", "image"],

@@ -106,6 +106,7 @@ const LIBRARIES: Readonly<Record<string, string>> = {
   libzstd1: "libzstd.so.1",
   "python3-fusepy": "python3/dist-packages/fusepy.py",
   "python3-libvhdi": `python3/dist-packages/pyvhdi.cpython-311-${os.machine()}-linux-gnu.so`,
+  "python3-libvmdk": `python3/dist-packages/pyvmdk.cpython-311-${os.machine()}-linux-gnu.so`,
   "python3-pip": "python3/dist-packages/pip",
 };
 

@@ -71,3 +71,39 @@ export function openLibdeflate(): Libdeflate | undefined {
     },
   };
 }
+
+export interface ZlibEncoder {
+  /** The result is valid until the next call. */
+  encode(block: Uint8Array): Uint8Array;
+  close?(): void;
+}
+
+type Compress = (context: bigint, input: Uint8Array, inputLength: number, output: Uint8Array, room: number) => number;
+
+/** Undefined if the library or koffi is not installed. @param room the most bytes that a block compresses to */
+export function openLibdeflateEncoder(level: number, room: number): ZlibEncoder | undefined {
+  const library = openLibrary(LIBDEFLATE_SONAMES);
+  if (library === undefined) return undefined;
+  const { handle } = library;
+  const compress = ["void *", "void *", "size_t", "void *", "size_t"];
+  const functions = bindOr(() => ({
+    create: handle.func("libdeflate_alloc_compressor", "void *", ["int"]) as (level: number) => bigint | null,
+    free: handle.func("libdeflate_free_compressor", "void", ["void *"]) as (context: bigint) => void,
+    compress: handle.func("libdeflate_zlib_compress", "size_t", compress) as Compress,
+  }));
+  let context = functions?.create(level) ?? undefined;
+  if (functions === undefined || context === undefined) return undefined;
+  const output = new Uint8Array(room);
+  return {
+    encode(block) {
+      if (context === undefined) throw new Error("a libdeflate compressor was used after it was freed");
+      const length = functions.compress(context, block, block.length, output, room);
+      if (length === 0) throw new Error(`libdeflate cannot compress a block into ${room} bytes`);
+      return output.subarray(0, length);
+    },
+    close() {
+      if (context !== undefined) functions.free(context);
+      context = undefined;
+    },
+  };
+}

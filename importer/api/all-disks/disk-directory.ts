@@ -4,7 +4,6 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { outputFormatNamed } from "../../../formats/output/registry.ts";
 import { asError, targetCall, UsageError, toCreationError } from "../../errors.ts";
 import { absolutePath, osPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
@@ -12,6 +11,7 @@ import { refuseMissingDevice } from "../../targets/file/file-path-checks.ts";
 import { targetExists } from "../../targets/file/file.ts";
 import { leadsTo } from "../../targets/file/partial-file.ts";
 import { NULL_TARGET } from "../../targets/null.ts";
+import { chooseOutput } from "../../targets/output/output.ts";
 import { takenOver } from "../../targets/taken-over.ts";
 import type { Owned, Target } from "../../targets/target.ts";
 import type { PendingSource } from "../call.ts";
@@ -140,7 +140,7 @@ export class DiskDirectory implements Disposable {
 
   #fileOf(index: number, kind: DriveKind = "disk"): string {
     if (this.#name === NULL_TARGET) return NULL_TARGET;
-    const suffix = kind === "cdrom" ? "iso" : outputFormatNamed(this.#options.outputFormat).suffix;
+    const suffix = kind === "cdrom" ? "iso" : chooseOutput(this.#options).format.suffix;
     return `${this.#name.replace(/\/+$/, "")}/${kind}${index + 1}.${suffix}`;
   }
 }

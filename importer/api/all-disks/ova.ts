@@ -39,6 +39,7 @@ const OF_ARCHIVE: ConvertOptions = {
 const AS_ISO: ConvertOptions = {
   format: "raw",
   outputFormat: "raw",
+  formatOptions: undefined,
   compression: undefined,
   compressionLevel: undefined,
 };

@@ -11,6 +11,7 @@ import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { BaseTarget, Target } from "../../targets/target.ts";
 import { checkLateManifest, digestTarget } from "../digest.ts";
 import { refuseCutDownload, writtenLayoutWarnings } from "../layout.ts";
+import { encodeStaged } from "../encode-staged.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, Input } from "../state.ts";
@@ -48,14 +49,22 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     if (role.followedBy !== "overlay") await target.flush(options.verify);
   });
   const hashed = input.lateManifests.reduce((sum, { length }) => sum + length, 0);
-  meter.expectChecks(hashed + (options.verify ? verifiedSize(state) : 0) + (options.digest ? finalSize : 0));
-  if (options.verify) await verifyTarget(context, state);
+  const staged = role.followedBy === "overlay" ? undefined : target.staged;
+  const passes = Number(options.digest) + Number(staged !== undefined);
+  meter.expectChecks(hashed + (options.verify ? verifiedSize(state) : 0) + passes * finalSize);
+  if (options.verify && staged === undefined) await verifyTarget(context, state);
   for (const late of input.lateManifests) await checkLateManifest(context, late);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
   if (target.guestSectorSize === undefined) context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize));
   // Check again, because flushing and verifying may have added warnings.
   options.warnings.check(options);
+  if (staged !== undefined) {
+    await staged.encode((file) => encodeStaged(context, output, file));
+    await meter.timeTarget("flush", () => target.flush(options.verify));
+    if (options.verify) await verifyTarget(context, state);
+    options.warnings.check(options);
+  }
   dropCopy(context);
   const { wrappers } = input.unwrapped;
   const disk = { wrappers, format: input.image.format, virtualSize, size: finalSize, firmware, digest };
@@ -96,7 +105,7 @@ export function dropCopy({ options, signal }: Context<BaseTarget>): void {
 export function changeCheck(
   context: Context<BaseTarget>,
   input: Input,
-  isSame: (again: Source) => Promise<boolean>,
+  isSame?: (again: Source) => Promise<boolean>,
 ): ChangeCheck {
   const { wrappers, warnings } = input.unwrapped;
   // `doubt` rates the risk that the source is incomplete. For example, a program may set a file's full length first,
@@ -106,7 +115,7 @@ export function changeCheck(
   if (warnings.all.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
   if (context.role.hasChanged === true) doubt = "changed";
   const { options, signal } = context;
-  return { strict: options.strict, signal, doubt, givesSameDisk: isSame };
+  return { strict: options.strict, signal, doubt, ...(isSame && { givesSameDisk: isSame }) };
 }
 
 function firmwareOn(target: Target, virtualSize: number): Firmware {

@@ -8,9 +8,14 @@
 import { alignDown, isZero } from "../../../formats/helpers/bytes.ts";
 import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import { encodeInBackground, freeEncoded, type Compression } from "../../../formats/codecs/cluster-encoder.ts";
-import { qcow2Output, storedForm } from "../../../formats/output/qcow2.ts";
-import { outputFormats } from "../../../formats/output/registry.ts";
-import { CLUSTER_SIZE, dataStart, TABLE_COVERAGE, type ImageLayout } from "../../../formats/qcow2/new-image.ts";
+import { storedForm } from "../../../formats/output/qcow2.ts";
+import {
+  CLUSTER_SIZE,
+  dataStart,
+  metadataOf,
+  TABLE_COVERAGE,
+  type ImageLayout,
+} from "../../../formats/qcow2/new-image.ts";
 import { TargetError } from "../../errors.ts";
 import { runAhead } from "../../io/read-ahead.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
@@ -18,17 +23,17 @@ import type { Thread } from "../../system/threads/thread.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { OwnedLayout } from "../formatted.ts";
 import { openNullTarget } from "../null.ts";
-import type { OrderedWrites, Piece, Target, WritePlan } from "../target.ts";
+import { writeStructures } from "../output/structures.ts";
+import type { BlockSpec, OrderedWrites, Piece, Target, WritePlan } from "../target.ts";
 import { TemporaryFile } from "../temporary-file.ts";
 import type { ZeroRanges } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec, type StoredCluster } from "./cluster-map.ts";
-import { writeMetadata } from "./metadata.ts";
 import { Qcow2Storage } from "./qcow2-calls.ts";
 import { Qcow2Layout } from "./qcow2.ts";
 
-export interface CompressionOptions extends Compression {
+interface StagingOptions {
   /** The directory for the temporary file of data that waits to be compressed. */
-  readonly folder: string;
+  readonly scratch: string;
   /**
    * Whether overlays follow. They may rewrite any cluster, so the whole disk waits uncompressed in a temporary file.
    */
@@ -49,7 +54,7 @@ export class CompressedQcow2Layout implements OwnedLayout {
   readonly #file: Target;
   readonly #temporary: TemporaryFile;
   readonly #staging: Qcow2Layout;
-  readonly #options: CompressionOptions;
+  readonly #options: StagingOptions & Compression;
   readonly #clusters = clusterMapSpec();
   readonly #map: ClusterMap;
   readonly #decoder = createBlockDecoder("portable");
@@ -59,18 +64,17 @@ export class CompressedQcow2Layout implements OwnedLayout {
   #dataStart = 0;
 
   /** @param file a new, sparse file @throws TargetError */
-  constructor(file: Target, options: CompressionOptions) {
+  constructor(file: Target, blocks: BlockSpec, options: StagingOptions) {
     if (file.writer === undefined) throw new Error("a qcow2 needs a file");
-    const { type, level, folder, hasOverlays } = options;
+    const { scratch, hasOverlays } = options;
     this.#file = file;
     this.#storage = new Qcow2Storage(file.thread, { ...file.writer, clusters: this.#clusters });
-    this.#options = options;
-    this.#temporary = new TemporaryFile(folder, file.thread);
+    this.#options = { ...options, ...blocks.compression };
+    this.#temporary = new TemporaryFile(scratch, file.thread);
     this.#staging = new Qcow2Layout(asTarget(this.#temporary, file.thread));
     this.#map = new ClusterMap(this.#clusters, file.writer);
     this.zeros = this.#staging.zeros;
     this.writer = this.#staging.writer;
-    const blocks = { format: outputFormats.indexOf(qcow2Output), size: CLUSTER_SIZE, compression: { type, level } };
     const write = ({ bytes, offset, isBlock }: Piece): Promise<void> =>
       isBlock ? this.#storage.store(bytes, offset) : this.writeAt(bytes, offset);
     this.ordered = hasOverlays ? undefined : { blocks, write };
@@ -138,7 +142,8 @@ export class CompressedQcow2Layout implements OwnedLayout {
 
   async flush(verifies = false): Promise<void> {
     if (this.#isStaging) throw new Error("flush() before finish()");
-    await writeMetadata(this.#file, this.#layout(), verifies);
+    const layout = this.#layout();
+    await writeStructures(this.#file, () => metadataOf(layout), verifies);
   }
 
   close(): void {

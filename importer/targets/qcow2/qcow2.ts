@@ -5,15 +5,14 @@
  * Offsets are translated through a shared map, which appends a cluster at its first write. Every cluster is used
  * once, so all refcounts are 1, and they can be appended last.
  */
-import { dataStart, MAX_TABLES, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
-import { TargetError } from "../../errors.ts";
+import { dataStart, metadataOf, TABLE_COVERAGE } from "../../../formats/qcow2/new-image.ts";
 import type { DiskWriterSpec } from "../disk-writer.ts";
 import type { OwnedLayout } from "../formatted.ts";
+import { writeStructures } from "../output/structures.ts";
 import type { Range } from "../range-set.ts";
 import type { OrderedWrites, Target, WritePlan } from "../target.ts";
 import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import { ClusterMap, clusterMapSpec } from "./cluster-map.ts";
-import { writeMetadata } from "./metadata.ts";
 import { Qcow2Storage } from "./qcow2-calls.ts";
 
 export class Qcow2Layout implements OwnedLayout {
@@ -43,7 +42,7 @@ export class Qcow2Layout implements OwnedLayout {
   }
 
   async begin(virtualSize: number | undefined, plan?: WritePlan): Promise<void> {
-    this.#setSize(virtualSize ?? 0);
+    this.#size = virtualSize ?? 0;
     await this.#file.begin(undefined, plan);
     this.#map.end = dataStart(this.#size);
   }
@@ -66,14 +65,15 @@ export class Qcow2Layout implements OwnedLayout {
 
   async resize(size: number): Promise<void> {
     this.#needsCompacting ||= dataStart(size) !== dataStart(this.#size);
-    this.#setSize(size);
+    this.#size = size;
     await this.#storage.writeTables();
   }
 
   async flush(verifies = false): Promise<void> {
     if (this.#needsCompacting) await this.#storage.compact(this.#tables, dataStart(this.#size));
     await this.#storage.writeTables();
-    await writeMetadata(this.#file, { virtualSize: this.#size, tables: this.#tables, end: this.#map.end }, verifies);
+    const layout = { virtualSize: this.#size, tables: this.#tables, end: this.#map.end };
+    await writeStructures(this.#file, () => metadataOf(layout), verifies);
   }
 
   close(): void {
@@ -83,16 +83,6 @@ export class Qcow2Layout implements OwnedLayout {
 
   get #tables(): Float64Array {
     return this.#clusters.tables.subarray(0, Math.ceil(this.#size / TABLE_COVERAGE));
-  }
-
-  #setSize(size: number): void {
-    const capacity = MAX_TABLES * TABLE_COVERAGE;
-    if (size > capacity) {
-      throw new TargetError("TARGET_TOO_SMALL", "the disk is larger than the 2 PiB that a qcow2 can hold", {
-        context: { size, capacity },
-      });
-    }
-    this.#size = size;
   }
 
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep> {

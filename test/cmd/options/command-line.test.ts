@@ -38,7 +38,7 @@ const wrong: readonly [command: keyof typeof commands, args: readonly string[], 
   ["convert", ["-O", "host_device", "a", "b"], /-O host_device needs a block device/],
   ["convert", ["-t", "some", "a", "b"], /Allowed choices are none/],
   ["convert", ["-S", "some", "a", "b"], /not a quantity/],
-  ["convert", ["-O", "vmdk", "a", "b"], /only raw and qcow2; use qemu-img convert/],
+  ["convert", ["-O", "qed", "a", "b"], /only raw, qcow2, .*; use qemu-img convert/],
   ["convert", ["-O", "qcow2", "-o", "compat=0.10", "a", "b"], /-o "compat=0.10" is not supported for qcow2/],
   [
     "convert",

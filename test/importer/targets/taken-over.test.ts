@@ -32,7 +32,7 @@ async function written(name, fill, options) {
 }
 
 describe("a run whose directory a retry has recreated", () => {
-  for (const options of [{}, { force: true }, { direct: true }, { format: "qcow2" }]) {
+  for (const options of [{}, { force: true }, { direct: true }, { outputFormat: "qcow2" }]) {
     it(`neither publishes nor removes the retry's file, with ${JSON.stringify(options)}`, () =>
       withTemporaryFolder(async (folder) => {
         const first = await written(`${folder}/disk`, "a", options);
@@ -97,7 +97,7 @@ describe("a run whose directory a retry has recreated", () => {
 });
 
 describe("a run that has lost one of several disks", () => {
-  for (const options of [{}, { format: "qcow2" }, { format: "qcow2", compression: { type: "zlib", level: 1 } }]) {
+  for (const options of [{}, { outputFormat: "qcow2" }, { outputFormat: "qcow2", compression: "zlib" }]) {
     it(`commits none, with ${JSON.stringify(options)}`, () =>
       withTemporaryFolder((folder) => {
         const targets = ["disk1", "disk2"].map((name) => openTarget(`${folder}/${name}`, options));

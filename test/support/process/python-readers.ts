@@ -1,5 +1,5 @@
 /**
- * Other programs' readings of the snapshot chains that qemu-img cannot read: libvhdi from Debian, and dissect.hypervisor
+ * Other programs' readings of the snapshot chains that qemu-img cannot read, and of our outputs: libvhdi and libvmdk from Debian, and dissect.hypervisor
  * from PyPI, which is kept in the cache folder.
  */
 import { execFileSync } from "node:child_process";
@@ -21,6 +21,13 @@ def layer(file, parent):
     image = pyvhdi.file()
     image.open(file)
     if parent: image.set_parent(parent[0])
+    return image, image.get_media_size()`,
+  libvmdk: `
+import pyvmdk
+def layer(file, parent):
+    image = pyvmdk.handle()
+    image.open(file)
+    image.open_extent_data_files_file_objects([open(file, "rb")])
     return image, image.get_media_size()`,
   "dissect-vdi": `
 import io
@@ -57,6 +64,21 @@ export function readChainWith(reader: keyof typeof READERS, files: readonly stri
     env: { PYTHONPATH: DISSECT_FOLDER },
     maxBuffer: Infinity,
   });
+}
+
+const READ_RANGES = `
+import json, sys
+stream, size = layer(sys.argv[1], None)
+sys.stdout.buffer.write(size.to_bytes(6, "big"))
+for offset, length in json.loads(sys.argv[2]):
+    stream.seek(offset)
+    sys.stdout.buffer.write(stream.read(length))`;
+
+/** @returns the disk's size, and the bytes of the ranges */
+export function readRangesWith(reader: keyof typeof READERS, file: string, ranges: readonly (readonly number[])[]) {
+  const args = ["-B", "-c", READERS[reader] + READ_RANGES, file, JSON.stringify(ranges)];
+  const output = execFileSync(PYTHON, args, { maxBuffer: Infinity });
+  return { size: output.readUIntBE(0, 6), bytes: output.subarray(6) };
 }
 
 /** Installs it if need be. False if it is there, else the reason to skip. */

@@ -222,7 +222,7 @@ describe("JobExecutor", () => {
 
 it("compressing shows its progress for each cluster, so that it does not pass for a pause", () =>
   withFolder(async (folder) => {
-    const target = openTarget(`${folder}/disk`, { format: "qcow2", compression: { type: "zlib", threads: 1 } });
+    const target = openTarget(`${folder}/disk`, { outputFormat: "qcow2", compression: "zlib" });
     const bytes = Buffer.alloc(16 * 65_536, 1);
     let beats = 0;
     const heartbeat = new Proxy([], { set: () => ++beats > 0 });

@@ -7,12 +7,12 @@ import { requireTools } from "../../../support/tools.ts";
 
 for (const [kind, compression] of Object.entries({
   qcow2: undefined,
-  "compressed qcow2": { type: "zlib", threads: 1 },
+  "compressed qcow2": "zlib",
 }))
   describeTarget(kind, requireTools("qemu-img"), (options, body) =>
     withFolder(async (folder) => {
       const name = `${folder}/disk`;
       const read = () => (fs.existsSync(name) ? rawOf(fs.readFileSync(name), "qcow2") : undefined);
-      await body({ target: openTarget(name, { ...options, format: "qcow2", compression }), read });
+      await body({ target: openTarget(name, { ...options, outputFormat: "qcow2", compression }), read });
     }),
   );

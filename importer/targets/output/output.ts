@@ -1,0 +1,98 @@
+/**
+ * An output format together with the settings that the user chose for it.
+ */
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import { COMPRESSION_LEVELS, type Compression } from "../../../formats/codecs/cluster-encoder.ts";
+import type { OutputFormat } from "../../../formats/output/output-format.ts";
+import { outputFormats, type OutputFormatName } from "../../../formats/output/registry.ts";
+import { advise, option, type Remedy } from "../../../formats/remedy.ts";
+import { TargetError, UsageError } from "../../errors.ts";
+import { OPTION } from "../../options.ts";
+import type { BlockSpec } from "../target.ts";
+
+export interface Output {
+  readonly format: OutputFormat;
+  /** Has a value for each of the format's options. */
+  readonly options: Readonly<Record<string, string>>;
+  readonly compression: Compression | undefined;
+}
+
+/** As in the library's options. */
+export interface OutputRequest {
+  readonly outputFormat?: OutputFormatName | undefined;
+  readonly formatOptions?: Readonly<Record<string, string>> | undefined;
+  readonly compression?: Compression["type"] | undefined;
+  readonly compressionLevel?: number | undefined;
+}
+
+/** @throws UsageError if the format lacks what is asked for */
+export function chooseOutput(request: OutputRequest = {}): Output {
+  const { outputFormat: name = "raw", formatOptions: { subformat, ...given } = {} } = request;
+  const named = outputFormats.filter((one) => one.name === name);
+  const format = named.find((one) => one.subformat === subformat);
+  if (format === undefined) {
+    const what = subformat === undefined ? "qemu-img's default subformat" : `the subformat ${quoted(subformat)}`;
+    throw new UsageError(`decant does not write ${what} of ${name}`, {
+      remedy: [
+        named.map((one) => advise`For a ${one.title}, use ${spellingOf(one)}. `),
+        "qemu-img convert writes the others.",
+      ],
+    });
+  }
+  for (const [key, value] of Object.entries(given)) {
+    const values = Object.hasOwn(format.options, key) ? format.options[key] : undefined;
+    if (values?.includes(value) === true) continue;
+    const subject = { command: "-o", library: "the format option" };
+    throw new UsageError(advise`${subject} ${quoted(`${key}=${value}`)} is not supported for ${name}`, {
+      remedy:
+        values === undefined ? "Omit it, or use qemu-img convert." : `Use ${values.join(" or ")}, or qemu-img convert.`,
+    });
+  }
+  const defaults = Object.fromEntries(Object.entries(format.options).map(([key, [first]]) => [key, first]));
+  return { format, options: { ...defaults, ...given }, compression: compressionOf(format, request) };
+}
+
+/** How a user asks for the format. */
+export function spellingOf({ name, subformat }: OutputFormat): Remedy {
+  if (subformat === undefined) return option(`-O ${name}`, `outputFormat: "${name}"`);
+  return option(
+    `-O ${name} -o subformat=${subformat}`,
+    `outputFormat: "${name}" with formatOptions: { subformat: "${subformat}" }`,
+  );
+}
+
+/** The size that a disk has in the format. @throws TargetError TARGET_TOO_SMALL */
+export function sizeIn({ title, maxSize, sizeUnit }: OutputFormat, size: number): number {
+  // The formats that round have no form for a disk without sectors.
+  const rounded = sizeUnit === 1 ? size : Math.max(1, Math.ceil(size / sizeUnit)) * sizeUnit;
+  if (rounded <= maxSize) return rounded;
+  throw new TargetError(
+    "TARGET_TOO_SMALL",
+    `the disk does not fit in a ${title}, which holds at most ${maxSize} bytes`,
+    {
+      remedy: "Choose another output format.",
+      context: { size, capacity: maxSize },
+    },
+  );
+}
+
+export function blocksOf({ format, compression }: Output): BlockSpec | undefined {
+  const size = format.compression?.blockSize;
+  return compression && size !== undefined ? { format: outputFormats.indexOf(format), size, compression } : undefined;
+}
+
+function compressionOf(format: OutputFormat, request: OutputRequest): Compression | undefined {
+  const { types, isAlways = false } = format.compression ?? {};
+  const { compression: type = isAlways ? types?.[0] : undefined, compressionLevel: level } = request;
+  if (type === undefined) {
+    if (level !== undefined) throw new UsageError(advise`${OPTION.compressionLevel} needs ${OPTION.compress}`);
+    return undefined;
+  }
+  if (types === undefined)
+    throw new UsageError(advise`${OPTION.compress} needs ${OPTION.qcow2}: a ${format.title} cannot be compressed`);
+  if (!types.includes(type)) throw new UsageError(`a ${format.title} cannot be compressed with ${type}`);
+  const { usual, most } = COMPRESSION_LEVELS[type];
+  if (level !== undefined && (level < 1 || level > most))
+    throw new UsageError([OPTION.compressionLevel, ` must be from 1 to ${most} for ${type}`]);
+  return { type, level: level ?? usual };
+}

@@ -1,0 +1,252 @@
+/**
+ * What holds for every output format of the registry. qemu-img and libyal's libraries read the files back.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { hash } from "node:crypto";
+import fs from "node:fs";
+import { describe, it } from "node:test";
+import { gzipSync } from "node:zlib";
+import { alignUp, GIB, KIB, MIB, SECTOR } from "../../formats/helpers/bytes.ts";
+import { convert, convertAllDisks } from "../../importer/index.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { dice } from "../support/builders/mutated-images.ts";
+import { noise } from "../support/builders/noise.ts";
+import { OUTPUTS, VHD, VMDK } from "../support/builders/outputs.ts";
+import { buildOva } from "../support/builders/ova.ts";
+import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
+import { imageOf } from "../support/builders/qemu-images.ts";
+import { usedImage } from "../support/builders/used-image.ts";
+import { buildVhdx, PAYLOAD, writeLog } from "../support/builders/vhdx.ts";
+import { readRangesWith } from "../support/process/python-readers.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { writeInline } from "../support/system/inline-writes.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { requireLibraries, requireTools } from "../support/tools.ts";
+
+const skip = requireTools("qemu-img", "qemu-io") || requireLibraries("python3-libvhdi", "python3-libvmdk");
+const SECOND_READERS = { vpc: "libvhdi", vmdk: "libvmdk" };
+const DISK = baseDisk(5 * MIB + 3 * SECTOR);
+
+function inFolder(use) {
+  return withTemporaryFolder((folder) => use((name) => `${folder}/${name}`, folder));
+}
+
+/** An old file, since decant waits for one that was modified just now. */
+function put(file, bytes) {
+  fs.writeFileSync(file, bytes);
+  fs.utimesSync(file, 1e9, 1e9);
+  return file;
+}
+
+/** @param ranges those that the second reader reads; default: all */
+function assertHolds(file, { name }, raw, size, ranges = [[0, size]]) {
+  const info = JSON.parse(execFileSync("qemu-img", ["info", "--output=json", "-f", name, file], { encoding: "utf8" }));
+  assert.equal(info["virtual-size"], size);
+  qemuImg("compare", "-f", name, "-F", "raw", file, raw);
+  if (!(name in SECOND_READERS)) return;
+  const read = readRangesWith(SECOND_READERS[name], file, ranges);
+  const fd = fs.openSync(raw, "r");
+  const expected = ranges.map(([offset, length]) => {
+    const bytes = Buffer.alloc(length);
+    fs.readSync(fd, bytes, 0, length, offset);
+    return bytes;
+  });
+  fs.closeSync(fd);
+  assert.equal(read.size, size);
+  assert.ok(read.bytes.equals(Buffer.concat(expected)), `${SECOND_READERS[name]} reads another disk`);
+}
+
+for (const { format, title, options } of OUTPUTS.filter(({ format }) => format.name !== "raw")) {
+  const rounded = (size) => alignUp(alignUp(size, SECTOR), format.sizeUnit);
+
+  describe(`a ${title}`, { skip }, () => {
+    it("holds an empty disk", () =>
+      inFolder(async (at) => {
+        await convert("blank:3Mi", at("out"), { ...options, verify: true });
+        assertHolds(at("out"), format, put(at("raw"), ""), rounded(3 * MIB));
+      }));
+
+    it("holds a disk of an odd size, and reports its format, its rounded size and its digest", () =>
+      inFolder(async (at) => {
+        const odd = DISK.subarray(0, -100);
+        const result = await convert(put(at("raw"), odd), at("out"), { ...options, verify: true, digest: true });
+        const size = rounded(odd.length);
+        assertHolds(at("out"), format, at("raw"), size);
+        assert.deepEqual(
+          [result.outputFormat, result.size, result.digest, result.warnings],
+          [format.name, size, hash("sha256", Buffer.concat([odd], size)), []],
+        );
+      }));
+
+    it("holds a disk above 4 GiB", () =>
+      inFolder(async (at) => {
+        const ranges = [0, 2 * GIB - 64 * KIB, 4 * GIB - 64 * KIB, 5 * GIB - 128 * KIB].map((start) => [
+          start,
+          128 * KIB,
+        ]);
+        const fd = fs.openSync(at("raw"), "w");
+        for (const [start, length] of ranges) fs.writeSync(fd, noise(start % 1000, length), 0, length, start);
+        fs.closeSync(fd);
+        await convert(at("raw"), at("out"), options);
+        assertHolds(at("out"), format, at("raw"), 5 * GIB, [...ranges, [3 * GIB, MIB]]);
+      }));
+
+    it("is written from a stream, a download and a checksummed file, and grows", () =>
+      inFolder(async (at, folder) => {
+        const image = imageOf(DISK, "qcow2", ["-c"]);
+        put(at("raw"), DISK);
+        await withServer({ bytes: image, etag: '"1"' }, async ({ origin }) => {
+          for (const [source, more] of [
+            [put(at("gz"), gzipSync(DISK)), {}],
+            [`${origin}/image`, {}],
+            [put(at("image"), image), { checksum: `sha256:${hash("sha256", image)}` }],
+          ]) {
+            const progress = [];
+            const settings = { ...options, ...more, size: "9Mi", verify: true, force: true };
+            await convert(source, at("out"), { ...settings, onProgress: (one) => progress.push(one) });
+            assertHolds(at("out"), format, at("raw"), rounded(9 * MIB));
+            assert.equal(progress.at(-1).done, progress.at(-1).total);
+          }
+        });
+        assert.deepEqual(fs.readdirSync(folder), ["gz", "image", "out", "raw"]);
+      }));
+
+    it("gets the writes and the zeros of an overlay", () =>
+      inFolder(async (at) => {
+        qemuImg("create", "-f", "qcow2", "-F", "raw", "-b", put(at("base"), baseDisk(4 * MIB)), at("top"));
+        qemuIo(at("top"), ["write -z 64k 128k", "write -P 7 3M 4k"]);
+        qemuImg("convert", at("top"), at("raw"));
+        await convert(at("base"), at("out"), { ...options, overlays: [at("top")] });
+        assertHolds(at("out"), format, at("raw"), rounded(4 * MIB));
+      }));
+
+    it("gets the data in a VHDX's log at its place", () =>
+      inFolder(async (at) => {
+        const [disk, bytes] = [Buffer.from(noise(1, 3 * MIB)), Buffer.alloc(4 * KIB, 9)];
+        const image = buildVhdx({ disk });
+        writeLog(image, [{ position: 0, sequenceNumber: 1n, changes: [{ offset: PAYLOAD + MIB + 8 * KIB, bytes }] }]);
+        disk.set(bytes, MIB + 8 * KIB);
+        await convert(put(at("image"), image), at("out"), options);
+        assertHolds(at("out"), format, put(at("raw"), disk), rounded(3 * MIB));
+      }));
+
+    it("names the disks of an appliance by its suffix", () =>
+      inFolder(async (at) => {
+        const disks = [{ name: "a.vmdk", content: imageOf(DISK, "vmdk", ["-o", "subformat=streamOptimized"]) }];
+        await convertAllDisks(put(at("ova"), buildOva({ disks, manifest: "sha256" })), at("vm"), options);
+        assertHolds(at(`vm/disk1.${format.suffix}`), format, put(at("raw"), DISK), rounded(DISK.length));
+      }));
+
+    it("is the same file whatever the threads, from a used image and from its stream", () =>
+      inFolder(async (at, folder) => {
+        const { image, disk } = usedImage(folder, "compressed qcow2", dice(3));
+        for (const source of [image, put(at("gz"), gzipSync(fs.readFileSync(image), { level: 1 }))]) {
+          const files = new Set();
+          for (const threads of [1, 4]) {
+            await convert(source, at("out"), { ...options, threads, force: true });
+            files.add(hash("sha256", fs.readFileSync(at("out"))));
+          }
+          assertHolds(at("out"), format, at("raw"), rounded(disk.length));
+          assert.equal(files.size, 1);
+        }
+      }));
+
+    it("refuses a disk that is too large before it reads the disk, and leaves no file", () =>
+      inFolder(async (at, folder) => {
+        const size = format.maxSize + SECTOR;
+        const endless = async function* () {
+          for (;;) yield noise(1, MIB);
+        };
+        const refusal = { code: "TARGET_TOO_SMALL", message: new RegExp(`at most ${format.maxSize} bytes`) };
+        await assert.rejects(convert(`blank:${size}`, at("out"), options), refusal);
+        await assert.rejects(convert(endless(), at("out"), { ...options, size }), refusal);
+        assert.deepEqual(fs.readdirSync(folder), []);
+      }));
+
+    it("leaves no file after a wrong checksum", () =>
+      inFolder(async (at, folder) => {
+        const converting = convert(put(at("raw"), DISK), at("out"), { ...options, checksum: "1".repeat(64) });
+        await assert.rejects(converting, { code: "SOURCE_CHECKSUM" });
+        assert.deepEqual(fs.readdirSync(folder), ["raw"]);
+      }));
+
+    it("fails verification if the storage has changed the file", (t) =>
+      inFolder(async (at, folder) => {
+        writeInline(t);
+        const image = put(at("image"), gzipSync(imageOf(noise(1, MIB), "qcow2")));
+        for (const source of [put(at("raw"), noise(1, MIB)), image]) {
+          const damage = t.mock.method(fs, "fsyncSync", (fd) => fs.writeSync(fd, "damage", 600 * KIB));
+          await assert.rejects(convert(source, at("out"), { ...options, verify: true, threads: 1 }), {
+            code: "TARGET_IO",
+          });
+          damage.mock.restore();
+        }
+        assert.deepEqual(fs.readdirSync(folder), ["image", "raw"]);
+      }));
+  });
+}
+
+describe("a VMDK's temporary disk", { skip }, () => {
+  it("is not needed for a local image or a raw stream", () =>
+    inFolder(async (at) => {
+      const options = { ...VMDK, scratch: at("missing"), force: true };
+      await convert(put(at("image"), imageOf(DISK, "qcow2")), at("out"), options);
+      await convert(put(at("gz"), gzipSync(DISK)), at("out"), options);
+      await assert.rejects(convert(put(at("gz"), gzipSync(imageOf(DISK, "qcow2"))), at("out"), options), /missing/);
+    }));
+
+  it("is gone with the file after an interrupt while it is encoded", () =>
+    inFolder(async (at, folder) => {
+      const stop = new AbortController();
+      const onProgress = ({ checking }) => checking?.encoding && stop.abort();
+      const options = { ...VMDK, signal: stop.signal, onProgress, limitWriteRate: 4 * MIB, fileOrder: true };
+      const descriptors = fs.readdirSync("/proc/self/fd").length;
+      await assert.rejects(convert(put(at("raw"), noise(1, 4 * MIB)), at("out"), options), { message: "interrupted" });
+      assert.deepEqual([fs.readdirSync(folder), fs.readdirSync("/proc/self/fd").length], [["raw"], descriptors]);
+    }));
+});
+
+describe("a fixed VHD's footer", () => {
+  it("has a UUID that tells disks apart, and no date", () =>
+    inFolder(async (at) => {
+      const ids = [];
+      for (const seed of [1, 2]) {
+        await convert(put(at("raw"), noise(seed, MIB)), at("out"), { ...VHD, force: true });
+        const footer = fs.readFileSync(at("out")).subarray(MIB);
+        assert.deepEqual([footer.length, footer.readUInt32BE(24), footer.readUInt32BE(56)], [512, 0, 0xffff_10ff]);
+        ids.push(footer.toString("hex", 68, 84));
+      }
+      assert.notEqual(ids[0], ids[1]);
+    }));
+});
+
+describe("convert -O", () => {
+  for (const [args, message] of [
+    ["-O vpc", /default subformat of vpc.* -O vpc -o subformat=fixed/],
+    ["-O vpc -o subformat=dynamic", /"dynamic" of vpc.* -O vpc -o subformat=fixed/],
+    ["-O vmdk", /default subformat of vmdk.* -O vmdk -o subformat=streamOptimized/],
+    ["-O vmdk -o subformat=streamOptimized,adapter_type=sata", /Use ide or lsilogic/],
+    ["-O vmdk -o subformat=streamOptimized,compat6", /"compat6=on" is not supported for vmdk/],
+    ["-O vmdk -o subformat=streamOptimized --reflink", /not supported for vmdk output/],
+    ["-O vpc -o subformat=fixed -c", /fixed VHD cannot be compressed/],
+  ] as const) {
+    it(`refuses ${args}`, async () => {
+      const { status, stderr } = await runDecant(`convert ${args} blank:1Mi null:`.split(" "));
+      assert.equal(status, 2);
+      assert.match(stderr, message);
+    });
+  }
+
+  it("takes qemu-img's spellings, and warns that the digest is not the file's", () =>
+    inFolder(async (at, cwd) => {
+      const run = (args) => runDecant(`convert -q --digest ${args}`.split(" "), { cwd });
+      assert.match(
+        (await run("-O vpc -o subformat=fixed,force_size blank:1Mi a.vhd")).stderr,
+        /^[^\n]*DIGEST_NOT_OF_TARGET\]\n$/,
+      );
+      await run("-c -O vmdk -o adapter_type=lsilogic,subformat=streamOptimized blank:1Mi a.vmdk");
+      assert.match(fs.readFileSync(at("a.vmdk"), "latin1"), /ddb\.adapterType = "lsilogic"/);
+    }));
+});

@@ -1,0 +1,191 @@
+/**
+ * Standard output and a caller's stream as the target.
+ */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { hash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { PassThrough, Writable } from "node:stream";
+import { describe, it } from "node:test";
+import { gzipSync } from "node:zlib";
+import { MIB } from "../../formats/helpers/bytes.ts";
+import { convert } from "../../importer/index.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { noise } from "../support/builders/noise.ts";
+import { OUTPUTS } from "../support/builders/outputs.ts";
+import { buildOva, ovaEntries } from "../support/builders/ova.ts";
+import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
+import { imageOf } from "../support/builders/qemu-images.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import { DECANT_ENTRY, ROOT } from "../support/process/run-decant.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { requireTools } from "../support/tools.ts";
+
+const DISK = baseDisk(6 * MIB);
+
+function inFolder(use) {
+  return withTemporaryFolder((folder) => {
+    const put = (name, bytes) => {
+      fs.writeFileSync(`${folder}/${name}`, bytes);
+      fs.utimesSync(`${folder}/${name}`, 1e9, 1e9);
+      return `${folder}/${name}`;
+    };
+    return use(put, folder);
+  });
+}
+
+/** The stream keeps the chunks that it is given. */
+async function piped(source, options = {}) {
+  const chunks = [];
+  const stream = new Writable({ write: (chunk, _, done) => void (chunks.push(chunk), done()) });
+  const outcome = await convert(source, stream, options).catch((error) => error);
+  return { outcome, bytes: Buffer.concat(chunks), isEnded: stream.writableFinished, isDestroyed: stream.destroyed };
+}
+
+function shell(line, cwd) {
+  const script = `decant() { "$NODE" "$ENTRY" "$@"; }; ${line}`;
+  const env = { ...process.env, NODE: process.execPath, ENTRY: path.join(ROOT, DECANT_ENTRY) };
+  const { status, stdout, stderr } = spawnSync("bash", ["-o", "pipefail", "-c", script], {
+    cwd,
+    env,
+    maxBuffer: Infinity,
+  });
+  return { status, stdout, stderr: stderr.toString() };
+}
+
+describe("a stream as the target", { skip: requireTools("qemu-img", "qemu-io") }, () => {
+  for (const { title, options } of OUTPUTS.filter(({ format }) => format.layout.kind !== "clusters")) {
+    it(`gets the same ${title} as a file does, from any source, and is ended`, () =>
+      inFolder(async (put, folder) => {
+        const image = imageOf(DISK, "qcow2", ["-c"]);
+        const grown = { ...options, size: "7Mi" };
+        await convert(put("image", image), `${folder}/out`, grown);
+        await withServer({ bytes: image, etag: '"1"' }, async ({ origin }) => {
+          for (const source of [`${folder}/image`, put("gz", gzipSync(DISK)), `${origin}/image`]) {
+            const { outcome, bytes, isEnded } = await piped(source, grown);
+            assert.deepEqual([outcome.target, isEnded], ["-", true], outcome.message);
+            assert.ok(bytes.equals(fs.readFileSync(`${folder}/out`)), source);
+          }
+        });
+      }));
+  }
+
+  it("needs no scratch space for a local image", () =>
+    inFolder(async (put, folder) => {
+      const { bytes } = await piped(put("image", imageOf(DISK, "qcow2")), { scratch: `${folder}/missing` });
+      assert.ok(bytes.equals(DISK));
+    }));
+
+  it("gets a disk with its overlay, and the result has its digest", () =>
+    inFolder(async (put, folder) => {
+      qemuImg("create", "-f", "qcow2", "-F", "raw", "-b", put("base", DISK), `${folder}/top`);
+      qemuIo(`${folder}/top`, ["write -z 64k 128k"]);
+      const { outcome, bytes } = await piped(`${folder}/base`, { overlays: [`${folder}/top`], digest: true });
+      assert.ok(bytes.equals(Buffer.from(DISK).fill(0, 65_536, 196_608)));
+      assert.equal(outcome.digest, hash("sha256", bytes));
+      assert.equal((await piped(`${folder}/base`, { digest: true })).outcome.digest, hash("sha256", DISK));
+    }));
+
+  it("gets no byte if a check fails, and is destroyed", () =>
+    inFolder(async (put) => {
+      const ova = { disks: [{ name: "disk.img", content: DISK }], manifest: "sha256", order: ["ovf", "disks", "mf"] };
+      const entries = ovaEntries(ova).map((one) =>
+        one.name === "disk.img" ? { ...one, content: baseDisk(6 * MIB, 8) } : one,
+      );
+      assert.ok((await piped(put("good", gzipSync(buildOva(ova))))).bytes.equals(DISK));
+      const dirty = imageOf(DISK, "qcow2");
+      dirty[79] |= 2; // marked corrupt
+      for (const [code, source, options] of [
+        ["SOURCE_CHECKSUM", put("raw", DISK), { checksum: "1".repeat(64) }],
+        ["FORMAT_CORRUPT", put("gz", gzipSync(DISK).fill(0, gzipSync(DISK).length - 8))],
+        ["FORMAT_CORRUPT", put("ova.gz", gzipSync(buildTar(entries)))],
+        ["FORMAT_CORRUPT", put("ova", buildTar(entries))],
+        ["FORMAT_INVALID", put("corrupt", dirty), { strict: true }],
+        ["USAGE", put("raw", DISK), { verify: true }],
+        ["USAGE", put("raw", DISK), { outputFormat: "qcow2" }],
+      ]) {
+        const { outcome, bytes, isEnded, isDestroyed } = await piped(source, options);
+        assert.deepEqual([outcome.code, bytes.length, isEnded, isDestroyed], [code, 0, false, true], source);
+      }
+    }));
+
+  it("gets no byte of a file that is still being written, in strict mode", () =>
+    inFolder(async (put) => {
+      const file = put("raw", DISK);
+      using _ = setInterval(() => fs.appendFileSync(file, Buffer.alloc(512, 1)), 20);
+      fs.appendFileSync(file, Buffer.alloc(512, 1));
+      const { outcome, bytes } = await piped(file, { strict: true });
+      assert.deepEqual([outcome.code, bytes.length], ["FORMAT_INVALID", 0]);
+    }));
+
+  it("gets an incomplete disk if the source changes while it is read, in strict mode", () =>
+    inFolder(async (put) => {
+      const file = put("raw", DISK);
+      let length = 0;
+      const write = (chunk, _, done) => {
+        if (length === 0) fs.appendFileSync(file, "more");
+        length += chunk.length;
+        done();
+      };
+      await assert.rejects(convert(file, new Writable({ write }), { strict: true }), { code: "FORMAT_INVALID" });
+      assert.ok(length > 0 && length < DISK.length, `${length} bytes`);
+    }));
+
+  it("is waited for, and an interrupt ends that wait", () =>
+    inFolder(async (put) => {
+      const [stream, stop] = [new PassThrough(), new AbortController()];
+      stream.once("readable", () => setTimeout(() => stop.abort(), 300));
+      await assert.rejects(convert(put("raw", noise(1, 32 * MIB)), stream, { signal: stop.signal }), {
+        code: "INTERRUPTED",
+      });
+      assert.ok(stream.readableLength + stream.writableLength <= 2 * MIB);
+    }));
+
+  it("fails the call if it fails or closes without calling back", async () => {
+    for (const end of [(stream, done) => done(new Error("refused")), (stream) => stream.destroy()]) {
+      const stream = new Writable({ write: (_chunk, _, done) => end(stream, done) });
+      await assert.rejects(convert("blank:1Gi", stream), { code: "TARGET_IO" });
+    }
+  });
+});
+
+describe("- as the target", () => {
+  it("puts only the disk on standard output, also with --json and into a file", () =>
+    inFolder((put, folder) => {
+      put("raw", DISK);
+      for (const line of [
+        "decant convert --json --digest raw - | cat",
+        "decant convert --json --digest raw - > out; cat out",
+      ]) {
+        const { status, stdout, stderr } = shell(line, folder);
+        assert.deepEqual([status, stdout.equals(DISK), JSON.parse(stderr).digest], [0, true, hash("sha256", DISK)]);
+      }
+      const failed = shell("decant convert --json missing -", folder);
+      assert.deepEqual([failed.stdout.length, JSON.parse(failed.stderr).error.code], [0, "SOURCE_NOT_FOUND"]);
+    }));
+
+  it("ends with one line and a failing exit code if the reader closes the pipe", () => {
+    const { status, stderr } = shell("decant convert -q blank:1Ti - | head -c 1");
+    assert.equal(status, 1);
+    assert.match(stderr, /^decant: standard output was closed before the end of the disk.*\[TARGET_IO\]\n$/);
+  });
+
+  it("fails if a file takes only a part of the last write", () =>
+    inFolder((_, folder) => {
+      assert.notEqual(shell("trap '' XFSZ; ulimit -f 100; decant convert -q blank:1Mi - > out", folder).status, 0);
+    }));
+
+  it("refuses to append to its source", () =>
+    inFolder((put, folder) => {
+      put("raw", DISK);
+      assert.match(shell("decant convert raw - >> raw", folder).stderr, /same as the source/);
+    }));
+
+  it("refuses a terminal", { skip: requireTools("script") }, () => {
+    const { status, stdout } = shell(`script -qec '"$NODE" "$ENTRY" convert blank:1Mi -' /dev/null < /dev/null`);
+    assert.equal(status, 2);
+    assert.match(stdout.toString(), /refusing to write a disk to a terminal/);
+  });
+});
