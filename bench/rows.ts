@@ -7,7 +7,7 @@ import { LONG } from "./corpus.ts";
 import type { Row, Workload } from "./row.ts";
 import { clone } from "./transfer/clone.ts";
 import { cloneBlock } from "./transfer/clone-block.ts";
-import { compressQcow2, ovaToQcow2 } from "./transfer/qcow2-output.ts";
+import { compressQcow2, ovaToQcow2, streamVmdk } from "./transfer/output-formats.ts";
 import { upload } from "./transfer/upload.ts";
 import { toFilesystem } from "./volume/to-filesystem.ts";
 import { toVolume } from "./volume/to-volume.ts";
@@ -112,6 +112,7 @@ export const SHORT_ROWS: readonly Row[] = [
 
   row("ova", "OVA file to qcow2", ovaToQcow2),
   row("compress", "qcow2 file to compressed qcow2", compressQcow2),
+  row("vmdk", "qcow2 file to stream-optimized VMDK", streamVmdk),
   row("clone", "Clone between two workers", clone),
   row("clone-block", "Clone of a mostly empty 16 GiB block volume",
     cloneBlock({ virtualSize: BLOCK_VOLUME, dataBytes: 256 * MIB })),

@@ -94,7 +94,7 @@ async function describeSource(
 ): Promise<BenchCase["work"]> {
   if (name === "-" || isFifo(name))
     throw new UsageError("cannot benchmark standard input or a pipe: it can be read only once");
-  const { unwrap, overlay: _overlay, scratch: _scratch, ...reading } = flags;
+  const { unwrap, overlay: _overlay, scratch: _scratch, checksum: _checksum, verify: _verify, ...reading } = flags;
   const inspection = await inspect(name, { ...libraryOptions(reading, io), signal: io.signal }, "command");
   const { wrappers, format, storedSize: storedBytes, virtualSize, refused } = inspection;
   const source = label ?? inspection.source;
@@ -122,10 +122,11 @@ function stepsOf(
       writesDisk: false,
     },
   ];
-  const stored = { ...flags, format: undefined, member: undefined, configuration: undefined };
+  const decoded = { ...flags, verify: undefined };
+  const stored = { ...decoded, checksum: undefined, format: undefined, member: undefined, configuration: undefined };
   return [
     ...(isOneFile(name, flags) ? [step("source", stored, "-f raw --no-unwrap ")] : []),
-    ...(sink === "null" ? [] : [step("decode", flags)]),
+    ...(sink === "null" ? [] : [step("decode", decoded)]),
   ];
 }
 

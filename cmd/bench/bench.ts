@@ -18,13 +18,23 @@ import { HELP_SHOWN, newCommand, parseCommand } from "../options/command-line.ts
 import { report } from "../output/report-error.ts";
 import { addConnectionOptions, printTraces } from "../options/connection-options.ts";
 import { exitCodesHelp, memoryLimitOption } from "../options/image-options.ts";
-import { directOption, preallocateOption, sourceCacheOption, targetCacheOption } from "../options/qemu-img-options.ts";
-import { addSourceOptions } from "../options/source-options.ts";
+import {
+  compressOption,
+  directOption,
+  outputFormatOption,
+  preallocateOption,
+  sourceCacheOption,
+  targetCacheOption,
+  type QemuImgFlags,
+} from "../options/qemu-img-options.ts";
+import { creationOptions } from "../options/attribute-options.ts";
+import { checksumOptions } from "../options/checksum-option.ts";
+import { addSourceOptions, checksumOption, verifyOption } from "../options/source-options.ts";
 import type { SourceFlags } from "./source-flags.ts";
 import { CommonOption } from "../options/short-help.ts";
-import { storageWords, type StorageFlags } from "./storage-flags.ts";
+import { outputFlags, storageWords, type StorageFlags } from "./storage-flags.ts";
 
-interface BenchOptions extends Omit<SourceFlags, "unwrap">, StorageFlags {
+interface BenchOptions extends Omit<SourceFlags, "unwrap">, StorageFlags, Pick<QemuImgFlags, "O" | "o" | "c"> {
   readonly unwrap: boolean;
   readonly verbose?: true;
   readonly runs: number;
@@ -66,6 +76,7 @@ Examples:
   decant bench
   decant bench disk.qcow2
   decant bench --to /mnt/test/disk.raw --html result.html disk.qcow2 disk.vmdk
+  decant bench -O vmdk -o subformat=streamOptimized --to disk.vmdk disk.qcow2
   decant bench --threads 1,2,4 --peers none --to /dev/vg0/test https://images.corp/disk.qcow2
 
 ${exitCodesHelp()}
@@ -123,6 +134,11 @@ export function define(io: CommandIo): Command {
     .addOption(new CommonOption("--html <file>", "write an HTML report with charts"))
     .option("--scratch <dir>", "directory for temporary files; default: the target file's directory, else TMPDIR")
     .addOption(memoryLimitOption())
+    .addOption(outputFormatOption())
+    .option("-o <options>", "the output format's options, as for convert", creationOptions)
+    .addOption(compressOption())
+    .addOption(checksumOption())
+    .addOption(verifyOption())
     .addOption(preallocateOption())
     .addOption(directOption())
     .addOption(targetCacheOption())
@@ -144,7 +160,11 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const options = { ...(command.args.length === 0 ? SAMPLE_ROUNDS : ROUNDS), ...command.opts() } as BenchOptions;
   const { runs, warmup, to, threads: counts, peers: names, json, html, verbose, unwrap, ...others } = options;
-  const { direct, preallocate, t, T, force, ...flags } = others;
+  const { direct, preallocate, t, T, force, O: _O, o: _o, c: _c, ...flags } = others;
+  const storage = { direct, preallocate, t, T, output: outputFlags(options, to) };
+  if (to === "null:" && (storage.output !== undefined || flags.verify === true))
+    throw new UsageError("-O, -o, -c and --verify need a target that keeps the disk", { remedy: "Add --to FILE." });
+  checksumOptions(flags.checksum);
   if (to === "null:" && storageWords("decant", "file", { direct, preallocate, t }).length > 0)
     io.stderr.write("note: --direct, -t and --preallocate have no effect without --to [OPTION_UNUSED]\n");
   if (verbose === true) printTraces(io);
@@ -162,9 +182,9 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
       threads: counts ?? [defaultThreads()],
       peers: names === "auto" ? undefined : names === "none" ? [] : names,
       flags: unwrap ? flags : { ...flags, unwrap },
-      storage: { direct, preallocate, t, T },
+      storage,
       measuresSteps: true,
-      command: commandText(options, command.args.length),
+      command: commandText({ ...options, ...storage }, command.args.length),
     },
     io,
     say,
@@ -192,7 +212,7 @@ function commandText(options: BenchOptions, sources: number): string {
   const own = options.threads === undefined ? "" : ` --threads ${options.threads.join(",")}`;
   const names = typeof options.peers === "string" ? options.peers : options.peers.join(",");
   const over = ["the generated sample", "one source"][sources] ?? `${sources} sources`;
-  const target = [to, ...storageWords("decant", "file", options)].join(" ");
+  const target = [to, ...storageWords("decant", "file", options), ...(options.verify ? ["--verify"] : [])].join(" ");
   return `decant bench --runs ${runs} --warmup ${warmup}${own} --to ${target} --peers ${names}, over ${over}`;
 }
 

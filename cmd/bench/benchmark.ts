@@ -45,6 +45,7 @@ export async function benchmark(
     to,
     options.sources.map(({ name }) => name).filter((name) => placeOf(name) === "file"),
     options.force,
+    options.storage?.output?.request,
   );
   const folder = sink.kind === "file" ? path.dirname(sink.target) : os.tmpdir();
   const scratch = options.flags?.scratch ?? folder;

@@ -1,10 +1,10 @@
 /**
- * A digest of a raw disk that ignores how zeros are stored: as holes, as written zeros, or omitted at the end. A VHD's
+ * A digest of a disk that ignores how zeros are stored: as holes, as written zeros, or omitted at the end. A VHD's
  * size is rounded to its geometry, so two correct outputs may differ in trailing zeros.
  */
 import { createCipheriv } from "node:crypto";
 import { isZero } from "../../formats/helpers/bytes.ts";
-import { raw } from "../../formats/raw.ts";
+import { diskFormats } from "../../formats/registry.ts";
 import { readPieces } from "../../importer/engine/disk-reader.ts";
 import { driveParser } from "../../importer/io/drive-parser.ts";
 import { openFile } from "../../importer/sources/file.ts";
@@ -17,12 +17,14 @@ const GRAIN = 512;
  * @param length the number of bytes to include
  * @returns a 128-bit hash, in hex, of the offsets and bytes of the non-zero data
  */
-export async function digestContent(path: string, length: number): Promise<string> {
+export async function digestContent(path: string, length: number, formatName = "raw"): Promise<string> {
   const source = openFile(path);
   try {
     const { file } = source;
     if (file === undefined) throw new Error(`${path} is neither a file nor a device`);
-    const image = await driveParser(raw.open(file.size), file);
+    const format = diskFormats.find(({ name }) => name === formatName);
+    if (format === undefined) throw new Error(`no parser reads ${formatName}`);
+    const image = await driveParser(format.open(file.size), file);
     const digest = new SparseDigest();
     for await (const { offset, bytes } of readPieces(image, file, "auto")) {
       if (offset >= length) break;

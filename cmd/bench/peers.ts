@@ -5,6 +5,7 @@
  * Commands are for `sh`, and get names only through variables: $SOURCE is the image, $TARGET the output, $SCRATCH an
  * empty directory and $SIZE the disk size in bytes. nbdkit sets $uri for the command that it runs.
  */
+import { chooseOutput } from "../../importer/targets/output/output.ts";
 import type { Entry, LeftOut } from "./bench-report.ts";
 import type { SinkKind } from "./sink.ts";
 import { flagBeyondPeers, type SourceFlags } from "./source-flags.ts";
@@ -146,20 +147,28 @@ function contender(peer: string, name: string, command: string): PeerCommand {
 
 /** Two qemu-img variants: with its defaults, and with its fastest options. */
 function qemuImgTwice(peer: string, name: string, wrap: (convert: string) => string, convert: Convert): PeerCommand[] {
-  return ["", " -W -m 16"].map((options) => contender(peer, `${name}${options}`, wrap(convert(options))));
+  return ["", convert.fastest].map((options) => contender(peer, `${name}${options}`, wrap(convert.command(options))));
 }
 
-type Convert = (options: string) => string;
+interface Convert {
+  /** Its fastest options that give a valid output. */
+  readonly fastest: string;
+  command(options: string): string;
+}
 
 /** The qemu-img command for an image of this format. */
 function qemuConvert({ format, place, storage }: Subject, sink: SinkKind, image: string): Convert {
   // -T does not apply to a download.
   const given = storageWords("qemu-img", sink, place === "file" ? storage : { ...storage, T: undefined });
   const flags = [...given, `-f ${format}`].join(" ");
-  return (options) =>
+  const output = storage?.output;
+  // -W would put a VMDK's grains out of order.
+  const fastest = chooseOutput(output?.request).format.layout.kind === "sequential" ? " -m 16" : " -W -m 16";
+  const command = (options: string): string =>
     sink === "null"
       ? `qemu-img convert -n${options} ${flags} --target-image-opts ${image} "driver=null-co,size=$SIZE"`
-      : `qemu-img convert${options} ${flags} -O raw ${image} "$TARGET" && sync "$TARGET"`;
+      : `qemu-img convert${options} ${flags}${output ? "" : " -O raw"} ${image} "$TARGET" && sync "$TARGET"`;
+  return { fastest, command };
 }
 
 /** Why qemu-img cannot use the null target, if it cannot. */

@@ -11,6 +11,7 @@ import { deviceFolder } from "../../importer/system/kernel.ts";
 import { absolutePath } from "../../importer/system/os-path.ts";
 import { NULL_TARGET } from "../../importer/targets/null.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";
+import type { OutputRequest } from "../../importer/targets/output/output.ts";
 import { partialPath } from "../../importer/targets/file/partial-file.ts";
 import { isSameStorage } from "../../importer/system/same-storage.ts";
 import { digestContent } from "./content-digest.ts";
@@ -38,7 +39,7 @@ const SECTORS_WRITTEN = 6;
  * @throws UsageError if the target is an existing file, a used device without `force`, or one of the sources; TargetError if it is a busy or
  *   unwritable device
  */
-export function openSink(name: string, sources: readonly string[], force = false): Sink {
+export function openSink(name: string, sources: readonly string[], force = false, output: OutputRequest = {}): Sink {
   if (name === NULL_TARGET) return nullSink();
   const target = absolutePath(name);
   if (sources.some((source) => isSameStorage(source, target))) throw new UsageError(`${name} is one of the sources`);
@@ -47,9 +48,9 @@ export function openSink(name: string, sources: readonly string[], force = false
       remedy: "Name a new file: the target is removed after each run.",
     });
   }
-  openTarget(target, { force }).abort(); // fails early on any target that convert would refuse
+  openTarget(target, { ...output, force }).abort(); // fails early on any target that convert would refuse
   const stat = fs.statSync(target, { throwIfNoEntry: false });
-  return stat?.isBlockDevice() === true ? deviceSink(target, stat.rdev) : fileSink(target);
+  return stat?.isBlockDevice() === true ? deviceSink(target, stat.rdev) : fileSink(target, output.outputFormat);
 }
 
 export function nullSink(): Sink {
@@ -64,7 +65,7 @@ export function nullSink(): Sink {
 }
 
 /** @param target absolute */
-export function fileSink(target: string): Sink {
+export function fileSink(target: string, format?: string): Sink {
   const clear = (): void => {
     fs.rmSync(target, { force: true });
     fs.rmSync(partialPath(target), { force: true });
@@ -79,7 +80,7 @@ export function fileSink(target: string): Sink {
     },
     // decant writes under another name until the disk is complete.
     bytesWritten: () => Math.max(allocated(target), allocated(partialPath(target))),
-    digest: async (length) => await digestContent(target, length),
+    digest: async (length) => await digestContent(target, length, format),
     clear,
   };
 }

@@ -13,6 +13,8 @@ export interface SourceFlags
   readonly unwrap?: false;
   readonly overlay?: readonly string[];
   readonly scratch?: string;
+  readonly checksum?: string | undefined;
+  readonly verify?: true | undefined;
 }
 
 export interface ShellFlags {

@@ -3,6 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { hash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, it } from "node:test";
@@ -266,6 +267,39 @@ describe("decant bench", { skip }, () => {
       assert.deepEqual(outcome.report.works[0].leftOut, [{ peer: "gzip", reason: "cannot be given --header-file" }]);
       assert.doesNotMatch(JSON.stringify(outcome), /hunter2/);
     });
+  });
+
+  it("measures an output format, which only qemu-img can write too, and compares the disks in the files", async () => {
+    const vmdk = ["-O", "vmdk", "-o", "subformat=streamOptimized", "--to", path.join(folder, "out.vmdk")];
+    const entries = entriesOf(await runBench("disk.qcow2", vmdk));
+    assert.deepEqual(
+      entries.map(({ name, verdict, command }) => [
+        name,
+        verdict,
+        command.includes("-O vmdk -o subformat=streamOptimized"),
+      ]),
+      ["decant, 1 thread", "qemu-img", "qemu-img -m 16"].map((name) => [name, "same", true]),
+    );
+    const { report } = await runBench("raw.gz", [
+      "-c",
+      "-O",
+      "qcow2",
+      "--peers",
+      "gzip",
+      "--to",
+      path.join(folder, "out"),
+    ]);
+    assert.deepEqual(report.works[0].leftOut, [{ peer: "gzip", reason: "cannot be given -O qcow2 -c" }]);
+  });
+
+  it("passes --checksum and --verify on to decant", async () => {
+    const sum = hash("sha256", fs.readFileSync(path.join(folder, "raw.gz")));
+    const run = (checksum) =>
+      runBench("raw.gz", ["--verify", "--checksum", checksum, "--to", path.join(folder, "out")]);
+    const right = await run(sum);
+    assert.deepEqual([right.status, entriesOf(right).map(({ command }) => command.includes("--verify"))], [0, [true]]);
+    assert.notEqual(right.report.works[0].throughput.decode, null);
+    assert.match(entriesOf(await run("1".repeat(64)))[0].failure, /^status 6: the source.s sha256 is/);
   });
 
   it("measures the member of an archive that --member selects", async () => {
