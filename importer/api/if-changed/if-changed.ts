@@ -53,7 +53,7 @@ export class IfChanged {
   /** @param target undefined for a pipe @throws UsageError unless the target is a file, or will be one */
   constructor(call: Call, source: PendingSource, target: string | undefined, options: ConvertOptions) {
     checkExclusive(options, call.follows);
-    if (target === undefined || target === "-" || target === NULL_TARGET || isOtherThanFile(target))
+    if (target === undefined || target === NULL_TARGET || isOtherThanFile(target))
       throw new UsageError(advise`${OPTION.ifChanged} needs a file as the target, to keep its record with`);
     this.#call = call;
     this.#source = source;
