@@ -73,7 +73,12 @@ export async function convertOne(
   warnings.onNote = onNote && callbacks.guard(onNote);
   const ifChanged =
     options.ifChanged === true
-      ? new (await import("./if-changed/if-changed.ts")).IfChanged(call, pending, pipe ? undefined : targetName, options)
+      ? new (await import("./if-changed/if-changed.ts")).IfChanged(
+          call,
+          pending,
+          pipe ? undefined : targetName,
+          options,
+        )
       : undefined;
   const output = {
     ...(outputFormat !== "raw" && { outputFormat }),

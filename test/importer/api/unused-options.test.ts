@@ -30,7 +30,7 @@ const TABLE = {
   "threads memoryLimit scratch force outputFormat compression compressionLevel direct flush preallocate limitWriteRate":
     ALL,
   // These have their own error, warning or note.
-  "snapshot join resume reflink extentSizeHint nocow ifChanged": ALL,
+  "snapshot join resume reflink extentSizeHint nocow ifChanged formatOptions": ALL,
   service: "http",
   region: "s3",
   architecture: "layout registry",
