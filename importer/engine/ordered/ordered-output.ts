@@ -13,7 +13,7 @@ import { BlockJoiner } from "./block-joiner.ts";
 import { openBlockEncoder, type Blocks } from "./collector.ts";
 
 /** A job is split once it covers this much of the disk, because its output waits in memory. */
-const PART_LENGTH = MIB;
+export const PART_LENGTH = MIB / 2;
 
 /** Deflate and zstd expand a block by far less than this factor. */
 const MAX_EXPANSION = 1 + 1 / 16;
@@ -21,7 +21,7 @@ const MAX_EXPANSION = 1 + 1 / 16;
 export class OrderedOutput {
   readonly blocks: Blocks | undefined;
   readonly #target: OrderedWrites;
-  readonly #buffers = new JobBuffers(2 * PART_LENGTH);
+  readonly #buffers = new JobBuffers(2 * MIB);
   readonly #joiner: BlockJoiner | undefined;
   readonly #encoder: BlockEncoder | undefined;
   #last: Promise<unknown> = Promise.resolve();
