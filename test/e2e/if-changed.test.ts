@@ -157,7 +157,7 @@ describe("ifChanged", () => {
     withJob(async ({ run, served, out, holds }) => {
       await run();
       served.etag = '"2"';
-      served.fault = () => void fs.writeFileSync(out, NEW, { flag: "r+" });
+      served.fault = () => fs.writeFileSync(out, NEW, { flag: "r+" });
       await assert.rejects(run(), EXISTS);
       assert.ok(holds(NEW));
     }));

@@ -39,7 +39,12 @@ function inFolder(use) {
 /** The stream keeps the chunks that it is given. */
 async function piped(source, options = {}) {
   const chunks = [];
-  const stream = new Writable({ write: (chunk, _, done) => void (chunks.push(chunk), done()) });
+  const stream = new Writable({
+    write: (chunk, _, done) => {
+      chunks.push(chunk);
+      done();
+    },
+  });
   const outcome = await convert(source, stream, options).catch((error) => error);
   return { outcome, bytes: Buffer.concat(chunks), isEnded: stream.writableFinished, isDestroyed: stream.destroyed };
 }

@@ -134,13 +134,14 @@ describe("a raw download over plain HTTP that only the connection's end ends", (
 
 describe("one of several candidates", { skip }, () => {
   const uImage = Buffer.concat([Buffer.from("27051956", "hex"), noise(0, 508)]);
-  for (const [name, content, code] of [
-    ["root.qcow2", Buffer.from("<html><body>404</body></html>\n"), "ARCHIVE_MEMBER_IGNORED"],
-    ["data.img", noise(0, MIB), "ARCHIVE_MEMBER_IGNORED"],
-    ["u-boot.img", Buffer.from("<html><body>404</body></html>\n"), "ARCHIVE_MEMBER_IGNORED"],
-    ["board.img", uImage],
-    ["idbloader.img", noise(0, MIB)],
-    ["vm.vmem", noise(0, MIB)],
+  const page = Buffer.from("<html><body>404</body></html>\n");
+  for (const { name, content, code } of [
+    { name: "root.qcow2", content: page, code: "ARCHIVE_MEMBER_IGNORED" },
+    { name: "data.img", content: noise(0, MIB), code: "ARCHIVE_MEMBER_IGNORED" },
+    { name: "u-boot.img", content: page, code: "ARCHIVE_MEMBER_IGNORED" },
+    { name: "board.img", content: uImage },
+    { name: "idbloader.img", content: noise(0, MIB) },
+    { name: "vm.vmem", content: noise(0, MIB) },
   ]) {
     it(`is a disk beside ${name} of ${content.length} bytes: ${code ?? "no"}`, async () => {
       const file = make(`image qcow2 vm.qcow2; tar cf out vm.qcow2 ${name}`, { [name]: content });

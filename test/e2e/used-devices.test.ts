@@ -57,10 +57,10 @@ describe("a device", { skip }, () => {
       }));
   }
 
-  for (const [what, line, options] of [
-    ["raw disk", "true", {}],
-    ["qcow2", "qemu-img convert -O qcow2 $I $I.new; mv $I.new $I", {}],
-    ["raw disk with a checksum", "true", { checksum: WRONG_SUM }],
+  for (const { what, line = "true", options } of [
+    { what: "raw disk" },
+    { what: "qcow2", line: "qemu-img convert -O qcow2 $I $I.new; mv $I.new $I" },
+    { what: "raw disk with a checksum", options: { checksum: WRONG_SUM } },
   ]) {
     it(`is not touched for a local ${what} that is cut`, () =>
       withOldBytes(async (device, image) => {
