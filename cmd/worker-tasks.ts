@@ -48,7 +48,6 @@ export function define(io: CommandIo): Command {
     .addOption(
       new CommonOption("--sender <address>", "the pod that serves the source volume", "the pod that serves the volume"),
     )
-    .option("--strict", "refuse an upload with warnings")
     .option("--once", "exit after one complete transfer instead of serving until stopped")
     .addOption(
       new Option("--content <what>", "what to copy from a filesystem volume").choices(CLONE_CONTENTS).default("all"),

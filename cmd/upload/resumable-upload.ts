@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { knownWarnings, type ShownWarning } from "../../importer/contract/disk-warnings.ts";
 import { ERROR_CODE_HEADER } from "../../importer/contract/upload-http.ts";
-import { TargetError, UsageError } from "../../importer/errors.ts";
+import { TargetError } from "../../importer/errors.ts";
 import type { Progress } from "../../importer/phases.ts";
 import type { EncodedChunk, LocalImage } from "./local-image.ts";
 import { IdleTimeout, type ProxyClient, type TusRequest, type TusResponse } from "./proxy-client.ts";
@@ -67,7 +67,8 @@ export class ResumableUpload {
       }
     }
     // If this fails, the PVC still gets the codes.
-    const warnings = await this.#askForWarnings()
+    const warnings = await this.#proxy
+      .send({ method: "GET", id: this.#image.id, timeoutMs: MIN_ANSWER_MS })
       .then(({ text }) => knownWarnings(JSON.parse(text)))
       .catch(() => []);
     // Lets the worker exit at once. It does so by itself a little later.
@@ -86,18 +87,6 @@ export class ResumableUpload {
     const headers = { "x-http-method-override": "OPTIONS" };
     const response = await this.#proxy.send({ method: "GET", id: "", headers, timeoutMs });
     if (response.status >= 500) throw this.#failure(response);
-    if (this.#image.metadata.strict === undefined) return;
-    // A worker that cannot list its warnings would ignore the option.
-    const { status, ...answer } = await this.#askForWarnings();
-    if (status >= 500) throw this.#failure({ status, ...answer });
-    if (status === 405)
-      throw new UsageError("--strict needs an upload worker of decant 0.13.0 or later", {
-        remedy: "Check the image with decant convert --strict IMAGE null:, and upload it without --strict.",
-      });
-  }
-
-  #askForWarnings(): Promise<TusResponse> {
-    return this.#proxy.send({ method: "GET", id: this.#image.id, timeoutMs: MIN_ANSWER_MS });
   }
 
   /** Queries the worker's offset, and creates the upload if needed. @returns whether it is complete */

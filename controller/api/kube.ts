@@ -179,9 +179,6 @@ export interface PodVolume {
 export interface EnvironmentVariable {
   readonly name: string;
   readonly value?: string;
-  readonly valueFrom?: {
-    readonly secretKeyRef?: { readonly name: string; readonly key: string; readonly optional?: boolean };
-  };
 }
 
 export interface Container {

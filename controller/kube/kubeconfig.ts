@@ -153,33 +153,25 @@ function userOf({ file, fields }: Entry, warnings: string[]): User {
     tokenFile: pathOf(fields["tokenFile"], file) ?? otherFile,
     username: textOf(fields["username"]),
     password: textOf(fields["password"]),
-    plugin: isMap(exec) ? pluginOf({ file, fields: exec }, warnings) : undefined,
+    plugin: isMap(exec) ? pluginOf({ file, fields: exec }) : undefined,
     authProvider: provider["name"] === undefined || isMap(exec) || config["tokenFile"] ? undefined : provider,
     impersonation: impersonationOf({ file, fields }, warnings),
   };
 }
 
-function pluginOf({ file, fields }: Entry, warnings: string[]): LoginPlugin {
+function pluginOf({ file, fields }: Entry): LoginPlugin {
   const command = textOf(fields["command"]);
   if (command === undefined) throw new Refusal(`${file}: the login plug-in has no command`);
   const variables = listOf(fields["env"]).map(fieldsOf);
   return {
     apiVersion: textOf(fields["apiVersion"]),
-    command: command.includes("/") ? commandPath(command, file, warnings) : command,
+    command: command.includes("/") ? path.resolve(path.dirname(file), command) : command,
     args: textsOf(fields["args"]),
     env: Object.fromEntries(variables.map(({ name, value }) => [textOf(name) ?? "", textOf(value) ?? ""])),
     mayPrompt: fields["interactiveMode"] !== "Never",
     needsCluster: isTrue(fields["provideClusterInfo"]),
     installHint: textOf(fields["installHint"]),
   };
-}
-
-/** Releases before 0.13.0 looked only in the working directory, which therefore stays a fallback. */
-function commandPath(command: string, file: string, warnings: string[]): string {
-  const beside = path.resolve(path.dirname(file), command);
-  if (fs.existsSync(beside) || !fs.existsSync(command)) return beside;
-  warnings.push(`the login plug-in ${beside} does not exist, so ${command} is taken from the working directory`);
-  return path.resolve(command);
 }
 
 function impersonationOf({ file, fields }: Entry, warnings: string[]): Impersonation | undefined {

@@ -49,7 +49,7 @@ export async function askWorker(
   const { uid } = pod.metadata;
   const worker = { host: pod.status?.podIP ?? "", targetUid: observed.target?.metadata.uid ?? "" };
   const { text } = await options.callWorker({ ...worker, path: STATE_PATH }, options.keyring);
-  const state = UPLOAD_STATES.find((known) => known === text) ?? "unknown";
+  const state = UPLOAD_STATES.find((known) => known === text) ?? "busy";
   const step = stepFor(scratchStateOf(observed), state);
   const isRefused = step === "regain" && !(await isAdmitted(scratchToRegain(observed, claim, pod), options.client));
   if (step === "stay" || step === "release" || isRefused) return { uid, state, isRetired: false };

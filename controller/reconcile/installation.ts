@@ -62,9 +62,9 @@ export async function publishInstallation(options: InstallationOptions): Promise
   const { client, keyring, namespace, cache } = options;
   const caBundle = keyring.keys.bundle;
   const urls = proxyUrls({
-    service: await client.find(SERVICE, UPLOAD_PROXY_SERVICE, namespace).catch(ignoreUnavailable),
+    service: await client.find(SERVICE, UPLOAD_PROXY_SERVICE, namespace),
     ingresses: (await client.list(INGRESS, { namespace })).items as readonly Ingress[],
-    routes: (await client.list(ROUTE, { namespace }).catch(ignoreUnavailable))?.items ?? [],
+    routes: (await client.list(ROUTE, { namespace }).catch(ignoreNotFound))?.items ?? [],
   });
   const override = cache.configs.get(undefined, CONFIG_NAME)?.spec.uploadProxyURLOverride;
   await publishProxySecret(
@@ -106,15 +106,15 @@ export async function registerPopulators(client: ApiClient): Promise<void> {
   }
 }
 
-/** Ignores 404 and 403: only OpenShift has Routes, and the RBAC roles of earlier releases allow fewer reads. */
-function ignoreUnavailable(error: unknown): undefined {
-  if (error instanceof ApiError && (error.isNotFound || error.status === 403)) return undefined;
+/** Only OpenShift has Routes. */
+function ignoreNotFound(error: unknown): undefined {
+  if (error instanceof ApiError && error.isNotFound) return undefined;
   throw error;
 }
 
 /** A BackendTLSPolicy takes its CA from a ConfigMap, which the chart creates empty. */
 async function publishGatewayCa({ client, namespace }: InstallationOptions, caBundle: string): Promise<void> {
-  const found = await client.find(CONFIG_MAP, GATEWAY_CA, namespace).catch(ignoreUnavailable);
+  const found = await client.find(CONFIG_MAP, GATEWAY_CA, namespace);
   if (found === undefined || (found as ConfigMap).data?.["ca.crt"] === caBundle) return;
   await client.patch(keyOf(found), { data: { "ca.crt": caBundle } }, { uid: found.metadata.uid ?? "" });
 }

@@ -2,7 +2,6 @@
 import { NODE } from "../api/kinds.ts";
 import type { Node } from "../api/kube.ts";
 import type { ApiClient } from "../kube/api-client.ts";
-import { ApiError } from "../kube/api-error.ts";
 import { evictOldest } from "../kube/evict.ts";
 import type { NodeLoss } from "../plan/data-volume/observed.ts";
 import { NODE_NAME, isOutOfService } from "./nodes.ts";
@@ -37,16 +36,10 @@ export class LostNodes {
   }
 
   async #lossOf(name: string): Promise<NodeLoss | undefined> {
-    try {
-      const node: Node | undefined = await this.#client.find(NODE, name);
-      if (node === undefined) return "deleted";
-      const ready = node.status?.conditions?.find(({ type }) => type === "Ready");
-      if (ready?.status !== "True" && isOutOfService(node)) return "out-of-service";
-      return ready?.status === "Unknown" ? "silent" : undefined;
-    } catch (error) {
-      // The ClusterRole of an earlier release lacks this permission.
-      if (error instanceof ApiError && error.status === 403) return undefined;
-      throw error;
-    }
+    const node: Node | undefined = await this.#client.find(NODE, name);
+    if (node === undefined) return "deleted";
+    const ready = node.status?.conditions?.find(({ type }) => type === "Ready");
+    if (ready?.status !== "True" && isOutOfService(node)) return "out-of-service";
+    return ready?.status === "Unknown" ? "silent" : undefined;
   }
 }

@@ -3,7 +3,6 @@ import { NODE } from "../api/kinds.ts";
 import type { Node, StringMap, Volume } from "../api/kube.ts";
 import { OUT_OF_SERVICE_TAINT } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
-import { ApiError } from "../kube/api-error.ts";
 import { evictOldest } from "../kube/evict.ts";
 import { tiedNode, topologyOf } from "../plan/common/topology.ts";
 
@@ -15,13 +14,7 @@ export const NODE_NAME = /^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/;
 const LABELS_CACHE_MS = 60_000;
 
 export async function findNode(name: string, client: Client): Promise<Node | undefined> {
-  return NODE_NAME.test(name) ? await client.find(NODE, name).catch(ignoreForbidden) : undefined;
-}
-
-/** Ignores a 403, because the ClusterRole of an earlier release does not allow reading Nodes. */
-function ignoreForbidden(error: unknown): undefined {
-  if (error instanceof ApiError && error.status === 403) return undefined;
-  throw error;
+  return NODE_NAME.test(name) ? await client.find(NODE, name) : undefined;
 }
 
 export function isOutOfService(node: Node): boolean {

@@ -9,9 +9,6 @@ import { parseUrl } from "../../formats/helpers/url.ts";
 import { decodePercents } from "../../formats/helpers/text.ts";
 import { UsageError } from "../errors.ts";
 import type { ProxySettings } from "../network/proxies.ts";
-import { STRICT_SUFFIX } from "./disk-warnings.ts";
-import { LAYER_SUFFIX } from "./layer-selector.ts";
-import { OVERLAYS_SUFFIX } from "./overlay-list.ts";
 import { quantityInBytes } from "./quantity.ts";
 import { settings, type SettingName } from "./settings.ts";
 import { readSharedOptions, readTruth, SHARED_OPTIONS, type SharedOptions } from "./shared-options.ts";
@@ -97,14 +94,7 @@ export function readConfig(
 ): WorkerConfig {
   const text = (name: SettingName): string => env[name] ?? "";
   const given = (name: SettingName): string | undefined => (text(name) === "" ? undefined : text(name));
-  const overlays = given("DECANT_OVERLAYS");
-  const layer = given("DECANT_LAYER");
-  const kind = parsed.source ?? text("IMPORTER_SOURCE");
-  const spelt = given("DECANT_STRICT") && kind.endsWith(STRICT_SUFFIX) ? kind.slice(0, -STRICT_SUFFIX.length) : kind;
-  const selectsLayer = layer !== undefined && spelt === `registry${LAYER_SUFFIX}`;
-  const named = selectsLayer ? "registry" : spelt;
-  const source =
-    overlays !== undefined && named.endsWith(OVERLAYS_SUFFIX) ? named.slice(0, -OVERLAYS_SUFFIX.length) : named;
+  const source = parsed.source ?? text("IMPORTER_SOURCE");
   // Strip the newline that `echo` leaves in a Secret's value. Spaces are trimmed only from S3 keys, because a password
   // may contain them.
   const credential = (name: SettingName): string | undefined =>
@@ -133,8 +123,8 @@ export function readConfig(
       except: eitherCase("no_proxy") ?? "",
     }),
     extraHeaders: Object.freeze(readHeaders(env, secretHeaders)),
-    overlays,
-    layer,
+    overlays: given("DECANT_OVERLAYS"),
+    layer: given("DECANT_LAYER"),
     nodePull: text("IMPORTER_PULL_METHOD") === "node",
     readyFile: given("IMPORTER_READY_FILE"),
     doneFile: given("IMPORTER_DONE_FILE"),

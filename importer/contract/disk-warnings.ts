@@ -10,9 +10,6 @@ import { withoutSecrets } from "./without-secrets.ts";
 export { isNote };
 export type { ShownWarning };
 
-/** Appended to IMPORTER_SOURCE in strict mode, so that an older worker fails instead of ignoring the setting. */
-export const STRICT_SUFFIX = "+strict";
-
 const MAX_WARNINGS = 16;
 const CODE = /^[A-Z][A-Z0-9_]{0,39}$/;
 

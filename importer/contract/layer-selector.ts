@@ -5,12 +5,6 @@ import { UsageError } from "../errors.ts";
 
 export const MAX_LAYER_ANNOTATIONS = 16;
 
-/**
- * Appended to the source kind in IMPORTER_SOURCE. An older worker that does not know layer selectors then fails,
- * instead of guessing a disk.
- */
-export const LAYER_SUFFIX = "+layer";
-
 /** @throws UsageError */
 export function parseLayerSelector(text: string): Readonly<Record<string, string>> {
   const pairs = pairsIn(text);

@@ -35,8 +35,7 @@ export const STATE_PATH = "/state";
  */
 export const UPLOAD_STATES = ["busy", "idle", "failed", "lacking"] as const;
 
-/** A worker before 0.11.0 cannot tell its state. It still refuses to retire once it has had an attempt. */
-export type UploadState = (typeof UPLOAD_STATES)[number] | "unknown";
+export type UploadState = (typeof UPLOAD_STATES)[number];
 
 /**
  * The DNS name in a worker's certificate. Tenants can read the worker's key, so the certificate is valid for one role

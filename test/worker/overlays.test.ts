@@ -30,7 +30,7 @@ async function restore(place: WorkerPlace, images: readonly Buffer[], overlays: 
       runWorker(place, {
         env: {
           DECANT_CONTROLLER: "1",
-          IMPORTER_SOURCE: "http+overlays",
+          IMPORTER_SOURCE: "http",
           IMPORTER_ENDPOINT: `${origin}/vm/0`,
           IMPORTER_ACCESS_KEY_ID: "me",
           IMPORTER_SECRET_KEY: "hunter2",
@@ -59,7 +59,6 @@ describe("the worker with overlays", { skip: requireTools("qemu-img", "qemu-io")
         ["1,7", /\/vm\/7.*\[SOURCE_NOT_FOUND\]$/],
         ["2,1", /is smaller than the disk below it.*"terminal":true/],
         ["../../1", /must stay in the source's server.*"terminal":true/],
-        ["", /Unknown data source: http\+overlays.*"terminal":true/],
       ] as const) {
         assert.match((await restore(place, images, overlays)).message ?? "", expected);
         assert.deepEqual(volumeFiles(place), []);

@@ -27,7 +27,7 @@ async function importLayer(selector, image = buildVmArtifact(VOLUMES)) {
     fs.writeFileSync(archive, ociArchive(image));
     const env = {
       DECANT_CONTROLLER: "1",
-      IMPORTER_SOURCE: selector ? "registry+layer" : "registry",
+      IMPORTER_SOURCE: "registry",
       IMPORTER_ENDPOINT: `oci-archive:${archive}`,
       IMPORTER_IMAGE_SIZE: "",
       DECANT_LAYER: JSON.stringify(selector) ?? "",

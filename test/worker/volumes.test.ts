@@ -124,7 +124,7 @@ describe("the worker on a filesystem volume", { skip: requireMounts(), concurren
       fs.writeFileSync(archive, ociArchive(buildVmArtifact({ root })));
       const env = {
         DECANT_CONTROLLER: "1",
-        IMPORTER_SOURCE: "registry+layer",
+        IMPORTER_SOURCE: "registry",
         IMPORTER_ENDPOINT: `oci-archive:${archive}`,
         DECANT_LAYER: '{"io.kubevirt.disk.name":"root"}',
       };

@@ -158,7 +158,7 @@ export function pageScript(window: PageWindow): void {
       });
       upload.start();
     });
-    // An older worker has no such list. If the request fails, the DataVolume still has the warnings.
+    // If the request fails, the DataVolume still has the warnings.
     const warnings = (await call("GET", id)
       .then((response) => response.json())
       .catch(() => [])) as readonly ShownWarning[];

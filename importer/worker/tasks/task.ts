@@ -26,8 +26,6 @@ export interface TaskOptions {
   readonly sender?: string;
   /** The sender exits when its receiver has read everything and hung up. */
   readonly once?: boolean;
-  /** The same as DECANT_STRICT, which an older worker would ignore. */
-  readonly strict?: true;
 }
 
 export type Task = (worker: Worker, options: TaskOptions) => Promise<TerminationMessage>;

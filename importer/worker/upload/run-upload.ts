@@ -30,10 +30,7 @@ const CLOSE_TIMEOUT_MS = 5000;
 const LINGER_MS = 10_000;
 
 export async function runUpload(pod: Worker, options: TaskOptions): Promise<TerminationMessage> {
-  const worker = {
-    ...pod,
-    env: { ...(options.strict && { DECANT_STRICT: "true" }), ...pod.env, IMPORTER_SOURCE: "upload" },
-  };
+  const worker = { ...pod, env: { ...pod.env, IMPORTER_SOURCE: "upload" } };
   const { env, log, signal } = worker;
   const config = readConfig(env);
   const slot = new UploadSlot(worker);

@@ -195,8 +195,6 @@ describe("a succeeded import", { skip }, () => {
         IMPORTER_CHECKSUM: http.checksum,
         IMPORTER_CERT_DIR: "/certs",
         IMPORTER_EXTRA_HEADER_0: "X-Plain: plain",
-        IMPORTER_ACCESS_KEY_ID: { secretKeyRef: { name: "login", key: "accessKeyId", optional: true } },
-        IMPORTER_SECRET_KEY: { secretKeyRef: { name: "login", key: "secretKey", optional: true } },
         DECANT_SECRET_DIR: "/secret",
       });
 

@@ -182,10 +182,10 @@ describe("connect", () => {
     });
   });
 
-  it("warns of a plug-in that is only in the working directory, and of groups without a user", async () => {
-    await withKubeconfig({ exec: { command: "bin/decant" }, "as-groups": ["a"] }, async (kubeconfig) => {
+  it("warns of groups without a user", async () => {
+    await withKubeconfig({ token: "t", "as-groups": ["a"] }, async (kubeconfig) => {
       const { warnings } = await connect({ kubeconfig, env: {} });
-      assert.match(warnings.join("\n"), /bin\/decant is taken from the working directory\n.*as-groups.* ignored/);
+      assert.match(warnings.join("\n"), /as-groups.* ignored/);
     });
   });
 

@@ -63,7 +63,6 @@ describe("uploadProxyURL", () => {
     ["ignores another Service's Route", [route("console", "True")], undefined],
     ["prefers an Ingress, with its scheme", [route("cdi-uploadproxy", "True"), ingress], "https://ingress.example.org"],
     ["follows an Ingress where Routes do not exist", [ingress], "https://ingress.example.org", 404],
-    ["follows an Ingress where Routes are forbidden", [ingress], "https://ingress.example.org", 403],
     ["is a load balancer's address", [balancer({ ip: "192.0.2.1" })], "https://192.0.2.1"],
     ["is a load balancer's name", [balancer({ hostname: HOST })], `https://${HOST}`],
     ["has an IPv6 address and a port", [balancer({ ip: "2001:db8::1" }, { port: 444 })], "https://[2001:db8::1]:444"],

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, GROUP } from "../../../controller/api/names.ts";
+import { overridesOfPod } from "../../../controller/plan/common/pod/environment.ts";
 import { findCondition } from "../../../controller/plan/common/condition-times.ts";
 import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
 import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
@@ -63,21 +64,14 @@ describe("a worker's warnings", () => {
 });
 
 describe("strict mode", () => {
-  for (const [value, isAsked] of [
-    ["true", true],
-    ["yes", true],
-    ["false", false],
-  ])
-    it(`${isAsked ? "makes" : "does not make"} an older worker fail if the annotation is ${value}`, async () => {
-      for (const [from, demand] of [
-        [fromUrl("os"), /"http\+strict"/],
-        [UPLOAD, /"--strict"/],
-      ]) {
+  for (const value of ["true", "yes", "false"])
+    it(`is passed to the worker if the annotation is ${value}`, async () => {
+      for (const from of [fromUrl("os"), UPLOAD]) {
         const cluster = new SimulatedCluster();
         cluster.model.imageFor = () => undefined;
         await start(cluster, from, LOCAL_CLASS, { annotations: { [ANNOTATIONS.strict]: value } });
         await cluster.settle();
-        assert.equal(demand.test(JSON.stringify(cluster.all("Pod")[0].spec)), isAsked);
+        assert.equal(overridesOfPod(cluster.all("Pod")[0]).strict, value);
       }
     });
 });
@@ -286,7 +280,7 @@ for (const format of ["pvc", "snapshot"])
       const lax = claimUid();
       await recreated(cluster, STRICT);
       assert.notEqual(claimUid(), lax);
-      assert.match(JSON.stringify(cluster.all("Pod")[0].spec), /\+strict/);
+      assert.equal(overridesOfPod(cluster.all("Pod")[0]).strict, "true");
     });
 
     it("stops serving an import of an earlier release, which may have lost its warnings", async () => {
@@ -323,7 +317,7 @@ describe("setting strict to false", () => {
     await cluster.settle();
     await cluster.annotate(vm(cluster), LAX);
     await cluster.settle();
-    cluster.model.imageFor = (pod) => (JSON.stringify(pod.spec).includes("+strict") ? "broken" : "image");
+    cluster.model.imageFor = (pod) => (overridesOfPod(pod).strict === "true" ? "broken" : "image");
     assert.deepEqual(await outcome(cluster), ["Succeeded", "image"]);
   });
 });

@@ -4,9 +4,6 @@
  * Kubernetes expands `$(NAME)` from other variables, including secrets, so each `$` in a user's value is escaped as `$$`.
  */
 import { readTruth } from "../../../../importer/contract/shared-options.ts";
-import { STRICT_SUFFIX } from "../../../../importer/contract/disk-warnings.ts";
-import { LAYER_SUFFIX } from "../../../../importer/contract/layer-selector.ts";
-import { OVERLAYS_SUFFIX } from "../../../../importer/contract/overlay-list.ts";
 import type { Claim, EnvironmentVariable, Pod } from "../../../api/kube.ts";
 import { WORKER_ANNOTATIONS, type Overrides } from "../../../api/worker-annotations.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
@@ -83,11 +80,10 @@ export function isStrict({ strict }: Overrides): boolean {
 }
 
 export function sourceEnvironment(request: WorkerRequest, facts: ClusterFacts): readonly EnvironmentVariable[] {
-  const { nodePull, checkpoint, overlays, layer } = request;
-  const suffix = [layer && LAYER_SUFFIX, overlays && OVERLAYS_SUFFIX, isStrict(request) ? STRICT_SUFFIX : ""].join("");
+  const { nodePull, checkpoint, layer } = request;
   const proxy = facts.config?.status?.importProxy ?? {};
   return [
-    envVar("IMPORTER_SOURCE", (nodePull ? "http" : request.source) + suffix),
+    envVar("IMPORTER_SOURCE", nodePull ? "http" : request.source),
     ...(layer === undefined ? [] : [envVar("DECANT_LAYER", layer)]),
     envVar("IMPORTER_ENDPOINT", nodePull ? `http://localhost:${NODE_PULL_PORT}/disk.img` : request.endpoint),
     envVar("INSECURE_TLS", String(isInsecure(request, facts))),
@@ -135,15 +131,7 @@ export function secretDir({ source }: WorkerRequest): string {
 function credentials({ source, secret, nodePull }: WorkerRequest): EnvironmentVariable[] {
   if (secret === undefined || nodePull) return [];
   if (source === "gcs") return [envVar("GOOGLE_APPLICATION_CREDENTIALS", `${GOOGLE_DIR}/credentials.json`)];
-  const fromSecret = (name: string, key: string): EnvironmentVariable => {
-    return { name, valueFrom: { secretKeyRef: { name: secret, key, optional: true } } };
-  };
-  return [
-    envVar("DECANT_SECRET_DIR", SECRET_DIR),
-    // An older worker image reads the credentials only from these variables, not from the directory.
-    fromSecret("IMPORTER_ACCESS_KEY_ID", "accessKeyId"),
-    fromSecret("IMPORTER_SECRET_KEY", "secretKey"),
-  ];
+  return [envVar("DECANT_SECRET_DIR", SECRET_DIR)];
 }
 
 export function envVar(name: string, value = ""): EnvironmentVariable {

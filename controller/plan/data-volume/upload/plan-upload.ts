@@ -4,7 +4,7 @@ import { defined } from "../../../api/defined.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { envVar, isStrict, targetEnvironment } from "../../common/pod/environment.ts";
+import { envVar, targetEnvironment } from "../../common/pod/environment.ts";
 import { taskArgs } from "../../common/pod/task-pod.ts";
 import { rejectedCreate } from "../../common/rejection.ts";
 import { claimToFill } from "../claim-to-fill.ts";
@@ -71,12 +71,7 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   };
   startReceiver(draft, claim, {
     metadata: { ...metadata, annotations: { ...metadata.annotations, ...OPEN_PORT_ANNOTATION, ...recorded } },
-    args: taskArgs(
-      "upload",
-      draft.observed,
-      `--uid=${target.metadata.uid}`,
-      ...(isStrict(request) ? ["--strict"] : []),
-    ),
+    args: taskArgs("upload", draft.observed, `--uid=${target.metadata.uid}`),
     placement,
     attachments: [targetAttachment(claim)],
     mounts: [tlsMount(metadata.name, now), ...(noScratch === undefined ? [scratchMount(claim)] : [])],

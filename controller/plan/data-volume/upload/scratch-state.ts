@@ -28,21 +28,21 @@ export type ScratchStep = "stay" | "release" | "yield" | "resize" | "regain";
  */
 const STEPS = {
   /** The upload has its PVC, and either keeps it or has not been asked for it. */
-  held: { idle: "stay", unknown: "stay", failed: "stay", lacking: "stay" },
+  held: { idle: "stay", failed: "stay", lacking: "stay" },
   /** Another disk asks for the room. */
-  wanted: { idle: "yield", unknown: "yield", failed: "stay", lacking: "stay" },
+  wanted: { idle: "yield", failed: "stay", lacking: "stay" },
   /** The worker was busy when a disk asked. */
-  inUse: { idle: "release", unknown: "stay", failed: "stay", lacking: "stay" },
+  inUse: { idle: "release", failed: "stay", lacking: "stay" },
   /** The chosen size is not the one that the worker started with. */
-  resized: { idle: "resize", unknown: "resize", failed: "resize", lacking: "resize" },
+  resized: { idle: "resize", failed: "resize", lacking: "resize" },
   /** A new worker would get no PVC either. */
-  off: { idle: "stay", unknown: "stay", failed: "stay", lacking: "stay" },
+  off: { idle: "stay", failed: "stay", lacking: "stay" },
   /** A quota or a setting was in the way. New quota may be meant for something else, so it takes an image that needs the PVC. */
-  onDemand: { idle: "stay", unknown: "stay", failed: "stay", lacking: "regain" },
+  onDemand: { idle: "stay", failed: "stay", lacking: "regain" },
   /** The storage had no room. Nothing tells whether it has now, so each failed attempt starts one try. */
-  noStorage: { idle: "stay", unknown: "stay", failed: "regain", lacking: "regain" },
+  noStorage: { idle: "stay", failed: "regain", lacking: "regain" },
   /** The disk that took the room has ended since the last try. */
-  due: { idle: "regain", unknown: "regain", failed: "regain", lacking: "regain" },
+  due: { idle: "regain", failed: "regain", lacking: "regain" },
 } as const satisfies Record<string, Record<Exclude<UploadState, "busy">, ScratchStep>>;
 
 export type ScratchState = keyof typeof STEPS;
@@ -74,6 +74,6 @@ export function scratchStateOf(observed: ObservedDataVolume): ScratchState {
   const { reason, wantedBy, retried } = recordOf(worker);
   const end = endOfOtherDisk(observed);
   if (end !== undefined && end !== retried) return "due";
-  // Earlier releases did not record what the other disk lacked, so it may have been a pool's space.
+  // A record of 0.11.0 or older does not say what the other disk lacked, so it may have been a pool's space.
   return (reason === undefined ? wantedBy === undefined : isAboutQuota(reason)) ? "onDemand" : "noStorage";
 }

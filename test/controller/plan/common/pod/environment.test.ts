@@ -35,14 +35,9 @@ function environmentOf(of: Claim, cluster: ClusterFacts = facts()): readonly Env
 }
 
 /** As the kubelet hands it to the worker. */
-function resolveEnvironment(
-  variables: readonly EnvironmentVariable[],
-  secret: Record<string, string> = {},
-): Record<string, string> {
+function resolveEnvironment(variables: readonly EnvironmentVariable[]): Record<string, string> {
   const env: Record<string, string> = {};
-  for (const { name, value, valueFrom } of variables) {
-    env[name] = valueFrom === undefined ? expand(value ?? "", env) : (secret[valueFrom.secretKeyRef?.key ?? ""] ?? "");
-  }
+  for (const { name, value } of variables) env[name] = expand(value ?? "", env);
   return env;
 }
 
@@ -53,8 +48,8 @@ function expand(value: string, env: Record<string, string>): string {
   });
 }
 
-function configOf(of: Claim, cluster?: ClusterFacts, secret?: Record<string, string>): WorkerConfig {
-  return readConfig(resolveEnvironment(environmentOf(of, cluster), secret));
+function configOf(of: Claim, cluster?: ClusterFacts): WorkerConfig {
+  return readConfig(resolveEnvironment(environmentOf(of, cluster)));
 }
 
 describe("the environment of a worker", () => {
@@ -105,7 +100,6 @@ describe("the environment of a worker", () => {
           },
         ),
       }),
-      { accessKeyId: "user", secretKey: "$ecret" },
     );
     assert.deepEqual(config, {
       ...config,
@@ -117,8 +111,7 @@ describe("the environment of a worker", () => {
       filesystemOverhead: 0.1,
       preallocation: true,
       directIo: true,
-      accessKey: "user",
-      secretKey: "$ecret",
+      secretDir: "/secret",
       googleCredentials: undefined,
       certDir: "/certs",
       options: { ...config.options, insecure: true, checksum: `sha256:${"a".repeat(64)}` },

@@ -174,16 +174,13 @@ describe("starting a worker pod", () => {
     }
   });
 
-  it("passes on overlays with a source that older workers refuse, and never cuts their list to a valid one", () => {
+  it("passes on overlays, and never cuts their list to a valid one", () => {
     const envOf = (list: string): Map<string, string | undefined> => {
       const { after } = planWith({ target: inPlaceTarget({ annotations: { [ANNOTATIONS.overlays]: list } }) });
       return new Map(after.worker?.spec.containers[0]?.env?.map(({ name, value }) => [name, value]));
     };
     const [env, none] = [envOf("mon,$(IMPORTER_SECRET_KEY)"), envOf("")];
-    assert.deepEqual(
-      [env.get("IMPORTER_SOURCE"), env.get("DECANT_OVERLAYS")],
-      ["http+overlays", "mon,$$(IMPORTER_SECRET_KEY)"],
-    );
+    assert.deepEqual([env.get("IMPORTER_SOURCE"), env.get("DECANT_OVERLAYS")], ["http", "mon,$$(IMPORTER_SECRET_KEY)"]);
     assert.deepEqual([none.get("IMPORTER_SOURCE"), none.get("DECANT_OVERLAYS")], ["http", undefined]);
     const { length } = envOf("a".repeat(200_000)).get("DECANT_OVERLAYS") ?? "";
     assert.ok(length > MAX_OVERLAY_LIST_LENGTH && length <= 2 * MAX_OVERLAY_LIST_LENGTH);

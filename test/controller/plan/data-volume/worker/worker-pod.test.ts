@@ -126,20 +126,11 @@ describe("the worker pod", () => {
     assert.equal(spec.securityContext?.["fsGroup"], 107);
   });
 
-  it("takes the access key and secret key from the Secret", () => {
+  it("mounts the Secret, and puts none of its keys into the environment", () => {
     const { spec } = podFor(inPlaceTarget({ annotations: { [ANNOTATIONS.importSecret]: "keys" } }));
     assert.deepEqual(
-      spec.containers[0]?.env?.filter(({ valueFrom }) => valueFrom !== undefined),
-      [
-        {
-          name: "IMPORTER_ACCESS_KEY_ID",
-          valueFrom: { secretKeyRef: { name: "keys", key: "accessKeyId", optional: true } },
-        },
-        {
-          name: "IMPORTER_SECRET_KEY",
-          valueFrom: { secretKeyRef: { name: "keys", key: "secretKey", optional: true } },
-        },
-      ],
+      spec.containers[0]?.env?.filter(({ name }) => /SECRET|KEY/.test(name)),
+      [{ name: "DECANT_SECRET_DIR", value: "/secret" }],
     );
     assert.equal(spec.volumes?.length, 2);
   });
