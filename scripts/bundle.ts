@@ -24,8 +24,8 @@ const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
 /** The threads' script is bundled separately, and lies beside the program that starts it. */
 const THREAD = "importer/engine/threads/decant-thread.ts";
 
-/** Bundled with all that they need: every command loads commander, and the others import `node:http` (used-exports.ts). */
-const BUNDLED = new Set(["commander", "node-fetch", "http-proxy-agent"]);
+/** Bundled with all that they need: every command loads the first two, and the others import `node:http` (used-exports.ts). */
+const BUNDLED = new Set(["commander", "@exodus/bytes/encoding-lite.js", "node-fetch", "http-proxy-agent"]);
 
 const REQUIRED = "required-package";
 

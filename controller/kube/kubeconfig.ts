@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 // oxlint-disable-next-line no-restricted-imports -- one decoder for every text file that users write
-import { decodeText } from "../../formats/helpers/text.ts";
+import { requireText } from "../../formats/helpers/text.ts";
 import { isMap } from "../api/merge-patch.ts";
 import { Refusal } from "./refusal.ts";
 
@@ -117,12 +117,14 @@ async function parseFile(file: string): Promise<Entry> {
 
 /** @throws Refusal */
 export function readTextFile(file: string, kind: "kubeconfig" | "token"): string {
+  let bytes: Buffer | undefined;
   try {
-    if (fs.statSync(file).size <= MAX_KUBECONFIG_BYTES) return decodeText(fs.readFileSync(file));
+    if (fs.statSync(file).size <= MAX_KUBECONFIG_BYTES) bytes = fs.readFileSync(file);
   } catch (error) {
     throw new Refusal(`cannot read the ${kind} file ${file} (${(error as NodeJS.ErrnoException).code})`);
   }
-  throw new Refusal(`${file} is too large for a ${kind} file`);
+  if (bytes === undefined) throw new Refusal(`${file} is too large for a ${kind} file`);
+  return requireText(bytes, (problem) => new Refusal(`the ${kind} file ${file} ${problem}`));
 }
 
 function clusterOf({ file, fields }: Entry): Cluster {

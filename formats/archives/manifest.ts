@@ -2,7 +2,7 @@
  * The manifest of an OVA (DMTF DSP0243, "Manifest file"): a line with a digest for each file.
  */
 import { FormatError } from "../errors.ts";
-import { decodeText, withoutPadding } from "../helpers/text.ts";
+import { requireText } from "../helpers/text.ts";
 import { quoted } from "./shown-names.ts";
 
 /** Ample for one line per file of the archive. */
@@ -40,9 +40,8 @@ const HEX_LENGTH: Readonly<Record<DigestAlgorithm, number>> = { sha1: 40, sha256
 export function parseManifest(text: Uint8Array): Map<string, ManifestDigest> {
   if (text.length > MAX_MANIFEST_LENGTH) throw manifestTooLong(text.length);
   const digests = new Map<string, ManifestDigest>();
-  for (const [index, line] of withoutPadding(decodeText(text))
-    .split(/\r\n|\r|\n/)
-    .entries()) {
+  const lines = requireText(text, (problem) => new FormatError("FORMAT_INVALID", `the OVA's manifest ${problem}`));
+  for (const [index, line] of lines.split(/\r\n|\r|\n/).entries()) {
     if (line.trim() === "" || line.trimStart().startsWith("#")) continue;
     const [word, name, hex] = parseLine(line.trim());
     if (word === undefined || name === undefined || hex === undefined) {

@@ -6,7 +6,7 @@
  */
 import { createRequire } from "node:module";
 import { FormatError, isError } from "../errors.ts";
-import { decodeText, withoutPadding } from "../helpers/text.ts";
+import { requireText } from "../helpers/text.ts";
 import { quoted } from "./shown-names.ts";
 
 /** Envelope, section, item, property: real descriptors nest 6 deep. */
@@ -40,7 +40,10 @@ export function parseXml(xml: Uint8Array): XmlNode {
       `the OVF descriptor has more than ${MAX_MARKUP} elements or attributes`,
     );
   }
-  const text = withoutPadding(decodeText(xml)).trimStart();
+  const text = requireText(
+    xml,
+    (problem) => new FormatError("FORMAT_INVALID", `the OVF descriptor ${problem}`),
+  ).trimStart();
   if (/<!(?:DOCTYPE|ENTITY)/i.test(text)) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",

@@ -1,29 +1,32 @@
 /**
- * Text files as editors and shells save them: UTF-8 or UTF-16, with or without a byte order mark.
+ * Text files as editors and shells save them.
  */
-import { hasMagic } from "./bytes.ts";
+import { getBOMEncoding, legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 
-/** Transcodes UTF-16 and drops a byte order mark; all other bytes stay as they are. */
-export function toUtf8(bytes: Uint8Array): Buffer {
-  const encoding = utf16Encoding(bytes);
-  if (encoding !== undefined) return Buffer.from(new TextDecoder(encoding).decode(bytes));
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).subarray(hasMagic(bytes, "\xef\xbb\xbf") ? 3 : 0);
-}
+export const NOT_TEXT = "is neither UTF-8 text nor UTF-16 with a byte order mark";
 
+/** Decodes UTF-8, or the UTF-16 that a byte order mark announces. */
 export function decodeText(bytes: Uint8Array): string {
-  return toUtf8(bytes).toString();
+  return legacyHookDecode(bytes);
 }
 
-function utf16Encoding(bytes: Uint8Array): string | undefined {
-  // Without a byte order mark, the zero bytes of the first ASCII characters show the byte order.
-  const zeros = Array.from(bytes.subarray(0, 6), (byte) => (byte === 0 ? "0" : "x")).join("");
-  if (hasMagic(bytes, "\xff\xfe") || zeros === "x0x0x0") return "utf-16le";
-  if (hasMagic(bytes, "\xfe\xff") || zeros === "0x0x0x") return "utf-16be";
-  return undefined;
+/** For files that may be in a legacy encoding: without a byte order mark, the bytes stay as they are. */
+export function toUtf8(bytes: Uint8Array): Buffer {
+  return getBOMEncoding(bytes) === null ? Buffer.from(bytes) : Buffer.from(decodeText(bytes));
+}
+
+/**
+ * Decodes a file that must be text, without its padding.
+ * @param refuse makes the error from the words that follow the file's name
+ */
+export function requireText(bytes: Uint8Array, refuse: (problem: string) => Error): string {
+  const text = withoutPadding(decodeText(bytes));
+  if (text.includes("\0")) throw refuse(NOT_TEXT);
+  return text;
 }
 
 /** Removes the zeros with which some writers fill a text file up to the space that they reserved for it. */
-export function withoutPadding(text: string): string {
+function withoutPadding(text: string): string {
   let end = text.length;
   while (text[end - 1] === "\0") end--;
   return text.slice(0, end);

@@ -5,7 +5,7 @@ import { unescape } from "node:querystring";
 import { parseUrl } from "../../formats/helpers/url.ts";
 import { readFully } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
-import { decodeText } from "../../formats/helpers/text.ts";
+import { requireText } from "../../formats/helpers/text.ts";
 import { isHtmlPage } from "../../formats/identify/html-page.ts";
 import { UsageError } from "../errors.ts";
 import { findChecksum, joinedName, parseChecksumList } from "../io/checksum-list.ts";
@@ -53,7 +53,8 @@ export async function readChecksumFile(
   if (length > MAX_LIST_LENGTH) {
     throw new UsageError(`the checksum file ${opened.name} is larger than the limit of ${MAX_LIST_LENGTH} bytes`);
   }
-  const list = parseChecksumList(decodeText(bytes.subarray(0, length)));
+  const refuse = (problem: string): Error => new UsageError(`the checksum file ${opened.name} ${problem}`);
+  const list = parseChecksumList(requireText(bytes.subarray(0, length), refuse));
   const shown = isHtmlPage(bytes.subarray(0, Math.min(length, 4096)))
     ? `${opened.name} (a web page, perhaps for signing in)`
     : opened.name;

@@ -3,7 +3,7 @@
  * show token)` keeps a secret off the disk.
  */
 import fs from "node:fs";
-import { toUtf8 } from "../../formats/helpers/text.ts";
+import { requireText, toUtf8 } from "../../formats/helpers/text.ts";
 import { UsageError } from "../errors.ts";
 import { osPath } from "../system/os-path.ts";
 import { readAtMost } from "../system/positioned-io.ts";
@@ -16,7 +16,7 @@ export interface SmallFile {
   readonly isOpenToOthers: boolean;
 }
 
-/** @throws UsageError if it is missing, unreadable or larger than `limit` bytes */
+/** @throws UsageError if it is missing, unreadable, not text or larger than `limit` bytes */
 export function readSmallFile(file: string, limit: number): SmallFile {
   let fd: number;
   try {
@@ -26,7 +26,9 @@ export function readSmallFile(file: string, limit: number): SmallFile {
   }
   try {
     const stat = fs.fstatSync(fd);
-    return { bytes: toUtf8(readUpTo(fd, file, limit)), isOpenToOthers: stat.isFile() && (stat.mode & 0o044) !== 0 };
+    const bytes = readUpTo(fd, file, limit);
+    requireText(bytes, (problem) => new UsageError(`${file} ${problem}`));
+    return { bytes: toUtf8(bytes), isOpenToOthers: stat.isFile() && (stat.mode & 0o044) !== 0 };
   } finally {
     closeAfterReading(fd);
   }

@@ -68,7 +68,7 @@ describe("decant convert arguments", { skip }, () => {
 describe("configuration files saved by Windows editors", { skip: requireTools("openssl") }, () => {
   for (const [name, save] of Object.entries({
     "UTF-16LE": (text: string) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
-    "UTF-16BE without a BOM": (text: string) => Buffer.from(text, "utf16le").swap16(),
+    "UTF-16BE": (text: string) => Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
     "a BOM and stray white space": (text: string) => `\ufeff  ${text.replaceAll("\n", " \n\n  ")}`,
   })) {
     it(`CA certificates, headers and netrc are read with ${name}`, async () => {
@@ -87,6 +87,18 @@ describe("configuration files saved by Windows editors", { skip: requireTools("o
         const unusable = await convertFile(`${origin}/disk`, folder, { args: ["--force", `--cacert=${folder}/netrc`] });
         assert.deepEqual([unusable.status, unusable.message.includes(`${folder}/netrc`)], [2, true]);
       });
+    });
+  }
+
+  for (const option of ["--header-file", "--netrc-file", "--checksum", "--cacert"]) {
+    it(`${option} names the cause if UTF-16 has no BOM`, async () => {
+      const folder = path.dirname(make("", { saved: Buffer.from("X-Key: a\n", "utf16le") }));
+      const args = [`${option}=${folder}/saved`];
+      const { status, message } = await withServer({ bytes: DISK }, ({ origin }) =>
+        convertFile(`${origin}/disk`, folder, { args }),
+      );
+      assert.equal(status, 2);
+      assert.match(message, /saved.* neither UTF-8 text nor UTF-16 with a byte order mark/);
     });
   }
 });

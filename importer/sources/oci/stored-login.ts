@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { amended, FormatError } from "../../../formats/errors.ts";
-import { decodeText } from "../../../formats/helpers/text.ts";
+import { requireText } from "../../../formats/helpers/text.ts";
 import { SourceError } from "../../errors.ts";
 import { plainText } from "../../network/redact.ts";
 import { isReadable } from "../../system/is-readable.ts";
@@ -109,11 +109,11 @@ function configFiles(env: Environment): string[] {
 }
 
 /** Undefined if the file does not exist. */
-function readConfig(file: string): string | undefined {
+function readConfig(file: string): Buffer | undefined {
   try {
     const { size } = fs.statSync(file);
     if (size > MAX_CONFIG_LENGTH) throw new Error("too long");
-    return decodeText(fs.readFileSync(file));
+    return fs.readFileSync(file);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     if (code === "ENOENT" || code === "ENOTDIR") return undefined;
@@ -122,7 +122,8 @@ function readConfig(file: string): string | undefined {
 }
 
 function foundIn(file: string, reference: RegistryReference): Finding {
-  const text = readConfig(file);
+  const bytes = readConfig(file);
+  const text = bytes && requireText(bytes, (problem) => new SourceError("SOURCE_DENIED", `${file} ${problem}`));
   if (text === undefined || text.trim() === "") return undefined;
   try {
     return findLogin(text, reference, file, true);

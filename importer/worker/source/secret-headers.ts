@@ -6,7 +6,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { decodeText } from "../../../formats/helpers/text.ts";
+import { requireText } from "../../../formats/helpers/text.ts";
 import { errnoName, UsageError } from "../../errors.ts";
 import { readAtMost } from "../../system/positioned-io.ts";
 
@@ -66,7 +66,7 @@ function readHeader(file: string): string {
     const bytes = readAtMost(fd, MAX_HEADER_BYTES + 1);
     if (bytes.length > MAX_HEADER_BYTES)
       throw new UsageError(`the header file ${file} is larger than the limit of ${MAX_HEADER_BYTES} bytes`);
-    return decodeText(bytes);
+    return requireText(bytes, (problem) => new UsageError(`the header file ${file} ${problem}`));
   } finally {
     fs.closeSync(fd);
   }
