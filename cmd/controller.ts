@@ -7,7 +7,7 @@ import os from "node:os";
 import type { Command } from "commander";
 import { ApiClient } from "../controller/kube/api-client.ts";
 import { connect, type Connection } from "../controller/kube/cluster.ts";
-import { openLog } from "../controller/kube/log.ts";
+import { openControllerLog } from "../controller/kube/log.ts";
 import { ownImage } from "../controller/kube/own-image.ts";
 import { systemClock } from "../controller/kube/queue.ts";
 import type { ControllerSettings } from "../controller/plan/common/cluster-facts.ts";
@@ -136,7 +136,7 @@ async function control(options: ControllerOptions, io: CommandIo): Promise<numbe
   const { findImage, ...given } = settingsOf(options, io.env);
   const metricsPort = wholeNumber("--metrics-port", options.metricsPort, MAX_PORT);
   const apiPort = options.apiPort === undefined ? undefined : wholeNumber("--api-port", options.apiPort, MAX_PORT);
-  const log = openLog({
+  const log = openControllerLog({
     verbosity: given.verbosity - 1,
     write: (line) => io.stderr.write(line),
     now: () => new Date(),

@@ -12,7 +12,7 @@ import { detectFormat } from "../formats/registry.ts";
 import { driveParser } from "../importer/io/drive-parser.ts";
 import { SourceError, UsageError, asError } from "../importer/errors.ts";
 import { openFile } from "../importer/sources/file.ts";
-import { openLog, writeToStandardError } from "../importer/worker/log.ts";
+import { openWorkerLog, writeToStandardError } from "../importer/worker/log.ts";
 import { workerPaths } from "../importer/worker/paths.ts";
 import { writeTerminationLog } from "../importer/worker/termination-log.ts";
 import { processIo, type CommandIo } from "./output/command-io.ts";
@@ -26,7 +26,7 @@ const io = processIo();
 io.exit(await run(process.argv.slice(2), io));
 
 async function run(args: readonly string[], { env }: CommandIo): Promise<number> {
-  const log = openLog({ verbosity: 0, write: writeToStandardError, now: () => new Date() });
+  const log = openWorkerLog({ verbosity: 0, write: writeToStandardError, now: () => new Date() });
   let size: number;
   try {
     size = await readVirtualSize(readImagePath(args));

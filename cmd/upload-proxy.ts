@@ -4,7 +4,7 @@
 import type { Command } from "commander";
 import { ApiClient } from "../controller/kube/api-client.ts";
 import { connect } from "../controller/kube/cluster.ts";
-import { openLog } from "../controller/kube/log.ts";
+import { openControllerLog } from "../controller/kube/log.ts";
 import { runUploadProxy } from "../controller/server/upload-proxy/upload-proxy.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { TLS_DIRECTORY, TRANSFER_PORT } from "../importer/contract/transfer.ts";
@@ -56,7 +56,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
 
   const { kubeconfig = io.env["KUBECONFIG"], ...flags } = command.opts<ProxyFlags>();
-  const log = openLog({ verbosity: 0, write: (line) => io.stderr.write(line), now: () => new Date() });
+  const log = openControllerLog({ verbosity: 0, write: (line) => io.stderr.write(line), now: () => new Date() });
   using _ = redirectWarnings((fields) => log.warn("Node.js warning", fields));
   try {
     const connection = await connect({ kubeconfig, env: io.env });

@@ -7,7 +7,7 @@ import type { Mode } from "../../importer/worker/modes/mode.ts";
 import { underCdi } from "../../importer/worker/modes/under-cdi.ts";
 import { underDecant } from "../../importer/worker/modes/under-decant.ts";
 import { writeTerminationLog } from "../../importer/worker/termination-log.ts";
-import { openLog, writeToStandardError } from "../../importer/worker/log.ts";
+import { openWorkerLog, writeToStandardError } from "../../importer/worker/log.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { redirectWarnings } from "../output/process-warnings.ts";
 import type { Worker } from "../../importer/worker/worker.ts";
@@ -19,7 +19,7 @@ export function processWorker(io: CommandIo, verbosity: number, mode = controlle
   // The AWS SDK has no other switch. It also covers renewals, and leaves a service account's identity alone.
   if (mode.hidesNodeIdentity && !allowsNodeIdentity(env)) process.env["AWS_EC2_METADATA_DISABLED"] = "true";
   const paths = workerPaths(env);
-  const log = openLog({
+  const log = openWorkerLog({
     verbosity,
     write: writeToStandardError,
     now: () => new Date(),

@@ -14,7 +14,7 @@ import type { KubeObject } from "../api/kube.ts";
 import { isMap, type MergePatch } from "../api/merge-patch.ts";
 import { ApiError, apiErrorOf, apiErrorOfStatus } from "./api-error.ts";
 import type { Connection } from "./cluster.ts";
-import { ResponseTooLarge, sendRequest, readText, type HttpResponse } from "./http-exchange.ts";
+import { ResponseTooLarge, sendRequest, readText, type ApiResponse } from "./http-exchange.ts";
 import { jsonLines } from "./json-lines.ts";
 import { parseList } from "./json-list.ts";
 
@@ -197,7 +197,7 @@ export class ApiClient {
     return parsed;
   }
 
-  async #send(method: string, address: string, options: SendOptions): Promise<HttpResponse> {
+  async #send(method: string, address: string, options: SendOptions): Promise<ApiResponse> {
     const { contentType, signal = this.#signal, timeoutMs = CALL_TIMEOUT_MS } = options;
     const body = options.body === undefined ? undefined : JSON.stringify(options.body);
     for (let attempt = 1, fresh = false; ; attempt++) {
@@ -231,15 +231,15 @@ interface Page {
   readonly metadata?: { readonly continue?: string; readonly resourceVersion?: string };
 }
 
-function isSuccess({ status }: HttpResponse): boolean {
+function isSuccess({ status }: ApiResponse): boolean {
   return status >= 200 && status < 300;
 }
 
-async function parseJson(response: HttpResponse): Promise<unknown> {
+async function parseJson(response: ApiResponse): Promise<unknown> {
   return JSON.parse(await readText(response, MAX_RESPONSE_BYTES));
 }
 
-async function errorOf(response: HttpResponse): Promise<ApiError> {
+async function errorOf(response: ApiResponse): Promise<ApiError> {
   try {
     return apiErrorOf(response.status, await readText(response, MAX_ERROR_BYTES), response.proxyNote);
   } catch (error) {

@@ -20,7 +20,7 @@ export interface HttpRequest {
   readonly timeoutMs: number;
 }
 
-export interface HttpResponse {
+export interface ApiResponse {
   readonly status: number;
   /** In seconds; NaN without that header. */
   readonly retryAfter: number;
@@ -34,7 +34,7 @@ export interface HttpResponse {
 export class ResponseTooLarge extends Error {}
 
 /** @throws Error on a network failure or timeout */
-export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
+export async function sendRequest(options: HttpRequest): Promise<ApiResponse> {
   const { url, method, agent, headers, body, signal, timeoutMs, proxyNote = "" } = options;
   signal?.throwIfAborted();
   return await new Promise((resolve, reject) => {
@@ -70,7 +70,7 @@ export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
 }
 
 /** @throws ResponseTooLarge */
-export async function readText(response: Pick<HttpResponse, "body" | "drop">, maxBytes: number): Promise<string> {
+export async function readText(response: Pick<ApiResponse, "body" | "drop">, maxBytes: number): Promise<string> {
   const pieces: Uint8Array[] = [];
   let length = 0;
   for await (const piece of response.body) {

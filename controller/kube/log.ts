@@ -22,7 +22,7 @@ export interface LogOptions {
   readonly now: () => Date;
 }
 
-export function openLog({ verbosity, write, now }: LogOptions): Log {
+export function openControllerLog({ verbosity, write, now }: LogOptions): Log {
   const logger = pino(
     {
       base: null,

@@ -3,7 +3,7 @@
  *
  * Like tar, it strips leading slashes and rejects `..`.
  */
-import { encodeText } from "../../formats/archives/tar/text.ts";
+import { encodeName } from "../../formats/archives/tar/text.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { FormatError } from "../../formats/errors.ts";
 
@@ -34,5 +34,5 @@ export function namesOf(path: string): readonly string[] {
 }
 
 export function bytesOf(name: string): Uint8Array {
-  return encodeText(name);
+  return encodeName(name);
 }

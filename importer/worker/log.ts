@@ -44,7 +44,7 @@ export const contractLines = {
   checksumPassed: (algorithm: string, hex: string) => `Checksum verification passed: ${algorithm}:${hex}`,
 } as const;
 
-export function openLog({ verbosity, write, now, audience = "underCdi" }: LogOptions): Log {
+export function openWorkerLog({ verbosity, write, now, audience = "underCdi" }: LogOptions): Log {
   const secrets: string[] = [];
   const destination = {
     write(line: string): void {

@@ -9,7 +9,7 @@ import { describe, it } from "node:test";
 import { chooseBudget } from "../../importer/api/defaults.ts";
 import { HOLD_LIMITS } from "../../importer/engine/stream/hold.ts";
 import { compare, convert } from "../../importer/index.ts";
-import { openLog } from "../../importer/worker/log.ts";
+import { openWorkerLog } from "../../importer/worker/log.ts";
 import { underDecant } from "../../importer/worker/modes/under-decant.ts";
 import { workerPaths } from "../../importer/worker/paths.ts";
 import { convertUpload } from "../../importer/worker/upload/convert-upload.ts";
@@ -45,7 +45,7 @@ const WAYS = {
       env,
       mode: underDecant(env),
       paths: { ...workerPaths({}), data, scratch: missing, device: missing },
-      log: openLog({ verbosity: 0, write: () => undefined, now: () => new Date(0) }),
+      log: openWorkerLog({ verbosity: 0, write: () => undefined, now: () => new Date(0) }),
       signal: new AbortController().signal,
       engine: { ...chooseBudget({ threads }, []), decoders: "auto" },
     };

@@ -6,7 +6,7 @@
  */
 import { hasMagic, isZero, u64be, viewOf } from "../../helpers/bytes.ts";
 import { FormatError } from "../../errors.ts";
-import { decodeText } from "./text.ts";
+import { decodeName } from "./text.ts";
 
 /** Every header and every member's content starts at a multiple of this. */
 export const BLOCK = 512;
@@ -166,5 +166,5 @@ function readName(block: Uint8Array, [start, length]: readonly [number, number])
 export function textToNul(bytes: Uint8Array): string {
   const nul = bytes.indexOf(0);
   if (nul === 0) return "";
-  return decodeText(nul < 0 ? bytes : bytes.subarray(0, nul));
+  return decodeName(nul < 0 ? bytes : bytes.subarray(0, nul));
 }

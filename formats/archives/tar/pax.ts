@@ -8,7 +8,7 @@
 import { FormatError } from "../../errors.ts";
 import { parseDecimal } from "./decimal.ts";
 import { SparseMap } from "./sparse-map.ts";
-import { decodeText } from "./text.ts";
+import { decodeName } from "./text.ts";
 
 /** The maximum size of an extended header: enough for 262,144 entries of 64 bytes in sparse version 0.0. */
 export const MAX_PAX_LENGTH = 16 * 1024 * 1024;
@@ -70,7 +70,7 @@ export function parsePax(bytes: Uint8Array, offset: number): PaxRecords {
           { context: { offset: offset + at } },
         );
       }
-      values.set(record.key, decodeText(record.value));
+      values.set(record.key, decodeName(record.value));
     }
     at += record.length;
   }
@@ -105,7 +105,7 @@ function recordAt(bytes: Uint8Array, at: number, offset: number): PaxRecord {
   const body = bytes.subarray(at + space + 1, at + length - 1);
   const equals = body.indexOf(0x3d);
   if (equals <= 0) throw malformed();
-  const key = decodeText(body.subarray(0, Math.min(equals, MAX_KEY_LENGTH)));
+  const key = decodeName(body.subarray(0, Math.min(equals, MAX_KEY_LENGTH)));
   return { length, key, value: body.subarray(equals + 1) };
 }
 

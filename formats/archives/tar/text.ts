@@ -11,13 +11,13 @@ const LONE_SURROGATE = /[\udc80-\udcff]/u;
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
-export function decodeText(bytes: Uint8Array): string {
+export function decodeName(bytes: Uint8Array): string {
   const text = utf8.decode(bytes);
   return text.includes("\ufffd") ? decodeBytewise(bytes) : text;
 }
 
-/** The bytes that `decodeText` was given. */
-export function encodeText(text: string): Uint8Array {
+/** The bytes that `decodeName` was given. */
+export function encodeName(text: string): Uint8Array {
   if (!LONE_SURROGATE.test(text)) return Buffer.from(text);
   const parts = Array.from(text, (character) => {
     return LONE_SURROGATE.test(character) ? Buffer.of(character.charCodeAt(0) - LONE) : Buffer.from(character);

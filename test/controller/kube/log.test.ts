@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ApiError } from "../../../controller/kube/api-error.ts";
-import { openLog } from "../../../controller/kube/log.ts";
+import { openControllerLog } from "../../../controller/kube/log.ts";
 import { Refusal } from "../../../controller/kube/refusal.ts";
 
 const TIME = "2026-09-01T12:00:00.000Z";
@@ -54,6 +54,10 @@ describe("the controller's log", () => {
 
 function open(verbosity: number) {
   const lines: Record<string, unknown>[] = [];
-  const log = openLog({ verbosity, write: (line) => void lines.push(JSON.parse(line)), now: () => new Date(TIME) });
+  const log = openControllerLog({
+    verbosity,
+    write: (line) => void lines.push(JSON.parse(line)),
+    now: () => new Date(TIME),
+  });
   return { log, lines };
 }

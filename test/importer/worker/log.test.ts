@@ -3,13 +3,13 @@ import { spawnSync } from "node:child_process";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { SourceError } from "../../../importer/errors.ts";
-import { contractLines, openLog, type Log } from "../../../importer/worker/log.ts";
+import { contractLines, openWorkerLog, type Log } from "../../../importer/worker/log.ts";
 
 const LOG_MODULE = path.join(import.meta.dirname, "../../../importer/worker/log.ts");
 
 function recordingLog(verbosity: number): { readonly log: Log; readonly lines: string[] } {
   const lines: string[] = [];
-  const log = openLog({ verbosity, write: (line) => lines.push(line), now: () => new Date(0) });
+  const log = openWorkerLog({ verbosity, write: (line) => lines.push(line), now: () => new Date(0) });
   return { log, lines };
 }
 
@@ -84,7 +84,7 @@ describe("worker log", () => {
     const lines: string[] = [];
     const cyclic: Record<string, unknown> = {};
     cyclic["self"] = cyclic;
-    const brokenLog = openLog({
+    const brokenLog = openWorkerLog({
       verbosity: 0,
       now: () => new Date(0),
       write: (line) => {
@@ -99,8 +99,8 @@ describe("worker log", () => {
 
   it("loses no line at exit, also on a pipe", () => {
     const program = `
-      const { openLog, writeToStandardError } = await import(${JSON.stringify(LOG_MODULE)});
-      const log = openLog({ verbosity: 0, write: writeToStandardError, now: () => new Date(0) });
+      const { openWorkerLog, writeToStandardError } = await import(${JSON.stringify(LOG_MODULE)});
+      const log = openWorkerLog({ verbosity: 0, write: writeToStandardError, now: () => new Date(0) });
       for (let line = 0; line < 2000; line++) log.info("line", { line, filler: "x".repeat(200) });
       process.exit(3);`;
     const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {

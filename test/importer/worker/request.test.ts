@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { chooseBudget } from "../../../importer/api/defaults.ts";
-import { openLog } from "../../../importer/worker/log.ts";
+import { openWorkerLog } from "../../../importer/worker/log.ts";
 import { standalone } from "../../../importer/worker/modes/standalone.ts";
 import { underCdi } from "../../../importer/worker/modes/under-cdi.ts";
 import { underDecant } from "../../../importer/worker/modes/under-decant.ts";
@@ -32,7 +32,7 @@ function withWorker(mode, use) {
       env: { PREALLOCATION: "false" },
       args: { settings: { source, endpoint }, options: { follow: true }, secrets: [] },
       paths: { ...workerPaths({}), data, terminationLog, scratch: missing, device: missing, metricsPort: 0 },
-      log: openLog({ verbosity: 0, write: () => undefined, now: () => new Date(0) }),
+      log: openWorkerLog({ verbosity: 0, write: () => undefined, now: () => new Date(0) }),
       signal: new AbortController().signal,
       engine: { ...chooseBudget({ threads: 1 }, []), decoders: "auto" },
     });

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CallObserver } from "../../../controller/kube/api-client.ts";
 import type { Connection } from "../../../controller/kube/cluster.ts";
-import { openLog } from "../../../controller/kube/log.ts";
+import { openControllerLog } from "../../../controller/kube/log.ts";
 import { systemClock, type Clock } from "../../../controller/kube/queue.ts";
 import type { ControllerSettings } from "../../../controller/plan/common/cluster-facts.ts";
 import { runController } from "../../../controller/run.ts";
@@ -53,7 +53,7 @@ export function startController(
     metricsPort: options.metricsPort ?? 0,
     apiPort: options.apiPort,
     peerNamespaces: ["cdi"],
-    log: openLog({ verbosity: 1, write: (line) => void lines.push(JSON.parse(line)), now: () => new Date() }),
+    log: openControllerLog({ verbosity: 1, write: (line) => void lines.push(JSON.parse(line)), now: () => new Date() }),
     clock: options.clock ?? systemClock,
     signal: stopping.signal,
     onCall: (verb, kind, subject) => {

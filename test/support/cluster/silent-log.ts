@@ -1,8 +1,8 @@
 /**
  * A logger that discards everything.
  */
-import { openLog, type Log } from "../../../controller/kube/log.ts";
+import { openControllerLog, type Log } from "../../../controller/kube/log.ts";
 
 export function silentLog(): Log {
-  return openLog({ verbosity: 0, write: () => undefined, now: () => new Date(0) });
+  return openControllerLog({ verbosity: 0, write: () => undefined, now: () => new Date(0) });
 }

@@ -64,7 +64,7 @@ async function openPage(
 ): Promise<Page> {
   const { targetId } = await browser.send("Target.createTarget", { url: "about:blank" });
   const { sessionId } = await browser.send("Target.attachToTarget", { targetId, flatten: true });
-  const send = async (method: string, params: object): Promise<HttpResponse> =>
+  const send = async (method: string, params: object): Promise<DevToolsMessage> =>
     await browser.send(method, params, String(sessionId));
   const evaluate = async <T>(expression: string): Promise<T> => {
     const { result, exceptionDetails } = await send("Runtime.evaluate", {
@@ -91,7 +91,7 @@ async function openPage(
       const { result } = await send("Runtime.evaluate", {
         expression: `document.querySelector(${JSON.stringify(selector)})`,
       });
-      await send("DOM.setFileInputFiles", { objectId: (result as HttpResponse)["objectId"], files: [chosen] });
+      await send("DOM.setFileInputFiles", { objectId: (result as DevToolsMessage)["objectId"], files: [chosen] });
     },
     async dropFile(dropped) {
       const drag = { x: 10, y: 10, data: { items: [], files: [dropped], dragOperationsMask: 1 } };
@@ -104,11 +104,11 @@ async function openPage(
   };
 }
 
-type HttpResponse = Readonly<Record<string, unknown>>;
+type DevToolsMessage = Readonly<Record<string, unknown>>;
 
 interface Message {
   readonly id?: number;
-  readonly result?: HttpResponse;
+  readonly result?: DevToolsMessage;
   readonly error?: { readonly message: string };
   readonly method?: string;
   readonly sessionId?: string;
@@ -117,7 +117,7 @@ interface Message {
 /** Messages of JSON, with a zero byte after each. */
 class Connection {
   readonly #out: Writable;
-  readonly #waiting = new Map<number, { resolve: (answer: HttpResponse) => void; reject: (error: Error) => void }>();
+  readonly #waiting = new Map<number, { resolve: (answer: DevToolsMessage) => void; reject: (error: Error) => void }>();
   readonly #events: { readonly name: string; readonly resolve: () => void }[] = [];
   #text = "";
   #last = 0;
@@ -132,7 +132,7 @@ class Connection {
     });
   }
 
-  send(method: string, params: object, sessionId?: string): Promise<HttpResponse> {
+  send(method: string, params: object, sessionId?: string): Promise<DevToolsMessage> {
     const id = (this.#last += 1);
     this.#out.write(`${JSON.stringify({ id, method, params, sessionId })}\0`);
     return new Promise((resolve, reject) => this.#waiting.set(id, { resolve, reject }));

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { decodeText, encodeText } from "../../../../formats/archives/tar/text.ts";
+import { decodeName, encodeName } from "../../../../formats/archives/tar/text.ts";
 import { assertProperty } from "../../../support/property.ts";
 
 describe("tar member names", () => {
   it("are decoded as UTF-8 if valid", () => {
     for (const text of ["", "disk.img", "größe", "磁盘", "💿", "\ufffd", "\ufeffbom", "a\0b"]) {
-      assert.equal(decodeText(Buffer.from(text)), text);
-      assert.deepEqual(Buffer.from(encodeText(text)), Buffer.from(text));
+      assert.equal(decodeName(Buffer.from(text)), text);
+      assert.deepEqual(Buffer.from(encodeName(text)), Buffer.from(text));
     }
   });
 
   it("preserve invalid bytes", () => {
-    assert.equal(decodeText(Buffer.of(0x67, 0x72, 0xf6, 0xdf, 0x65)), "gr\udcf6\udcdfe");
+    assert.equal(decodeName(Buffer.of(0x67, 0x72, 0xf6, 0xdf, 0x65)), "gr\udcf6\udcdfe");
     // Overlong, a surrogate, beyond U+10FFFF, truncated.
     for (const bytes of [
       [0xc0, 0xaf],
@@ -22,7 +22,7 @@ describe("tar member names", () => {
       [0xf4, 0x90, 0x80, 0x80],
       [0xe4, 0xb8],
     ]) {
-      assert.equal(decodeText(Uint8Array.from(bytes)), String.fromCharCode(...bytes.map((byte) => 0xdc00 + byte)));
+      assert.equal(decodeName(Uint8Array.from(bytes)), String.fromCharCode(...bytes.map((byte) => 0xdc00 + byte)));
     }
   });
 
@@ -31,7 +31,7 @@ describe("tar member names", () => {
     assertProperty(
       fc.property(fc.array(byte, { maxLength: 40 }), (bytes) => {
         const name = Buffer.from(bytes);
-        assert.deepEqual(Buffer.from(encodeText(decodeText(name))), name);
+        assert.deepEqual(Buffer.from(encodeName(decodeName(name))), name);
       }),
     );
   });

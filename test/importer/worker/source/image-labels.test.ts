@@ -3,13 +3,13 @@ import { describe, it } from "node:test";
 import { SourceError } from "../../../../importer/errors.ts";
 import { labelsFromEnvironment } from "../../../../importer/contract/labels.ts";
 import { fetchLabels } from "../../../../importer/worker/source/image-labels.ts";
-import { openLog } from "../../../../importer/worker/log.ts";
+import { openWorkerLog } from "../../../../importer/worker/log.ts";
 
 const NEVER = new AbortController().signal;
 
 describe("fetchLabels", () => {
   const lines: string[] = [];
-  const log = openLog({ verbosity: 0, write: (line) => void lines.push(line), now: () => new Date(0) });
+  const log = openWorkerLog({ verbosity: 0, write: (line) => void lines.push(line), now: () => new Date(0) });
 
   it("returns no labels and logs nothing without a container image", async () => {
     assert.deepEqual(await fetchLabels(undefined, log, NEVER), {});

@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { ScratchNeeded, spillInto } from "../../../../importer/engine/stream/spill-file.ts";
 import { TargetError } from "../../../../importer/errors.ts";
-import { openLog } from "../../../../importer/worker/log.ts";
+import { openWorkerLog } from "../../../../importer/worker/log.ts";
 import { workerPaths } from "../../../../importer/worker/paths.ts";
 import { WorkerSpill } from "../../../../importer/worker/volume/spill-location.ts";
 import { withTmpfs } from "../../../support/system/loop-device.ts";
@@ -15,7 +15,7 @@ const MIB = 1024 * 1024;
 
 function locationIn(data: string, scratch: string, kind = "filesystem") {
   const lines: string[] = [];
-  const log = openLog({ verbosity: 0, write: (line) => void lines.push(line), now: () => new Date(0) });
+  const log = openWorkerLog({ verbosity: 0, write: (line) => void lines.push(line), now: () => new Date(0) });
   return { lines, location: new WorkerSpill({ paths: { ...workerPaths({}), data, scratch }, log }, kind) };
 }
 
