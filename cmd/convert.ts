@@ -25,6 +25,7 @@ import { progressDisplay, type ProgressStyle } from "./output/progress-display.t
 import { summaryText } from "./output/summary.ts";
 import { CommonOption } from "./options/short-help.ts";
 import { printWarnings, report } from "./output/report-error.ts";
+import { writeWrapped } from "./output/wrap-text.ts";
 
 interface ConvertFlags extends ConvertOptions, ConnectionFlags, QemuImgFlags {
   readonly overlay?: readonly string[];
@@ -180,7 +181,7 @@ async function runConversion(command: Command, io: CommandIo): Promise<number> {
     // The other notes are in the result, but this note names the files that a failure leaves.
     if ((quiet || json || progress === "json") && code !== "TARGET_NOTE") return;
     shown.add(message);
-    io.stderr.write(`note: ${message} [${code}]\n`);
+    writeWrapped(io.stderr, `note: ${message} [${code}]\n`);
   };
   const options = {
     ...libraryOptions(flags, io),
@@ -205,11 +206,11 @@ async function runConversion(command: Command, io: CommandIo): Promise<number> {
   for (const disk of "disks" in result ? [...result.disks, ...(result.cdroms ?? [])] : [result]) {
     const notes = disk.notes.filter(({ message }) => !shown.has(message));
     if (quiet) printWarnings(disk.warnings, io);
-    else io.stderr.write(summaryText({ ...disk, notes }, io.maxRss(), flags.verbose, options));
+    else writeWrapped(io.stderr, summaryText({ ...disk, notes }, io.maxRss(), flags.verbose, options));
     printDigest(disk, io);
   }
   if ("disks" in result) {
-    for (const { code, message } of quiet ? [] : result.notes) io.stderr.write(`note: ${message} [${code}]\n`);
+    for (const { code, message } of quiet ? [] : result.notes) writeWrapped(io.stderr, `note: ${message} [${code}]\n`);
     printWarnings(result.warnings, io);
   }
   return EXIT_OK;

@@ -8,11 +8,13 @@ import { confineHeapLimitToMainThread } from "./heap-limit.ts";
 import { exactArguments } from "./options/exact-arguments.ts";
 import { processIo, type CommandIo } from "./output/command-io.ts";
 import { report } from "./output/report-error.ts";
-import { wrapText } from "./output/wrap-text.ts";
+import { wrapText, writeWrapped } from "./output/wrap-text.ts";
 import { isCommandName, isVersionFlag, versionLine, type CommandName } from "./program.ts";
 
 interface Subcommand {
   readonly summary: string;
+  /** Kubernetes starts it, so the help lists it apart. */
+  readonly runsInPod?: true;
   readonly load: () => Promise<{
     define?(io: CommandIo): Command;
     run(args: readonly string[], io: CommandIo): Promise<number>;
@@ -35,15 +37,21 @@ const subcommands: Readonly<Record<CommandName, Subcommand>> = {
   upload: { summary: "upload an image to a PVC, resumably", load: () => import("./upload/upload.ts") },
   import: {
     summary: "run as an importer pod, with or without a controller",
+    runsInPod: true,
     load: () => import("./import.ts"),
   },
-  worker: { summary: "run as a clone, upload or poll pod", load: () => import("./worker-tasks.ts") },
-  "poll-cron": { summary: "run as CDI's poller of a DataImportCron", load: () => import("./poll-cron.ts") },
+  worker: { summary: "run as a clone, upload or poll pod", runsInPod: true, load: () => import("./worker-tasks.ts") },
+  "poll-cron": {
+    summary: "run as CDI's poller of a DataImportCron",
+    runsInPod: true,
+    load: () => import("./poll-cron.ts"),
+  },
   controller: {
     summary: "run the Kubernetes controller for DataVolumes",
+    runsInPod: true,
     load: () => import("./controller.ts"),
   },
-  "upload-proxy": { summary: "run the upload proxy", load: () => import("./upload-proxy.ts") },
+  "upload-proxy": { summary: "run the upload proxy", runsInPod: true, load: () => import("./upload-proxy.ts") },
   doctor: { summary: "check this machine's decoders and kernel, or a cluster", load: () => import("./doctor.ts") },
   completion: {
     summary: "print a completion script for bash, zsh or fish",
@@ -60,17 +68,24 @@ async function definitions(): Promise<readonly Completable[]> {
 }
 
 function help(): string {
-  const rows = Object.entries(subcommands).map(([name, { summary }]) => `  ${name.padEnd(12)}  ${summary}`);
+  const rows = (inPod: boolean): string =>
+    Object.entries(subcommands)
+      .filter(([, { runsInPod = false }]) => runsInPod === inPod)
+      .map(([name, { summary }]) => `  ${name.padEnd(12)}  ${summary}`)
+      .join("\n");
   return `decant converts a virtual-machine image into a raw disk or another format, sparsely and while it downloads.
 
 Usage: decant <command> [options]
 
-${rows.join("\n")}
+${rows(false)}
 
   decant <command> --help   all options and exit codes; -h shows a summary
   decant --version
 
 Example: decant convert disk.qcow2 disk.raw
+
+Commands that run in pods:
+${rows(true)}
 `;
 }
 
@@ -93,7 +108,7 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
     const advice = (await import("./options/other-tools.ts")).adviceForCommand(name);
     const suggestion = advice !== undefined ? "" : suggestCommand(name, Object.keys(subcommands));
     io.stderr.write(`decant: unknown command "${name}"${suggestion}; see decant --help\n`);
-    if (advice !== undefined) io.stderr.write(`${advice}\n`);
+    if (advice !== undefined) writeWrapped(io.stderr, `${advice}\n`);
     return 2;
   }
   confineHeapLimitToMainThread();

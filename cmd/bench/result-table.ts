@@ -14,6 +14,7 @@ import {
   type Work,
 } from "./bench-report.ts";
 import { stagesText } from "../output/stages.ts";
+import { wrapWords } from "../output/wrap-text.ts";
 import { conclusions, measuredSteps } from "./throughput.ts";
 
 interface Column {
@@ -26,7 +27,7 @@ const megabytesPerSecond = (rate: number | null): string => (rate === null ? "" 
 
 const TIME: readonly Column[] = [
   { title: "seconds", cell: ({ seconds }) => seconds.median.toFixed(2) },
-  { title: "range", cell: ({ seconds }) => `${seconds.min.toFixed(2)}-${seconds.max.toFixed(2)}` },
+  { title: "range", cell: ({ seconds: { min, max } }) => (min === max ? "" : `${min.toFixed(2)}-${max.toFixed(2)}`) },
   { title: "ratio", cell: ({ ratio }) => (ratio === null ? "" : ratio.toFixed(2)) },
   { title: "CPU s", cell: ({ cpuSeconds }) => cpuSeconds.median.toFixed(2) },
 ];
@@ -61,10 +62,10 @@ export function resultTable(report: BenchReport, columns: number): string {
   const parts = [
     ...works.map((work) => throughputText(work, columns)),
     ...(report.sink === "null:" ? ["To measure your storage too, name a new file on it with --to."] : []),
-    wrap(title, columns, 0),
+    wrapWords(title, columns, 0),
     ...(works.every(isAlone)
       ? [aloneText(works, columns)]
-      : [...works.map((work) => workText(work, columns)), wrap(LEGEND, columns, 0)]),
+      : [...works.map((work) => workText(work, columns)), ...(report.runs > 1 ? [wrapWords(LEGEND, columns, 0)] : [])]),
   ];
   return `${parts.join("\n\n")}\n`;
 }
@@ -77,11 +78,11 @@ function throughputText(work: Work, columns: number): string {
     seconds.toFixed(2),
   ]);
   return [
-    wrap(`${shown(work.source)}: ${describeWork(work)}`, columns, 2),
+    wrapWords(`${shown(work.source)}: ${describeWork(work)}`, columns, 2),
     ...(rows.length === 0
       ? ["  decant failed; see below."]
       : alignColumns([["", "read", "disk data", "seconds"], ...rows])),
-    ...conclusions(work.throughput).map((text) => `  ${wrap(shown(text), columns - 2, 2)}`),
+    ...conclusions(work.throughput).map((text) => `  ${wrapWords(shown(text), columns - 2, 2)}`),
   ].join("\n");
 }
 
@@ -99,7 +100,9 @@ function aloneText(works: readonly Work[], columns: number): string {
     })),
   );
   const skipped = new Set(works.map(({ leftOut }) => leftOutText(leftOut)).filter((text) => text !== ""));
-  return [...table(entries, ALONE), ...skipped.values().map((text) => wrap(`skipped: ${text}`, columns, 2))].join("\n");
+  return [...table(entries, ALONE), ...skipped.values().map((text) => wrapWords(`skipped: ${text}`, columns, 2))].join(
+    "\n",
+  );
 }
 
 /** The end of the source's name, which tells the sources apart: "from a file" for the generated sample. */
@@ -109,20 +112,20 @@ function shortName({ source }: Work): string {
 }
 
 function workText(work: Work, columns: number): string {
-  const lines = [wrap(`${shown(work.source)}:`, columns, 2)];
+  const lines = [wrapWords(`${shown(work.source)}:`, columns, 2)];
   const widest = table(work.entries, [...TIME, ...BYTES]);
   if (Math.max(...widest.map((line) => line.length)) <= columns) lines.push(...widest);
   else lines.push(...table(work.entries, TIME), "", ...table(work.entries, BYTES));
   lines.push("");
   for (const entry of work.entries) {
     const note = noteOf(entry);
-    if (note !== undefined) lines.push(wrap(`${entry.name}: ${shown(note)}`, columns, 2));
+    if (note !== undefined) lines.push(wrapWords(`${entry.name}: ${shown(note)}`, columns, 2));
     const stages = middleRun(entry.runs)?.own?.stages;
-    if (stages !== undefined) lines.push(wrap(`${entry.name} ${stagesText(stages)}`, columns, 2));
+    if (stages !== undefined) lines.push(wrapWords(`${entry.name} ${stagesText(stages)}`, columns, 2));
   }
   const leftOut = leftOutText(work.leftOut);
-  if (leftOut !== "") lines.push(wrap(`skipped: ${leftOut}`, columns, 2));
-  lines.push("commands:", ...work.entries.map(({ command }) => `  ${wrap(command, columns - 2, 6)}`));
+  if (leftOut !== "") lines.push(wrapWords(`skipped: ${leftOut}`, columns, 2));
+  lines.push("commands:", ...work.entries.map(({ command }) => `  ${wrapWords(command, columns - 2, 6)}`));
   return lines.join("\n");
 }
 
@@ -168,23 +171,6 @@ export function alignColumns(rows: readonly (readonly string[])[]): string[] {
   const pad = (text: string, at: number): string =>
     at === 0 ? text.padEnd(widths[at] ?? 0) : text.padStart(widths[at] ?? 0);
   return rows.map((row) => row.map(pad).join("  ").trimEnd());
-}
-
-/** Wraps at spaces to at most `columns`, and indents all lines but the first. */
-function wrap(text: string, columns: number, indent: number): string {
-  const lines: string[] = [];
-  let line = "";
-  // A number and its unit stay together.
-  for (const word of text.split(/ (?!s(?:[,;]|$))/)) {
-    const longer = line === "" ? word : `${line} ${word}`;
-    if (longer.length <= columns || line.trim() === "") {
-      line = longer;
-      continue;
-    }
-    lines.push(line);
-    line = " ".repeat(indent) + word;
-  }
-  return [...lines, line].join("\n");
 }
 
 /** Replaces control characters, so that untrusted names cannot move the cursor. */

@@ -6,6 +6,7 @@ import { lineWithoutSecrets } from "../../importer/contract/without-secrets.ts";
 import { consequences, errorCode, errorText } from "../../importer/contract/outcome.ts";
 import type { CommandIo } from "./command-io.ts";
 import { suggestedCommand } from "./suggested-command.ts";
+import { writeWrapped } from "./wrap-text.ts";
 import type { CodedError } from "../../formats/errors.ts";
 import type { ShownWarning } from "../../formats/remedy.ts";
 
@@ -22,7 +23,7 @@ export function report(error: unknown, io: CommandIo, json: boolean, args?: read
   const message = errorText(error);
   if (!json || !tryJson({ error: { code, message, retry }, complete, ...(warnings.length > 0 && { warnings }) }, io)) {
     printWarnings(unquotedWarnings(warnings, message), io);
-    io.stderr.write(`decant: ${message} [${code}]\n`);
+    writeWrapped(io.stderr, `decant: ${message} [${code}]\n`);
     if (complete !== undefined) io.stderr.write(`complete disks: ${complete.join(", ") || "none"}\n`);
     if (args !== undefined) io.stderr.write(suggestedCommand(error, args));
   }
@@ -34,7 +35,7 @@ export function report(error: unknown, io: CommandIo, json: boolean, args?: read
 
 /** Prints warnings to standard error, for output that has no field for them. */
 export function printWarnings(warnings: readonly ShownWarning[], io: CommandIo): void {
-  for (const warning of warnings) io.stderr.write(`decant: warning: ${warningText(warning)}\n`);
+  for (const warning of warnings) writeWrapped(io.stderr, `decant: warning: ${warningText(warning)}\n`);
 }
 
 /** Standard output may be what has failed. */

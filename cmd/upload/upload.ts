@@ -22,6 +22,7 @@ import {
 } from "../options/image-options.ts";
 import { connectAsKubectl } from "../options/kubectl-options.ts";
 import type { CommandIo } from "../output/command-io.ts";
+import { writeWrapped } from "../output/wrap-text.ts";
 import { progressDisplay, type ProgressStyle } from "../output/progress-display.ts";
 import { showBytes } from "../output/units.ts";
 import { LocalImage, type ImageFlags } from "./local-image.ts";
@@ -164,7 +165,9 @@ async function upload(
   const { signal } = io;
   const namespace = flags.namespace ?? connection.namespace ?? "default";
   const warn = (text: string): void =>
-    io.stderr.write(`${flags.progress === "json" ? JSON.stringify({ message: text }) : text}\n`);
+    flags.progress === "json"
+      ? io.stderr.write(`${JSON.stringify({ message: text })}\n`)
+      : writeWrapped(io.stderr, `${text}\n`);
   if (flags.progress === "json" && !io.stderr.isTTY) redirectPluginNotices(warn);
   const notify = flags.progress === "none" ? () => undefined : warn;
   const waiting = { waitMs: flags.wait * 1000, notify, signal };

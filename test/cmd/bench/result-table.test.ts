@@ -17,6 +17,15 @@ describe("resultTable", () => {
     });
   }
 
+  it("has no range and no legend for a single run", () => {
+    const report = sampleReport();
+    for (const { figures } of report.works.flatMap(({ entries }) => entries))
+      if (figures !== null) figures.seconds = { median: 1, min: 1, max: 1 };
+    const text = resultTable({ ...report, runs: 1 }, 120);
+    assert.match(text, / seconds +ratio /);
+    assert.doesNotMatch(text, /range|median/);
+  });
+
   it("adds only one row to the answer if there is no peer", () => {
     const report = sampleReport();
     const [work] = report.works;
