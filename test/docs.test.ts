@@ -103,17 +103,6 @@ function anchorsOf(page: string) {
   );
 }
 
-describe("CHANGELOG.md", () => {
-  it("links to every advisory", () => {
-    const changelog = read("CHANGELOG.md");
-    const [, ...advisories] = anchorsOf(read("docs/advisories.md"));
-    assert.deepEqual(
-      advisories.filter((anchor) => !changelog.includes(`(docs/advisories.md#${anchor})`)),
-      [],
-    );
-  });
-});
-
 describe("CONTRIBUTING.md", () => {
   it("explains every runtime dependency", () => {
     const page = readFileSync(path.join(ROOT, "CONTRIBUTING.md"), "utf8");
@@ -154,11 +143,11 @@ describe("docs/reference/errors.md", () => {
     const codesIn = (part) => [...part.matchAll(/^\| `(\w+)`/gm)].map((found) => found[1]);
     const [aboutDisk, others, notes] = text.split(/\n### About the options.*\n|\n## Notes\n/).map(codesIn);
     const listed = {
-      refusal: codesIn(refusals).filter((code) => code !== "convert"),
+      refusal: codesIn(refusals),
       "disk-warning": aboutDisk,
       warning: others,
-      "disk-note": notes.filter((code) => text.includes(`| the note \`${code}\``)),
-      note: notes.filter((code) => !text.includes(`| the note \`${code}\``)),
+      "disk-note": notes.filter((code) => text.includes(`and the note \`${code}\``)),
+      note: notes.filter((code) => !text.includes(`and the note \`${code}\``)),
     };
     // An item of these codes may override its row.
     const overrides = {

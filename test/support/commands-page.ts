@@ -5,18 +5,12 @@ import { exitCodesHelp } from "../../cmd/options/image-options.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 import { runDecant } from "./process/run-decant.ts";
 
-/** Each command, with the page that has its examples. */
+/** The commands that write disks, each with the page that has its examples. */
 const COMMANDS = {
   convert: "tasks/convert.md",
-  inspect: "start/first-conversion.md",
-  map: undefined,
-  compare: undefined,
   import: "start/first-pod.md",
   upload: "tasks/upload.md",
-  bench: "tasks/measure-throughput.md",
-  doctor: undefined,
-  controller: undefined,
-  "upload-proxy": undefined,
+  controller: "operating/controller.md",
 };
 const LIST = new Intl.ListFormat("en");
 const EXAMPLES = /^Examples:\n(?: {2}.*\n)+/m;
@@ -28,7 +22,7 @@ const CREDENTIAL_VARIABLES = /^Passwords and tokens come from(?:.+\n)+/m;
 
 export async function generatedCommands(): Promise<string> {
   const exitCodes = exitMeanings.map(([code, meaning]) => `${String(code).padEnd(5)}${meaning}\n`).join("");
-  let page = `## Exit codes\n\nA command has these exit codes, unless its section lists others.\n\n\`\`\`text\n${exitCodes}\`\`\`\n\n## decant\n\n${block(await help())}`;
+  let page = `## Exit codes\n\nA command has these exit codes, unless its help lists others.\n\n\`\`\`text\n${exitCodes}\`\`\`\n`;
   const convert = await help("convert");
   const ofConvert = new Set(convert.match(OPTION)?.map(oneLine));
   const flagsOf = (group: string) =>
@@ -42,7 +36,7 @@ export async function generatedCommands(): Promise<string> {
       .replace(exitCodesHelp(), "")
       .replace(WORKER_EXIT_CODES, "")
       .replace(CREDENTIAL_VARIABLES, "")
-      .replace(EXAMPLES, guide === undefined ? "$&" : "")
+      .replace(EXAMPLES, "")
       .replace(/^ {2}-h, --help.*\n/m, "")
       .replaceAll(OPTION, (entry, flag) => {
         if (command === "convert" || !ofConvert.has(oneLine(entry))) return entry;
@@ -52,7 +46,7 @@ export async function generatedCommands(): Promise<string> {
       .replaceAll(/^[\w ]*[Oo]ptions:\n(?! )/gm, "");
     page += `\n## decant ${command}\n\n${block(text)}`;
     if (shared.length > 0) page += `\nIt also takes these options of \`convert\`: ${byGroup(shared, flagsOf)}.\n`;
-    if (guide !== undefined) page += `\nSee the [examples](../${guide}).\n`;
+    page += `\nSee the [examples](../${guide}).\n`;
     if (command === "import") page += "\nThe worker has [its own exit codes](../worker.md#exit-codes).\n";
   }
   return page;
