@@ -66,6 +66,8 @@ async function measure(worker: Worker, config: ImportRequest): Promise<number> {
     keepsTar: mode.keepsTar === true,
     spillFolder: undefined,
     finalSize(virtualSize) {
+      // A stream of unknown size is asked how far it grows at least.
+      if (virtualSize === 0) return 0;
       throw new SizeFound(virtualSize);
     },
     checkRoom(leastSize, known) {
