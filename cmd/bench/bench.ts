@@ -83,7 +83,7 @@ ${exitCodesHelp()}
 Exit code 1 also means that the outputs differ.
 `;
 
-const SHORT_EXAMPLES = ["", "disk.qcow2", "--to /mnt/test/disk.raw --html result.html disk.qcow2"];
+const SHORT_EXAMPLES = ["", "--to /mnt/test/disk.raw --html result.html disk.qcow2"];
 
 export function define(io: CommandIo): Command {
   const command = newCommand(
@@ -130,7 +130,7 @@ export function define(io: CommandIo): Command {
         .default("auto")
         .argParser(peers),
     )
-    .addOption(new CommonOption("--json <file>", "write all results as JSON"))
+    .option("--json <file>", "write all results as JSON")
     .addOption(new CommonOption("--html <file>", "write an HTML report with charts"))
     .option("--scratch <dir>", "directory for temporary files; default: the target file's directory, else TMPDIR")
     .addOption(memoryLimitOption())

@@ -3,8 +3,6 @@
  */
 import { getBOMEncoding, legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 
-export const NOT_TEXT = "is neither UTF-8 text nor UTF-16 with a byte order mark";
-
 /** Decodes UTF-8, or the UTF-16 that a byte order mark announces. */
 export function decodeText(bytes: Uint8Array): string {
   return legacyHookDecode(bytes);
@@ -21,7 +19,7 @@ export function toUtf8(bytes: Uint8Array): Buffer {
  */
 export function requireText(bytes: Uint8Array, refuse: (problem: string) => Error): string {
   const text = withoutPadding(decodeText(bytes));
-  if (text.includes("\0")) throw refuse(NOT_TEXT);
+  if (text.includes("\0")) throw refuse("is neither UTF-8 text nor UTF-16 with a byte order mark");
   return text;
 }
 

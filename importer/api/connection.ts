@@ -46,7 +46,7 @@ export async function checkCertificates({ files = [], folders, insecure }: Trust
     );
     if (certificates.length > 0) continue;
     throw new UsageError(advise`${OPTION.cacert} ${entry} has no usable certificate`, {
-      remedy: "It must hold certificates in PEM or DER format.",
+      remedy: "It must hold certificates in PEM or DER format. PEM in UTF-16 needs a byte order mark.",
       context: { warnings },
     });
   }

@@ -170,6 +170,10 @@ export function allowsNodeIdentity(env: Environment): boolean {
   return env["DECANT_ALLOW_NODE_IDENTITY" satisfies SettingName] === "1";
 }
 
+export function strictnessIn(env: Environment): string | undefined {
+  return env["DECANT_STRICT" satisfies SettingName];
+}
+
 export function acceptedIn(env: Environment): string | undefined {
   return env["DECANT_ACCEPT" satisfies SettingName];
 }

@@ -8,7 +8,7 @@ import { X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import tls from "node:tls";
-import { decodeText, NOT_TEXT } from "../../formats/helpers/text.ts";
+import { decodeText } from "../../formats/helpers/text.ts";
 import { isError } from "../../formats/errors.ts";
 import { isReadable } from "../system/is-readable.ts";
 
@@ -184,11 +184,9 @@ const PEM_BLOCK = /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[^-]*(?:-----END 
 
 /** @returns each certificate in PEM, or its fault; skipping it silently would cause a confusing failure later */
 function parseCertificates(bytes: Buffer): (string | Error)[] {
-  const text = decodeText(bytes);
-  const blocks = text.match(PEM_BLOCK);
-  if (blocks !== null) return blocks.map((block) => parseCertificate(withTrimmedLines(block)));
-  if (bytes[0] === 0x30) return [parseCertificate(bytes)];
-  return [new Error(`no certificate found${text.includes("\0") ? `: the file ${NOT_TEXT}` : ""}`)];
+  const blocks = decodeText(bytes).match(PEM_BLOCK);
+  if (blocks === null) return [bytes[0] === 0x30 ? parseCertificate(bytes) : new Error("no certificate found")];
+  return blocks.map((block) => parseCertificate(withTrimmedLines(block)));
 }
 
 /** PEM that was copied out of YAML is indented. */

@@ -5,7 +5,7 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { acceptedCodes } from "../../formats/warning-codes.ts";
-import { acceptedIn, unpacksArchive, type WorkerConfig } from "../contract/config.ts";
+import { acceptedIn, strictnessIn, unpacksArchive, type WorkerConfig } from "../contract/config.ts";
 import { readTruth } from "../contract/shared-options.ts";
 import { requireSource, SOURCE_KINDS } from "../contract/validate-config.ts";
 import { UsageError } from "../errors.ts";
@@ -24,7 +24,7 @@ export function readImportRequest(worker: Worker): ImportRequest {
   const env = mode.withDefaults?.(worker.env, args?.settings) ?? worker.env;
   // A tenant gets no option that reads local files, such as `follow`, and no login from a netrc file in the container.
   const flags = mode.trustsInput ? args?.options : { env: { ...env, NETRC: "" } };
-  const strictness = parseStrict(env["DECANT_STRICT"]) && { strict: true };
+  const strictness = parseStrict(strictnessIn(env)) && { strict: true };
   const config = readSourceConfig({ ...worker, env });
   const accept = acceptedCodes(mode.trustsInput ? args?.options.accept : undefined, acceptedIn(env));
   return { ...config, options: { ...flags, ...config.options, ...strictness, ...(accept.length > 0 && { accept }) } };

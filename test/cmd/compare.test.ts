@@ -69,10 +69,10 @@ describe("decant compare", () => {
   });
 
   it("takes each image's format from its own option, and advises that option", async () => {
-    const [page, image] = [Buffer.from("<html><body>x</body></html>\n"), sampleBytes("qcow2/zlib.qcow2")];
-    assert.match((await runCompare(page, page)).stderr, /set --format to raw/);
-    assert.match((await runCompare(page, page, "-f", "raw")).stderr, /second image: .*set -F to raw/);
-    assert.equal((await runCompare(page, page, "-f", "raw", "-F", "raw")).status, 0);
+    const [text, image] = [Buffer.from("These are some notes.\n"), sampleBytes("qcow2/zlib.qcow2")];
+    assert.match((await runCompare(text, text)).stderr, /set --format to raw/);
+    assert.match((await runCompare(text, text, "-f", "raw")).stderr, /second image: .*set -F to raw/);
+    assert.equal((await runCompare(text, text, "-f", "raw", "-F", "raw")).status, 0);
     assert.equal((await runCompare(disk, image, "-f", "raw")).status, 0);
     assert.equal((await runCompare(image, disk, "-F", "raw")).status, 0);
   });

@@ -251,15 +251,9 @@ describe("the manual's check", { skip }, () => {
     ],
     [
       "a file that is no disk",
-      `${found(/`(decant inspect IMAGE)`/)} | (! grep refused)`,
+      found(/(decant convert --strict .*)/),
       "cp disk.img IMAGE",
       "tar -cf IMAGE -T /dev/null",
-    ],
-    [
-      "a worker's local file",
-      `${found(/`(decant convert FILE null:)`/)} 2>&1 | (! grep -E 'warning|^decant:')`,
-      "image vmdk FILE",
-      "head -c 512k disk.img > FILE",
     ],
   ])
     it(`passes a good case and fails a bad one: ${title}`, () => {

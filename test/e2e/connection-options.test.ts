@@ -49,6 +49,7 @@ describe("network options", () => {
         "header-file",
         "netrc-file",
         "limit-rate",
+        "connections",
         "stall-timeout",
         "outage-timeout",
       ]);

@@ -126,10 +126,10 @@ for (const { code, found, line, name, isNote = false, isWarning = false, also = 
       assert.deepEqual([mapped.status, codesIn(mapped.stderr)], [0, warned]);
       const { warnings } = await convert(file, "null:", { accept });
       assert.deepEqual((await map(file)).warnings, warnings);
-      assert.deepEqual((await compare(file, "blank:1M")).warnings, warnings);
+      assert.deepEqual((await compare(file, "blank:1Mi")).warnings, warnings);
       const prefix = found === "beside" ? "" : "second image: ";
       const ofSecond = warnings.map((one) => ({ ...one, message: prefix + one.message }));
-      assert.deepEqual((await compare("blank:1M", file)).warnings, ofSecond);
+      assert.deepEqual((await compare("blank:1Mi", file)).warnings, ofSecond);
     });
 
     it("outlasts a failure of the command, the library and a Job", async () => {

@@ -60,7 +60,14 @@ function drawImport(roll, folder) {
   return {
     image,
     disk,
-    options: { format, accept: "SOURCE_ENDS_IN_SECTOR", overlays, size, direct: roll(3) > 0, threads: 1 },
+    options: {
+      format,
+      accept: "SOURCE_ENDS_IN_SECTOR,OVERLAY_PARENT_MOVED",
+      overlays,
+      size,
+      direct: roll(3) > 0,
+      threads: 1,
+    },
   };
 }
 

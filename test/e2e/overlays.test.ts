@@ -270,14 +270,14 @@ describe("a chain of overlays", { skip }, () => {
       assert.deepEqual((await convert(base, "null:", { overlays })).warnings, []);
     }));
 
-  it("fails on an overlay's header warning before it changes a device, in strict mode", () =>
+  it("refuses an overlay that is marked corrupt before it changes a device", () =>
     withFolder((folder) =>
       withLoopDevice({ size: BASE.length }, async (device) => {
         const [base, overlay] = backupChain(BASE, ZEROING).images;
-        const dirty = Buffer.from(overlay).fill(1, 79, 80);
-        const [source, ...overlays] = save(folder, [base, dirty]);
+        const corrupt = Buffer.from(overlay).fill(2, 79, 80);
+        const [source, ...overlays] = save(folder, [base, corrupt]);
         const before = fs.readFileSync(device);
-        await assert.rejects(convert(source, device, { overlays, strict: true }), { message: /DIRTY/ });
+        await assert.rejects(convert(source, device, { overlays }), { message: /QCOW2_CORRUPT/ });
         assert.ok(fs.readFileSync(device).equals(before));
       }),
     ));

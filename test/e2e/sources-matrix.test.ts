@@ -157,12 +157,12 @@ for (const [s, { name: sourceName, serve }] of SOURCES.entries()) {
   });
 }
 
-/** What a command prints of a source, without the source's name. */
+/** What a command prints of a source, without the source's name and version. */
 async function printed(command: Command, { source, env = {} }: SourceArgument): Promise<unknown> {
   const { status, stdout, stderr } = await runCommand(command, ["--json", source], { env });
   assert.equal(status, 0, stderr + stdout);
   const value: unknown = JSON.parse(stdout);
-  return Array.isArray(value) ? value : { ...(value as object), source: "" };
+  return Array.isArray(value) ? value : { ...(value as object), source: "", sourceVersion: undefined };
 }
 
 /** Formats whose size is known only at the end of a stream. */

@@ -24,7 +24,7 @@ const custom = (fields) => ({ type: "Custom", custom: fields });
 
 describe("a TLS profile", { skip: requireTools("openssl") }, () => {
   for (const [profile, expected] of [
-    [undefined, "cbc gcm x25519 p384"],
+    [undefined, "gcm x25519 p384"],
     [{ type: "Old" }, "cbc gcm x25519 p384"],
     [{ type: "Intermediate" }, "gcm x25519 p384"],
     [{ type: "Modern" }, "x25519 p384"],

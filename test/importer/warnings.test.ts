@@ -60,10 +60,10 @@ it("every function of the library gives its error the warning that explains it",
       const [url, options] = [`${origin}/disk`, { env: { HOME: folder } }];
       const calls = [
         () => convert(url, "null:", options),
-        () => convert("blank:1M", "null:", { ...options, checksumFile: url }),
-        () => convert("blank:1M", "null:", { ...options, overlays: [url] }),
+        () => convert("blank:1Mi", "null:", { ...options, checksumFile: url }),
+        () => convert("blank:1Mi", "null:", { ...options, overlays: [url] }),
         () => convertAllDisks(url, "null:", options),
-        () => compare("blank:1M", url, options),
+        () => compare("blank:1Mi", url, options),
         () => inspect(url, options),
         () => map(url, options),
       ];
@@ -123,6 +123,6 @@ it("the library's errors name its own options", () =>
       assert.match(error.message, names);
       assert.ok(error.stack.includes(error.message), error.stack);
     }
-    fs.writeFileSync(file, "<!doctype html><html></html>");
+    fs.writeFileSync(file, "These are some notes.\n");
     assert.match((await inspect(file)).refused.message, /the option format/);
   }));

@@ -131,7 +131,12 @@ describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () =>
     ["a blank disk without a size", packed(OVF.replace('ovf:value="1"', "")), /no known size/],
     ["a late descriptor", buildOva({ disks, order: ["disks", "ovf"] }), /precedes/],
     ["no descriptor", buildTar(disks), /no OVF descriptor/],
-    ["a warning in strict mode", packed(OVF.replace(/size="\d+/, "$&0")), /OVA_SIZE_DIFFERS/, { strict: true }],
+    [
+      "a warning in strict mode",
+      buildTar([{ name: "vm.ovf", content: Buffer.from(OVF.replace(/size="\d+/, "$&0")) }, ...disks]),
+      /OVA_SIZE_DIFFERS/,
+      { strict: true },
+    ],
     ["an option for one disk", OVA, /mutually exclusive/, { size: "1Gi" }],
   ] as const) {
     it(`leave the directory as it was after ${what}`, () =>
@@ -186,7 +191,7 @@ describe("all disks of an OVA", { skip: requireTools("qemu-img", "zip") }, () =>
     await assertGives(streamOf(packed(ovf)), [BLANK, A], { strict: true, configuration: "a" });
     const chosen = await convertAllDisks(streamOf(bytes), "null:", { configuration: "a" });
     assert.match(chosen.warnings[0].message, /^left out "stray", which/);
-    assert.match((await inspect(streamOf(bytes))).warnings[0].message, /^left out "disk1.raw", which/);
+    assert.deepEqual((await inspect(streamOf(bytes))).warnings, []);
     assert.deepEqual((await inspect(streamOf(bytes))).configurations, [
       { id: "a", label: "", isDefault: true },
       { id: "b", label: "", isDefault: false },
@@ -278,20 +283,19 @@ describe("appliances as vendors pack them", () => {
       `<VirtualHardwareSection>${items}</VirtualHardwareSection>$&`,
     );
 
-  it("name the CD that a single conversion leaves out, and say if the disk is empty", async () => {
-    for (const [content, start] of [
-      [BLANK, "the disk is empty, and "],
-      [A, ""],
-    ] as const) {
+  it("name the CD that a single conversion leaves out, and refuse an empty disk", async () => {
+    for (const content of [BLANK, A]) {
       const files = [
         { name: "hd.img", content, capacity: content.length },
         { ...disks[1], name: "setup.iso" },
       ];
       const items = drive("disk/disk1") + drive("file/file2").replace("17", "15");
       const ova = packed(withItems(items, files).replace(/<Disk .*"disk2".*/, ""), files);
-      const { notes } = await convert(streamOf(ova), "null:", { strict: true, threads: 1, format: "raw" });
-      const message = `${start}the appliance's CD was left out: "setup.iso"; convertAllDisks() writes it too`;
-      assert.deepEqual(notes, [{ code: "OVF_CD_LEFT_OUT", message }]);
+      const converting = convert(streamOf(ova), "null:", { strict: true, threads: 1, format: "raw" });
+      const message = `the appliance's CD was left out: "setup.iso"; convertAllDisks() writes it too`;
+      if (content === BLANK)
+        await assert.rejects(converting, { message: `the disk is empty, and ${message} [OVF_DISK_EMPTY]` });
+      else assert.deepEqual((await converting).notes, [{ code: "OVF_CD_LEFT_OUT", message }]);
       assert.equal((await convertAllDisks(streamOf(ova), "null:", { threads: 1 })).cdroms[0].size, B.length);
       const cd = await convert(streamOf(ova), "null:", { member: "setup.iso", threads: 1, format: "raw" });
       assert.deepEqual([cd.size, cd.notes], [B.length, []]);

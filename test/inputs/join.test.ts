@@ -18,12 +18,12 @@ describe("numbered files", () => {
     assert.equal((await compare(`${out}1.img`, out, { join: true })).equal, true);
   });
 
-  it("are left alone on request, and otherwise the warning names both options", async () => {
+  it("are left alone on request, and otherwise the message names both options", async () => {
     const piece = `${make("tail -c 224k disk.img | split -b 4k - out.")}.aa`;
     for (const follow of [false, true]) {
       assert.equal((await convert(piece, "null:", { follow, join: false, strict: true })).size, 4096);
       assert.match(
-        (await convert(piece, "null:", { follow })).warnings[0].message,
+        (await convert(piece, "null:", { follow, accept: "SOURCE_MAY_BE_PIECE" })).warnings[0].message,
         /^(?=.*the option join(?!:))(?=.*the option join: false)/,
       );
     }

@@ -105,6 +105,7 @@ describe("a parent in another directory", { skip }, () => {
 });
 
 describe("libvirt's external snapshot", { skip }, () => {
+  const accept = "SOURCE_HAS_SNAPSHOT";
   for (const [name, backing, warnings] of [
     ["disk.1700000000", "$PWD/disk.img", ["SOURCE_HAS_SNAPSHOT"]],
     ["disk-snap1.qcow2", "$PWD/gone/disk.img", ["SOURCE_HAS_SNAPSHOT"]],
@@ -115,9 +116,9 @@ describe("libvirt's external snapshot", { skip }, () => {
   ] as const) {
     it(`${name} on ${backing} gives [${warnings.join()}], in a folder and in archives`, async () => {
       const out = make(`${overlay(name, backing)}; tar czf out disk.img ${name}; zip -q out.zip ${name} disk.img`);
-      assert.deepEqual(codesOf(await convert(out.replace(/out$/, "disk.img"), "null:")), warnings);
+      assert.deepEqual(codesOf(await convert(out.replace(/out$/, "disk.img"), "null:", { accept })), warnings);
       for (const archive of [out, `${out}.zip`])
-        assert.deepEqual(codesOf(await convert(archive, "null:", { member: "disk.img" })), warnings);
+        assert.deepEqual(codesOf(await convert(archive, "null:", { member: "disk.img", accept })), warnings);
     });
   }
 });

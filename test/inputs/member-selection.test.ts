@@ -4,8 +4,10 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { Readable } from "node:stream";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
+import { convert as convertSource } from "../../importer/index.ts";
 import {
   buildArtifact,
   buildImage,
@@ -86,8 +88,7 @@ describe("a companion file next to the disk", () => {
     for (const content of ["<html><body>404</body></html>", ""]) {
       const broken = file("vm/disk.qcow2", content);
       await expectRefusal(buildTar([broken, file("vm/seed.iso", SEED)]), "FORMAT_UNSUPPORTED", [/named like a disk/]);
-      const { stream } = await expectDisk(buildTar([broken, file("vm/tools.img", DISK)]), DISK);
-      assert.equal(stream.result?.warnings[0]?.code, "ARCHIVE_MEMBER_IGNORED");
+      await expectRefusal(buildTar([broken, file("vm/tools.img", DISK)]), "FORMAT_INVALID", [/ARCHIVE_MEMBER_IGNORED/]);
     }
   });
 
@@ -210,7 +211,10 @@ describe("every name that a refusal lists selects its disk", () => {
 
   it("with the inner archive's name in front, if a stream cannot keep that", async () => {
     const archive = zlib.gzipSync(buildTar([file("vm.ova", buildTar([...pair, file("c", Buffer.alloc(8 << 20))]))]));
-    assert.match((await convertImage(archive, { args: ["--member=b.img"] })).message, /--member "vm.ova\/b.img"/);
+    await assert.rejects(convertSource(Readable.from([archive]), "null:", { member: "b.img" }), {
+      remedy: /member "vm.ova\/b.img"/,
+    });
+    assertDisk(await convertImage(archive, { args: ["--member=b.img"] }), OTHER);
     assertDisk(await convertImage(archive, { args: ["--member=vm.ova/b.img"] }), OTHER);
   });
 });
@@ -249,10 +253,10 @@ describe("a container image with disks in two layers", () => {
   const base = buildLayer([file("disk/a.img", OTHER)]);
   const top = buildLayer([file("disk/b.img", DISK)]);
 
-  it("converts the top layer's disk with a warning, or the disk that --member names", async () => {
+  it("converts the top layer's disk only if that is accepted, or the disk that --member names", async () => {
     const image = buildImage([base, top]);
-    assertDisk(await convert(image), DISK);
-    assertRefusal(await convert(image, "--strict"), "FORMAT_INVALID", [/disk\/a.img.*IMAGE_DISK_IGNORED/]);
+    assertDisk(await convert(image, "--accept=IMAGE_DISK_IGNORED"), DISK);
+    assertRefusal(await convert(image), "FORMAT_INVALID", [/disk\/a.img.*IMAGE_DISK_IGNORED/]);
     assertDisk(await convert(image, "--strict", "--member=a.img"), OTHER);
   });
 

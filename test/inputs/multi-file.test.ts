@@ -22,6 +22,9 @@ const make = inputBuilder(DISK);
 /** Builds the files, and returns the path of the one that is named. */
 const buildFile = (name: string, line: string, files = {}) => path.join(path.dirname(make(line, files)), name);
 
+/** Shows how files are joined, also if the result would be refused. */
+const LENIENT = { follow: true, accept: "RAW_SHORTER_THAN_LAYOUT,SOURCE_ENDS_IN_SECTOR,SOURCE_MAY_BE_PIECE" };
+
 async function assertDisk(source: string, options = {}, target = `${source}.raw`) {
   const result = await convert(source, target, { follow: true, threads: 2, verify: true, ...options });
   assert.ok(fs.readFileSync(target).equals(DISK), "the disk differs");
@@ -88,7 +91,7 @@ describe("numbered pieces with --follow", { skip }, () => {
 
   it("does not join a VM's disks because their sizes add up to what a truncated one states", async () => {
     const source = buildFile("vm-1-disk-0", "head -c 1M disk.img > vm-1-disk-0; truncate -s 1M vm-1-disk-1");
-    assert.equal((await convert(source, "null:", { follow: true })).virtualSize, 1 << 20);
+    assert.equal((await convert(source, "null:", LENIENT)).virtualSize, 1 << 20);
   });
 
   const split = "split -d -b 400k disk.img d.";
@@ -134,11 +137,10 @@ describe("numbered pieces with --follow", { skip }, () => {
     await assert.rejects(convert(buildFile("o.00", line), "null:", { follow: true }), { name: "FormatError" });
   });
 
-  it("without --follow, the first piece gets a warning or an error that suggests --join", async () => {
-    const { warnings } = await convert(buildFile("d.00", split), "null:");
-    assert.match(warnings.find(({ code }) => code === "SOURCE_MAY_BE_PIECE").message, /use the option join/);
+  it("without --follow, the first piece gets an error that suggests --join", async () => {
+    await assert.rejects(convert(buildFile("d.00", split), "null:"), { message: /use the option join.*MAY_BE_PIECE/ });
     const compressed = buildFile("g.aa", "gzip < disk.img | split -b 100k - g.");
-    await assert.rejects(convert(compressed, "null:"), { code: "FORMAT_CORRUPT", remedy: /the option join/ });
+    await assert.rejects(convert(compressed, "null:"), { message: /use the option join.*MAY_BE_PIECE/ });
   });
 
   it("refuses a later piece", async () => {
@@ -198,7 +200,7 @@ describe("numbered pieces with --follow", { skip }, () => {
       ["d.001", "cp disk.img d.001; truncate -s 1M d.002"],
       ["d.aa.gz", "split -b 1M --filter='gzip > $FILE.gz' disk.img d."],
     ]) {
-      const { warnings } = await convert(buildFile(first, line), "null:", { follow: true });
+      const { warnings } = await convert(buildFile(first, line), "null:", LENIENT);
       assert.equal(warnings[0]?.code, "SOURCE_MAY_BE_PIECE");
     }
   });
@@ -257,7 +259,7 @@ describe("numbered pieces with --follow", { skip }, () => {
       ] as const) {
         it(`${what}, and warns`, async () => {
           const source = buildFile("d.01", line, { two: twoPartitions });
-          const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
+          const { virtualSize, warnings } = await convert(source, "null:", LENIENT);
           assert.deepEqual([virtualSize, warnings[0]?.code], [kibibytes << 10, "SOURCE_MAY_BE_PIECE"]);
         });
       }
@@ -276,8 +278,9 @@ describe("numbered pieces with --follow", { skip }, () => {
             const source = buildFile(first, `${line}; mv d.01 half; cp half ${first}; cp half ${second}`, {
               two: twoPartitions,
             });
-            const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
-            assert.deepEqual([virtualSize, warnings.at(-1)?.code], [1 << 20, "RAW_SHORTER_THAN_LAYOUT"]);
+            const { virtualSize, warnings, notes } = await convert(source, "null:", LENIENT);
+            assert.equal(virtualSize, 1 << 20);
+            assert.ok([...warnings, ...notes].some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT"));
           }
         }
       });
@@ -326,7 +329,7 @@ describe("numbered pieces with --follow", { skip }, () => {
     it("joins them if a compressed file begins at the cut and the disk ends inside a sector", async () => {
       const rest = Buffer.concat([gzipSync("a guest's file"), contents.data], 1000);
       const source = buildFile("d.001", "", { "d.001": contents.data, "d.002": rest });
-      const { source: joined, warnings } = await convert(source, "null:", { follow: true });
+      const { source: joined, warnings } = await convert(source, "null:", LENIENT);
       assert.deepEqual([joined, warnings[0]?.code], [`${source} to d.002`, "SOURCE_MAY_BE_PIECE"]);
     });
 
@@ -341,9 +344,12 @@ describe("numbered pieces with --follow", { skip }, () => {
       assert.equal((await convert(source, "null:", { follow: true })).warnings[0]?.code, "SOURCE_MAY_BE_PIECE");
     });
 
-    it("reads a later one alone, with a warning", async () => {
+    it("reads a later one alone if that is accepted", async () => {
       for (const follow of [true, false]) {
-        const { virtualSize, warnings } = await convertOf(["x-00", "x-01"], contents.data, "x-01", { follow });
+        const { virtualSize, warnings } = await convertOf(["x-00", "x-01"], contents.data, "x-01", {
+          ...LENIENT,
+          follow,
+        });
         assert.deepEqual([virtualSize, warnings[0]?.code], [contents.data.length, "SOURCE_MAY_BE_PIECE"]);
       }
     });

@@ -150,13 +150,15 @@ describe("a raw disk that is shorter than its partition table or filesystem", ()
     return bytes;
   };
 
-  it("fails as a download without a length, unless a checksum proves it whole", async () => {
+  it("may be retried as a download without a length, unless a checksum proves it whole", async () => {
     const bytes = DISK.subarray(0, 100 << 10);
     await withServer({ bytes, fault: () => ({ framing: "chunked" }) }, async ({ origin }) => {
       await assert.rejects(convert(origin, "null:"), { code: "SOURCE_TRUNCATED" });
       await assert.rejects(convert(origin, "null:", { checksum: hash("sha256", DISK) }), { code: "SOURCE_CHECKSUM" });
-      const { warnings } = await convert(origin, "null:", { checksum: hash("sha256", bytes) });
-      assert.equal(warnings[0]?.code, "RAW_SHORTER_THAN_LAYOUT");
+      await assert.rejects(convert(origin, "null:", { checksum: hash("sha256", bytes) }), {
+        code: "FORMAT_INVALID",
+        message: /RAW_SHORTER_THAN_LAYOUT/,
+      });
     });
   });
 
@@ -168,13 +170,13 @@ describe("a raw disk that is shorter than its partition table or filesystem", ()
     ["exFAT", volume([3, "EXFAT   "], [73, "\x01"], [108, "\x09"], [510, "\x55\xaa"])],
     ["FAT", volume([11, "\0\x02"], [20, "\x01"], [54, "FAT12"], [510, "\x55\xaa"])],
   ] as const) {
-    it(`gets a warning that fails --strict: ${name}`, async () => {
+    it(`is refused unless it is accepted: ${name}`, async () => {
       for (const image of [short, zlib.gzipSync(short)]) {
-        const { disk, result } = await convertImage(image);
+        const { disk, result } = await convertImage(image, { args: ["--accept=RAW_SHORTER_THAN_LAYOUT"] });
         assert.deepEqual([disk?.equals(short), result?.warnings[0]?.code], [true, "RAW_SHORTER_THAN_LAYOUT"]);
-        const strict = await convertImage(image, { args: ["--strict"] });
-        assert.deepEqual([strict.status, strict.disk], [3, undefined]);
-        assert.match(strict.message, new RegExp(`the ${name} .*truncated`));
+        const refused = await convertImage(image);
+        assert.deepEqual([refused.status, refused.disk], [3, undefined]);
+        assert.match(refused.message, new RegExp(`the ${name} .*truncated`));
       }
     });
   }

@@ -100,9 +100,9 @@ it("Apple's LZ4 framing is refused", async () => {
 
 it("a target's name gets the advice for its suffix", async () => {
   await withShell((sh) => {
-    assert.match(sh("decant convert -q disk.img out.qcow2").stderr, /name; -O qcow2 writes a qcow2 \[/);
-    assert.match(sh("decant convert -q disk.img out.vmdk").stderr, /name; qemu-img convert can turn it/);
-    assert.match(sh("decant convert -q disk.img out.qcow2.gz").stderr, /name; rename it, and then compress/);
+    assert.match(sh("decant convert -q disk.img out.qcow2").stderr, /Use -O qcow2 for a qcow2/);
+    assert.match(sh("decant convert -q disk.img out.vmdk").stderr, /-O vmdk -o subformat=streamOptimized/);
+    assert.match(sh("decant convert -q disk.img out.qcow2.gz").stderr, /compress/);
   });
 });
 
@@ -125,7 +125,7 @@ describe("the line of --digest", () => {
       await withShell((sh) => {
         const [line] = /head -c \d+ DEVICE \| sha256sum/.exec(check(sh, device));
         assert.equal(sh(line.replace("DEVICE", device)).stdout.slice(0, 64), sh("head -c 64 SUMS").stdout);
-        assert.equal(check(sh, `--size ${2 * DISK.length} ${device}`), "");
+        assert.equal(check(sh, `--force --size ${2 * DISK.length} ${device}`), "");
       });
     });
   });

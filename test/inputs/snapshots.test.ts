@@ -53,8 +53,10 @@ async function assertRefused({ top, raw }: Site, code: string, message: RegExp):
   assert.equal(fs.existsSync(raw), false);
 }
 
+const accept = "SOURCE_HAS_SNAPSHOT";
+
 async function warningsOf(file: string): Promise<string[]> {
-  return (await convert(file, "null:", follow)).warnings.map(({ code }) => code);
+  return (await convert(file, "null:", { ...follow, accept })).warnings.map(({ code }) => code);
 }
 
 function edit(file: string, change: (bytes: Buffer) => unknown): void {
@@ -145,7 +147,7 @@ for (const kind of ["vmfsSparse", "seSparse", "vhdx", "vhd", "vdi"] as const) {
     it("makes its base warn inside an archive", { skip: requireTools("tar") }, () =>
       withChain(kind, async ({ folder, base, raw }) => {
         execFileSync("tar", ["cf", raw, "-C", folder, "."]);
-        const { warnings } = await convert(raw, "null:", { member: path.basename(base) });
+        const { warnings } = await convert(raw, "null:", { member: path.basename(base), accept });
         assert.deepEqual(
           warnings.map(({ code }) => code),
           ["SOURCE_HAS_SNAPSHOT"],
@@ -172,7 +174,7 @@ for (const kind of ["vmfsSparse", "seSparse", "vhdx", "vhd", "vdi"] as const) {
         for (const file of [base, middle]) assert.deepEqual(await warningsOf(file), ["SOURCE_HAS_SNAPSHOT"]);
         assert.deepEqual(await warningsOf(top), []);
         assert.equal((await inspect(base)).warnings[0]?.code, "SOURCE_HAS_SNAPSHOT");
-        await assert.rejects(convert(base, raw, { ...follow, strict: true }), { message: /SOURCE_HAS_SNAPSHOT/ });
+        await assert.rejects(convert(base, raw, follow), { message: /SOURCE_HAS_SNAPSHOT/ });
         rewrite(1, { parent: { name: path.basename(base), id: 77 } });
         assert.deepEqual(await warningsOf(base), []);
         fs.truncateSync(middle, 30);
@@ -408,7 +410,10 @@ describe("a VirtualBox snapshot", () => {
       // The descriptor's size in sectors.
       edit(top, (bytes) => bytes.writeUInt32LE(200, 36));
       execFileSync("tar", ["cf", raw, "-C", folder, "vm.vmdk", path.basename(top)]);
-      assert.equal((await convert(raw, "null:", { member: "vm.vmdk" })).warnings[0]?.code, "SOURCE_HAS_SNAPSHOT");
+      assert.equal(
+        (await convert(raw, "null:", { member: "vm.vmdk", accept })).warnings[0]?.code,
+        "SOURCE_HAS_SNAPSHOT",
+      );
     }),
   );
 });

@@ -156,7 +156,8 @@ describe("--strict", () => {
       const fault = () => (++requests === 1 ? outdated : undefined);
       await withServer({ bytes: sound, etag: '"2"', fault }, async ({ origin }) => {
         // A checksum makes the import read the first response as a stream.
-        const { warnings } = await convert(`${origin}/disk`, "null:", { checksum: hash("sha256", sound) });
+        const options = { checksum: hash("sha256", sound), accept: "QCOW2_CORRUPT" };
+        const { warnings } = await convert(`${origin}/disk`, "null:", options);
         assert.deepEqual(
           warnings.map(({ code }) => code),
           ["SOURCE_RESTARTED"],

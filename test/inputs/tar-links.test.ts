@@ -43,9 +43,9 @@ describe("a link in a tar", () => {
     }
   });
 
-  it("of the same base name gives a warning, unless a full name was given", async () => {
+  it("of the same base name is refused, unless a full name was given", async () => {
     const entries = [file("vm/v2.img", DISK), symbolicLink("vm/disk.img", "v2.img"), file("vm/old/disk.img", DISK)];
-    assert.equal(await outcomeOf(entries, "disk.img"), "ARCHIVE_MEMBER_IGNORED");
+    assert.match(await outcomeOf(entries, "disk.img"), /only a link.*\[ARCHIVE_MEMBER_IGNORED\]/);
     assert.equal(await outcomeOf(entries, "vm/old/disk.img"), "");
   });
 
@@ -60,9 +60,9 @@ describe("a link in a tar", () => {
     for (const member of [undefined, "disk.img"]) assert.equal(await outcomeOf(entries, member), "");
   });
 
-  it("to a disk elsewhere refuses a cloud-init volume, and warns beside another disk", async () => {
+  it("to a disk elsewhere refuses a cloud-init volume, and another disk", async () => {
     const link = symbolicLink("vm/disk.qcow2", "/pool/web.qcow2");
     assert.match(await outcomeOf([file("vm/seed.iso", SEED), link]), /only a link to "\/pool\/web.qcow2"$/);
-    assert.equal(await outcomeOf([link, file("vm/data.img", DISK)]), "ARCHIVE_MEMBER_IGNORED");
+    assert.match(await outcomeOf([link, file("vm/data.img", DISK)]), /only a link.*\[ARCHIVE_MEMBER_IGNORED\]/);
   });
 });

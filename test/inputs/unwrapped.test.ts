@@ -53,8 +53,8 @@ describe("a raw download", () => {
     assertRefusal(await download(DISK.subarray(0, 128 << 10), false), "SOURCE_TRUNCATED", [/no length/]);
   });
 
-  it("with Content-Length only warns if it is shorter than its partitions", async () => {
-    const { result } = await download(DISK.subarray(0, 128 << 10), true);
-    assert.equal(result?.warnings[0]?.code, "RAW_SHORTER_THAN_LAYOUT");
+  it("with Content-Length is refused for good if it is shorter than its partitions", async () => {
+    const { code, message } = await download(DISK.subarray(0, 128 << 10), true);
+    assert.deepEqual([code, /RAW_SHORTER_THAN_LAYOUT/.test(message)], ["FORMAT_INVALID", true]);
   });
 });

@@ -98,7 +98,7 @@ describe("configuration files saved by Windows editors", { skip: requireTools("o
         convertFile(`${origin}/disk`, folder, { args }),
       );
       assert.equal(status, 2);
-      assert.match(message, /saved.* neither UTF-8 text nor UTF-16 with a byte order mark/);
+      assert.match(message, /saved .* UTF-16 (?:with|needs) a byte order mark/);
     });
   }
 });

@@ -87,11 +87,12 @@ for (const decoders of ["auto", "portable"]) {
       }
     });
 
-    it("a 4-byte disk, gzipped or not, is padded to one sector", async () => {
+    it("a 4-byte disk, gzipped or not, is padded to one sector if that is accepted", async () => {
       const disk = Buffer.alloc(512);
       disk.write("tiny");
-      await expectDisk(compressWith("gzip")(Buffer.from("tiny")), disk, { env });
-      await expectDisk(Buffer.from("tiny"), disk, { env });
+      const args = ["--accept=SOURCE_ENDS_IN_SECTOR"];
+      await expectDisk(compressWith("gzip")(Buffer.from("tiny")), disk, { env, args });
+      await expectDisk(Buffer.from("tiny"), disk, { env, args });
     });
 
     it("disk.raw.tar.gz is unwrapped from both gzip and tar", async () => {
@@ -124,7 +125,7 @@ describe("format detection", { skip }, () => {
     await withTemporaryFolder(async (folder) => {
       const target = path.join(folder, "disk.raw");
       for (const [input, length] of [
-        [compressWith("gzip")(Buffer.from("tiny")), 512],
+        [compressWith("gzip")(Buffer.alloc(512, "\0tiny")), 512],
         [tarGz(["disk.raw"]), base.length],
         [buildTar([{ name: "a/disk.raw", content: zlib.gzipSync(base) }]), base.length],
       ] as const) {

@@ -126,14 +126,14 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
   });
 
   // kubevirt/containerized-data-importer#1502
-  it("refuses an HTML body unless --format raw is given, whatever the Content-Type", async () => {
+  it("refuses an HTML body unless it is accepted as raw, whatever the Content-Type", async () => {
     const page = Buffer.from(`<!-- moved -->\n<html><body>${"Sign in. ".repeat(100)}</body></html>`);
     await withServer({ bytes: page }, async ({ origin }) => {
       assertFails(await convertUrl(`${origin}/disk.img`), 3, "FORMAT_UNRECOGNISED", /is a web page, not a disk image/);
-      const forced = await convertUrl(`${origin}/disk.img`, ["--format", "raw"]);
+      const forced = await convertUrl(`${origin}/disk.img`, ["--format", "raw", "--accept", "RAW_IS_WEB_PAGE"]);
       assert.ok(forced.disk?.subarray(0, page.length).equals(page));
-      const strict = await convertUrl(`${origin}/disk.img`, ["--format", "raw", "--strict"]);
-      assertFails(strict, 3, "FORMAT_INVALID", /RAW_IS_WEB_PAGE/);
+      const asRaw = await convertUrl(`${origin}/disk.img`, ["--format", "raw"]);
+      assertFails(asRaw, 3, "FORMAT_INVALID", /RAW_IS_WEB_PAGE/);
     });
     const fault = (): Fault => ({ headers: { "content-type": "text/html" } });
     await withServer({ bytes: disk, fault }, async ({ origin }) => assertSame(await convertUrl(`${origin}/disk.img`)));

@@ -263,14 +263,15 @@ describe("a qcow2 that is larger than its device", { skip: skip || requireLoopDe
       fs.truncateSync(source, GIB);
       await withLoopDevice({ size: GIB, fill: "zeros" }, async (device, backing) => {
         const before = fs.statSync(backing).blocks;
-        const file = await bytesReadBy(() => convertFile(source, folder, { target: device }));
+        // Without --force, the device's end is searched for signatures too.
+        const file = await bytesReadBy(() => convertFile(source, folder, { target: device, args: ["--force"] }));
         assertRefusal(file.result, "TARGET_TOO_SMALL", [new RegExp(String(16 * TIB)), new RegExp(String(GIB))]);
-        // The count includes the first MiB of the device, which is read when it is opened.
-        assert.ok(file.bytes - 2 ** 20 < 256 * KIB, `the file: ${file.bytes} bytes were read`);
-        const args = ["--checksum", `md5:${"0".repeat(32)}`];
+        // The count includes the first MiB of the device, which is read twice, and the L1 table.
+        assert.ok(file.bytes - 2 * MIB < 768 * KIB, `the file: ${file.bytes} bytes were read`);
+        const args = ["--force", "--checksum", `md5:${"0".repeat(32)}`];
         const stream = await bytesReadBy(() => convertFile(source, folder, { target: device, args }));
         assertRefusal(stream.result, "TARGET_TOO_SMALL", [new RegExp(String(16 * TIB))], "stream");
-        assert.ok(stream.bytes < 2 * MIB, `the stream: ${stream.bytes} bytes were read`);
+        assert.ok(stream.bytes < 4 * MIB, `the stream: ${stream.bytes} bytes were read`);
         assert.equal(fs.statSync(backing).blocks, before, "the device was not written");
       });
     });

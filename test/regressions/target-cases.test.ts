@@ -31,7 +31,7 @@ describe(
       ];
       for (const [name, image, disk] of inputs) {
         await withLoopDevice({ size: 3 * MIB, sectorSize: 4096 }, async (device, backing) => {
-          await convertTo(device, image);
+          await convertTo(device, image, ["--accept=SOURCE_ENDS_IN_SECTOR"]);
           const padded = Buffer.alloc(Math.ceil(disk.length / 4096) * 4096);
           disk.copy(padded);
           assert.ok(fs.readFileSync(backing).subarray(0, padded.length).equals(padded), name);

@@ -8,6 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
+import { RECORD_LENGTH } from "../../importer/targets/device/leftover.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import {
   buildArtifact,
@@ -234,7 +235,8 @@ describe("a checksum mismatch on a block volume", { skip: requireLoopDevices(), 
             const zeros = Buffer.alloc(MIB);
             assert.ok(after.subarray(0, MIB).equals(zeros), "the first MiB");
             assert.ok(after.subarray(disk.length - MIB, disk.length).equals(zeros), "the last MiB");
-            assert.ok(after.subarray(MIB, 2 * MIB).equals(disk.subarray(MIB, 2 * MIB)), "it was being written");
+            const middle = [MIB + RECORD_LENGTH, 2 * MIB];
+            assert.ok(after.subarray(...middle).equals(disk.subarray(...middle)), "it was being written");
           });
         });
       });

@@ -65,10 +65,10 @@ const ROWS: readonly Row[] = [
   { name: "raw.gz", serve: zlib.gzipSync(disk), text: UNRECOGNISED, disk: { size: GROWN, starts: disk } },
   { name: "raw.zst", serve: zlib.zstdCompressSync(disk), text: UNRECOGNISED, disk: { size: GROWN, starts: disk } },
   {
-    name: "a body of 100 bytes",
-    serve: disk.subarray(0, 100),
+    name: "a body of one sector",
+    serve: disk.subarray(0, 512),
     text: UNRECOGNISED,
-    disk: { size: GROWN, starts: Buffer.concat([disk.subarray(0, 100), Buffer.alloc(412)]) },
+    disk: { size: GROWN, starts: disk.subarray(0, 512) },
   },
   {
     name: "a raw disk at its own size without IMPORTER_IMAGE_SIZE",

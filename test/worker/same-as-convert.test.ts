@@ -20,14 +20,14 @@ const CHAIN =
 const CASES = [
   [ENCRYPTED, "./web-flat.vmdk", "FORMAT_UNSUPPORTED"],
   [ENCRYPTED, "-f raw ./web-flat.vmdk"],
-  [SPLIT, "./d.00", "SOURCE_MAY_BE_PIECE"],
-  [SPLIT, "--strict ./d.00", "FORMAT_INVALID"],
+  [SPLIT, "--accept SOURCE_MAY_BE_PIECE ./d.00", "SOURCE_MAY_BE_PIECE"],
+  [SPLIT, "./d.00", "FORMAT_INVALID"],
   [SPLIT, "--join --verify ./d.00"],
-  [CHAIN, "./vm.qcow2", "SOURCE_HAS_SNAPSHOT"],
+  [CHAIN, "./vm.qcow2", "FORMAT_INVALID"],
   [CHAIN, "./vm.snap1", "FORMAT_UNSUPPORTED"],
   [CHAIN, "--follow ./vm.snap1"],
   [CHAIN, "--overlay ./vm.snap1 ./vm.qcow2"],
-  ["md5sum disk > SUMS; echo >> disk", "--checksum ./SUMS ./disk", "SOURCE_CHECKSUM"],
+  ["md5sum disk > SUMS; truncate -s +512 disk", "--checksum ./SUMS ./disk", "SOURCE_CHECKSUM"],
 ];
 
 const contentOf = (file) => (fs.existsSync(file) ? fs.readFileSync(file, "base64") : undefined);

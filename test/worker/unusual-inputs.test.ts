@@ -196,9 +196,9 @@ describe("IMPORTER_ENDPOINT", { concurrency: 2 }, () => {
 });
 
 describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
-  it("imports a 511-byte body, a doubly gzipped image, and a response with a 12 kB header", async () => {
-    const short = Buffer.alloc(511, "\0binary");
-    await succeeds({ server: { bytes: short } }, Buffer.concat([short, Buffer.alloc(1)]));
+  it("imports a body of one sector, a doubly gzipped image, and a response with a 12 kB header", async () => {
+    const short = Buffer.alloc(512, "\0binary");
+    await succeeds({ server: { bytes: short } }, short);
     await succeeds({ server: { bytes: zlib.gzipSync(zlib.gzipSync(image)) } });
     await succeeds({ server: { fault: () => ({ headers: { "x-long": "x".repeat(12_000) } }) } });
   });

@@ -62,7 +62,7 @@ describe("a VM's artifact", { concurrency: 2 }, () => {
     });
   }
 
-  it("gives its only likely disk without a selector, with a warning", async () => {
+  it("is refused without a selector, although only one volume is a likely disk", async () => {
     const { root } = VOLUMES;
     // The volume descriptor of a cloud-init ISO: signature, label, size and block size.
     const seed = Buffer.alloc(2 * MIB);
@@ -71,7 +71,7 @@ describe("a VM's artifact", { concurrency: 2 }, () => {
     seed.write("0004000000000400", 32_848, "hex");
     seed.write("00080800", 32_896, "hex");
     const { disk, log } = await importLayer(undefined, buildVmArtifact({ root, seed }));
-    assert.ok(disk?.equals(root), log);
-    assert.match(log, /chose the volume .*root.*, and ignored .*seed/);
+    assert.equal(disk, undefined);
+    assert.match(log, /chose the volume .*root.*, and ignored .*seed.*IMAGE_DISK_IGNORED/);
   });
 });

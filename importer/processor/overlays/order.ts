@@ -57,8 +57,8 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
 
 /**
  * How likely the overlay's backing file name (`parent`) refers to a file other than `below`, the image that precedes
- * the overlay. It is only a warning if the named file is known to be gone. Undefined if the name points into the directory of `below`, or is an absolute path that no longer exists and
- * most likely meant `below`.
+ * the overlay. It is only a warning if the named file is known to be gone. Undefined if the name points into the
+ * directory of `below`, or is an absolute path that no longer exists and most likely meant `below`.
  */
 function doubtAbout(parent: string, overlay: Named, below: Named): Severity | undefined {
   const folderOf = (image: Named): string =>

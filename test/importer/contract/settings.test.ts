@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   acceptedIn,
+  strictnessIn,
   allowsNodeIdentity,
   noScratchReasonOf,
   readConfig,
@@ -28,6 +29,7 @@ describe("settings", () => {
     );
     readConfig(env);
     acceptedIn(env);
+    strictnessIn(env);
     workerPaths(env);
     reportsTerminalErrors(env);
     allowsNodeIdentity(env);

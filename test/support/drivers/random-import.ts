@@ -48,7 +48,9 @@ async function importOnce(root: string, url: string, target: string, stallMs: nu
   const open = () => openTarget(target, { resume: true });
   const { warnings } = plainRun;
   const saved = new SavedProgress({ isExplicit: false }, warnings);
-  const options = { ...plainRun, threads: 1, spillFolder: path.dirname(target), saved, warnings };
+  // The raw disks have no layout that would show their end.
+  const accept = "SOURCE_END_UNCONFIRMED";
+  const options = { ...plainRun, accept, threads: 1, spillFolder: path.dirname(target), saved, warnings };
   return await withClient({ stallMs }, async (client) => {
     const source = await openHttp(url, client);
     const report = await new ImportAttempts({ source, target: open(), reopenTarget: open }, options, stop.signal).run();

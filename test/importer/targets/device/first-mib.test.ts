@@ -155,7 +155,10 @@ for (const sectorSize of [512, 4096]) {
       device.onRequest = (kind) => assert.ok(kind === "write" || device.content[0] !== "n");
       assert.throws(() => target.commit(), { code: "TARGET_IO" });
       target.abort();
-      assert.deepEqual([verdict(), ...device.content], ["imports", ...EMPTY.with(3, "n")]);
+      assert.deepEqual(
+        [verdict(), ...device.content],
+        ["imports", ...EMPTY.with(3, `n@${MIB} decant-wrote ${SIZE}\n`)],
+      );
     });
 
     test("resumes from a mark and a checkpoint of 0.8.0", async ({ device, open, checkpointFile }) => {

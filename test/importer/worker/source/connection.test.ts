@@ -25,6 +25,7 @@ describe("connectionOf", () => {
       userAgent: "cdi-golang-importer",
       auth: undefined,
       headers: [],
+      maxConnections: undefined,
       stallMs: 60_000,
       outage: outagePolicy(300),
       allowsDowngrade: false,
@@ -42,6 +43,7 @@ describe("connectionOf", () => {
       INSECURE_TLS: "true",
       IMPORTER_CHECKSUM: "md5:00",
       DECANT_STALL_SECONDS: "5",
+      DECANT_CONNECTIONS: "3",
     };
     assert.deepEqual(connection(env, ["B: 2"]), {
       trust: { files: [], folders: [], insecure: true },
@@ -54,6 +56,7 @@ describe("connectionOf", () => {
         ["A", "1"],
         ["B", "2"],
       ],
+      maxConnections: 3,
       stallMs: 5000,
       outage: outagePolicy(300),
       allowsDowngrade: true,
