@@ -6,7 +6,7 @@ import path from "node:path";
 import type { ManyImports } from "../../test/cluster/load/many-imports.ts";
 import type { ManyUnrelated } from "../../test/cluster/load/many-unrelated.ts";
 import { readResults, resultFile, type Results } from "../result-file.ts";
-import { FLUSHED_ROWS, SHORT_ROWS, UNFLUSHED_ROWS } from "../rows.ts";
+import { FLUSHED_ROWS, LONG_ROWS, SHORT_ROWS } from "../rows.ts";
 import { speedChart } from "./speed-chart.ts";
 import { controllerTable, fullTable, sizingTable, speedTable, unrelatedTable } from "./tables.ts";
 
@@ -15,10 +15,9 @@ const MARKED_PART = /<!-- bench:docs (\w+) -->.*?<!-- end -->/gs;
 
 /** The content that each file should have, by its path in the repository. */
 export function generatedFiles(): Record<string, string> {
-  const [long, unflushed, short] = [savedRun("long"), savedRun("unflushed"), savedRun("full")];
+  const [long, short] = [savedRun("long"), savedRun("full")];
   const parts: Record<string, string> = {
-    long: `${speedTable(long, FLUSHED_ROWS)}\n\n${origin(long)}`,
-    unflushed: `${speedTable(unflushed, UNFLUSHED_ROWS)}\n\n${origin(unflushed)}`,
+    long: `${speedTable(long, LONG_ROWS)}\n\n${origin(long)}`,
     short: `${fullTable(short, SHORT_ROWS)}\n\n${origin(short)}`,
     sizing: sizingTable({ ...short.rows, ...long.rows }),
     controller: controllerTable({

@@ -5,11 +5,10 @@ import { exitCodesHelp } from "../../cmd/options/image-options.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 import { runDecant } from "./process/run-decant.ts";
 
-/** The commands that write disks, each with the page that has its examples. */
+/** The commands that the page has, each with the page that has its examples. */
 const COMMANDS = {
   convert: "tasks/convert.md",
   import: "start/first-pod.md",
-  upload: "tasks/upload.md",
   controller: "operating/controller.md",
 };
 const LIST = new Intl.ListFormat("en");
