@@ -2,7 +2,7 @@
  * Judges by a disk's own partition table and filesystems whether it was cut, or shifted by bytes that were added or lost.
  */
 import type { Warning } from "../disk-format.ts";
-import { alignUp, SECTOR } from "../helpers/bytes.ts";
+import { alignUp, KIB, SECTOR } from "../helpers/bytes.ts";
 import { readPartitionTable } from "../partitions/partition-table.ts";
 import type { Volume } from "../partitions/volumes.ts";
 import { footerAtEnd } from "../vpc/footer.ts";
@@ -19,6 +19,9 @@ export interface DiskFacts {
   /** Called only if the head and the size leave doubt, since reading them may cost requests. */
   readonly volumes: () => Promise<readonly Volume[]> | readonly Volume[];
 }
+
+/** OpenWrt pads a filesystem to a flash block of up to this size. */
+const MAX_PADDING = 256 * KIB;
 
 const SHIFT_CAUSE =
   "bytes may have been added or lost on the way, as through ssh -t or docker run -t; compare its checksum with the original's";
@@ -81,8 +84,11 @@ function endsAfterVolume(head: Uint8Array, volumes: readonly Volume[], size: num
   const begun = volumes.filter(({ start }) => start < size);
   const isWhole = ({ start, end, statedEnd = Infinity }: Volume): boolean =>
     Math.min(end, statedEnd) <= size || start < outerEnd;
-  const isOnlyLoader = begun.length < volumes.length && begun.every(({ isBoot }) => isBoot);
-  return outerEnd <= size && begun.length > 0 && begun.every(isWhole) && !isOnlyLoader;
+  if (outerEnd > size || begun.length === 0 || !begun.every(isWhole)) return false;
+  if (begun.length === volumes.length) return true;
+  // A tool that leaves empty partitions out stops at the end of a volume, whereas a cut falls anywhere.
+  const endsHere = ({ end, statedEnd = end }: Volume): boolean => size === end || size - statedEnd <= MAX_PADDING;
+  return begun.some(endsHere) && !begun.every(({ isBoot }) => isBoot);
 }
 
 /** A shift moves every later signature, so the last one shows that there was none before it. */

@@ -154,8 +154,12 @@ export class Call {
     return { join: this.options.join === undefined ? undefined : false };
   }
 
-  /** The permission bits that all local files have which this call has opened so far. */
-  readonly sourceMode = (): number => this.#locks.reduce((common, { mode }) => common & mode, 0o777);
+  /** The permission bits that all local files which this call has opened so far give to the group `gid`, and to others. */
+  readonly sourceMode = (gid: number): number =>
+    this.#locks
+      .flatMap(({ rights }) => rights)
+      // Another group has only the rights of others.
+      .reduce((common, file) => common & (file.gid === gid ? file.mode : (file.mode & 0o7) * 0o11), 0o777);
 
   cancel(): void {
     this.#cancel.abort();

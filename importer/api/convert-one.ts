@@ -43,7 +43,7 @@ export interface ConvertHooks {
   /** Called with each target that is opened, so that the caller can commit all disks together at the end. */
   readonly onTarget?: (target: Owned<Target>) => void;
   /** The permission bits of the archive. */
-  readonly sourceMode?: () => number;
+  readonly sourceMode?: Call["sourceMode"];
   readonly warningsOf?: (source: Source) => readonly Warning[];
 }
 

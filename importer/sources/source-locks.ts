@@ -17,8 +17,8 @@ export type Locking = "lock" | "share";
 export class SourceLocks {
   readonly warnings: Warning[] = [];
   readonly isShared: boolean;
-  /** The permission bits that all files have. */
-  mode = 0o777;
+  /** Who may use each file. */
+  readonly rights: Pick<fs.Stats, "mode" | "gid">[] = [];
   readonly #remedy: Remedy;
   readonly #files: {
     readonly fd: number;
@@ -41,7 +41,7 @@ export class SourceLocks {
    */
   add(fd: number, name: string): void {
     const { isShared } = this;
-    this.mode &= fs.fstatSync(fd).mode;
+    this.rights.push(fs.fstatSync(fd));
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
     if (holder === undefined || holder === "reader")
       this.#files.push({ fd, name, size: fs.fstatSync(fd).size, version: fileVersion(fd) });

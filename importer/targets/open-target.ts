@@ -34,7 +34,7 @@ export interface TargetOptions extends OutputRequest, FileAttributes, Pick<Write
   /** Keep a record with a file. */
   readonly record?: RecordOptions | undefined;
   /** The permission bits of a local source, which limit those of a new file. Asked at the commit. */
-  readonly sourceMode?: (() => number) | undefined;
+  readonly sourceMode?: ((gid: number) => number) | undefined;
   /** Default `off`. On a device `falloc` and `full` both mean that zeros are written and nothing is unmapped. */
   readonly preallocate?: Preallocation;
   /** Bypass the page cache if the target supports it. Default: false. */
@@ -129,7 +129,7 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
     if (existing !== undefined) throw noFolder(name, undefined);
     refuseMissingDevice(name);
     const usual = modeOfNewFiles(path.dirname(resolved));
-    const mode = (): number => withinSourceMode(usual, options.sourceMode?.());
+    const mode = (gid: number): number => withinSourceMode(usual, options.sourceMode?.(gid));
     return openFileTarget(name, resolved, { ...file, mode, owner: undefined });
   }
   if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Specify a file in it." });

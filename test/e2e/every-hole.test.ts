@@ -62,7 +62,7 @@ function drawImport(roll, folder) {
     disk,
     options: {
       format,
-      accept: "SOURCE_ENDS_IN_SECTOR,OVERLAY_PARENT_MOVED",
+      accept: "SOURCE_ENDS_IN_SECTOR",
       overlays,
       size,
       direct: roll(3) > 0,

@@ -140,7 +140,7 @@ describe("ifChanged", () => {
       await assert.rejects(run(), EXISTS);
       await run({ force: true });
       execFileSync("cp", ["-a", out, `${out}.copy`]);
-      await assert.rejects(run({}, url, `${out}.copy`), EXISTS);
+      await assert.rejects(run({}, url, `${out}.copy`), { message: /did not write it, or it was written since/ });
       fs.writeFileSync(out, NEW, { flag: "r+" });
       await assert.rejects(run(), EXISTS);
       assert.deepEqual([holds(NEW), await skips({ force: true }), holds(OLD)], [true, false, true]);

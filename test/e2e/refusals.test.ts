@@ -62,6 +62,11 @@ describe("a disk's length", { skip }, () => {
     ["ends with its filesystem, inside the partition", `${ONE}; head -c 5M d`],
     ["ends before its first partition", `${ONE}; head -c 1M d`, CUT],
     ["lacks an empty last partition", `${TWO}; head -c 5M d`],
+    [
+      "ends in the unused room before a missing partition",
+      String.raw`table '1M,8M\n9M,20M\n'; ext4 1 4; head -c 7M d`,
+      CUT,
+    ],
     ["ends in a partition of unknown content", `${TWO}; head -c 6M d`, CUT],
     ["lacks the last partition of a GPT", `${gpt("L")}; head -c 5M d`],
     ["has only the boot partition of a GPT", `${gpt("U")}; head -c 5M d`, CUT],
@@ -175,6 +180,10 @@ describe("one of several candidates", { skip }, () => {
     );
     const restore = () => refusalOf(beside(file, "1/full"), "null:", { overlays: [beside(file, "2/inc")] });
     assert.equal(await restore(), "OVERLAY_PARENT_MOVED");
+    await withServer({ bytes: fs.readFileSync(beside(file, "2/full")) }, async ({ origin }) => {
+      const { warnings } = await convert(`${origin}/full`, "null:", { overlays: [beside(file, "2/inc")] });
+      assert.equal(warnings[0].code, "OVERLAY_PARENT_MOVED", "a download may be a copy of it");
+    });
     fs.rmSync(beside(file, "2/full"));
     assert.equal(await restore(), undefined);
   });
@@ -283,6 +292,12 @@ describe("a new file", { skip }, () => {
     ["chmod 600 out", 0o600],
     ["chmod 440 out", 0o640],
     ["chmod 444 out", 0o644],
+    ...(process.getuid() === 0
+      ? [
+          ["chmod 640 out; chgrp 1 out", 0o600],
+          ["chgrp 1 out", 0o644],
+        ]
+      : []),
     ["chmod 600 base", 0o600],
   ]) {
     it(`has mode ${mode.toString(8)} after ${line}`, async (t) => {

@@ -50,7 +50,7 @@ export class IfChanged {
   #checksum: Checksum | undefined;
   #new: Content = {};
 
-  /** @param target undefined for a pipe @throws UsageError unless the target is a file, or will be one */
+  /** @param target undefined for a pipe @throws UsageError unless the target is a new file, or one that may be replaced */
   constructor(call: Call, source: PendingSource, target: string | undefined, options: ConvertOptions) {
     checkExclusive(options, call.follows);
     if (target === undefined || target === NULL_TARGET || isOtherThanFile(target))
@@ -59,6 +59,12 @@ export class IfChanged {
     this.#source = source;
     this.#options = options;
     this.#old = readRecord(target, loadKernel());
+    if (this.#old === undefined && options.force !== true && fs.existsSync(osPath(target))) {
+      const reason = advise`${OPTION.ifChanged} did not write it, or it was written since, as by a VM`;
+      throw new UsageError([`${target} already exists, and `, reason], {
+        remedy: advise`Move it away. If its contents may be lost, one run with ${OPTION.force} replaces it.`,
+      });
+    }
     this.record = { content: () => this.#new, replacesOnlyRecorded: options.force !== true };
   }
 

@@ -57,8 +57,8 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
 
 /**
  * How likely the overlay's backing file name (`parent`) refers to a file other than `below`, the image that precedes
- * the overlay. It is only a warning if the named file is known to be gone. Undefined if the name points into the
- * directory of `below`, or is an absolute path that no longer exists and most likely meant `below`.
+ * the overlay. It is only a warning if the named file is known to be gone, or a download may be its copy. Undefined if
+ * the name points into the directory of `below`, or is an absolute path that no longer exists and most likely meant it.
  */
 function doubtAbout(parent: string, overlay: Named, below: Named): Severity | undefined {
   const folderOf = (image: Named): string =>
@@ -72,8 +72,10 @@ function doubtAbout(parent: string, overlay: Named, below: Named): Severity | un
   const resolve = (name: string): string =>
     overlay.path !== undefined && fs.existsSync(osPath(name)) ? realPath(name) : path.normalize(name);
   if (resolve(path.dirname(named)) === resolve(folderBelow)) return undefined;
-  if (overlay.path !== undefined && fs.existsSync(osPath(named)))
-    return isSameStorage(named, below.path ?? "") ? undefined : "refusal";
+  if (overlay.path !== undefined && fs.existsSync(osPath(named))) {
+    if (below.path === undefined) return "disk-warning";
+    return isSameStorage(named, below.path) ? undefined : "refusal";
+  }
   if (isRelative) return overlay.path === undefined ? "refusal" : "disk-warning";
   // The backing file name is an absolute path or a URL that leads to no local file. Assume that it means `below` if the
   // overlay and `below` are in one directory. Also assume so if it has more trailing path segments in common with

@@ -49,7 +49,7 @@ export interface FileOptions extends FileAttributes, Pick<WriterSpec, "unflushed
   readonly resume?: boolean;
   readonly record?: RecordOptions | undefined;
   /** The mode of the finished file. */
-  readonly mode: number | (() => number);
+  readonly mode: number | ((gid: number) => number);
   /** The owner of the file that the disk replaces. Set only if the disk is to keep that file's access rights. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined;
   /** Undefined if native calls are unavailable. */
@@ -403,7 +403,7 @@ class FileTarget implements Owned<Target> {
 
   #adopt(): void {
     const { mode: given, owner, kernel } = this.#options;
-    const mode = typeof given === "number" ? given : given();
+    const mode = typeof given === "number" ? given : given(fs.fstatSync(this.#fd).gid);
     const file = { name: this.name, fd: this.#fd };
     const old = owner && { ...owner, mode, path: this.#finalPath };
     this.warnings.add(...(old === undefined ? setMode(file, mode) : keepAccess(file, old, kernel)));
