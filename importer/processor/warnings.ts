@@ -24,7 +24,7 @@ export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesSh
  */
 export function uncertainEndWarnings(
   source: Source,
-  { wrappers, head }: Unwrapped,
+  { wrappers, head, start = head }: Unwrapped,
   { format }: DiskImage,
   size: number,
 ): Warning[] {
@@ -32,7 +32,7 @@ export function uncertainEndWarnings(
   const message = `${source.name} has no length, and its connection closed without confirming the end, so the disk may be truncated`;
   const advice = advise`; ${OPTION.checksum} would detect that`;
   return [
-    { code: "SOURCE_END_UNCONFIRMED", message, advice, ...(showsItsEnd(head, size) && { severity: "disk-warning" }) },
+    { code: "SOURCE_END_UNCONFIRMED", message, advice, ...(showsItsEnd(start, size) && { severity: "disk-warning" }) },
   ];
 }
 

@@ -101,6 +101,8 @@ interface Detected extends Facts {
   readonly format: DiskFormat;
   /** The first bytes of the image itself. */
   readonly head: Uint8Array;
+  /** More of them, which show every known volume. */
+  readonly start?: Uint8Array;
   /** Whether the image is raw only because nothing else matched. */
   readonly isUnrecognised?: boolean;
 }
@@ -123,7 +125,7 @@ export async function unwrapFile(
     const wrapper = wrapperOf(head, options);
     if (wrapper === undefined) {
       const format = await detectInFile(file, start, innermost(options, found), found.warnings);
-      return { ...found, format, head, isUnrecognised: isUnrecognised(format, start), file, stream: undefined };
+      return { ...found, format, head, start, isUnrecognised: isUnrecognised(format, start), file, stream: undefined };
     }
     const member =
       wrapper.name === "tar" ? await openMember(wrapper, file, options.member, selecting(options)) : undefined;
@@ -160,7 +162,14 @@ export async function unwrapStream(
       const wrapper = wrapperOf(head, options);
       if (wrapper === undefined) {
         const detected = await detectInStream(stream, start, innermost(options, found), found.warnings);
-        return { ...found, ...detected, head, isUnrecognised: isUnrecognised(detected.format, start), file: undefined };
+        return {
+          ...found,
+          ...detected,
+          head,
+          start,
+          isUnrecognised: isUnrecognised(detected.format, start),
+          file: undefined,
+        };
       }
       const openIndex = bytes === outer ? randomAccess : undefined;
       const { openSpill, resources } = options;

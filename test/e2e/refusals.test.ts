@@ -129,6 +129,7 @@ describe("a raw download over plain HTTP that only the connection's end ends", (
   it("needs a layout", async () => {
     assert.equal(await download(noise(0, MIB)), "SOURCE_END_UNCONFIRMED");
     assert.equal(await download(disk), undefined);
+    assert.equal(await download(fs.readFileSync(make("truncate -s 16M out; mkfs.btrfs -qM out >&2"))), undefined);
   });
 
   it("may be tried again if it is cut", async () => {

@@ -97,6 +97,13 @@ describe("what a failed import has written beyond the next disk", { skip }, () =
       }));
   }
 
+  it("is zeroed in the disk's holes too, although the device is said to be zero", () =>
+    withLoopDevice({ size: OLD.length, fill: "zeros" }, async (device) => {
+      await refuse(device);
+      await convert("blank:4Mi", device, { assumeZero: true });
+      assert.ok(fs.readFileSync(device).equals(Buffer.alloc(OLD.length)));
+    }));
+
   it("is zeroed after a kill", () =>
     withOldBytes(async (device, image) => {
       const args = [path.join(ROOT, DECANT_ENTRY), "convert", "-", device];

@@ -136,9 +136,12 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#firstMib = new FirstMib(fd, this.#head.length, this.#unheld, ownership);
     const start = orUndefined(() => readStored(ownership, RECORD_AFTER_ABORT + RECORD_LENGTH));
     this.#leftover = new Leftover(Math.min(capacity, start === undefined ? 0 : leftoverEnd(start)));
+    // Where an earlier run has written, only the blocks that it left alone are still zero.
+    if (options.assumeZero && this.#leftover.earlierEnd > 0)
+      this.#options = { ...options, assumeZero: false, unwrittenIsZero: true };
     this.#zeroing = this.#openZeroing(preallocate);
     this.zeros = new ZeroRanges({
-      startsZeroed: () => options.assumeZero && !preallocate,
+      startsZeroed: () => this.#options.assumeZero && !preallocate,
       clear: (ranges) => this.#clear(ranges),
       isSlow: () => this.#zeroing.isSlow,
       onData: (end) => this.#recordWrite(end),
