@@ -83,14 +83,15 @@ describe("an import with a terminal error", { skip, concurrency: true }, () => {
     });
   });
 
-  it("refuses half a disk in strict mode, and imports it with a lasting warning once the annotation is removed", async () => {
+  it("refuses half a disk, and imports it with a lasting warning once that is accepted", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       write("disk", partitionedDisk(4 * MIB).subarray(0, 2 * MIB));
-      await imports.start("disk", { http: { url: urlOf("disk") } }, { annotations: { "decant.dev/strict": "true" } });
-      await imports.untilStopped("disk", "Error", /RAW_SHORTER_THAN_LAYOUT.*decant.dev\/strict.*\[FORMAT_INVALID\]$/);
-      await imports.patch("datavolumes", "disk", { metadata: { annotations: { "decant.dev/strict": null } } });
+      await imports.start("disk", { http: { url: urlOf("disk") } });
+      await imports.untilStopped("disk", "Error", /decant.dev\/accept=RAW_SHORTER_THAN_LAYOUT.*\[FORMAT_INVALID\]$/);
+      const annotations = { "decant.dev/accept": "RAW_SHORTER_THAN_LAYOUT" };
+      await imports.patch("datavolumes", "disk", { metadata: { annotations } });
       await imports.untilSucceeded("disk");
-      await imports.untilEvent("disk", "Warning DiskHasWarnings: ", /may be truncated \[RAW_SHORTER_THAN_LAYOUT\]/);
+      await imports.untilEvent("disk", "Warning DiskHasWarnings: ", /appears truncated \[RAW_SHORTER_THAN_LAYOUT\]/);
       for (const kind of ["datavolume", "pvc"])
         assert.match(
           await cluster.kubectl(["describe", "-n", imports.namespace, kind, "disk", "--show-events=false"]),
