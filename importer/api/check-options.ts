@@ -147,6 +147,6 @@ export function checkAccepted(list: Accepted): void {
   const unknown = acceptedCodes(list).find((code) => !Object.hasOwn(WARNING_CODES, code));
   if (unknown === undefined) return;
   throw new UsageError(`cannot accept ${quoted(unknown)}, which is not the code of a warning`, {
-    remedy: "Use the code that the refusal names.",
+    remedy: "Use the code that comes before FORMAT_INVALID in the refusal, such as RAW_SHORTER_THAN_LAYOUT.",
   });
 }
