@@ -86,8 +86,10 @@ function endsAfterVolume(head: Uint8Array, volumes: readonly Volume[], size: num
     Math.min(end, statedEnd) <= size || start < outerEnd;
   if (outerEnd > size || begun.length === 0 || !begun.every(isWhole)) return false;
   if (begun.length === volumes.length) return true;
-  // A tool that leaves empty partitions out stops at the end of a volume, whereas a cut falls anywhere.
-  const endsHere = ({ end, statedEnd = end }: Volume): boolean => size === end || size - statedEnd <= MAX_PADDING;
+  // A tool that leaves empty partitions out stops at the end of a volume, or with the table of the next logical
+  // partition, whereas a cut falls anywhere.
+  const endsHere = ({ end, statedEnd = end }: Volume): boolean =>
+    [end, end + SECTOR].includes(size) || size - statedEnd <= MAX_PADDING;
   return begun.some(endsHere) && !begun.every(({ isBoot }) => isBoot);
 }
 

@@ -71,6 +71,10 @@ describe("a disk's length", { skip }, () => {
     ["lacks the last partition of a GPT", `${gpt("L")}; head -c 5M d`],
     ["has only the boot partition of a GPT", `${gpt("U")}; head -c 5M d`, CUT],
     ["ends with the filesystem of a logical partition", `${LOGICAL}; head -c 15M d`],
+    [
+      "ends with the table of an empty logical partition",
+      String.raw`table '1M,30M,5\n2M,8M\n11M,8M\n'; ext4 2 4; head -c $((10 * 1048576 + 512)) d`,
+    ],
     ["cuts a logical partition", `${LOGICAL}; head -c 14M d`, CUT],
     ["lacks the table of a logical partition", `${LOGICAL}; head -c 10M d`, CUT],
     ["cuts an ISO", "xorriso -as mkisofs -quiet -o d tree; head -c 512K d", CUT],

@@ -116,7 +116,10 @@ export function checkFit(
   const available = requestedBytes(target);
   if (isPermissive || needed <= available) return undefined;
   const sizes = `target resources requests storage size is smaller than the source: ${available} < ${needed} bytes`;
-  return { reason, message: `${sizes}. Request ${Math.ceil(needed / MIB)}Mi; a PVC without a DataVolume must be created again for that` };
+  return {
+    reason,
+    message: `${sizes}. Request ${Math.ceil(needed / MIB)}Mi; a PVC without a DataVolume must be created again for that`,
+  };
 }
 
 function raisedTo(spec: ClaimSpec, bytes: number): ClaimSpec {
