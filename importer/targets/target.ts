@@ -118,6 +118,8 @@ export interface OrderedWrites {
   readonly allowsWriter?: boolean;
   /** Called for one piece at a time. @throws TargetError */
   write(piece: Piece): Promise<void>;
+  /** Writes a job's uncompressed pieces from shared memory, without a copy. Calls may overlap, and keep their order. */
+  writeShared?(pieces: readonly Piece[]): Promise<void>;
 }
 
 export interface Staged {

@@ -56,12 +56,18 @@ export class OrderedOutput {
    */
   async run(job: Job, collects: boolean, start: (job: Job) => Promise<JobResult>): Promise<JobResult> {
     const output = collects ? this.#buffers.take(MAX_EXPANSION * this.#cover(job.items, 0).length) : undefined;
-    const written = Promise.all([start({ ...job, output }), this.#last]).then(async ([result]) => {
-      if (output !== undefined) await this.#write(output, result);
-      return result;
+    const passed = Promise.all([start({ ...job, output }), this.#last]).then(async ([result]) => {
+      const pieces = output === undefined ? [] : piecesIn(output, result);
+      // The next job need not wait for this write.
+      const writing = pieces.length === 0 ? undefined : this.#target.writeShared?.(pieces);
+      if (writing === undefined) await this.#write(pieces);
+      return { result, writing };
     });
-    this.#last = written;
-    return await written;
+    this.#last = passed;
+    const { result, writing } = await passed;
+    await writing;
+    if (output !== undefined) this.#buffers.release(output);
+    return result;
   }
 
   /** Writes the last block. Called once all jobs have ended. */
@@ -86,15 +92,13 @@ export class OrderedOutput {
     return { end, length };
   }
 
-  async #write(output: Uint8Array, { pieces = [] }: JobResult): Promise<void> {
-    let at = 0;
-    for (const [offset, length, isBlock] of pieces) {
-      const bytes = output.subarray(at, (at += length));
+  async #write(pieces: readonly Piece[]): Promise<void> {
+    for (const { offset, bytes, isBlock } of pieces) {
       if (this.#joiner !== undefined)
         await this.#writeJoined(isBlock ? this.#joiner.flush(true) : this.#joiner.add(bytes, offset));
-      if (length > 0 && (isBlock || this.#joiner === undefined)) await this.#target.write({ offset, bytes, isBlock });
+      if (bytes.length > 0 && (isBlock || this.#joiner === undefined))
+        await this.#target.write({ offset, bytes, isBlock });
     }
-    this.#buffers.release(output);
   }
 
   async #writeJoined(pieces: Iterable<Piece>): Promise<void> {
@@ -103,4 +107,9 @@ export class OrderedOutput {
       if (bytes.length > 0) await this.#target.write({ ...piece, bytes });
     }
   }
+}
+
+function piecesIn(output: Uint8Array, { pieces = [] }: JobResult): Piece[] {
+  let at = 0;
+  return pieces.map(([offset, length, isBlock]) => ({ offset, bytes: output.subarray(at, (at += length)), isBlock }));
 }

@@ -9,6 +9,7 @@ import type { Thread } from "../../system/threads/thread.ts";
 import { openDiskWriter, type DiskWriter } from "../disk-writer.ts";
 import { PositionedWriter, type WriterSpec } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
+import type { Piece } from "../target.ts";
 import { ClusterMap, type ClusterMapSpec } from "./cluster-map.ts";
 import { compact } from "./compact.ts";
 import { readFully } from "../../system/positioned-io.ts";
@@ -18,6 +19,9 @@ type Qcow2Spec = WriterSpec & { readonly clusters: ClusterMapSpec };
 /** The main thread's handle on `Qcow2Calls`. */
 export class Qcow2Storage extends Hosted<Qcow2Calls> {
   readonly write = this.queuedWrite("write");
+  readonly writeShared = this.method("writeShared", (pieces) =>
+    pieces.reduce((sum, { bytes }) => sum + bytes.length, 0),
+  );
   readonly store = this.queuedWrite("store");
   readonly clear = this.method("clear");
   readonly drain = this.method("drain");
@@ -45,6 +49,10 @@ export class Qcow2Calls {
 
   write(bytes: Uint8Array, offset: number): void {
     this.#disk.write(bytes, offset);
+  }
+
+  writeShared(pieces: readonly Piece[]): void {
+    for (const { bytes, offset } of pieces) this.write(bytes, offset);
   }
 
   /** Appends a cluster as `storedForm` gives it. */

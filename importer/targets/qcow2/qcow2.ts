@@ -17,7 +17,11 @@ import { Qcow2Storage } from "./qcow2-calls.ts";
 
 export class Qcow2Layout implements OwnedLayout {
   readonly writer: DiskWriterSpec;
-  readonly ordered: OrderedWrites = { allowsWriter: true, write: ({ bytes, offset }) => this.writeAt(bytes, offset) };
+  readonly ordered: OrderedWrites = {
+    allowsWriter: true,
+    write: ({ bytes, offset }) => this.writeAt(bytes, offset),
+    writeShared: (pieces) => this.#storage.writeShared(pieces),
+  };
   readonly zeros: ZeroRanges;
   readonly #storage: Qcow2Storage;
   readonly #file: Target;
