@@ -37,6 +37,15 @@ export function showRatio(result: RowResult): string {
   return showFigure(roundRatios(result), (ratio) => ratio.toFixed(2));
 }
 
+/** Keeps each tool's fastest run. Without a flush, a run's time depends on how fast a VM gets free memory from its host. */
+export function bestRuns(result: RowResult): RowResult {
+  const best = ({ name, runs }: Timings): Timings => ({
+    name,
+    runs: runs.toSorted((a, b) => a.seconds - b.seconds).slice(0, 1),
+  });
+  return { ...result, decant: best(result.decant), peers: result.peers.map(best) };
+}
+
 /** Measures a row, and adds rounds if it is scattered. No round is discarded. */
 export async function measureWithRepeats({ measure }: Workload, context: RunContext): Promise<RowResult> {
   const result = await measure(context);

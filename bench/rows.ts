@@ -46,7 +46,7 @@ export const FLUSHED_ROWS: readonly Row[] = [
 
 /** The same local jobs as people type them: neither tool flushes. */
 // oxfmt-ignore
-const UNFLUSHED_ROWS: readonly Row[] = [
+export const UNFLUSHED_ROWS: readonly Row[] = [
   row("long-unflushed-plain", "Uncompressed qcow2 file, without a flush",
     conversion("plain.qcow2", "local", UNFLUSHED, NO_FLUSH)),
   row("long-unflushed-zlib", "Compressed qcow2 file, without a flush",

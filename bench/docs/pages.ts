@@ -5,8 +5,9 @@ import fs from "node:fs";
 import path from "node:path";
 import type { ManyImports } from "../../test/cluster/load/many-imports.ts";
 import type { ManyUnrelated } from "../../test/cluster/load/many-unrelated.ts";
+import { bestRuns } from "../ratio.ts";
 import { readResults, resultFile, type Results } from "../result-file.ts";
-import { FLUSHED_ROWS, LONG_ROWS, SHORT_ROWS } from "../rows.ts";
+import { FLUSHED_ROWS, LONG_ROWS, SHORT_ROWS, UNFLUSHED_ROWS } from "../rows.ts";
 import { speedChart } from "./speed-chart.ts";
 import { controllerTable, fullTable, sizingTable, speedTable, unrelatedTable } from "./tables.ts";
 
@@ -17,7 +18,7 @@ const MARKED_PART = /<!-- bench:docs (\w+) -->.*?<!-- end -->/gs;
 export function generatedFiles(): Record<string, string> {
   const [long, short] = [savedRun("long"), savedRun("full")];
   const parts: Record<string, string> = {
-    long: `${speedTable(long, LONG_ROWS)}\n\n${origin(long)}`,
+    long: `${speedTable(withBestUnflushed(long), LONG_ROWS)}\n\n${origin(long)}`,
     short: `${fullTable(short, SHORT_ROWS)}\n\n${origin(short)}`,
     sizing: sizingTable({ ...short.rows, ...long.rows }),
     controller: controllerTable({
@@ -35,6 +36,13 @@ export function generatedFiles(): Record<string, string> {
     ...Object.fromEntries(["docs/reference/performance.md", "bench/README.md"].map((page) => [page, filled(page)])),
     "docs/images/speed.svg": speedChart(long, FLUSHED_ROWS, machineSentence(long)),
   };
+}
+
+function withBestUnflushed(results: Results): Results {
+  const rows = Object.entries(results.rows).map(
+    ([id, result]) => [id, UNFLUSHED_ROWS.some((row) => row.id === id) ? bestRuns(result) : result] as const,
+  );
+  return { ...results, rows: Object.fromEntries(rows) };
 }
 
 function savedRun(name: string): Results {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { measureWithRepeats, showRatio } from "../../bench/ratio.ts";
+import { bestRuns, measureWithRepeats, showRatio } from "../../bench/ratio.ts";
 import { rowResult } from "../support/builders/bench-results.ts";
 
 describe("measureWithRepeats", () => {
@@ -15,4 +15,8 @@ describe("measureWithRepeats", () => {
       assert.deepEqual([result.decant.runs.length, showRatio(result)], [count, shown]);
     });
   }
+});
+
+it("bestRuns compares the fastest runs, also of different rounds", () => {
+  assert.equal(showRatio(bestRuns(rowResult([4, 1, 2], [2, 5, 9]))), "2.00");
 });
