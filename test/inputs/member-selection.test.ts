@@ -7,7 +7,6 @@ import path from "node:path";
 import { Readable } from "node:stream";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { convert as convertSource } from "../../importer/index.ts";
 import {
   buildArtifact,
   buildImage,
@@ -25,7 +24,7 @@ import { convertFile, convertImage, type ConvertedImage } from "../support/drive
 import { assertDisk, assertRefusal, expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
-import { map } from "../../importer/index.ts";
+import { convert as convertSource, map } from "../../importer/index.ts";
 
 const DISK = partitionedDisk(256 << 10);
 const OTHER = partitionedDisk(128 << 10);
