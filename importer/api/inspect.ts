@@ -59,7 +59,7 @@ export async function inspect(
       ...(image !== undefined && image.virtualSize === undefined && (await statedSizeOf(opened, unwrapped))),
       ...(asQemuImg && (await qemuInfo(opened, unwrapped, image))),
     });
-    const inspection = await inspectOr(source, options, warnings, () => undefined, more);
+    const inspection = await inspectWith(source, options, warnings, () => undefined, more);
     try {
       if (inspection.refused === null) warnings.check({ accept: options.accept });
       return inspection;
@@ -88,6 +88,16 @@ function refusalOf(error: FormatError, { audience }: Warnings): Inspection["refu
 
 /** @param onRefusal called with the error that the result's `refused` will describe; it may throw instead */
 export async function inspectOr(
+  source: ImageSource,
+  options: ImageOptions,
+  warnings: Warnings,
+  onRefusal: (error: FormatError) => void,
+): Promise<Inspection> {
+  return await inspectWith(source, options, warnings, onRefusal);
+}
+
+/** Not exported, because the package's declarations would then need the types of Node.js. */
+async function inspectWith(
   source: ImageSource,
   options: ImageOptions,
   warnings: Warnings,

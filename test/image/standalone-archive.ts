@@ -86,7 +86,9 @@ export function standaloneArchiveTests(): void {
 
   it("can load every dependency", async () => {
     const names = 'Object.keys(require("./package.json").dependencies).filter((name) => name !== "zlib-streams")';
-    const load = `Promise.all(${names}.map((name) => import(name))).then(() => console.log("loaded"))`;
+    // This package has only submodules.
+    const entries = `${names}.map((name) => name.replace("@exodus/bytes", "@exodus/bytes/encoding-lite.js"))`;
+    const load = `Promise.all(${entries}.map((name) => import(name))).then(() => console.log("loaded"))`;
     assert.match(await sh(`cd "${HOME}"; bin/node24 -e '${load}'`), /^loaded$/m);
   });
 
