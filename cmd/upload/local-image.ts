@@ -4,7 +4,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import { FormatError } from "../../formats/errors.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
-import { inspectOr } from "../../importer/api/inspect.ts";
+import { inspectWith } from "../../importer/api/inspection.ts";
 import { acceptedCodes } from "../../formats/warning-codes.ts";
 import { checkAccepted } from "../../importer/api/check-options.ts";
 import { diskWarningsOf, type ShownWarning } from "../../importer/contract/disk-warnings.ts";
@@ -91,7 +91,7 @@ export class LocalImage implements Disposable {
     const { format, member, archive } = this.#flags;
     if (archive) return;
     await enter("upload", async (warnings) => {
-      const found = await inspectOr(this.#path, { format, member, signal }, warnings, refuse);
+      const found = await inspectWith(this.#path, { format, member, signal }, warnings, refuse);
       this.#virtualSize = found.virtualSize ?? undefined;
       // A raw disk has no tables to wait for, but a streamed 7z archive is copied whole.
       if (found.format === "raw" && !found.wrappers.includes("7z")) this.maxSpill = 0;
