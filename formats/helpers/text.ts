@@ -10,7 +10,9 @@ export function decodeText(bytes: Uint8Array): string {
 
 /** For files that may be in a legacy encoding: without a byte order mark, the bytes stay as they are. */
 export function toUtf8(bytes: Uint8Array): Buffer {
-  return getBOMEncoding(bytes) === null ? Buffer.from(bytes) : Buffer.from(decodeText(bytes));
+  return getBOMEncoding(bytes) === null
+    ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    : Buffer.from(decodeText(bytes));
 }
 
 /**
