@@ -31,11 +31,19 @@ const IMAGES = {
   "raw.gz": { recipe: "gzip -1 -c disk.raw > raw.gz", declared: 0 },
 } as const;
 
+/** Outputs whose data waits in memory for its turn, as the end of a command line. */
+const ORDERED_OUTPUTS = {
+  qcow2: '-O qcow2 "$TARGET"',
+  vmdk: '-O vmdk -o subformat=streamOptimized "$TARGET"',
+  pipe: "- > /dev/null",
+} as const;
+
 interface Run {
   readonly image: keyof typeof IMAGES;
   readonly threads: number;
   readonly input: "path" | "standard input" | "URL" | "URL with a limited rate";
   readonly decoders: "auto" | "portable";
+  readonly output?: keyof typeof ORDERED_OUTPUTS;
 }
 
 /** Defines the tests for images of `size`; `threads` are the counts tried with the system decoders. */
@@ -61,7 +69,7 @@ export function describeResidentMemory(size: SparseDiskSize, threads: readonly n
       after(() => fs.rmSync(folder, { recursive: true, force: true }));
 
       for (const run of runs(threads)) {
-        it(`stays within its bound for ${run.image} (${run.input}, ${run.threads} threads, ${run.decoders} decoders)`, async (test) => {
+        it(`stays within its bound for ${run.image} to ${run.output ?? "raw"} (${run.input}, ${run.threads} threads, ${run.decoders} decoders)`, async (test) => {
           const peak = await peakOf(folder, run);
           test.diagnostic(`${(peak / MB).toFixed(0)} MB`);
           // Node.js alone takes more than 30 MB, so a smaller figure is from the wrong process.
@@ -75,13 +83,17 @@ export function describeResidentMemory(size: SparseDiskSize, threads: readonly n
 
 function runs(threads: readonly number[]): Run[] {
   const images = Object.keys(IMAGES) as (keyof typeof IMAGES)[];
-  return images.flatMap((image) =>
+  const ordered = (Object.keys(ORDERED_OUTPUTS) as Run["output"][]).flatMap((output) =>
+    threads.map((count): Run => ({ image: "zlib.qcow2", input: "path", threads: count, decoders: "auto", output })),
+  );
+  const raw = images.flatMap((image) =>
     (["path", "standard input", "URL"] as const).flatMap((input) => [
       ...threads.map((count): Run => ({ image, input, threads: count, decoders: "auto" })),
       ...(input === "path" ? [{ image, input, threads: 2, decoders: "portable" } as const] : []),
       ...(input === "URL" ? [{ image, input: "URL with a limited rate", threads: 2, decoders: "auto" } as const] : []),
     ]),
   );
+  return [...raw, ...ordered];
 }
 
 function bound({ image, input, threads, decoders }: Run): number {
@@ -104,7 +116,8 @@ async function peakFrom(source: string, folder: string, run: Run): Promise<numbe
   // High enough not to slow the download.
   const limit = run.input === "URL with a limited rate" ? "--limit-rate 100G" : "";
   const decant = `sh bin/decant convert --progress none --threads ${run.threads} ${limit}`;
-  const line = run.input === "standard input" ? `${decant} - "$TARGET" < "$SOURCE"` : `${decant} "$SOURCE" "$TARGET"`;
+  const output = ORDERED_OUTPUTS[run.output] ?? '"$TARGET"';
+  const line = run.input === "standard input" ? `${decant} - ${output} < "$SOURCE"` : `${decant} "$SOURCE" ${output}`;
   const env = { SOURCE: source, TARGET: target, DECANT_DECODERS: run.decoders };
   try {
     return (await measure(line, env, ROOT)).peakRssBytes;
