@@ -143,7 +143,7 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => format.n
         const { image, disk } = usedImage(folder, "compressed qcow2", dice(3));
         for (const source of [image, put(at("gz"), gzipSync(fs.readFileSync(image), { level: 1 }))]) {
           const files = new Set();
-          for (const threads of [1, 4]) {
+          for (const threads of [1, 2, 4]) {
             await convert(source, at("out"), { ...options, threads, force: true });
             files.add(hash("sha256", fs.readFileSync(at("out"))));
           }

@@ -14,6 +14,8 @@ import { openBlockEncoder, type Blocks } from "./collector.ts";
 
 /** A job is split once it covers this much of the disk, because its output waits in memory. */
 export const PART_LENGTH = MIB / 2;
+/** Without compression, short parts are mostly overhead. So if the threads are few, each gets its share of this length. */
+const SHARED_PART_LENGTH = 2 * MIB;
 
 /** Deflate and zstd expand a block by far less than this factor. */
 const MAX_EXPANSION = 1 + 1 / 16;
@@ -34,13 +36,14 @@ export class OrderedOutput {
   }
 
   /** Splits a job between its rows. */
-  split(job: Job): Job[] {
+  split(job: Job, threads: number): Job[] {
     const { bytes, items, positions } = job;
     // Memory that is not shared moves to one thread.
     if (isArrayBuffer(bytes.buffer)) return [job];
+    const length = Math.max(PART_LENGTH, this.blocks === undefined ? SHARED_PART_LENGTH / threads : 0);
     const parts: Job[] = [];
     for (let first = 0, end; first < positions.length; first = end) {
-      ({ end } = this.#cover(items, first, PART_LENGTH));
+      ({ end } = this.#cover(items, first, length));
       parts.push({
         bytes,
         items: items.slice(first * ITEM_FIELDS, end * ITEM_FIELDS),

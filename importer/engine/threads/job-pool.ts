@@ -80,7 +80,7 @@ export class JobPool {
    */
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#prepareFor(job);
-    const parts = this.#collects ? (this.#ordered?.split(job) ?? []) : [job];
+    const parts = this.#collects ? (this.#ordered?.split(job, this.threads) ?? []) : [job];
     const partDone = done && joinResults(parts.length, done);
     for (const part of parts) {
       while (this.#error === undefined && this.#unfinished >= mostJobs(this.#plan, this.threads))
