@@ -88,9 +88,9 @@ function endsAfterVolume(head: Uint8Array, volumes: readonly Volume[], size: num
   if (begun.length === volumes.length) return true;
   // A tool that leaves empty partitions out stops at the end of a volume, or with the table of the next logical
   // partition, whereas a cut falls anywhere.
-  const endsHere = ({ end, statedEnd = end }: Volume): boolean =>
-    [end, end + SECTOR].includes(size) || size - statedEnd <= MAX_PADDING;
-  return begun.some(endsHere) && !begun.every(({ isBoot }) => isBoot);
+  const endsHere = ({ end, statedEnd = end }: Volume): boolean => size === end || size - statedEnd <= MAX_PADDING;
+  const endsWithTable = volumes.some(({ tableEnd }) => tableEnd === size);
+  return (endsWithTable || begun.some(endsHere)) && !begun.every(({ isBoot }) => isBoot);
 }
 
 /** A shift moves every later signature, so the last one shows that there was none before it. */

@@ -18,6 +18,8 @@ export interface Volume {
   readonly statedEnd: number | undefined;
   /** It holds only a boot loader. */
   readonly isBoot: boolean;
+  /** Where the table of a logical partition ends. */
+  readonly tableEnd?: number;
 }
 
 const EXTENDED: readonly Partition["type"][] = [0x05, 0x0f, 0x85];
@@ -48,7 +50,8 @@ function* readLogical({ startInSectors: first }: Partition): Parsing<Volume[] | 
     const entries = mbrEntries(sector);
     const logical = entries.find(({ type }) => !EXTENDED.includes(type));
     const link = entries.find(({ type }) => EXTENDED.includes(type));
-    if (logical !== undefined) volumes.push(yield* readVolume(logical, table, SECTOR));
+    if (logical !== undefined)
+      volumes.push({ ...(yield* readVolume(logical, table, SECTOR)), tableEnd: (table + 1) * SECTOR });
     if (link === undefined) return volumes;
     table = first + link.startInSectors;
   }

@@ -75,6 +75,15 @@ describe("a disk's length", { skip }, () => {
       "ends with the table of an empty logical partition",
       String.raw`table '1M,30M,5\n2M,8M\n11M,8M\n'; ext4 2 4; head -c $((10 * 1048576 + 512)) d`,
     ],
+    [
+      "ends with such a table after a gap",
+      String.raw`table '1M,30M,5\n2M,8M\n14M,8M\n'; ext4 2 4; head -c $((13 * 1048576 + 512)) d`,
+    ],
+    [
+      "ends a sector after a partition, where there is no table",
+      String.raw`table '1M,8M\n10M,8M\n'; ext4 1 4; head -c $((9 * 1048576 + 512)) d`,
+      CUT,
+    ],
     ["cuts a logical partition", `${LOGICAL}; head -c 14M d`, CUT],
     ["lacks the table of a logical partition", `${LOGICAL}; head -c 10M d`, CUT],
     ["cuts an ISO", "xorriso -as mkisofs -quiet -o d tree; head -c 512K d", CUT],
