@@ -154,6 +154,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   if (command.args[1] !== "-") return await runConversion(command, io);
   // Standard output carries the disk, and nothing else.
+  if (io.separateStderr?.() === true) command.setOptionValue("quiet", true);
   const beside: CommandIo = Object.create(io, { stdout: { value: io.stderr } });
   return await runConversion(command, beside).catch((error: unknown) =>
     report(error, beside, args.includes("--json"), ["convert", ...args]),

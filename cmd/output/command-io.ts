@@ -1,9 +1,10 @@
 /**
  * A command's view of the process: streams, environment and the stop signal. Tests substitute their own.
  */
-import { readFileSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readFileSync, writeSync } from "node:fs";
 import { constants } from "node:os";
 import { performance } from "node:perf_hooks";
+import { orUndefined } from "../../formats/helpers/or-undefined.ts";
 import { lineWithoutSecrets, rememberUrlSecrets } from "../../importer/contract/without-secrets.ts";
 import { TargetError } from "../../importer/errors.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
@@ -28,6 +29,12 @@ export interface CommandIo {
   readonly signal: AbortSignal;
   /** Calls the listener at each SIGUSR1, until the result is disposed. */
   readonly onProgressRequest?: ((listener: () => void) => Disposable) | undefined;
+  /**
+   * If standard error goes to the same file or pipe as standard output, as under nohup, redirects it to the terminal.
+   * Without a terminal it is discarded.
+   * @returns whether it was redirected
+   */
+  separateStderr?(): boolean;
   /** Peak resident memory of the process so far, bytes. */
   maxRss(): number;
   exit(status: number): never;
@@ -57,9 +64,20 @@ export function processIo(): CommandIo {
       return stop.signal;
     },
     onProgressRequest: progressRequests(),
+    separateStderr,
     maxRss: peakMemory,
     exit: (status) => (stop?.signal.aborted === true ? endInterrupted(status) : process.exit(status)),
   };
+}
+
+/** Replaces the descriptor itself, because Node.js and libraries write to it too. */
+function separateStderr(): boolean {
+  const [out, err] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })];
+  if (out.dev !== err.dev || out.ino !== err.ino || out.isCharacterDevice()) return false;
+  // The next open gets the lowest free descriptor.
+  closeSync(2);
+  if (orUndefined(() => openSync("/dev/tty", "r+")) === undefined) openSync("/dev/null", "r+");
+  return true;
 }
 
 /** Prefers VmHWM, because on Linux getrusage's maximum is inherited from the parent across exec. */

@@ -188,6 +188,32 @@ describe("- as the target", () => {
       assert.match(shell("decant convert raw - >> raw", folder).stderr, /same as the source/);
     }));
 
+  for (const redirection of ["2>&1 | cat > out", "> out 2>&1", "> out 2> out"]) {
+    it(`gets no message with ${redirection}`, { skip: requireTools("setsid") }, () =>
+      inFolder((put, folder) => {
+        put("raw", DISK);
+        const run = (flags) => shell(`setsid -w "$NODE" "$ENTRY" convert ${flags} raw - ${redirection}`, folder).status;
+        assert.equal(run("--progress json --json --verbose"), 0);
+        assert.ok(fs.readFileSync(`${folder}/out`).equals(DISK));
+        assert.equal(run(`--checksum ${"1".repeat(64)}`), 6);
+        assert.equal(fs.statSync(`${folder}/out`).size, 0);
+      }),
+    );
+  }
+
+  it("shows only warnings and errors on the terminal under nohup", { skip: requireTools("script") }, () =>
+    inFolder((_, folder) => {
+      const run = (source) =>
+        shell(`script -qec 'nohup "$NODE" "$ENTRY" convert ${source} - > out' /dev/null < /dev/null`, folder);
+      const { status, stdout } = run("blank:1024k");
+      assert.equal(status, 0);
+      assert.match(stdout.toString(), /SIZE_IS_DECIMAL]\s*$/);
+      assert.doesNotMatch(stdout.toString(), /disk from/);
+      assert.ok(fs.readFileSync(`${folder}/out`).equals(Buffer.alloc(1_024_000)));
+      assert.match(run("missing").stdout.toString(), /SOURCE_NOT_FOUND/);
+    }),
+  );
+
   it("refuses a terminal", { skip: requireTools("script") }, () => {
     const { status, stdout } = shell(`script -qec '"$NODE" "$ENTRY" convert blank:1Mi -' /dev/null < /dev/null`);
     assert.equal(status, 2);

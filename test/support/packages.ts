@@ -79,6 +79,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   rzip: "rzip",
   script: "bsdutils",
   setfacl: "acl",
+  setsid: "util-linux",
   simg2img: "android-sdk-libsparse-utils",
   skopeo: "skopeo",
   squid: "squid",
