@@ -187,6 +187,30 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => format.n
   });
 }
 
+it("a qcow2 is the same file whatever the threads, also if an overlay writes zeros in small clusters", { skip }, () =>
+  inFolder(async (at) => {
+    const base = put(at("base"), Buffer.alloc(12 * MIB, 1));
+    qemuImg("create", "-f", "qcow2", "-o", "cluster_size=16k", "-F", "raw", "-b", base, at("top"));
+    // The gaps shift a job's cuts into the runs of zeros.
+    const clusters = Array.from({ length: 768 }, (_, cluster) => cluster).filter((cluster) => cluster % 28 !== 1);
+    qemuIo(
+      at("top"),
+      clusters.map((cluster) => `write -c -P ${cluster & 4} ${cluster * 16}k 16k`),
+    );
+    // A smaller file gets only one thread.
+    fs.truncateSync(at("top"), 9 * MIB);
+    for (const overlay of [at("top"), put(at("top.gz"), gzipSync(fs.readFileSync(at("top"))))]) {
+      const files = new Set();
+      for (const threads of [1, 2, 3, 4]) {
+        await convert(base, at("out"), { outputFormat: "qcow2", overlays: [overlay], threads, force: true });
+        files.add(hash("sha256", fs.readFileSync(at("out"))));
+      }
+      qemuImg("compare", at("top"), at("out"));
+      assert.equal(files.size, 1, overlay);
+    }
+  }),
+);
+
 describe("a VMDK's temporary disk", { skip }, () => {
   it("is not needed for a local image or a raw stream", () =>
     inFolder(async (at) => {

@@ -14,8 +14,8 @@ import { openBlockEncoder, type Blocks } from "./collector.ts";
 
 /** A job is split once it covers this much of the disk, because its output waits in memory. */
 export const PART_LENGTH = MIB / 2;
-/** Without compression, short parts are mostly overhead. So if the threads are few, each gets its share of this length. */
-const SHARED_PART_LENGTH = 2 * MIB;
+/** Without compression, such short parts would be mostly overhead. So they are longer, and fewer may wait. */
+const UNCOMPRESSED_PARTS = { length: MIB, most: 12 } as const;
 
 /** Deflate and zstd expand a block by far less than this factor. */
 const MAX_EXPANSION = 1 + 1 / 16;
@@ -35,12 +35,20 @@ export class OrderedOutput {
     this.#encoder = target.blocks && openBlockEncoder(target.blocks, libraries);
   }
 
-  /** Splits a job between its rows. */
-  split(job: Job, threads: number): Job[] {
+  /** How many parts may be under way, however many threads there are. */
+  get mostParts(): number {
+    return this.blocks === undefined ? UNCOMPRESSED_PARTS.most : Infinity;
+  }
+
+  /**
+   * Splits a job between its rows. The cuts must not depend on the threads: an overlay's short runs of zeros are
+   * written, and only longer ones free their clusters.
+   */
+  split(job: Job): Job[] {
     const { bytes, items, positions } = job;
     // Memory that is not shared moves to one thread.
     if (isArrayBuffer(bytes.buffer)) return [job];
-    const length = Math.max(PART_LENGTH, this.blocks === undefined ? SHARED_PART_LENGTH / threads : 0);
+    const length = this.blocks === undefined ? UNCOMPRESSED_PARTS.length : PART_LENGTH;
     const parts: Job[] = [];
     for (let first = 0, end; first < positions.length; first = end) {
       ({ end } = this.#cover(items, first, length));

@@ -80,11 +80,10 @@ export class JobPool {
    */
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#prepareFor(job);
-    const parts = this.#collects ? (this.#ordered?.split(job, this.threads) ?? []) : [job];
+    const parts = this.#ordered?.split(job) ?? [job];
     const partDone = done && joinResults(parts.length, done);
     for (const part of parts) {
-      while (this.#error === undefined && this.#unfinished >= mostJobs(this.#plan, this.threads))
-        await this.#changed.next();
+      while (this.#error === undefined && this.#unfinished >= this.#mostJobs) await this.#changed.next();
       await this.submitNow(part, partDone);
     }
   }
@@ -137,6 +136,10 @@ export class JobPool {
     await Promise.all(this.#runners.map((runner) => runner.close()));
     await Promise.all(this.#ownThreads.map(async (thread) => await thread[Symbol.asyncDispose]()));
     this.#ordered?.close();
+  }
+
+  get #mostJobs(): number {
+    return Math.min(mostJobs(this.#plan, this.threads), this.#ordered?.mostParts ?? Infinity);
   }
 
   /** A single thread that writes by itself keeps the order too. */

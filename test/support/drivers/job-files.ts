@@ -89,11 +89,11 @@ export function localJob(image: Uint8Array, ...extents: readonly DataExtent[]): 
 }
 
 /** A pool whose `close` also ends the writer thread, as a target's owner would. */
-export function openJobPool(spec: PoolSpec, threads: number, plan = {}): JobPool {
+export function openJobPool(spec: PoolSpec, threads: number, plan = {}, ordered?): JobPool {
   const writer = new Thread();
   const running = writer.keepAlive();
   const fixed = { atStart: threads, forCopying: threads, forDecoding: threads, queueDepth: 2 };
-  const pool = new JobPool(spec, { ...fixed, ...plan }, writer);
+  const pool = new JobPool(spec, { ...fixed, ...plan }, writer, ordered);
   const close = pool.close.bind(pool);
   return Object.assign(pool, { close: () => close().then(running[Symbol.asyncDispose]) });
 }

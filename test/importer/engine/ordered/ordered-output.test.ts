@@ -31,7 +31,7 @@ async function piecesOf(jobs, isAscending) {
   const write = async ({ offset, bytes, isBlock }) => void pieces.push({ offset, bytes: Buffer.from(bytes), isBlock });
   const output = new OrderedOutput({ blocks: BLOCKS, write }, isAscending, "portable");
   using executor = new JobExecutor({ blocks: output.blocks, startsZeroed: true, decoders: "portable" });
-  const parts = jobs.flatMap((ranges) => output.split(jobOf(ranges), 2));
+  const parts = jobs.flatMap((ranges) => output.split(jobOf(ranges)));
   await Promise.all(
     parts.map((part, index) => output.run(part, true, (job) => sleep(parts.length - index, executor.run(job)))),
   );
@@ -82,12 +82,4 @@ it("a block that ends in zeros is complete out of disk order too", async () => {
     pieces.map(({ offset, isBlock }) => [offset, isBlock]),
     [[8 * BLOCK, true]],
   );
-});
-
-it("the parts of an uncompressed output are shorter the more threads there are, down to 512 KiB", () => {
-  const job = jobOf(Array.from({ length: 64 }, (_, block) => [block * BLOCK, (block + 1) * BLOCK]));
-  const counts = (blocks) =>
-    [1, 2, 4, 8].map((threads) => new OrderedOutput({ blocks }, true, "portable").split(job, threads).length);
-  assert.deepEqual(counts(undefined), [2, 4, 8, 8]);
-  assert.deepEqual(counts(BLOCKS), [8, 8, 8, 8]);
 });

@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { deflateRawSync } from "node:zlib";
 import { FormatError } from "../../../../formats/errors.ts";
+import { OrderedOutput } from "../../../../importer/engine/ordered/ordered-output.ts";
 import type { JobPool } from "../../../../importer/engine/threads/job-pool.ts";
 import { Interrupted, SourceError, TargetError } from "../../../../importer/errors.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
@@ -192,6 +193,23 @@ describe("job pool with workers", () => {
       await pool.drain();
       assert.equal(inFlight, 0);
       assert.equal(most, 4);
+    });
+  });
+
+  it("keeps at most twelve parts of an uncompressed, ordered output in flight", async () => {
+    await withJobFiles(disk, {}, async ({ spec }) => {
+      const ordered = new OrderedOutput({ write: () => sleep(5) }, true, "portable");
+      const pool = openJobPool(spec, 2, { queueDepth: 10 }, ordered);
+      let [inFlight, most] = [0, 0];
+      try {
+        for (let i = 0; i < 30; i++) {
+          await pool.submit(copy(0, 4 * KIB), () => void inFlight--);
+          most = Math.max(most, ++inFlight);
+        }
+      } finally {
+        await pool.close();
+      }
+      assert.equal(most, 12);
     });
   });
 
