@@ -89,7 +89,9 @@ function endsAfterVolume(head: Uint8Array, volumes: readonly Volume[], size: num
   // A tool that leaves empty partitions out stops at the end of a volume, or with the table of the next logical
   // partition, whereas a cut falls anywhere.
   const endsHere = ({ end, statedEnd = end }: Volume): boolean => size === end || size - statedEnd <= MAX_PADDING;
-  const endsWithTable = volumes.some(({ tableEnd }) => tableEnd === size);
+  // After a gap, a table that touches its partition ends at a round offset, which is as likely a cut.
+  const followsVolume = begun.some(({ end }) => end + SECTOR === size);
+  const endsWithTable = volumes.some(({ start, tableEnd }) => tableEnd === size && (followsVolume || size < start));
   return (endsWithTable || begun.some(endsHere)) && !begun.every(({ isBoot }) => isBoot);
 }
 

@@ -80,6 +80,15 @@ describe("a disk's length", { skip }, () => {
       String.raw`table '1M,30M,5\n2M,8M\n14M,8M\n'; ext4 2 4; head -c $((13 * 1048576 + 512)) d`,
     ],
     [
+      "ends with a table between two adjacent logical partitions",
+      String.raw`table '1,60000,5\n2048,16384\n18433,16384\n'; ext4 1 4; head -c $((18433 * 512)) d`,
+    ],
+    [
+      "ends where a logical partition begins",
+      String.raw`table '2048,4096\n8191,,5\n8192,\n'; ext4 1 2; head -c 4M d`,
+      CUT,
+    ],
+    [
       "ends a sector after a partition, where there is no table",
       String.raw`table '1M,8M\n10M,8M\n'; ext4 1 4; head -c $((9 * 1048576 + 512)) d`,
       CUT,
