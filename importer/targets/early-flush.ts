@@ -14,7 +14,7 @@ import type { Target, WritePlan } from "./target.ts";
 import { bytesWritten } from "./write-behind.ts";
 
 /** The minimum number of bytes written between two flushes. The final flush waits for about as many. */
-const FLUSH_LENGTH = 32 * MIB;
+const FLUSH_LENGTH = 16 * MIB;
 const POLL_MS = 10;
 
 /** Undefined where early flushes would not help, or would be unsafe. */

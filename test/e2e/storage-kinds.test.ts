@@ -120,7 +120,7 @@ const CHECKS = {
     // A device's first MiB takes three flushes at the start and three at the end. A file's directory takes one.
     assert.equal(count(trace, /\bfsync\(\d+<.*(?:\/volume|\/dev\/loop)/), isDevice ? 7 : 3);
     // A device is also flushed whenever its writes stall.
-    if (!isDevice) assertAtMost(count(trace, /fdatasync\(/), isTuned ? 1 : 0, "early flushes");
+    if (!isDevice) assertAtMost(count(trace, /fdatasync\(/), isTuned ? Math.floor(100 / 16) : 0, "early flushes");
   },
 };
 

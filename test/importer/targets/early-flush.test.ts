@@ -36,11 +36,11 @@ function start(context: TestContext, overrides: Partial<WriterSpec> = {}) {
 }
 
 describe("EarlyFlush", () => {
-  it("flushes after every 32 MiB, one flush at a time", (context) => {
+  it("flushes after every 16 MiB, one flush at a time", (context) => {
     const { flushes, write } = start(context);
-    assert.deepEqual([write(31 * MIB), write(MIB)], [0, 1]);
+    assert.deepEqual([write(15 * MIB), write(MIB)], [0, 1]);
     flushes[0](null);
-    assert.deepEqual([write(31 * MIB), write(MIB), write(64 * MIB)], [1, 2, 2]);
+    assert.deepEqual([write(15 * MIB), write(MIB), write(64 * MIB)], [1, 2, 2]);
   });
 
   it("reports a failure to its callback and on close", async (context) => {
