@@ -15,7 +15,7 @@ import { openBlockEncoder, type Blocks } from "./collector.ts";
 /** A job is split once it covers this much of the disk, because its output waits in memory. */
 export const PART_LENGTH = MIB / 2;
 /** Without compression, such short parts would be mostly overhead. So they are longer, and fewer may wait. */
-const UNCOMPRESSED_PARTS = { length: MIB, most: 12 } as const;
+const UNCOMPRESSED_PARTS = { length: 1.5 * MIB, most: 8 } as const;
 
 /** Deflate and zstd expand a block by far less than this factor. */
 const MAX_EXPANSION = 1 + 1 / 16;

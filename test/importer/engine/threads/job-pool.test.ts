@@ -196,7 +196,7 @@ describe("job pool with workers", () => {
     });
   });
 
-  it("keeps at most twelve parts of an uncompressed, ordered output in flight", async () => {
+  it("keeps at most eight parts of an uncompressed, ordered output in flight", async () => {
     await withJobFiles(disk, {}, async ({ spec }) => {
       const ordered = new OrderedOutput({ write: () => sleep(5) }, true, "portable");
       const pool = openJobPool(spec, 2, { queueDepth: 10 }, ordered);
@@ -209,7 +209,7 @@ describe("job pool with workers", () => {
       } finally {
         await pool.close();
       }
-      assert.equal(most, 12);
+      assert.equal(most, 8);
     });
   });
 
