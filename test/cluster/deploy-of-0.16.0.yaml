@@ -719,7 +719,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        image: decant:0.15.0
+        image: decant:0.16.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -800,7 +800,7 @@ spec:
         command:
         - /usr/bin/decant
         - upload-proxy
-        image: decant:0.15.0
+        image: decant:0.16.0
         livenessProbe:
           httpGet:
             path: /healthz
