@@ -74,6 +74,7 @@ export const WARNING_CODES = {
   SOURCE_MAY_BE_PIECE: "refusal",
   SOURCE_NOT_DIRECT: "note",
   SOURCE_SEEKS_SLOWLY: "note",
+  SOURCE_UNFINISHED: "refusal",
   SOURCE_RESTARTED: "disk-warning",
   TARGET_IN_USE: "refusal",
   TARGET_NOTE: "warning",

@@ -10,6 +10,8 @@ export interface DiskLayout {
   readonly isPartitioned?: true;
 }
 
+export const ISO_9660 = "ISO 9660 volume";
+
 const MBR_ENTRIES = [446, 462, 478, 494];
 const GPT_PROTECTIVE = 0xee;
 const ISO_DESCRIPTOR = 32_768;
@@ -42,7 +44,7 @@ export function isCertainlyDisk(head: Uint8Array): boolean {
 function iso9660(head: Uint8Array): DiskLayout | undefined {
   if (head.length < ISO_DESCRIPTOR + 2048 || !hasMagic(head, "CD001", ISO_DESCRIPTOR + 1)) return undefined;
   const view = viewOf(head.subarray(ISO_DESCRIPTOR));
-  return { name: "ISO 9660 volume", minSize: view.getUint32(80, true) * view.getUint16(128, true) };
+  return { name: ISO_9660, minSize: view.getUint32(80, true) * view.getUint16(128, true) };
 }
 
 function gpt(head: Uint8Array): DiskLayout | undefined {

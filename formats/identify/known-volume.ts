@@ -9,11 +9,14 @@ import { diskLayout } from "./disk-layout.ts";
 /** Btrfs has its superblock at 64 KiB. */
 export const VOLUME_PROBE_LENGTH = 68 * KIB;
 
+export const BOOT_SECTOR = "boot sector";
+
 const MAGICS: readonly (readonly [name: string, magic: string, ...offsets: number[]])[] = [
-  ["boot sector", "\x55\xaa", 510],
   ["Apple partition map", "PM\0\0", 512, 2048],
   ["APFS", "NXSB", 32],
   ["bcache", "\xc6\x85\x73\xf6", 4120],
+  ["BitLocker", "-FVE-FS-", 3],
+  ["BSD disk label", "WEV\x82", 512],
   ["Btrfs", "_BHRfS_M", 64 * KIB + 64],
   ["Ceph BlueStore", "bluestore block device", 0],
   ["cramfs", "Compressed ROMFS", 16],
@@ -31,8 +34,11 @@ const MAGICS: readonly (readonly [name: string, magic: string, ...offsets: numbe
   ["squashfs", "hsqs", 0],
   ["Sun disk label", "\xda\xbe", 508],
   ["swap", "SWAPSPACE2", 16 * KIB - 10, 64 * KIB - 10],
+  ["UFS1", "\x54\x19\x01\0", 8 * KIB + 1372],
   ["UFS2", "\x19\x01\x54\x19", 64 * KIB + 1372],
   ["ZFS", "\x07version\0", 16 * KIB + 23],
+  // Last, because volumes have this signature too.
+  [BOOT_SECTOR, "\x55\xaa", 510],
 ];
 
 /**

@@ -47,6 +47,15 @@ export function differInCounter(one: string, other: string): boolean {
   return one.replace(ANY_COUNTER, "#") === other.replace(ANY_COUNTER, "#");
 }
 
+/** Whether a name or URL is like those that programs give to the first piece, which is the one with the disk's layout. */
+export function isNamedLikePiece(name: string): boolean {
+  const own = name.slice(name.lastIndexOf("/") + 1);
+  return FIRST_PIECE.some((pattern) => {
+    const [, stem = "", start, suffix = ""] = pattern.exec(own) ?? [];
+    return start !== undefined && styleOf(stem, start, suffix) === "split";
+  });
+}
+
 /** Undefined unless `own` exists and is named like one of several pieces. */
 export function piecesAmong(own: string, exists: (name: string) => boolean): PieceNames | undefined {
   const [, stem = "", counter = ""] = LATER_PIECE.exec(own) ?? [];

@@ -2,8 +2,9 @@
  * Finds a disk's volumes, and what each says about its own size. It reads in ascending order, so a stream can feed it.
  */
 import type { Parsing } from "../disk-format.ts";
-import { isZero, SECTOR } from "../helpers/bytes.ts";
-import { knownVolume, VOLUME_PROBE_LENGTH } from "../identify/known-volume.ts";
+import { hasMagic, isZero, SECTOR } from "../helpers/bytes.ts";
+import { ISO_9660 } from "../identify/disk-layout.ts";
+import { BOOT_SECTOR, knownVolume, VOLUME_PROBE_LENGTH } from "../identify/known-volume.ts";
 import { volumeSize } from "../identify/required-size.ts";
 import { isBootPartition } from "./firmware.ts";
 import { mbrEntries, readPartitionTable, type Partition } from "./partition-table.ts";
@@ -12,8 +13,9 @@ export interface Volume {
   /** The partition's range on the disk. */
   readonly start: number;
   readonly end: number;
-  /** `known`: it begins with a signature. `blank`: it begins with zeros, or lies beyond the disk's end. */
-  readonly content: "known" | "blank" | "unknown";
+  /** What it begins with. `blank` stands for zeros, and for a partition beyond the disk's end. */
+  readonly content: "volume" | "boot code" | "blank" | "unknown";
+  readonly isSwap: boolean;
   /** Where its filesystem says that it ends on the disk. */
   readonly statedEnd: number | undefined;
   /** It holds only a boot loader. */
@@ -22,16 +24,33 @@ export interface Volume {
   readonly tableEnd?: number;
 }
 
+export interface DiskContents {
+  readonly volumes: readonly Volume[];
+  /** Where an ISO's files end, if only its run-out follows. */
+  readonly filesEnd: number | undefined;
+}
+
+/** mkisofs appends 150 empty sectors, which a drive may not read back from a CD. */
+const RUN_OUT = 150 * 2048;
+
+const SWAP: readonly Partition["type"][] = [0x82, "0657FD6D-A4AB-43C4-84E5-0933C84B4F4F"];
+
 const EXTENDED: readonly Partition["type"][] = [0x05, 0x0f, 0x85];
 
 /** Ends a chain of logical partitions that loops. */
 const MAX_LOGICAL_PARTITIONS = 128;
 
-/**
- * Lists the partitions by their start, with logical ones in the place of their extended partition.
- * @param head the disk's first VOLUME_PROBE_LENGTH bytes
- */
-export function* readVolumes(head: Uint8Array): Parsing<Volume[]> {
+/** @param head the disk's first VOLUME_PROBE_LENGTH bytes */
+export function* readContents(head: Uint8Array, size = Infinity): Parsing<DiskContents> {
+  const volumes = yield* readVolumes(head);
+  const outer = volumeSize(head);
+  const runOut = outer?.name === ISO_9660 ? outer.minSize - RUN_OUT : 0;
+  const mayBeEmpty = runOut > head.length && runOut <= size && volumes.every(({ start }) => start < runOut);
+  return { volumes, filesEnd: mayBeEmpty && isZero(yield* read(runOut, RUN_OUT)) ? runOut : undefined };
+}
+
+/** Lists the partitions by their start, with logical ones in the place of their extended partition. */
+function* readVolumes(head: Uint8Array): Parsing<Volume[]> {
   const { partitions = [], sectorSize = SECTOR } = readPartitionTable(head) ?? {};
   const volumes: Volume[] = [];
   for (const partition of partitions.toSorted((a, b) => a.startInSectors - b.startInSectors)) {
@@ -64,14 +83,23 @@ function* readVolume(partition: Partition, origin: number, sectorSize: number): 
   const length = partition.sizeInSectors * sectorSize;
   const bytes = yield* read(start, Math.min(length, VOLUME_PROBE_LENGTH));
   const stated = volumeSize(bytes);
-  const unsigned = isZero(bytes) ? "blank" : "unknown";
+  const content = stated === undefined ? contentOf(bytes) : "volume";
   return {
     start,
     end: start + length,
-    content: knownVolume(bytes) === undefined ? unsigned : "known",
+    content,
+    // Solaris has the same type in an MBR.
+    isSwap: knownVolume(bytes) === "swap" || (content === "blank" && SWAP.includes(partition.type)),
     statedEnd: stated && start + stated.minSize,
     isBoot: isBootPartition(partition),
   };
+}
+
+function contentOf(start: Uint8Array): Volume["content"] {
+  const name = knownVolume(start);
+  if (name === undefined) return isZero(start) ? "blank" : "unknown";
+  // The header of a Linux kernel can pass for a partition table.
+  return name === BOOT_SECTOR || hasMagic(start, "HdrS", 514) ? "boot code" : "volume";
 }
 
 function* read(offset: number, length: number): Parsing<Uint8Array> {

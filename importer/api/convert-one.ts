@@ -44,6 +44,8 @@ export interface ConvertHooks {
   readonly onTarget?: (target: Owned<Target>) => void;
   /** The permission bits of the archive. */
   readonly sourceMode?: Call["sourceMode"];
+  /** The archive must match the user's checksum. */
+  readonly isPublished?: boolean;
   readonly warningsOf?: (source: Source) => readonly Warning[];
 }
 
@@ -54,7 +56,7 @@ export async function convertOne(
   warnings: Warnings,
   hooks: ConvertHooks = {},
 ): Promise<ConvertResult> {
-  const { warningsOf, role, rateLimit } = hooks;
+  const { warningsOf, role, rateLimit, isPublished } = hooks;
   const started = performance.now();
   await using resources = new Resources();
   const pipe = resources.use(pipeOf(target));
@@ -108,6 +110,7 @@ export async function convertOne(
     run: (running) =>
       onProgress === undefined ? running.run() : runWithProgress(running, callbacks, onProgress, options),
     role,
+    isPublished,
   }).catch((error: unknown) => {
     throw callbacks.failure ?? error;
   });

@@ -3,6 +3,7 @@
  * added here protects each of them.
  */
 import { amended, FormatError, isRefusedForWarnings } from "../../formats/errors.ts";
+import { isNamedLikePiece } from "../../formats/identify/piece-names.ts";
 import { UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import { importOf, type Import } from "../processor/overlays/chain-import.ts";
@@ -43,6 +44,8 @@ export interface ImportPlan {
   /** Runs the import, and reports its progress meanwhile. */
   readonly run: (running: Import) => Promise<Report>;
   readonly role?: Role | undefined;
+  /** Whether a checksum shows that the publisher meant these bytes. Default: if the options give one. */
+  readonly isPublished?: boolean | undefined;
   /** The options that get no note if they have no effect. */
   readonly unnoted?: readonly string[];
 }
@@ -89,7 +92,10 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   const open = (): Promise<Source> => call.open(pending, { ...http, copy: saved.copy, scope });
   const source = await open();
   const checksum = listed?.checksumOf(pending, source.pieces) ?? given;
-  const runOptions = { ...toRunOptions(options, call, plan.policy(source)), checksum, saved };
+  // The pieces of a split file are published with checksums too.
+  const isPublished =
+    (plan.isPublished ?? checksum !== undefined) && (source.pieces !== undefined || !isNamedLikePiece(source.name));
+  const runOptions = { ...toRunOptions(options, call, plan.policy(source)), checksum, isPublished, saved };
   const isPiece = await checkNeighbours(source, options, call);
   refuseOwnInput(source, targetName, options);
   const target = early ?? openTarget();

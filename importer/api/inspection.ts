@@ -15,7 +15,7 @@ import { Slab } from "../engine/jobs/slab.ts";
 import { spillInto } from "../engine/stream/spill-file.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
-import { localLayoutWarnings } from "../processor/layout.ts";
+import { LayoutCheck } from "../processor/layout.ts";
 import { unlessUnreadable } from "../unwrap/find-parent.ts";
 import { sourceVersionOf } from "../sources/source-version.ts";
 import type { DiskList, Source } from "../sources/source.ts";
@@ -94,8 +94,7 @@ async function inspectSource(
     unwrapped = await unwrapImage(call, source, { ...call.decoding, ...SERIAL }, onDescriptor);
     const headers = await readHeaders(unwrapped, call, source);
     // Only the headers decide whether an image is readable, and a running VM may be changing the rest.
-    const layout = await unlessUnreadable(localLayoutWarnings(source, unwrapped, call.decoding.decoders));
-    unwrapped.warnings.add(...(layout ?? []));
+    await unlessUnreadable(new LayoutCheck(source, unwrapped, call.decoding.decoders).run());
     const more = await details?.(source, unwrapped, headers.image);
     return { ...describe(source, unwrapped, headers, null, call.warnings), ...more };
   } catch (error) {

@@ -17,6 +17,8 @@ import type { PendingSource, Call, Overrides } from "./call.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { isNote } from "../../formats/warning-codes.ts";
 import { warnOfNeighbours } from "./neighbours.ts";
+import { LayoutCheck } from "../processor/layout.ts";
+import { unlessUnreadable } from "../unwrap/find-parent.ts";
 import { uncertainEndWarnings } from "../processor/warnings.ts";
 
 export interface OpenedImage extends ImageFile {
@@ -73,6 +75,7 @@ export async function openImage(
   const { virtualSize = file.size } = image;
   // Only a source that was read to its end can confirm that.
   const atEnd = unwrapped.file === undefined ? ((await source.confirm?.()) ?? []) : [];
+  await unlessUnreadable(new LayoutCheck(source, unwrapped, call.decoding.decoders).run());
   const found = [
     ...unwrapped.warnings.all,
     ...image.warnings,

@@ -1,8 +1,10 @@
 /**
- * Gathers from a raw stream what a file could be asked afterwards: its volumes, and whether its line feeds show a terminal.
+ * Gathers from a raw stream what a file could be asked afterwards: its contents, and whether its line feeds show a terminal.
  */
 import type { Need, Parsing } from "../../formats/disk-format.ts";
-import { readVolumes, type Volume } from "../../formats/partitions/volumes.ts";
+import { SECTOR } from "../../formats/helpers/bytes.ts";
+import { hasShortFooter, type Evidence } from "../../formats/identify/whole-disk.ts";
+import { readContents, type DiskContents } from "../../formats/partitions/volumes.ts";
 
 const [LF, CR] = [0x0a, 0x0d];
 
@@ -20,22 +22,29 @@ export class LineFeeds {
 }
 
 export class StreamSurvey {
-  readonly lineFeeds = new LineFeeds();
-  readonly #parser: Parsing<Volume[]>;
-  #step: IteratorResult<Need, Volume[]>;
+  /** Set at the stream's end, or at once if the head and the length show everything. */
+  evidence: Evidence | undefined;
+  readonly #head: Uint8Array;
+  readonly #lineFeeds = new LineFeeds();
+  readonly #parser: Parsing<DiskContents>;
+  #step: IteratorResult<Need, DiskContents>;
   /** The bytes of the current need. They are kept, because the next one may overlap it. */
   #window: { offset: number; bytes: Uint8Array };
   #position = 0;
 
-  constructor(head: Uint8Array) {
-    this.#parser = readVolumes(head);
-    this.#step = this.#parser.next();
+  /** @param size the stream's length, if it is known */
+  constructor(head: Uint8Array, size: number | undefined) {
+    this.#head = head;
+    this.#parser = readContents(head, size);
+    const step = (this.#step = this.#parser.next());
     this.#window = { offset: 0, bytes: head };
+    if (step.done === true && size !== undefined && size % SECTOR === 0)
+      this.evidence = { head, size, contents: () => step.value };
   }
 
   /** @param bytes the stream's next `length` bytes; undefined for zeros */
   add(bytes: Uint8Array | undefined, length: number): void {
-    this.lineFeeds.add(bytes);
+    this.#lineFeeds.add(bytes);
     const from = this.#position;
     this.#position += length;
     while (this.#step.done !== true) {
@@ -46,13 +55,16 @@ export class StreamSurvey {
     }
   }
 
-  /** Called at the stream's end. */
-  volumes(): Volume[] {
+  /** @param tail the stream's last bytes */
+  end(tail: Uint8Array): void {
     while (this.#step.done !== true) {
       const { offset, bytes } = this.#windowFor(this.#step.value);
       this.#step = this.#parser.next(bytes.subarray(0, Math.max(0, this.#position - offset)));
     }
-    return this.#step.value;
+    const { value } = this.#step;
+    const size = this.#position + Number(hasShortFooter(tail));
+    const hasOnlyCrLf = (): boolean => this.#lineFeeds.seen === "after CR";
+    this.evidence ??= { head: this.#head, size, contents: () => value, hasOnlyCrLf };
   }
 
   #windowFor({ offset, length }: Need): { offset: number; bytes: Uint8Array } {

@@ -1,88 +1,118 @@
 /**
- * Checks that a disk is as long as its own layout says. A raw disk is judged as it is unwrapped (unwrap/raw-warnings.ts),
- * but that of an image has to be decoded first.
+ * Checks that a disk is as long as its own layout says, as early as its source allows.
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
-import type { Warning } from "../../formats/disk-format.ts";
+import { TAIL_LENGTH } from "../../formats/disk-format.ts";
+import { MIB } from "../../formats/helpers/bytes.ts";
 import { VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
-import { cutWarnings } from "../../formats/identify/whole-disk.ts";
-import { readPartitionTable } from "../../formats/partitions/partition-table.ts";
-import { readVolumes } from "../../formats/partitions/volumes.ts";
+import { hasShortFooter, layoutWarnings, type Evidence } from "../../formats/identify/whole-disk.ts";
+import { readContents } from "../../formats/partitions/volumes.ts";
 import { acceptedCodes } from "../../formats/warning-codes.ts";
 import { DiskReader } from "../engine/disk-reader.ts";
 import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import { LineFeeds, StreamSurvey } from "../io/stream-survey.ts";
 import { howToAccept } from "../options.ts";
 import { isLiveDisk, mayEndEarly } from "../sources/source-facts.ts";
 import type { Source } from "../sources/source.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
-import type { Context, ImageFile, Written } from "./state.ts";
+import type { Context, Written } from "./state.ts";
 
 const CUT = "RAW_SHORTER_THAN_LAYOUT";
 
 type Reader = Pick<RandomAccess, "readAt">;
 
-/** Before the first write, for a local image. A download would need further requests. @throws FormatError */
-export async function localLayoutWarnings(
-  source: Source,
-  unwrapped: Unwrapped,
-  decoders: DecoderChoice,
-): Promise<Warning[]> {
-  const file = localFile(source, unwrapped);
-  // A checksum makes a stream of a raw file too.
-  const isJudged = unwrapped.format.name === "raw" && unwrapped.file !== undefined;
-  if (file === undefined || isJudged || isLiveDisk(source)) return [];
-  return await imageWarnings({ image: await driveParser(unwrapped.format.open(file.size), file), file }, decoders);
+/** Judges one disk once, and adds the verdict to the warnings of its image. */
+export class LayoutCheck {
+  readonly #unwrapped: Unwrapped;
+  readonly #decoders: DecoderChoice;
+  readonly #file: RandomAccess | undefined;
+  #isDue: boolean;
+
+  /** @param isOverlay the image has only a part of its disk */
+  constructor(source: Source, unwrapped: Unwrapped, decoders: DecoderChoice, isOverlay = false) {
+    // A checksum makes a stream of a local file too.
+    const file = unwrapped.file ?? (unwrapped.wrappers.length === 0 ? source.file : undefined);
+    // Decoding a download would need further requests.
+    const isCheap = file?.spec.remote === undefined || (unwrapped.format.name === "raw" && file === unwrapped.file);
+    this.#file = isCheap && !isOverlay ? file : undefined;
+    this.#unwrapped = unwrapped;
+    this.#decoders = decoders;
+    this.#isDue = !isLiveDisk(source);
+  }
+
+  /**
+   * Does nothing while there is no evidence.
+   * @param written gives that of the finished disk
+   * @throws FormatError, SourceError
+   */
+  async run(written?: () => Promise<Evidence>): Promise<void> {
+    if (!this.#isDue) return;
+    const evidence = (await this.#ofFile()) ?? this.#unwrapped.survey?.evidence ?? (await written?.());
+    if (evidence === undefined) return;
+    this.#isDue = false;
+    this.#unwrapped.warnings.add(...(await layoutWarnings(evidence)));
+  }
+
+  async #ofFile(): Promise<Evidence | undefined> {
+    const [file, { format, start }] = [this.#file, this.#unwrapped];
+    if (file === undefined) return undefined;
+    if (format.name === "raw") return await rawEvidence(file, start);
+    const image = await driveParser(format.open(file.size), file);
+    const readAt = async (into: Uint8Array, from: number): Promise<number> => {
+      // A reader takes each range once, and partitions may overlap.
+      using reader = new DiskReader(image, file, this.#decoders);
+      into.fill(0);
+      for await (const { offset, length, bytes } of reader.pieces(from, from + into.length))
+        into.set(bytes?.subarray(0, length) ?? [], offset - from);
+      return into.length;
+    };
+    return await evidenceIn({ readAt }, image.virtualSize ?? 0);
+  }
 }
 
-/** Once the disk is written, for any other image. */
-export async function writtenLayoutWarnings(
-  { source, target, role }: Context,
-  { input: { unwrapped }, output: { head }, virtualSize: size }: Written,
-): Promise<Warning[]> {
-  const isOverlay = role.overlay !== undefined;
-  const isJudged = unwrapped.format.name === "raw" || (localFile(source, unwrapped) !== undefined && !isOverlay);
-  if (isJudged || isLiveDisk(source)) return [];
-  if (head === undefined) return await warningsOf({ readAt: (into, offset) => target.readAt(into, offset) }, size);
-  // The head does not show whether the volume in a partition is whole.
-  const isCertain = readPartitionTable(head) === undefined;
-  const found = await cutWarnings({ head, size, volumes: () => [] });
-  return isCertain ? found : found.map((one) => ({ severity: "disk-warning", ...one }));
+export async function writtenEvidence({ target }: Context, { output, virtualSize: size }: Written): Promise<Evidence> {
+  const { head } = output;
+  if (head === undefined) return await evidenceIn({ readAt: (into, offset) => target.readAt(into, offset) }, size);
+  return new StreamSurvey(head, size).evidence ?? { head, size, contents: () => undefined };
 }
 
 /** A raw download without a length may just have broken off, so another attempt can help. @throws SourceError */
-export function refuseCutDownload({ source, options }: Context, { wrappers, warnings }: Unwrapped): void {
+export function refuseCutDownload({ source, options }: Context, { format, wrappers, warnings }: Unwrapped): void {
   const cut = warnings.all.find(({ code, severity }) => code === CUT && severity === undefined);
-  const mayRetry = mayEndEarly(source) && wrappers.length === 0 && options.checksum === undefined;
+  const isBare = format.name === "raw" && wrappers.length === 0;
+  const mayRetry = mayEndEarly(source) && isBare && options.checksum === undefined;
   if (cut === undefined || !mayRetry || acceptedCodes(options.accept).includes(CUT)) return;
   throw new SourceError("SOURCE_TRUNCATED", `the download has no length, and ${cut.message}`, {
     remedy: ["Try again. ", howToAccept(CUT)],
   });
 }
 
-function localFile(source: Source, { file, wrappers }: Unwrapped): RandomAccess | undefined {
-  const whole = file ?? (wrappers.length === 0 ? source.file : undefined);
-  return whole?.spec.remote === undefined ? whole : undefined;
-}
-
-async function imageWarnings({ image, file }: ImageFile, decoders: DecoderChoice): Promise<Warning[]> {
-  const readAt = async (into: Uint8Array, start: number): Promise<number> => {
-    // A reader takes each range once, and partitions may overlap.
-    using reader = new DiskReader(image, file, decoders);
-    into.fill(0);
-    for await (const { offset, length, bytes } of reader.pieces(start, start + into.length))
-      into.set(bytes?.subarray(0, length) ?? [], offset - start);
-    return into.length;
-  };
-  return await warningsOf({ readAt }, image.virtualSize ?? 0);
-}
-
-async function warningsOf(whole: Reader, size: number): Promise<Warning[]> {
+async function evidenceIn(whole: Reader, size: number, known?: Uint8Array): Promise<Evidence> {
   const disk: Reader = {
     readAt: (into, offset) => (offset < size ? whole.readAt(into.subarray(0, size - offset), offset) : 0),
   };
-  const head = new Uint8Array(Math.min(size, VOLUME_PROBE_LENGTH));
-  await disk.readAt(head, 0);
-  return await cutWarnings({ head, size, volumes: () => driveParser(readVolumes(head), disk) });
+  const head = known ?? new Uint8Array(Math.min(size, VOLUME_PROBE_LENGTH));
+  if (known === undefined) await disk.readAt(head, 0);
+  return { head, size, contents: () => driveParser(readContents(head, size), disk) };
+}
+
+async function rawEvidence(file: RandomAccess, head: Uint8Array | undefined): Promise<Evidence> {
+  // A fixed VHD counts as raw while it is read as a stream.
+  const tail = new Uint8Array(file.size % TAIL_LENGTH === 0 ? 0 : Math.min(TAIL_LENGTH, file.size));
+  if (tail.length > 0) await file.readAt(tail, file.size - tail.length);
+  const evidence = await evidenceIn(file, file.size + Number(hasShortFooter(tail)), head);
+  return { ...evidence, hasOnlyCrLf: () => hasOnlyCrLf(file) };
+}
+
+async function hasOnlyCrLf(file: RandomAccess): Promise<boolean> {
+  const [lineFeeds, buffer] = [new LineFeeds(), new Uint8Array(MIB)];
+  for (let offset = 0; offset < file.size && lineFeeds.seen !== "alone"; offset += MIB) {
+    lineFeeds.add(buffer.subarray(0, await file.readAt(buffer, offset)));
+    // A local read does not yield, and a signal must still end a long search.
+    await nextTurn();
+  }
+  return lineFeeds.seen === "after CR";
 }

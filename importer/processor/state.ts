@@ -13,6 +13,7 @@ import type { Resources } from "../system/resources.ts";
 import type { BaseTarget, Target } from "../targets/target.ts";
 import type { LateManifest } from "../unwrap/manifest-check.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
+import type { LayoutCheck } from "./layout.ts";
 import type { Meter } from "./meter.ts";
 import type { Role } from "./role.ts";
 import type { RunOptions } from "./run-options.ts";
@@ -58,6 +59,7 @@ export interface ImageFile {
 
 export interface ImageInput extends Input {
   readonly image: DiskImage;
+  readonly layout: LayoutCheck;
   /**
    * The image, opened a second time. Set only if it has to be read again: to verify the target, or to compute a digest
    * when the target is `null:` and cannot be read back.

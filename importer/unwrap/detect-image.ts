@@ -2,6 +2,7 @@
  * Detects the format of an unwrapped image, and rejects files that are not disks.
  */
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
+import { isShortHtmlPage } from "../../formats/identify/html-page.ts";
 import { identifyFile, identifyStart, refuseFileType } from "../../formats/identify/identify.ts";
 import { knownVolume, VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
 import { hasShortFooter, partialSectorWarnings } from "../../formats/identify/whole-disk.ts";
@@ -11,9 +12,9 @@ import { HEAD_LENGTH, TAIL_LENGTH, type DiskFormat, type DiskImage, type Warning
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import { StreamSurvey } from "../io/stream-survey.ts";
 import { withTailCheck } from "../io/tail-stream.ts";
 import type { Warnings } from "../warnings.ts";
-import { rawFileWarnings, watchRawStream, webPageWarnings } from "./raw-warnings.ts";
 
 /** The formats whose files have whole sectors, and no check of their own that would notice added bytes. */
 const OF_WHOLE_SECTORS: readonly DiskFormat["name"][] = ["vpc", "vhdx", "vdi", "parallels"];
@@ -27,7 +28,7 @@ export interface DetectOptions {
   readonly unwrap?: boolean | undefined;
   /** The length of a stream, if its source states it. */
   readonly size?: number | undefined;
-  /** Nothing follows from the content's layout: it is a guest's live disk, or a tar of files. */
+  /** Nothing follows from the content's length: it is a guest's live disk, or a tar of files. */
   readonly isUnjudged?: boolean | undefined;
   /** The user, and not the source, said that the image is raw. */
   readonly isCalledRaw?: boolean;
@@ -54,7 +55,6 @@ export async function detectInFile(
   await file.readAt(tail, file.size - tail.length);
   const format = chooseFormat(options.format, head, tail);
   if (format === raw && options.unwrap !== false) refuseFileType(identifyFile(head, tail, file.size), options.name);
-  if (format.name === "raw" && options.isUnjudged !== true) warnings?.add(...(await rawFileWarnings(file, start)));
   warnings?.add(...lengthWarnings(format, head, tail, file.size, options), ...unconvertedNotes(head, tail, options));
   return format;
 }
@@ -70,7 +70,7 @@ export async function detectInStream(
   start: Uint8Array,
   options: DetectOptions,
   warnings: Warnings,
-): Promise<{ readonly format: DiskFormat; readonly stream: ByteStream }> {
+): Promise<{ readonly format: DiskFormat; readonly stream: ByteStream; readonly survey?: StreamSurvey | undefined }> {
   const head = start.subarray(0, HEAD_LENGTH);
   const format = chooseFormat(options.format, head, undefined);
   if (format.name !== "raw" && !OF_WHOLE_SECTORS.includes(format.name)) return { format, stream };
@@ -80,12 +80,13 @@ export async function detectInStream(
   // Only a fixed VHD needs its tail for these, and a stream shows that format last.
   if (known !== undefined && format !== streamedFixedVhd)
     warnings.add(...lengthWarnings(format, head, new Uint8Array(0), known, options));
-  const checked = withTailCheck(stream, (tail, size) => {
+  const survey = format.name === "raw" ? new StreamSurvey(start, known) : undefined;
+  const check = (tail: Uint8Array, size: number): void => {
     if (identifies) refuseFileType(identifyFile(head, tail, size), options.name);
     warnings.add(...lengthWarnings(format, head, tail, size, options), ...unconvertedNotes(head, tail, options));
-  });
-  const isJudged = format.name === "raw" && options.isUnjudged !== true;
-  return { format, stream: isJudged ? await watchRawStream(checked, start, known, warnings) : checked };
+    survey?.end(tail);
+  };
+  return { format, survey, stream: withTailCheck(stream, check, (bytes, length) => survey?.add(bytes, length)) };
 }
 
 /** @param start the first VOLUME_PROBE_LENGTH bytes */
@@ -130,6 +131,8 @@ function lengthWarnings(
   options: DetectOptions,
 ): Warning[] {
   if (options.isUnjudged === true) return [];
-  if (format.name === "raw") return options.unwrap === false ? [] : webPageWarnings(head, size);
-  return OF_WHOLE_SECTORS.includes(format.name) && !hasShortFooter(tail) ? partialSectorWarnings(size) : [];
+  if (OF_WHOLE_SECTORS.includes(format.name)) return hasShortFooter(tail) ? [] : partialSectorWarnings(size);
+  const isWebPage = format.name === "raw" && options.unwrap !== false && isShortHtmlPage(head, size);
+  const message = "the image is a web page; the server may want you to sign in";
+  return isWebPage ? [{ code: "RAW_IS_WEB_PAGE", message }] : [];
 }

@@ -23,6 +23,7 @@ import { FileStream } from "../io/file-stream.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Spill } from "../io/spill.ts";
+import type { StreamSurvey } from "../io/stream-survey.ts";
 import type { Resources } from "../system/resources.ts";
 import { openMember } from "./archive-file.ts";
 import { openMemberStream, streamWalker } from "./archive-stream.ts";
@@ -103,6 +104,8 @@ interface Detected extends Facts {
   readonly head: Uint8Array;
   /** More of them, which show every known volume. */
   readonly start?: Uint8Array;
+  /** What a raw stream shows of its layout as it passes. */
+  readonly survey?: StreamSurvey | undefined;
   /** Whether the image is raw only because nothing else matched. */
   readonly isUnrecognised?: boolean;
 }

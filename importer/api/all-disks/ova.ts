@@ -68,6 +68,7 @@ export async function convertOva(
   const next = async (): Promise<DiskMember | undefined> => (await orInterrupted(members.next(), call.signal)).value;
 
   const role = { followedBy: "other disks", reused: {} } as const;
+  const isPublished = checksum !== undefined;
   const written = new Map<OvfDrive, Written>();
   const convert = async (drive: OvfDrive, from: PendingSource, own?: ConvertOptions): Promise<Written> => {
     const { disks, cdroms } = reader.drives;
@@ -80,7 +81,14 @@ export async function convertOva(
     const [index, settings] = [(isCd ? cdroms : disks).indexOf(drive), { ...OF_ARCHIVE, ...own, ...(isCd && AS_ISO) }];
     const later = [...disks, ...cdroms].filter((other) => other !== drive && !written.has(other));
     const reservedSpace = later.reduce((sum, { capacity }) => sum + (capacity ?? Infinity), 0);
-    const hooks = { role, reservedSpace, onTarget, rateLimit: call.rateLimit, sourceMode: call.sourceMode };
+    const hooks = {
+      role,
+      isPublished,
+      reservedSpace,
+      onTarget,
+      rateLimit: call.rateLimit,
+      sourceMode: call.sourceMode,
+    };
     const { result: converted, scope } = await output.convert(index, isCd ? "cdrom" : "disk", from, settings, hooks);
     const { virtualSize: _, ...names } = listEntryOf(drive);
     const { virtualSize } = converted;
@@ -109,7 +117,7 @@ export async function convertOva(
   const { signal } = call;
   const checking = checkSource(source, checksummed, reader.wrappers, { strict, signal, doubt: "usual" });
   call.warnings.scope().add(...(await orInterrupted(checking, signal)), ...reader.warnings);
-  call.warnings.check(options);
+  call.warnings.check({ ...options, isPublished });
   const targets = [...disks, ...cdroms].flatMap((drive) => written.get(drive)?.target ?? []);
   commit(targets, signal, ({ name }) => output.complete.push(name));
   const resultsOf = (drives: readonly OvfDrive[]): ConvertedDisk[] =>

@@ -10,7 +10,7 @@ import type { Source } from "../../sources/source.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { BaseTarget, Target } from "../../targets/target.ts";
 import { checkLateManifest, digestTarget } from "../digest.ts";
-import { refuseCutDownload, writtenLayoutWarnings } from "../layout.ts";
+import { refuseCutDownload, writtenEvidence } from "../layout.ts";
 import { encodeStaged } from "../encode-staged.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
@@ -22,6 +22,7 @@ import { givesSameDisk } from "../same-disk.ts";
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   const { options, role, source, target, signal, meter } = context;
   const { input, output, virtualSize, finalSize, spilledBytes } = state;
+  await input.layout.run(() => writtenEvidence(context, state));
   // `role.sums` marks a run that only computes checksums. It need not check whether the source changed meanwhile.
   const check =
     role.sums === undefined ? changeCheck(context, input, (again) => givesSameDisk(context, state, again)) : undefined;
@@ -37,7 +38,6 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
       ...(options.checksum === undefined
         ? uncertainEndWarnings(source, input.unwrapped, input.image, virtualSize)
         : []),
-      ...(await writtenLayoutWarnings(context, state)),
       ...(target.guestSectorSize === undefined ? [] : sectorSizeWarnings(target, virtualSize)),
       ...(target.warningsFor?.(finalSize) ?? []),
       ...reflinkWarnings(options, totals),
@@ -107,12 +107,12 @@ export function changeCheck(
   input: Input,
   isSame?: (again: Source) => Promise<boolean>,
 ): ChangeCheck {
-  const { wrappers, warnings } = input.unwrapped;
+  const { format, wrappers, warnings } = input.unwrapped;
   // `doubt` rates the risk that the source is incomplete. For example, a program may set a file's full length first,
   // and still be copying data into it. There is no doubt about a compressed file or zip, which would fail its own
   // checksum. A tar or a bare image has no such checksum.
   let doubt: ChangeCheck["doubt"] = wrappers.some((wrapper) => wrapper !== "tar") ? "none" : "usual";
-  if (warnings.all.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
+  if (format.name === "raw" && warnings.all.some(({ code }) => code === "RAW_SHORTER_THAN_LAYOUT")) doubt = "short";
   if (context.role.hasChanged === true) doubt = "changed";
   const { options, signal } = context;
   return { strict: options.strict, signal, doubt, ...(isSame && { givesSameDisk: isSame }) };

@@ -10,7 +10,7 @@ import { SourceError } from "../../errors.ts";
 import { holdsDisk } from "../../extract/directory-target.ts";
 import { wantedWithin } from "../../../formats/archives/member-names.ts";
 import type { DiskImage } from "../../../formats/disk-format.ts";
-import { localLayoutWarnings } from "../layout.ts";
+import { LayoutCheck } from "../layout.ts";
 import { canReadBack } from "../same-disk.ts";
 import { openSecondReading } from "../second-reading.ts";
 import { isBlank } from "../../sources/blank.ts";
@@ -38,10 +38,10 @@ export async function info(context: Context): Promise<After<"Info">> {
   const inputOf = async (image: DiskImage): Promise<ImageInput> => {
     checkCapacity(context.source, image);
     context.warnings.scope().watch(() => image.warnings);
-    if (role.overlay === undefined)
-      context.warnings.scope().add(...(await localLayoutWarnings(context.source, unwrapped, options.decoders)));
+    const layout = new LayoutCheck(context.source, unwrapped, options.decoders, role.overlay !== undefined);
+    await layout.run();
     options.warnings.check(options);
-    return { ...opened, image, secondReading, lateManifests };
+    return { ...opened, image, layout, secondReading, lateManifests };
   };
   const { file, stream, format } = unwrapped;
   trace(

@@ -79,6 +79,7 @@ async function measure(worker: Worker, config: ImportRequest): Promise<number> {
     const { report } = await importSource(call, {
       source,
       options: { ...options, checksum: undefined },
+      isPublished: options.checksum !== undefined,
       targetName: NULL_TARGET,
       openTarget: openNullTarget,
       policy,
