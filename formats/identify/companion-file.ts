@@ -18,6 +18,9 @@ const PACKAGE_PART = /^(?:\[Content_Types\]\.xml$|mimetype$|(?:_rels|docProps|wo
 /** VMware's NVRAM, U-Boot's legacy and FIT images, and Android's boot image. */
 const FIRMWARE_MAGICS = ["MRVN", "\x27\x05\x19\x56", "\xd0\x0d\xfe\xed", "ANDROID!"];
 
+/** On Arm, a page with a jump precedes the first UEFI firmware volume. */
+const VOLUME_MAGIC_OFFSETS = [40, 4096 + 40];
+
 /** Boot loaders, kernels, firmware variables and a suspended VM's memory, many of which have no signature. */
 const BYSTANDER_NAME =
   /(?:^|[/_.-])(?:u-?boot|spl|\w*loader|trust|initrd|initramfs|vmlinuz|kernel|(?:efi|uefi)?vars|varstore|p?flash\d|nvram)(?:[_.-][^/]*)?$|\.(?:vmem|vmsn|vmss|vmrs|sav|mem|fd)$/i;
@@ -37,7 +40,10 @@ export function isCompanionFile(head: Uint8Array): boolean {
 
 /** A UEFI firmware volume, such as OVMF's code and variables, VMware's NVRAM file, or an image for a boot loader. */
 export function isFirmware(head: Uint8Array): boolean {
-  return hasMagic(head, "_FVH", 40) || FIRMWARE_MAGICS.some((magic) => hasMagic(head, magic));
+  return (
+    VOLUME_MAGIC_OFFSETS.some((at) => hasMagic(head, "_FVH", at)) ||
+    FIRMWARE_MAGICS.some((magic) => hasMagic(head, magic))
+  );
 }
 
 export function isBystanderName(name: string): boolean {

@@ -29,9 +29,15 @@ export function snapshotFormat(file: string, disk: string): DiskFormat | undefin
   if (name === own) return undefined;
   if (format?.snapshots?.snapshotName.test(name) === true) return format;
   // Also match names that users choose by hand, such as snap1.qcow2.
-  return hasOtherExtension(name, own) || /snap(?:shot)?(?![a-z])/i.test(name)
+  return hasOtherExtension(name, own) || /snap(?:shot)?(?![a-z])/i.test(addedTo(own, name))
     ? diskFormats.find((one) => one.openOverlay !== undefined)
     : undefined;
+}
+
+/** What an overlay's name adds to its base's. A further number alone continues a series, as in vm-snap-2. */
+function addedTo(disk: string, name: string): string {
+  const added = path.parse(name).name.replace(path.parse(disk).name, "");
+  return /[a-z]/i.test(added) ? added + path.extname(name) : name;
 }
 
 /**
