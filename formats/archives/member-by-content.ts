@@ -61,7 +61,10 @@ export class MemberByContent implements MemberRule {
       throw new FormatError("FORMAT_INVALID", "the archive contains no regular file", { context: NO_DISK });
     if (all.length === 1) return { member: all[0] };
     const ignored = new Set(
-      all.flatMap(({ name, extent }) => (this.#hasExtent(name, extent) ? [name] : (this.#extentsOf.get(name) ?? []))),
+      all.flatMap(({ name, extent }) => {
+        const flat = this.#flatExtent(name, extent);
+        return flat?.kind === "raw" ? name : (this.#extentsOf.get(name) ?? flat?.name ?? []);
+      }),
     );
     const members = all.filter(({ name }) => !ignored.has(name));
     const best = members.reduce<number>((rank, member) => Math.max(rank, this.#rankOf(member)), RANK.companion);
@@ -99,13 +102,13 @@ export class MemberByContent implements MemberRule {
     return member.isCompanion === true ? RANK.companion : RANK.disk;
   }
 
-  /** True if the extent of the descriptor `name` is a member that can be copied as it is. */
-  #hasExtent(name: string, extent: MemberClass["extent"]): boolean {
-    if (extent === undefined) return false;
+  /** The member that is the whole disk of the descriptor `name`. */
+  #flatExtent(name: string, extent: MemberClass["extent"]): IndexedMember | undefined {
+    if (extent === undefined) return undefined;
     const folder = name.slice(0, name.lastIndexOf("/") + 1);
     const found =
       this.#members.get(folder + extent.name) ?? this.#members.get(folder + (extent.otherName ?? extent.name));
-    return found?.kind === "raw" && found.size === extent.size;
+    return found?.size === extent.size && (found.kind === "raw" || found.kind === "unknown") ? found : undefined;
   }
 }
 

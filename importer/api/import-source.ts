@@ -99,7 +99,9 @@ async function importSaving(call: Call, plan: ImportPlan, saved: SavedProgress):
   const isPiece = await checkNeighbours(source, options, call);
   refuseOwnInput(source, targetName, options);
   const target = early ?? openTarget();
-  const reopenFile = typeof pending === "string" && source.path !== undefined ? open : undefined;
+  // Standard input has a path too, but can be read only once.
+  const reopenFile =
+    typeof pending === "string" && source.path !== undefined && source.file !== undefined ? open : undefined;
   const endpoints = { source, target, scope, reopenFile, reopenTarget: openTarget };
   const running = importOf(endpoints, runOptions, call.signal, { overlays, reopenBase: open }, role);
   const report = await plan.run(running).catch((error: unknown) => {
