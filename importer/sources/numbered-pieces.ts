@@ -87,6 +87,7 @@ export async function joinPieces(
     throw incomplete(`${quotedFileName(odd)} has ${odd.size} bytes, but the first piece has ${file.size}`);
   if (directory.parts.length < pieces.length) throw incomplete("two of the pieces are the same file");
 
+  for (const piece of pieces.slice(1)) source.locks?.add(piece.fd, quotedFileName(piece));
   const name = `${source.name} to ${names.at(-1)}`;
   const size = pieces.reduce((sum, piece) => sum + piece.size, 0);
   const joined = new JoinedFiles({ name, size, parts: directory.parts }, directory.parts);

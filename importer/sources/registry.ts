@@ -52,7 +52,7 @@ type Own<Options> = Omit<Options, keyof CommonOptions | "endpoint">;
 
 /** Each source reads the common options and its own section. */
 export interface SourceOptions extends CommonOptions {
-  /** For a path and for standard input. */
+  /** For whatever is read from local files. */
   readonly locks?: SourceLocks;
   readonly s3?: Own<OpenS3Options>;
   readonly gcs?: Own<OpenGcsOptions>;

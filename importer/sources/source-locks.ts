@@ -10,6 +10,7 @@ import { fileVersion } from "../system/file-version.ts";
 import { lockHolder, lockImage } from "../system/image-locks.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { isOpenElsewhere } from "../system/open-elsewhere.ts";
+import { unfinishedDownloadWarnings } from "./unfinished-download.ts";
 
 /** `lock` refuses an image that is being written, and keeps writers out. `share` takes no lock, and only warns. */
 export type Locking = "lock" | "share";
@@ -42,6 +43,7 @@ export class SourceLocks {
   add(fd: number, name: string): void {
     const { isShared } = this;
     this.rights.push(fs.fstatSync(fd));
+    this.warnings.push(...unfinishedDownloadWarnings(fd, name));
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
     if (holder === undefined || holder === "reader")
       this.#files.push({ fd, name, size: fs.fstatSync(fd).size, version: fileVersion(fd) });
@@ -53,7 +55,10 @@ export class SourceLocks {
 
   /** Whether another process holds one of the files, or has written to it. Ask while the files are open. */
   get hasWriter(): boolean {
-    return this.warnings.length > 0 || this.#files.some(({ fd, version }) => fileVersion(fd) !== version);
+    return (
+      this.warnings.some(({ code }) => code === "SOURCE_IN_USE") ||
+      this.#files.some(({ fd, version }) => fileVersion(fd) !== version)
+    );
   }
 
   /** The time since the most recent write to any of the files. */

@@ -24,7 +24,7 @@ import { MAX_CONFIG_LENGTH, NO_CONFIG, parseImageConfig, refuseBootc, type Image
 import type { ImageStore, StoredBlob } from "./image-store.ts";
 import { isNotALayer, Layer } from "./layer.ts";
 import type { Descriptor, ImageManifest } from "./manifest.ts";
-import { layoutPaths, OciArchive } from "./oci-archive.ts";
+import { layoutPaths, OciArchive, type ArchiveOptions } from "./oci-archive.ts";
 import { parseImageReference, type ImageReference, type RegistryReference } from "./reference.ts";
 import { RegistryStore } from "./registry-store.ts";
 import { isSelected } from "./select-descriptor.ts";
@@ -35,17 +35,11 @@ import { ignoredVolumes, isVolume, matchLayer } from "./vm-artifact.ts";
 import type { Source } from "../source.ts";
 import { withAmbientCredentials } from "../ambient-credentials.ts";
 import type { DownloadCopy } from "../../download/copy/download-copy.ts";
-import type { DirectReads } from "../../io/direct-reads.ts";
-import type { Pace } from "../../io/random-access.ts";
 import type { Warnings } from "../../warnings.ts";
 
-export interface ContainerImageOptions {
+export interface ContainerImageOptions extends ArchiveOptions {
   /** Network settings. Basic credentials in them are used for the registry. */
   readonly http: HttpOptions;
-  /** Set if a local archive is to bypass the page cache. */
-  readonly directReads?: DirectReads | undefined;
-  /** Limits the rate of a local archive. */
-  readonly pace?: Pace | undefined;
   /** Default: the credentials in `http`, else those in the auth files that `env` points to. */
   readonly login?: RegistryLogin | undefined;
   /** If this is a pull secret (`.dockerconfigjson`), its credentials are used. */
@@ -86,8 +80,7 @@ const MAX_INDEXES = 4;
  */
 export async function openContainerImage(text: string, options: ContainerImageOptions): Promise<ContainerImage> {
   const reference = parseImageReference(text);
-  if (reference.kind === "archive")
-    return await openIn(OciArchive.open(reference, options.directReads, options.pace), text, options);
+  if (reference.kind === "archive") return await openIn(OciArchive.open(reference, options), text, options);
   const given = givenLogin(reference, options);
   const open = async (login?: RegistryLogin): Promise<ContainerImage> =>
     await openIn(await openRegistry(reference, login, options), text, options);

@@ -20,6 +20,7 @@ import { SourceError } from "../../errors.ts";
 import { FileStream } from "../../io/file-stream.ts";
 import { openLocalAccess, type LocalAccess, type Pace } from "../../io/random-access.ts";
 import { openFile } from "../file.ts";
+import type { SourceLocks } from "../source-locks.ts";
 import type { Source } from "../source.ts";
 import { checkContent, type ContentDigest } from "./content-digest.ts";
 import type { ImageStore, StoredBlob } from "./image-store.ts";
@@ -50,6 +51,15 @@ interface LayoutFiles {
   close(): void;
 }
 
+export interface ArchiveOptions {
+  /** Gets each file that is opened. */
+  readonly locks?: SourceLocks | undefined;
+  /** Set if a local archive is to bypass the page cache. */
+  readonly directReads?: DirectReads | undefined;
+  /** Limits the rate of a local archive. */
+  readonly pace?: Pace | undefined;
+}
+
 export class OciArchive implements ImageStore {
   readonly #reference: ArchiveReference;
   readonly #files: LayoutFiles;
@@ -62,10 +72,11 @@ export class OciArchive implements ImageStore {
   }
 
   /** @throws SourceError; FormatError FORMAT_UNRECOGNISED if it is not a tar with an image layout */
-  static open(reference: ArchiveReference, directReads?: DirectReads, pace?: Pace): OciArchive {
+  static open(reference: ArchiveReference, { locks, directReads, pace }: ArchiveOptions = {}): OciArchive {
+    const open = (path: string): Source => openFile(path, locks, directReads);
     return new OciArchive(
       reference,
-      (reference.isDirectory === true ? directoryFiles : tarFiles)(reference.path, directReads),
+      (reference.isDirectory === true ? directoryFiles : tarFiles)(reference.path, open),
       pace,
     );
   }
@@ -144,8 +155,8 @@ export class OciArchive implements ImageStore {
   }
 }
 
-function tarFiles(path: string, directReads: DirectReads | undefined): LayoutFiles {
-  const source = openFile(path, undefined, directReads);
+function tarFiles(path: string, openLocal: (path: string) => Source): LayoutFiles {
+  const source = openLocal(path);
   try {
     const file = localFile(source);
     const members = readMembers(file);
@@ -167,13 +178,13 @@ function tarFiles(path: string, directReads: DirectReads | undefined): LayoutFil
  * Opens the files of an OCI image layout in a directory. A name cannot escape the directory, since it is either
  * `index.json` or built from a digest. A blob's content is verified by its digest.
  */
-function directoryFiles(path: string, directReads: DirectReads | undefined): LayoutFiles {
+function directoryFiles(path: string, openLocal: (path: string) => Source): LayoutFiles {
   const opened = new Map<string, Source>();
   return {
     open(name) {
       const file = `${path}/${name}`;
       if (!fs.existsSync(file) || !fs.statSync(file).isFile()) return undefined;
-      const source = opened.get(name) ?? openFile(file, undefined, directReads);
+      const source = opened.get(name) ?? openLocal(file);
       opened.set(name, source);
       return localFile(source);
     },
