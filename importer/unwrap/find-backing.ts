@@ -12,7 +12,7 @@ import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { SourceError } from "../errors.ts";
 import { isSameStorage } from "../system/same-storage.ts";
-import { baseName, likelyPaths, onlyOne, type FoundParent } from "./find-parent.ts";
+import { baseName, likelyPaths, olderThan, onlyOne, refusedIfNewer, type FoundParent } from "./find-parent.ts";
 import {
   allowing,
   folderOf,
@@ -47,7 +47,8 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   const found = choose(exists ? given.filter((file) => directory.isGiven(path.dirname(file))) : given, beside, child);
   if (found !== undefined) {
     const warning = unverified(found, child, `by its name alone, in place of ${quoted(name)}`);
-    return { parent: directory.open(`./${path.basename(found)}`, found), warnings: [warning] };
+    const parent = directory.open(`./${path.basename(found)}`, found);
+    return { parent, warnings: [warning, ...refusedIfNewer(directory.parts, parent)] };
   }
   if (exists) throw outside(name, child, nearby ?? given[0]);
   if (nearby === undefined) return { parent: directory.open(name, child.path), warnings: [] };
@@ -75,8 +76,7 @@ function choose(files: readonly string[], beside: string | undefined, child: Ima
  * use.
  */
 function modifiedAfter(chain: readonly ImageFilePart[], parent: ImageFilePart): Warning[] {
-  const { mtimeMs } = fs.fstatSync(parent.fd);
-  const older = chain.find(({ fd }) => fs.fstatSync(fd).mtimeMs < mtimeMs);
+  const older = olderThan(parent, chain);
   if (older === undefined) return [];
   const message = `the parent ${quoted(parent.path)} is newer than ${quotedFileName(older)}; if the source is a backup, the disk may be wrong, so allow only the directory of the parent's copy`;
   return [{ code: "PARENT_MODIFIED", message }];
