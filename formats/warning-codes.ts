@@ -86,7 +86,7 @@ export const WARNING_CODES = {
   VMDK_SIZE_DIFFERS: "note",
   VMDK_UNCLEAN: "disk-warning",
   VPC_FOOTER_COPY_DAMAGED: "disk-warning",
-  VPC_SIZED_BY_GEOMETRY: "disk-warning",
+  VPC_SIZED_BY_GEOMETRY: "refusal",
   VPC_SIZE_DIFFERS: "note",
   VSPHERE_SESSION_LEFT: "warning",
   ZEROS_WRITTEN: "note",

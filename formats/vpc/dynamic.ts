@@ -25,18 +25,19 @@ const MAX_WHOLE_BLOCK = 16 * MIB;
 
 const SKIP_LENGTH = 64 * KIB;
 
-/** A geometry rounds off less than a cylinder. A longer range is not searched for data. */
+/** A geometry rounds off less than a cylinder. Further on, a block counts as data without being read. */
 const MAX_CUT_OFF = 2 * MIB;
 
 type Scan<T> = Generator<Need | readonly Extent[], T, Uint8Array | undefined>;
 
 export class DynamicImage implements DiskImage {
   readonly format = "vpc";
-  readonly virtualSize: number;
+  virtualSize: number;
   readonly features: readonly string[];
-  readonly warnings: Warning[];
   readonly clusterSize: number;
   readonly exclusiveBlockSize: number;
+  readonly #footer: VhdFooter;
+  readonly #otherWarnings: readonly Warning[];
   readonly #header: DynamicHeader;
   readonly #hostSize: number | undefined;
   readonly #table: PagedTable;
@@ -47,6 +48,7 @@ export class DynamicImage implements DiskImage {
   /** Where the size field ends the disk, if its geometry ends it earlier. */
   readonly #statedEnd: number;
   readonly #firstBit: SectorBitmap["firstBit"];
+  #cutsOffData = false;
   #lastBitmap: { readonly entry: number; readonly bitmap: SectorBitmap } | undefined;
 
   /** @throws FormatError FORMAT_INVALID if the table extends beyond the file or is too small for the disk */
@@ -72,9 +74,9 @@ export class DynamicImage implements DiskImage {
     const creator = `creator ${printable(footer.creatorApplication)}`;
     this.#hasParent = footer.type === TYPE_DIFFERENCING;
     this.features = [this.#hasParent ? "differencing" : "dynamic", `block size ${sizeText(blockSize)}`, creator];
-    this.warnings = [...warnings, ...sizeWarnings(footer, this.virtualSize)];
-    this.#statedEnd = Math.max(this.virtualSize, Math.min(footer.currentSize, covered, this.virtualSize + MAX_CUT_OFF));
-    if (footer.currentSize > this.virtualSize + MAX_CUT_OFF) this.#warnOfCutOff();
+    this.#footer = footer;
+    this.#otherWarnings = warnings;
+    this.#statedEnd = Math.max(this.virtualSize, Math.min(footer.currentSize, covered));
     // A block of a differencing disk need not show its first sector.
     this.clusterSize = blockSize;
     this.exclusiveBlockSize = this.#hasParent ? SECTOR : blockSize;
@@ -86,25 +88,30 @@ export class DynamicImage implements DiskImage {
     this.#table = new PagedTable({ hostOffset: tableOffset, entryCount: maxTableEntries, littleEndian: false });
   }
 
-  /** Warns if the geometry cuts off data. It needs random access; `scan` does the same for a stream. */
-  *checkCutOff(): Parsing<void> {
-    for (let at = this.virtualSize; at < this.#statedEnd;) {
+  get warnings(): readonly Warning[] {
+    return [...this.#otherWarnings, ...sizeWarnings(this.#footer, this.virtualSize, this.#cutsOffData)];
+  }
+
+  /**
+   * Data beyond the geometry shows that the guest had the full size, as it has in Hyper-V. A parent may hold such data too.
+   * This needs random access. A stream learns it too late, in `scan`.
+   */
+  *settleSize(): Parsing<void> {
+    for (let at = this.virtualSize; at < this.#statedEnd && !this.#hasParent && !this.#cutsOffData;) {
       for (const extent of yield* this.extents(at, this.#statedEnd - at)) {
         yield* this.#checkZero(extent);
         at = extent.offset + extent.length;
       }
     }
+    if (this.#hasParent || this.#cutsOffData) this.virtualSize = this.#statedEnd;
+    this.#cutsOffData = false;
   }
 
   *#checkZero(extent: Extent): Asking<void> {
     if (extent.kind !== "data" || extent.stored.encoding !== "plain") return;
-    if (!isZero(yield* ask({ offset: extent.stored.offset, length: extent.length }))) this.#warnOfCutOff();
-  }
-
-  #warnOfCutOff(): void {
-    const at = this.warnings.findIndex(({ code }) => code === "VPC_SIZED_BY_GEOMETRY");
-    const note = this.warnings[at];
-    if (note !== undefined) this.warnings[at] = { ...note, severity: "disk-warning" };
+    const { offset, length, stored } = extent;
+    this.#cutsOffData ||=
+      offset + length > this.virtualSize + MAX_CUT_OFF || !isZero(yield* ask({ offset: stored.offset, length }));
   }
 
   extents(offset: number, length: number): Parsing<readonly Extent[]> {
@@ -229,7 +236,7 @@ function truncated(hostOffset: number): FormatError {
   });
 }
 
-function sizeWarnings(footer: VhdFooter, virtualSize: number): readonly Warning[] {
+function sizeWarnings(footer: VhdFooter, virtualSize: number, cutsOffData: boolean): readonly Warning[] {
   const { currentSize, geometrySize } = footer;
   if (virtualSize >= currentSize) {
     const message = `the VHD's size field says ${currentSize} bytes and its geometry ${geometrySize}; ${virtualSize} was used`;
@@ -238,5 +245,7 @@ function sizeWarnings(footer: VhdFooter, virtualSize: number): readonly Warning[
   const message =
     `the disk size is taken from the VHD's geometry, ${virtualSize} bytes, as its creator ${printable(footer.creatorApplication)} does; ` +
     `its current size field says ${currentSize}`;
-  return [{ code: "VPC_SIZED_BY_GEOMETRY", message, severity: "note" }];
+  if (!cutsOffData) return [{ code: "VPC_SIZED_BY_GEOMETRY", message, severity: "note" }];
+  const lost = `the VHD has data beyond its geometry of ${virtualSize} bytes, which a stream shows too late; convert the unpacked local file, without a checksum, to get all ${currentSize}`;
+  return [{ code: "VPC_SIZED_BY_GEOMETRY", message: lost }];
 }

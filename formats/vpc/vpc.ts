@@ -55,7 +55,7 @@ export const vpc: DiskFormat = {
     }
     const header = decodeDynamicHeader(yield* readDynamicHeader(footer, hostSize));
     const image = new DynamicImage(decodeFooter(footer), header, hostSize, warnings);
-    if (hostSize !== undefined) yield* image.checkCutOff();
+    if (hostSize !== undefined) yield* image.settleSize();
     return image;
   },
   *links(hostSize) {
@@ -63,7 +63,7 @@ export const vpc: DiskFormat = {
     if (diskType(footer) !== TYPE_DIFFERENCING) return undefined;
     const header = Uint8Array.from(yield* readDynamicHeader(footer, hostSize));
     const image = new DynamicImage(decodeFooter(footer), decodeDynamicHeader(header), hostSize, warnings);
-    yield* image.checkCutOff();
+    yield* image.settleSize();
     return { kind: "overlay", image, parent: yield* readParent(header, hostSize) };
   },
   snapshots: {
