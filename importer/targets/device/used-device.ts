@@ -7,6 +7,7 @@ import { detectFormat } from "../../../formats/registry.ts";
 import { advise } from "../../../formats/remedy.ts";
 import { UsageError } from "../../errors.ts";
 import { OPTION } from "../../options.ts";
+import { blkidType } from "../../system/blkid.ts";
 import { BOOT_AREA, type Target } from "../target.ts";
 import { signaturesAtEnd } from "./old-signatures.ts";
 import { readStored } from "./ownership.ts";
@@ -27,5 +28,6 @@ function signatureOf(device: Target, head: Uint8Array): string | undefined {
   if (markOf(head) !== undefined && isUnused(head)) return undefined;
   // oVirt and Proxmox VE keep images on logical volumes.
   const { name: format } = detectFormat(head, undefined);
-  return format === "raw" ? (knownVolume(head) ?? signaturesAtEnd(device, BOOT_AREA)[0]) : `${format} image`;
+  if (format !== "raw") return `${format} image`;
+  return knownVolume(head) ?? signaturesAtEnd(device, BOOT_AREA)[0] ?? blkidType(device.name);
 }

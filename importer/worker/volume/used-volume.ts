@@ -14,6 +14,7 @@ import { userFiles } from "../../extract/directory-target.ts";
 import { UNFINISHED } from "../../extract/own-names.ts";
 import { DirectReads } from "../../io/direct-reads.ts";
 import { readSome } from "../../io/read-descriptor.ts";
+import { blkidType } from "../../system/blkid.ts";
 import { isUnused, markOf } from "../../targets/device/partial-mark.ts";
 import { BOOT_AREA } from "../../targets/target.ts";
 import { DISK_NAME } from "../paths.ts";
@@ -90,7 +91,11 @@ function diskIn(directory: string): Content | undefined {
 /** A device gets its first MiB only when the disk is complete. */
 export function dataOn(device: string): Content | undefined {
   const head = readHead(device);
-  if (isUnused(head)) return undefined;
+  if (isUnused(head)) {
+    // VMFS and some RAID members have their signature further on.
+    const type = markOf(head) === undefined ? blkidType(device) : undefined;
+    return type === undefined ? undefined : { found: `data (${type})`, isFinished: false };
+  }
   if (markOf(head) !== undefined)
     return { found: "unknown data behind the mark of an unfinished import", isFinished: false };
   const table = readPartitionTable(head);
