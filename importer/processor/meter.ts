@@ -27,6 +27,8 @@ export function withChecks(progress: Progress, checking: Progress["checking"]): 
 export class Meter {
   /** Set while the finished disk is read for its encoder, and not for a check. */
   isEncoding = false;
+  /** Names a long step that moves no bytes to the target. */
+  waitingFor: string | undefined;
   readonly #source: Source;
   readonly #zeros: ZeroRanges | undefined;
   #counted: CountedStream | undefined;
@@ -119,7 +121,8 @@ export class Meter {
     const dataBytes = (this.#pool?.totals().bytesWritten ?? 0) + (this.#disk?.outlet.ledger?.skippedBytes ?? 0);
     // A stream of unknown length has ended by the time that its holes are zeroed.
     const total = copying.total ?? (phase === "Resize" || phase === "Complete" ? copying.done : undefined);
-    const copied = { ...copying, total, ...this.#pendingWrites.progress };
+    const { waitingFor } = this;
+    const copied = { ...copying, total, ...(waitingFor && { waitingFor }), ...this.#pendingWrites.progress };
     return withChecks(this.#zeros?.addTo(copied, dataBytes) ?? copied, this.checking);
   }
 
