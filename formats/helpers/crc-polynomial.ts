@@ -2,6 +2,9 @@
  * Arithmetic modulo the polynomial of CRC-32. Polynomials are reflected: the highest bit stands for x^0.
  * @see RFC 1952, 8
  */
+import { crc32 } from "node:zlib";
+import { isZero } from "./bytes.ts";
+
 const POLYNOMIAL = 0xedb88320;
 const X = 0x4000_0000;
 
@@ -17,6 +20,15 @@ export function timesPowerOfX(value: number, exponent: number): number {
     square = multiply(square, square);
   }
   return product;
+}
+
+/**
+ * What bytes at this offset add to the CRC of a range. A CRC is linear, so a range's pieces may be XORed in any order and
+ * with any lengths, and zeros add nothing.
+ */
+export function crcShare(bytes: Uint8Array, offset: number): number {
+  // The inversions cancel those that CRC-32 applies at its start and end, which are not linear.
+  return isZero(bytes) ? 0 : timesPowerOfX(~crc32(bytes, 0xffff_ffff), 8 * (ORDER - ((offset + bytes.length) % ORDER)));
 }
 
 function multiply(a: number, b: number): number {

@@ -2,7 +2,7 @@
  * Opens, checks and imports one source. The command, the library and the worker all call this, so a check that is
  * added here protects each of them.
  */
-import { amended, FormatError, isRefusedForWarnings } from "../../formats/errors.ts";
+import { amended, FormatError, isError, isRefusedForWarnings } from "../../formats/errors.ts";
 import { isNamedLikePiece } from "../../formats/identify/piece-names.ts";
 import { UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
@@ -64,8 +64,12 @@ export async function importSource(call: Call, plan: ImportPlan): Promise<Import
   const saved = call.resources.use(
     new SavedProgress({ ...plan.saving, isExplicit: plan.options.resume === true }, call.warnings),
   );
-  return await importSaving(call, plan, saved).catch((error: unknown) => {
+  const targets: AnyTarget[] = [];
+  const openTarget: ImportPlan["openTarget"] = (...args) => (targets[targets.length] = plan.openTarget(...args));
+  return await importSaving(call, { ...plan, openTarget }, saved).catch((error: unknown) => {
     saved.noteKeptFiles(error);
+    if (isError(error) && targets.some(({ hasOverwritten }) => hasOverwritten))
+      error.message += `; ${plan.targetName} was already overwritten, so its old data is lost`;
     throw error;
   });
 }

@@ -1,13 +1,10 @@
 /**
  * Checksums of a disk whose pieces arrive in any order, of any length and on any thread, in constant memory.
  *
- * A CRC is linear: the CRC of a range is the XOR of its pieces' CRCs, each multiplied by a power of x that depends on
- * its position. Zeros contribute nothing, so holes need no bookkeeping. Adding the same disk twice leaves all sums
- * zero.
+ * Holes need no bookkeeping, and adding the same disk twice leaves all sums zero.
  */
-import { crc32 } from "node:zlib";
-import { ORDER, timesPowerOfX } from "../../formats/helpers/crc-polynomial.ts";
-import { alignDown, isZero, MIB } from "../../formats/helpers/bytes.ts";
+import { crcShare } from "../../formats/helpers/crc-polynomial.ts";
+import { alignDown, MIB } from "../../formats/helpers/bytes.ts";
 
 const BLOCK = MIB;
 /**
@@ -29,12 +26,7 @@ export class DiskSums {
   add(bytes: Uint8Array, offset: number): void {
     for (let at = offset; at < offset + bytes.length;) {
       const end = Math.min(offset + bytes.length, alignDown(at, BLOCK) + BLOCK);
-      const piece = bytes.subarray(at - offset, end - offset);
-      if (!isZero(piece)) {
-        // Cancels the bit inversions that CRC-32 applies at its start and end, because they are not linear.
-        const crc = ~crc32(piece, 0xffff_ffff);
-        Atomics.xor(this.#sums, Math.floor(at / BLOCK) % SUMS, timesPowerOfX(crc, 8 * (ORDER - (end % ORDER))));
-      }
+      Atomics.xor(this.#sums, Math.floor(at / BLOCK) % SUMS, crcShare(bytes.subarray(at - offset, end - offset), at));
       at = end;
     }
   }

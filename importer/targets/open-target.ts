@@ -109,6 +109,7 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
       stateFolder,
       kernel,
       rereadsPartitions: true,
+      force,
     });
     using unused = new DisposableStack();
     unused.defer(() => device.abort());

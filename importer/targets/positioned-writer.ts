@@ -12,6 +12,7 @@ import { alignedBuffer } from "../system/direct-io.ts";
 import { loadKernel, type Kernel } from "../system/kernel.ts";
 import { tuningOf } from "../system/tuning.ts";
 import { TargetError, toTargetError } from "../errors.ts";
+import { addWritten, type WrittenSums } from "./device/leftover.ts";
 import { recheckMark, type Ownership } from "./device/ownership.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";
 import { WriteBehind, writeBehindSpec, type WriteBehindSpec } from "./write-behind.ts";
@@ -35,6 +36,8 @@ export interface WriterSpec {
   readonly heldHead: SharedArrayBuffer | undefined;
   /** Set for a device. Writes fail with TARGET_BUSY once another run has taken it over. */
   readonly ownership?: Ownership | undefined;
+  /** Set for a device that others may write after a failed import. */
+  readonly sums?: WrittenSums | undefined;
   /** The mutexes for partial sector writes, from `allocateLocks`. */
   readonly locks: SharedArrayBuffer;
   /** Limits the target's dirty pages. If undefined, they are not limited. */
@@ -106,6 +109,7 @@ export class PositionedWriter {
     try {
       this.#writeSectors(bytes.subarray(held), offset + held);
       this.#spec.ownership?.isDirty.fill(1);
+      if (this.#spec.sums !== undefined) addWritten(this.#spec.sums, bytes, offset);
       this.#writeBehind?.wrote(offset + held, bytes.length - held);
     } catch (error) {
       throw toTargetError(error, `write ${bytes.length} bytes at ${offset} to`, name, temporary?.remedy);

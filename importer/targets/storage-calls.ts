@@ -96,7 +96,7 @@ export class StorageCalls extends PositionedWriter {
   /** The record lies in a device's first MiB, which `write` would only hold in memory. */
   recordLeftover(end: number): void {
     const spec = { ...this.#spec, heldHead: undefined, queue: undefined, writeBehind: undefined };
-    (this.#unheld ??= new PositionedWriter(spec)).write(leftoverRecord(end), RECORD_BEHIND_MARK);
+    (this.#unheld ??= new PositionedWriter(spec)).write(leftoverRecord(end, spec.sums), RECORD_BEHIND_MARK);
   }
 
   flush(): void {

@@ -11,7 +11,7 @@ import { amended } from "../../../formats/errors.ts";
 import { alignUp, hex, MIB } from "../../../formats/helpers/bytes.ts";
 import { KEEP_THIN } from "../../options.ts";
 import type { Remedy } from "../../../formats/remedy.ts";
-import { TargetError, targetCall } from "../../errors.ts";
+import { Interrupted, TargetError, targetCall } from "../../errors.ts";
 import { deviceGeometry, type Kernel } from "../../system/kernel.ts";
 import { Thread } from "../../system/threads/thread.ts";
 import { trace } from "../../system/trace.ts";
@@ -19,8 +19,8 @@ import { CheckpointStore } from "../checkpoint-store.ts";
 import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { FirstMib } from "./first-mib.ts";
-import { Leftover, leftoverRecord, RECORD_AFTER_ABORT, RECORD_BEHIND_MARK, RECORD_LENGTH } from "./leftover.ts";
-import { leftoverEnd } from "./partial-mark.ts";
+import { addWritten, Leftover, RECORD_AFTER_ABORT, RECORD_BEHIND_MARK, RECORD_LENGTH } from "./leftover.ts";
+import { leftoverOn } from "./partial-mark.ts";
 import { orUndefined } from "../../../formats/helpers/or-undefined.ts";
 import { flushWhenStalled, newOwnership, readStored } from "./ownership.ts";
 import { dataFinder, type CheckedPiece } from "./old-content.ts";
@@ -63,6 +63,10 @@ export interface BlockDeviceOptions {
    * partition table.
    */
   readonly rereadsPartitions?: boolean;
+  /** A controller has made the volume for this import, so whatever is on it is decant's. */
+  readonly isOwnVolume?: boolean;
+  /** The user has allowed the loss of the device's data. */
+  readonly force?: boolean;
   /** Undefined if native calls are unavailable. */
   readonly kernel: Kernel | undefined;
 }
@@ -103,7 +107,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   #open = true;
 
   constructor(name: string, fd: number, rdev: number, options: BlockDeviceOptions, warnings: Warnings) {
-    const { aborted, direct, kernel } = options;
+    const { aborted, direct, kernel, isOwnVolume = false } = options;
     if (aborted instanceof BlockDeviceTarget && aborted.#rdev === rdev) {
       if (aborted.#firstMib.isLost) throw takenOver(name);
       this.#oldBackup = aborted.#oldBackup;
@@ -121,7 +125,10 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#head = new Uint8Array(heldHead);
     const { sectorSize, capacity } = this;
     const ownership = newOwnership(name, fd, sectorSize);
-    this.writer = writerSpec({ fd, name, sectorSize, capacity, direct, heldHead, ownership }, kernel);
+    const start = orUndefined(() => readStored(ownership, RECORD_AFTER_ABORT + RECORD_LENGTH));
+    this.#leftover = new Leftover(start && leftoverOn(start, isOwnVolume), capacity, isOwnVolume);
+    const { sums } = this.#leftover;
+    this.writer = writerSpec({ fd, name, sectorSize, capacity, direct, heldHead, ownership, sums }, kernel);
     this.#writer = new PositionedWriter(this.writer);
     this.#storage = new Storage(this.thread, this.writer, kernel, preallocate);
     // This writer has its own locks, because a terminated thread may still hold one of the shared locks.
@@ -133,9 +140,7 @@ export class BlockDeviceTarget implements Owned<Target> {
       writeBehind: undefined,
       ownership: undefined,
     });
-    this.#firstMib = new FirstMib(fd, this.#head.length, this.#unheld, ownership);
-    const start = orUndefined(() => readStored(ownership, RECORD_AFTER_ABORT + RECORD_LENGTH));
-    this.#leftover = new Leftover(Math.min(capacity, start === undefined ? 0 : leftoverEnd(start)));
+    this.#firstMib = new FirstMib(fd, this.#head.length, this.#unheld, ownership, this.#leftover);
     // Where an earlier run has written, only the blocks that it left alone are still zero.
     if (options.assumeZero && this.#leftover.earlierEnd > 0)
       this.#options = { ...options, assumeZero: false, unwrittenIsZero: true };
@@ -162,6 +167,10 @@ export class BlockDeviceTarget implements Owned<Target> {
       warnings,
       pendingWrites: this.thread.pendingWrites,
     });
+  }
+
+  get hasOverwritten(): boolean {
+    return this.#options.force === true && this.#firstMib.hasBegun;
   }
 
   warningsFor(diskSize: number): Warning[] {
@@ -213,7 +222,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#writer.drain();
     const head = this.#head.subarray(0, size);
     yield { offset: 0, length: head.length, bytes: head };
-    yield* readDevice({ fd: this.#fd, direct: this.#options.direct }, this.name, [head.length, size]);
+    yield* this.#readRange([head.length, size]);
   }
 
   nextData(offset: number): number {
@@ -224,9 +233,9 @@ export class BlockDeviceTarget implements Owned<Target> {
     await this.#storage.drain();
     this.#fits(size);
     this.#end = alignUp(size, this.sectorSize);
-    const { earlierEnd } = this.#leftover;
-    if (earlierEnd <= this.#end) return;
-    this.zeros.add(this.#end, alignUp(earlierEnd, this.sectorSize) - this.#end, true);
+    if (this.#leftover.earlierEnd <= this.#end) return;
+    for await (const [start, end] of this.#leftover.beyond(this.#end, (range) => this.#readRange(range)))
+      this.zeros.add(start, alignUp(end, this.sectorSize) - start, true);
     await this.zeros.sync();
   }
 
@@ -277,8 +286,13 @@ export class BlockDeviceTarget implements Owned<Target> {
 
   #giveUp(): void {
     const keepsMark = this.checkpoints?.exists === true;
-    this.#firstMib.abort(Math.max(this.#end, this.#leftover.earlierEnd), keepsMark, () => this.#zeroTail());
-    if (!this.#firstMib.isLost) this.#putRecord(keepsMark ? RECORD_BEHIND_MARK : RECORD_AFTER_ABORT);
+    this.#firstMib.abort(Math.max(this.#end, this.#leftover.earlierEnd), keepsMark, () => {
+      const [{ sums }, [start, length]] = [this.#leftover, this.#tail];
+      // Adding bytes again takes them out of the sums.
+      if (sums !== undefined) orUndefined(() => addWritten(sums, this.#readBefore(start, length), start));
+      this.#zeroTail();
+      this.#putRecord(keepsMark ? RECORD_BEHIND_MARK : RECORD_AFTER_ABORT);
+    });
   }
 
   #recordWrite(end: number): void {
@@ -288,7 +302,15 @@ export class BlockDeviceTarget implements Owned<Target> {
   }
 
   #putRecord(offset: number): void {
-    if (this.#leftover.end > 0) this.#unheld.write(leftoverRecord(this.#leftover.end), offset);
+    const { record } = this.#leftover;
+    if (record !== undefined) this.#unheld.write(record, offset);
+  }
+
+  async *#readRange(range: Range): AsyncGenerator<ReadPiece> {
+    for await (const piece of readDevice({ fd: this.#fd, direct: this.#options.direct }, this.name, range)) {
+      if (!this.#open) throw new Interrupted();
+      yield piece;
+    }
   }
 
   #openZeroing(preallocate: boolean): DeviceZeroing {
@@ -390,10 +412,14 @@ export class BlockDeviceTarget implements Owned<Target> {
     targetCall("remove the checkpoint of", this.name, () => this.checkpoints?.discard());
   }
 
-  /** Zeroes the disk's last MiB, as far as it lies behind the first. */
+  /** The disk's last MiB, as far as it lies behind the first. */
+  get #tail(): [offset: number, length: number] {
+    const offset = Math.max(this.#head.length, this.#end - BOOT_AREA);
+    return [offset, Math.max(0, this.#end - offset)];
+  }
+
   #zeroTail(): void {
-    const tail = Math.max(this.#head.length, this.#end - BOOT_AREA);
-    this.#unheld.zeroes(tail, this.#end - tail);
+    this.#unheld.zeroes(...this.#tail);
   }
 
   #readBefore(offset: number, length: number): Uint8Array {

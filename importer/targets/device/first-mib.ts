@@ -8,7 +8,8 @@
  * 2. The rest is written: zeros at begin and abort, the disk's data at commit.
  * 3. The first sector is replaced: by a plain mark at begin, by zeros at abort, by the disk's own sector at commit.
  *
- * Only zeros follow a plain mark, so any data there is somebody else's. Zeros over zeros cannot tear, so clearing a
+ * Only zeros and the record of leftover.ts follow a plain mark, so any other data there is somebody else's.
+ * Zeros over zeros cannot tear, so clearing a
  * blank MiB takes one step. The mark names its run, and a run that no longer finds its mark changes nothing.
  */
 import fs from "node:fs";
@@ -16,6 +17,7 @@ import { isZero } from "../../../formats/helpers/bytes.ts";
 import { TargetError, targetCall } from "../../errors.ts";
 import type { PositionedWriter } from "../positioned-writer.ts";
 import { takenOver } from "../taken-over.ts";
+import { RECORD_BEHIND_MARK, type Leftover } from "./leftover.ts";
 import { readStored, requireMark, waitForEarlierRun, type Ownership } from "./ownership.ts";
 import { isBlank, isMarkedBy, markOf, markText } from "./partial-mark.ts";
 
@@ -26,18 +28,20 @@ type Meanwhile = () => void;
 export class FirstMib {
   /** Whether `abort` found that another process had taken over the device. */
   isLost = false;
+  /** Stays false for a disk of no bytes, which has no sector to mark. */
+  hasBegun = false;
   readonly #fd: number;
   readonly #length: number;
   readonly #writer: PositionedWriter;
   readonly #ownership: Ownership;
+  readonly #leftover: Leftover;
   readonly #atOpen: Buffer;
   #disk: string;
-  /** Stays false for a disk of no bytes, which has no sector to mark. */
-  #hasBegun = false;
   #isChanging = false;
   #committedSector: Uint8Array | undefined;
 
-  constructor(fd: number, length: number, writer: PositionedWriter, ownership: Ownership) {
+  constructor(fd: number, length: number, writer: PositionedWriter, ownership: Ownership, leftover: Leftover) {
+    this.#leftover = leftover;
     this.#fd = fd;
     this.#length = length;
     this.#writer = writer;
@@ -56,7 +60,7 @@ export class FirstMib {
     if (end === 0) return;
     const stored = this.#read();
     if (!stored.equals(this.#atOpen) && !isZero(stored)) throw takenOver(this.#ownership.name);
-    this.#hasBegun = true;
+    this.hasBegun = true;
     if (!resumes) this.#disk = this.#ownership.run;
     this.#clear(stored, end, this.#mark(false), meanwhile);
     if (!resumes && markOf(stored) !== undefined) waitForEarlierRun(this.#ownership);
@@ -69,7 +73,7 @@ export class FirstMib {
   }
 
   commit(head: Uint8Array, meanwhile: Meanwhile): void {
-    if (!this.#hasBegun) return;
+    if (!this.hasBegun) return;
     requireMark(this.#ownership);
     this.#changeRest(head, meanwhile);
     this.#committedSector = Buffer.concat([head], this.#ownership.sectorSize);
@@ -81,12 +85,22 @@ export class FirstMib {
     const { sectorSize, run } = this.#ownership;
     const sector = readStored(this.#ownership, sectorSize);
     this.isLost = !isMarkedBy(sector, run) && !sector.equals(this.#committedSector ?? Buffer.of());
-    if (!this.isLost)
-      this.#clear(this.#read(), end, keepsMark ? this.#mark(false) : Buffer.alloc(sectorSize), meanwhile);
+    if (this.isLost) return;
+    const stored = this.#read();
+    // `meanwhile` moves the record, and a kill must not come between its two places. Behind a plain mark nothing can boot.
+    const goesFirst = isMarkedBy(stored, run) && isBlank(stored);
+    if (goesFirst) meanwhile();
+    this.#clear(
+      stored,
+      end,
+      keepsMark ? this.#mark(false) : Buffer.alloc(sectorSize),
+      goesFirst ? undefined : meanwhile,
+    );
   }
 
   #clear(stored: Buffer, end: number, sector: Buffer, meanwhile?: Meanwhile): void {
     const head = Buffer.concat([sector], Math.min(end, this.#length));
+    if (markOf(sector) !== undefined) this.#leftover.record?.copy(head.subarray(RECORD_BEHIND_MARK));
     if (isBlank(stored)) {
       this.#writer.write(head, 0);
       meanwhile?.();

@@ -1,43 +1,97 @@
 /**
- * Records how far unfinished imports have written a device, so that the import that succeeds can zero what lies beyond
+ * Records what unfinished imports have written to a device, so that the import that succeeds can zero what lies beyond
  * its disk. Otherwise a clone of the volume would carry parts of a refused image.
  *
- * The record is `decant-wrote BYTES` and a newline. Behind a mark it is in the first MiB's last page. An abort leaves
- * that MiB all zeros, so it puts the record just after it, over bytes that it has given up.
+ * The record is a page with the line `decant-wrote BYTES[ REGION SUMS]`, which fits into one sector and so cannot tear.
+ * Behind a mark it is the first MiB's last page. An abort leaves that MiB all zeros, so it puts the record just after it,
+ * over bytes that it has given up.
+ *
+ * Only decant writes to a controller's volume, so BYTES is all that it needs. Any other device may have got other data
+ * since. So SUMS has, in Base64, a little-endian CRC of what was written to each region of REGION bytes, and only a region
+ * that still matches is zeroed.
  */
-import { MIB } from "../../../formats/helpers/bytes.ts";
+import { alignDown, alignUp, MIB } from "../../../formats/helpers/bytes.ts";
+import { crcShare } from "../../../formats/helpers/crc-polynomial.ts";
+import type { ReadPiece } from "../../io/range-reader.ts";
+import type { Range } from "../range-set.ts";
 
 export const RECORD_LENGTH = 4096;
 export const RECORD_BEHIND_MARK = MIB - RECORD_LENGTH;
 export const RECORD_AFTER_ABORT = MIB;
 
-export function leftoverRecord(end: number): Buffer {
-  return Buffer.concat([Buffer.from(`decant-wrote ${end}\n`)], RECORD_LENGTH);
-}
-
-/** @param start the device's first bytes @returns 0 unless exactly a record is at that offset */
-export function recordedEnd(start: Uint8Array, offset: number): number {
-  const page = Buffer.from(start.subarray(offset, offset + RECORD_LENGTH));
-  const end = Number(/^decant-wrote (\d{1,15})\n/.exec(page.toString("latin1", 0, 32))?.[1] ?? 0);
-  return page.equals(leftoverRecord(end)) ? end : 0;
-}
+/** Records overwrite what lies before. */
+const SUMMED_FROM = RECORD_AFTER_ABORT + RECORD_LENGTH;
+/** As many as fit into the line. */
+const REGIONS = 81;
+const RECORD = new RegExp(`^(decant-wrote (\\d{1,15})(?: ([1-9]\\d{6,14}) ([\\w+/]{${(REGIONS * 16) / 3}}))?\n)\0+$`);
 
 /** After a kill, the record may lack this share of what was written. In return a large disk needs only some hundred. */
 const MAX_LAG = 1 / 64;
 
+export interface LeftoverRecord {
+  readonly end: number;
+  readonly region?: number;
+  readonly sums?: Int32Array;
+}
+
+/** Plain data that can be sent to a thread. */
+export interface WrittenSums {
+  readonly region: number;
+  /** Of this run's writes, shared by all threads. */
+  readonly own: Int32Array;
+  readonly earlier: Int32Array | undefined;
+}
+
+export function addWritten({ region, own }: WrittenSums, bytes: Uint8Array, offset: number): void {
+  const end = Math.min(offset + bytes.length, REGIONS * region);
+  for (let at = Math.max(offset, SUMMED_FROM); at < end;) {
+    const next = Math.min(end, alignDown(at, region) + region);
+    Atomics.xor(own, Math.floor(at / region), crcShare(bytes.subarray(at - offset, next - offset), at));
+    at = next;
+  }
+}
+
+export function leftoverRecord(end: number, written?: WrittenSums): Buffer {
+  const sums = written?.own.map((sum, index) => sum || (written.earlier?.[index] ?? 0));
+  const proof = sums === undefined ? "" : ` ${written?.region} ${Buffer.from(sums.buffer).toString("base64")}`;
+  return Buffer.concat([Buffer.from(`decant-wrote ${end}${proof}\n`)], RECORD_LENGTH);
+}
+
+/** @param start the device's first bytes @returns undefined unless exactly a record is at that offset */
+export function recordAt(start: Uint8Array, offset: number): LeftoverRecord | undefined {
+  const page = Buffer.from(start.subarray(offset, offset + RECORD_LENGTH));
+  const [, , end, region, sums] = RECORD.exec(page.toString("latin1")) ?? [];
+  if (end === undefined || page.length < RECORD_LENGTH) return undefined;
+  const proof = sums && {
+    region: Number(region),
+    sums: new Int32Array(Uint8Array.from(Buffer.from(sums, "base64")).buffer),
+  };
+  return { end: Number(end), ...proof };
+}
+
 export class Leftover {
   /** How far earlier runs have written. */
   readonly earlierEnd: number;
+  /** Undefined on a controller's volume. */
+  readonly sums: WrittenSums | undefined;
   #end: number;
   #recorded = 0;
 
-  constructor(earlierEnd: number) {
-    this.earlierEnd = this.#end = earlierEnd;
+  constructor(earlier: LeftoverRecord | undefined, capacity: number, isOwnVolume: boolean) {
+    this.earlierEnd = this.#end = Math.min(capacity, earlier?.end ?? 0);
+    // An enlarged device keeps its regions, so that the earlier sums hold.
+    const region = earlier?.region ?? alignUp(Math.ceil(capacity / REGIONS), MIB);
+    const own = new Int32Array(new SharedArrayBuffer(REGIONS * Int32Array.BYTES_PER_ELEMENT));
+    this.sums = isOwnVolume ? undefined : { region, own, earlier: earlier?.sums };
   }
 
   /** How far this run or an earlier one has written; 0 if an abort leaves nothing of that. */
   get end(): number {
-    return this.#end < RECORD_AFTER_ABORT + RECORD_LENGTH ? 0 : this.#end;
+    return this.#end < SUMMED_FROM ? 0 : this.#end;
+  }
+
+  get record(): Buffer | undefined {
+    return this.end === 0 ? undefined : leftoverRecord(this.end, this.sums);
   }
 
   /** @returns whether the record is due */
@@ -46,5 +100,25 @@ export class Leftover {
     if (this.end < this.#recorded + Math.max(MIB, this.#recorded * MAX_LAG)) return false;
     this.#recorded = this.end;
     return true;
+  }
+
+  /** The ranges behind the first MiB and a disk's end that provably hold what earlier runs have written. */
+  async *beyond(diskEnd: number, read: (range: Range) => AsyncIterable<ReadPiece>): AsyncGenerator<Range> {
+    if (this.sums === undefined) {
+      if (diskEnd < this.earlierEnd) yield [diskEnd, this.earlierEnd];
+      return;
+    }
+    const { region, earlier = [] } = this.sums;
+    if (diskEnd <= RECORD_AFTER_ABORT && this.earlierEnd >= SUMMED_FROM) {
+      for await (const { bytes } of read([RECORD_AFTER_ABORT, SUMMED_FROM]))
+        if (recordAt(bytes, 0) !== undefined) yield [RECORD_AFTER_ABORT, SUMMED_FROM];
+    }
+    for (const [index, sum] of earlier.entries()) {
+      const range: Range = [Math.max(SUMMED_FROM, index * region), Math.min(this.earlierEnd, (index + 1) * region)];
+      if (sum === 0 || range[0] < diskEnd || range[0] >= range[1]) continue;
+      let difference = sum;
+      for await (const { bytes, offset } of read(range)) difference ^= crcShare(bytes, offset);
+      if (difference === 0) yield range;
+    }
   }
 }

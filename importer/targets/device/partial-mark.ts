@@ -7,7 +7,7 @@
  */
 import { hash, randomBytes } from "node:crypto";
 import { isZero, SECTOR } from "../../../formats/helpers/bytes.ts";
-import { RECORD_AFTER_ABORT, RECORD_BEHIND_MARK, recordedEnd } from "./leftover.ts";
+import { RECORD_AFTER_ABORT, RECORD_BEHIND_MARK, recordAt, type LeftoverRecord } from "./leftover.ts";
 
 export interface Mark {
   readonly disk: string;
@@ -43,7 +43,7 @@ export function isMarkedBy(head: Uint8Array, run: string): boolean {
 /** Whether a device's first MiB is all zeros, apart from a mark that says so, and the record of leftover.ts. */
 export function isBlank(head: Uint8Array): boolean {
   const mark = markOf(head);
-  const end = recordedEnd(head, RECORD_BEHIND_MARK) > 0 ? RECORD_BEHIND_MARK : head.length;
+  const end = recordAt(head, RECORD_BEHIND_MARK) === undefined ? head.length : RECORD_BEHIND_MARK;
   return mark?.isChanging !== true && isZero(head.subarray(mark === undefined ? 0 : markText(mark).length, end));
 }
 
@@ -56,11 +56,13 @@ export function isUnused(head: Uint8Array): boolean {
 }
 
 /**
- * How far unfinished imports have written the device. Once it has had another use, its record says nothing any more.
+ * What unfinished imports have written to the device. Once it has had another use, its record says nothing any more.
  * @param start the first MiB, and the page after it
  */
-export function leftoverEnd(start: Uint8Array): number {
+export function leftoverOn(start: Uint8Array, isOwnVolume: boolean): LeftoverRecord | undefined {
   const head = start.subarray(0, RECORD_AFTER_ABORT);
-  if (!isUnused(head)) return 0;
-  return recordedEnd(start, RECORD_BEHIND_MARK) || recordedEnd(start, RECORD_AFTER_ABORT);
+  if (!isUnused(head)) return undefined;
+  const record = recordAt(start, RECORD_BEHIND_MARK) ?? recordAt(start, RECORD_AFTER_ABORT);
+  // A commit overwrites the record before it replaces the mark.
+  return record ?? (isOwnVolume && markOf(head)?.isChanging === true ? { end: Infinity } : undefined);
 }

@@ -58,6 +58,7 @@ export function openWorkerDisk(
 ): Owned<Target> {
   const target = diskPath(kind, paths, config);
   const kernel = loadKernel();
+  const { isNew, overwrites } = mode.volumePolicy;
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
   const attributes = { extentSizeHint: args?.options.extentSizeHint, nocow: args?.options.nocow };
   if (kind === "block") {
@@ -68,6 +69,8 @@ export function openWorkerDisk(
       ...common,
       ...zeros,
       checkpointFile,
+      isOwnVolume: isNew,
+      force: overwrites && !isNew,
       stateFolder: resume ? paths.state : undefined,
     });
     reportUnmet(device, attributes);
@@ -77,8 +80,8 @@ export function openWorkerDisk(
     ...common,
     ...attributes,
     savesSpace,
-    force: mode.volumePolicy.overwrites,
-    mayRepeat: mode.volumePolicy.overwrites && !mode.volumePolicy.isNew,
+    force: overwrites,
+    mayRepeat: overwrites && !isNew,
     resume,
     mode: DISK_MODE,
     owner: undefined,
