@@ -91,6 +91,7 @@ export async function convertOne(
     const seconds = Math.round(performance.now() - started) / 1000;
     return { ...unchanged, seconds, ...warnings.shown(), target: targetName, ...output };
   }
+  await ifChanged?.requireUnused();
   const { report, ...opened } = await importSource(call, {
     source: pending,
     options,

@@ -56,7 +56,7 @@ export interface RunOptions extends Budget, Pick<Tolerance, "isPublished"> {
   /** Called when a phase starts. */
   readonly onPhase?: ((phase: Phase) => void) | undefined;
   /** Called once a disk has passed its checks. */
-  readonly beforeCommit?: ((source: Source, disk: DiskFacts) => void) | undefined;
+  readonly beforeCommit?: ((source: Source, disk: DiskFacts) => Promise<void>) | undefined;
   readonly decoders: DecoderChoice;
   /** The collector of the whole import. A run adds to its own scope in it. */
   readonly warnings: Warnings;

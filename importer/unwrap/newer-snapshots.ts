@@ -1,18 +1,15 @@
 /**
- * Warns if a disk has snapshots, and is therefore older than its VM's current state. The disk itself does not record
- * that, so this searches its directory.
+ * Warns if a disk has snapshots, and is therefore older than its VM's current state.
  */
 import fs from "node:fs";
 import path from "node:path";
 import type { Warning } from "../../formats/disk-format.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { Resources } from "../system/resources.ts";
-import { identify, isNamedBy, isSameImage, unlessUnreadable } from "./find-parent.ts";
-import { entriesOf, ImageDirectory } from "./image-directory.ts";
+import { isLinkedById, namesBeside } from "./child-images.ts";
+import { identify, isNamedBy, unlessUnreadable } from "./find-parent.ts";
+import { ImageDirectory } from "./image-directory.ts";
 import { descriptorOf, MAX_SNAPSHOTS_READ, snapshotFormat, snapshotWarning } from "./snapshot-names.ts";
-
-/** VirtualBox keeps snapshots in a subdirectory. */
-const FOLDERS = [".", "Snapshots"];
 
 /**
  * Warns only about a file that is named the way hypervisors name snapshots, and whose header has this disk as parent.
@@ -21,12 +18,10 @@ const FOLDERS = [".", "Snapshots"];
 export async function newerSnapshotWarnings(image: string, hasOverlays = false): Promise<Warning[]> {
   const disk = realPath(image);
   if (disk === undefined) return [];
-  const candidates = FOLDERS.flatMap((folder) =>
-    entriesOf(path.join(path.dirname(disk), folder)).flatMap(({ name }) => {
-      const format = snapshotFormat(name, disk);
-      return format === undefined ? [] : [{ name: path.join(folder, name), format }];
-    }),
-  );
+  const candidates = namesBeside(disk).flatMap((name) => {
+    const format = snapshotFormat(name, disk);
+    return format === undefined ? [] : [{ name, format }];
+  });
   if (candidates.length === 0) return [];
   await using resources = new Resources();
   const directory = new ImageDirectory(disk, { resources });
@@ -46,11 +41,8 @@ export async function newerSnapshotWarnings(image: string, hasOverlays = false):
         return [snapshotWarning(name)];
       continue;
     }
-    // Require the parent's file name to match as well as its IDs, because ESXi gives every new disk the same content
-    // ID.
-    if (parent.names.length > 0 && !isNamedBy(parent.names, disk)) continue;
-    const identity = await unlessUnreadable(directory.peek(disk, (file) => identify(file, format)));
-    if (identity !== undefined && isSameImage(parent.identity, identity)) return [snapshotWarning(name)];
+    if (await isLinkedById(parent, disk, () => directory.peek(disk, (file) => identify(file, format))))
+      return [snapshotWarning(name)];
   }
   return [];
 }

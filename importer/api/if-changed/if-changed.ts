@@ -19,6 +19,7 @@ import { checkExclusive } from "../exclusive-options.ts";
 import type { ConvertOptions, ConvertResult } from "../types.ts";
 import { requestKey } from "./request-key.ts";
 import { currentVersion, versionOf } from "./current-version.ts";
+import { refuseUsedFile } from "./target-use.ts";
 
 /** Stored data: a change of its meaning needs a new version in `record.ts`. Without `keys`, nothing is ever skipped. */
 interface Content {
@@ -45,6 +46,7 @@ export class IfChanged {
   readonly record: RecordOptions;
   readonly #call: Call;
   readonly #source: PendingSource;
+  readonly #target: string;
   readonly #options: ConvertOptions;
   readonly #old: Content | undefined;
   #checksum: Checksum | undefined;
@@ -57,6 +59,7 @@ export class IfChanged {
       throw new UsageError(advise`${OPTION.ifChanged} needs a file as the target, to keep its record with`);
     this.#call = call;
     this.#source = source;
+    this.#target = target;
     this.#options = options;
     this.#old = readRecord(target, loadKernel());
     if (this.#old === undefined && options.force !== true && fs.existsSync(osPath(target))) {
@@ -103,8 +106,15 @@ export class IfChanged {
     };
   }
 
+  /** @throws UsageError, TargetError */
+  async requireUnused(): Promise<void> {
+    if (this.#old !== undefined && this.#options.force !== true) await refuseUsedFile(this.#target);
+  }
+
   /** @param source that of the last attempt, which may be newer than the one that `unchanged` saw */
-  readonly beforeCommit = (source: Source, disk: DiskFacts): void => {
+  readonly beforeCommit = async (source: Source, disk: DiskFacts): Promise<void> => {
+    // A VM may have been created during the download.
+    await this.requireUnused();
     const name = this.#name;
     const { keys, stamp } = versionOf(source, this.#checksum !== undefined);
     if (name !== undefined && keys.length > 0) {

@@ -41,11 +41,19 @@ const NEUTRAL: ReadonlySet<string> = new Set<keyof ConvertOptions>([
 /** @param checksum stands for the options that give it */
 export function requestKey(source: string, options: ConvertOptions, checksum: Checksum | undefined): string {
   const url = parseUrl(source);
+  // Every reader of the file can see the hash, and could try passwords against it.
+  if (url !== null) url.password = "";
   const shaping = Object.entries(options)
     .filter(([name, value]) => value !== undefined && !NEUTRAL.has(name))
     .sort(([a], [b]) => (a < b ? -1 : 1));
   // The machine's architecture chooses among the platforms of a container image.
-  return keyOf([(url && withoutSignature(url)) ?? source, shaping, checksum?.algorithm, checksum?.hex, process.arch]);
+  return keyOf([
+    (url && (withoutSignature(url) ?? url.href)) ?? source,
+    shaping,
+    checksum?.algorithm,
+    checksum?.hex,
+    process.arch,
+  ]);
 }
 
 export function keyOf(facts: readonly unknown[]): string {

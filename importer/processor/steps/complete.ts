@@ -65,10 +65,10 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     if (options.verify) await verifyTarget(context, state);
     options.warnings.check(options);
   }
-  dropCopy(context);
   const { wrappers } = input.unwrapped;
   const disk = { wrappers, format: input.image.format, virtualSize, size: finalSize, firmware, digest };
-  options.beforeCommit?.(source, disk);
+  await options.beforeCommit?.(source, disk);
+  dropCopy(context);
   await meter.timeTarget("flush", context.commit);
   return {
     ...disk,
