@@ -94,7 +94,7 @@ export async function convertOne(
   await ifChanged?.requireUnused();
   const { report, ...opened } = await importSource(call, {
     source: pending,
-    options,
+    options: ifChanged?.needsDigest === true ? { ...options, digest: true } : options,
     targetName,
     openTarget: targetOpener(pipe ?? targetName, options, call, hooks, ifChanged),
     listed: ifChanged?.listed,
@@ -146,7 +146,7 @@ export async function convertOne(
     ...warnings.shown(),
     target: opened.target.name,
     ...output,
-    ...(report.digest === undefined ? {} : { digest: report.digest }),
+    ...(options.digest === true && report.digest !== undefined && { digest: report.digest }),
   };
 }
 

@@ -4,6 +4,8 @@
 import { createHash, type Hash } from "node:crypto";
 import type { DiskPiece } from "../targets/target-reader.ts";
 import { digestDiffers } from "../../formats/archives/ova-package.ts";
+import type { DecoderChoice } from "../../formats/codecs/codec.ts";
+import { interruptible } from "../system/event-loop-yielder.ts";
 import { readPieces } from "../engine/disk-reader.ts";
 import { piecesOf } from "../targets/range-set.ts";
 import type { LateManifest } from "../unwrap/manifest-check.ts";
@@ -24,6 +26,16 @@ export async function digestTarget(context: Context, size: number, source: Image
   return (await hashPieces(context, "sha256", pieces, size)).digest("hex");
 }
 
+/** The digest of a disk outside an import. @throws FormatError, SourceError, Interrupted */
+export async function digestImage(
+  { image, file }: ImageFile,
+  decoders: DecoderChoice,
+  signal: AbortSignal,
+): Promise<string> {
+  const pieces = withShortHoles(readPieces(image, file, decoders), image.virtualSize ?? 0);
+  return (await hashAll("sha256", interruptible(pieces, signal))).digest("hex");
+}
+
 /** @throws FormatError FORMAT_CORRUPT if the written disk is not the one that the manifest lists */
 export async function checkLateManifest(context: Context, { name, digest, length, tail }: LateManifest): Promise<void> {
   const hash = await hashPieces(context, digest.algorithm, readBack(context, length), length);
@@ -36,10 +48,12 @@ async function hashPieces(
   pieces: Iterable<DiskPiece> | AsyncIterable<DiskPiece>,
   size: number,
 ): Promise<Hash> {
+  return await hashAll(algorithm, withProgress(context, withShortHoles(pieces, size)));
+}
+
+async function hashAll(algorithm: string, pieces: AsyncIterable<DiskPiece>): Promise<Hash> {
   const hash = createHash(algorithm);
-  for await (const { length, bytes } of withProgress(context, withShortHoles(pieces, size))) {
-    hash.update(bytes ?? zeros.subarray(0, length));
-  }
+  for await (const { length, bytes } of pieces) hash.update(bytes ?? zeros.subarray(0, length));
   return hash;
 }
 

@@ -1,13 +1,16 @@
 /**
  * What tells one version of a source from the next, and how to learn it without a download.
  */
+import { withoutSignature } from "../../http/request/signed-url.ts";
+import { redactUrl } from "../../network/redact.ts";
 import { isLiveDisk, identitiesOf, stampOf } from "../../sources/source-facts.ts";
 import { sourceDigest, sourceTypeOf } from "../../sources/registry.ts";
 import type { Source } from "../../sources/source.ts";
-import { fileVersion } from "../../system/file-version.ts";
 import { orInterrupted } from "../../system/or-interrupted.ts";
 import type { Call } from "../call.ts";
 import { keyOf } from "./request-key.ts";
+
+const BY_CHECKSUM = ["checksum"];
 
 interface Version {
   /** Two versions are the same if they share a key and their stamps match. None if the source has no version. */
@@ -20,36 +23,37 @@ interface Current extends Version {
   readonly source: Pick<Source, "download" | "manifestDigest">;
 }
 
-/**
- * A checksum stands in for a missing validator, but does not overrule one that has changed: its list may be out of date.
- */
 export function versionOf(source: Source, hasChecksum: boolean): Version {
-  const { manifestDigest, download, file } = source;
+  const { manifestDigest, download, pieces } = source;
+  // The request has the checksum, but that of joined pieces is known only once they are open.
+  if (hasChecksum) return { keys: pieces === undefined ? BY_CHECKSUM : [] };
   if (manifestDigest !== undefined) return { keys: [keyOf([manifestDigest])] };
-  if (isLiveDisk(source)) return { keys: [] };
-  if (download === undefined) {
-    const local = hasChecksum ? fileVersion(file?.spec.fd) : undefined;
-    return { keys: local === undefined ? [] : [keyOf([local])] };
-  }
-  const isKnown = hasChecksum || download.file.representation.validator !== undefined;
-  const keys = isKnown ? identitiesOf(source).map((identity) => keyOf([identity, download.version])) : [];
-  return { keys, stamp: stampOf(source) };
+  if (isLiveDisk(source) || download?.file.representation.validator === undefined) return { keys: [] };
+  // A redirect may choose the build in its query.
+  const { current } = download.file.location;
+  const query = new URL(withoutSignature(current) ?? current).search;
+  return {
+    keys: identitiesOf(source).map((identity) => keyOf([identity, download.version, query])),
+    stamp: stampOf(source),
+  };
 }
 
 /** @throws SourceError, UsageError, FormatError, Interrupted */
 export async function currentVersion(call: Call, name: string, hasChecksum: boolean): Promise<Current> {
+  if (hasChecksum) return { keys: BY_CHECKSUM, name: name.includes("://") ? redactUrl(name) : name, source: {} };
   const type = sourceTypeOf(name, call.options.service);
   const reference =
     type === "registry" ? (await import("../../sources/oci/reference.ts")).parseImageReference(name) : undefined;
   if (reference !== undefined && reference.kind !== "archive") {
     // Opening an image would already read its layers.
     const options = await call.sourceOptions(name, type, { revalidates: true });
-    const manifestDigest = await orInterrupted(sourceDigest(name, options, type), call.signal);
+    const asking = sourceDigest(name, { ...options, registry: { ...options.registry, asksHead: true } }, type);
+    const manifestDigest = await orInterrupted(asking, call.signal);
     return { keys: [keyOf([manifestDigest])], name: reference.name, source: { manifestDigest } };
   }
   const scope = call.warnings.scope();
-  const source = await call.open(name, { firstLength: 1, revalidates: true, allowsDowngrade: hasChecksum, scope });
-  const current = { ...versionOf(source, hasChecksum), name: source.name, source };
+  const source = await call.open(name, { firstLength: 1, revalidates: true, scope });
+  const current = { ...versionOf(source, false), name: source.name, source };
   source.close();
   scope.drop();
   return current;

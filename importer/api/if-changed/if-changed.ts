@@ -3,7 +3,7 @@
  */
 import fs from "node:fs";
 import { advise } from "../../../formats/remedy.ts";
-import { UsageError } from "../../errors.ts";
+import { TargetError, UsageError } from "../../errors.ts";
 import { parseChecksum, withAlgorithm, type Checksum } from "../../io/checksum.ts";
 import { OPTION } from "../../options.ts";
 import type { DiskFacts } from "../../processor/run-options.ts";
@@ -17,6 +17,7 @@ import type { Call, PendingSource } from "../call.ts";
 import { readChecksumFile, type ChecksumFile } from "../checksum-file.ts";
 import { checkExclusive } from "../exclusive-options.ts";
 import type { ConvertOptions, ConvertResult } from "../types.ts";
+import { hasDigest } from "./read-back.ts";
 import { requestKey } from "./request-key.ts";
 import { currentVersion, versionOf } from "./current-version.ts";
 import { refuseUsedFile } from "./target-use.ts";
@@ -76,6 +77,11 @@ export class IfChanged {
     return this.#old !== undefined;
   }
 
+  /** A later run can verify the file only against a digest in its record. */
+  get needsDigest(): boolean {
+    return this.#options.digest === true || this.#options.verify === true;
+  }
+
   /** @returns what the record and the source say, if the target is up to date @throws UsageError, SourceError */
   async unchanged(): Promise<Omit<ConvertResult, "seconds" | "target" | "warnings" | "notes"> | undefined> {
     const name = this.#name;
@@ -88,10 +94,12 @@ export class IfChanged {
     // Asking the server could use up a one-time link, so it is asked only if its answer may save the download.
     if (request !== requestKey(name, this.#options, this.#checksum) || !Array.isArray(keys)) return undefined;
     if (!Array.isArray(disk?.wrappers) || typeof (stamp ?? "") !== "string") return undefined;
+    const { wrappers, format, virtualSize, size, firmware, digest } = disk;
+    if (this.needsDigest && typeof digest !== "string") return undefined;
     const current = await currentVersion(this.#call, name, this.#checksum !== undefined);
     if (!current.keys.some((key) => keys.includes(key)) || current.stamp?.matches(stamp ?? "", 0) === false)
       return undefined;
-    const { wrappers, format, virtualSize, size, firmware, digest } = disk;
+    if (this.#options.verify === true && !(await this.#isIntact(String(digest)))) return undefined;
     return {
       source: current.name,
       ...sourceVersionOf(current.source, this.#checksum),
@@ -102,7 +110,7 @@ export class IfChanged {
       size,
       firmware,
       ...NO_WORK,
-      ...(digest !== undefined && { digest }),
+      ...(this.#options.digest === true && digest !== undefined && { digest }),
     };
   }
 
@@ -124,6 +132,20 @@ export class IfChanged {
     const advice = advise`the source has no version, so ${OPTION.ifChanged} converts it each time`;
     this.#call.warnings.add({ code: "SOURCE_UNVERSIONED", message: "", advice });
   };
+
+  /** A file that differs is kept, since it may hold a VM's writes that left its date alone. @throws TargetError */
+  async #isIntact(digest: string): Promise<boolean> {
+    const isIntact = await hasDigest(this.#target, digest, this.#options, this.#call);
+    if (isIntact || this.#options.force === true) return isIntact;
+    throw new TargetError(
+      "TARGET_IO",
+      `verification failed: ${this.#target} no longer holds the disk that was written to it`,
+      {
+        remedy: advise`Check its storage. If its contents may be lost, one run with ${OPTION.force} replaces it.`,
+        context: { path: this.#target },
+      },
+    );
+  }
 
   /** Undefined for a stream, and for a disk of several files, which one version does not cover. */
   get #name(): string | undefined {

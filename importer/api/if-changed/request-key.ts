@@ -2,18 +2,20 @@
  * The key of what a conversion was asked for. It is a hash, because a URL may contain a secret.
  */
 import { hash } from "node:crypto";
+import path from "node:path";
 import { parseUrl } from "../../../formats/helpers/url.ts";
 import { withoutSignature } from "../../http/request/signed-url.ts";
 import type { Checksum } from "../../io/checksum.ts";
 import type { ConvertOptions } from "../types.ts";
 
-/** The options that are known to leave the file and its checks the same. Any other option, also a new one, counts. */
+/** The options that are known to leave the file the same, and need no record of having been given. Any other option, also a new one, counts. */
 const NEUTRAL: ReadonlySet<string> = new Set<keyof ConvertOptions>([
   "cacert",
   "cert",
   "checksum",
   "checksumFile",
   "connections",
+  "digest",
   "direct",
   "directSource",
   "env",
@@ -36,6 +38,7 @@ const NEUTRAL: ReadonlySet<string> = new Set<keyof ConvertOptions>([
   "signal",
   "stallTimeout",
   "threads",
+  "verify",
 ]);
 
 /** @param checksum stands for the options that give it */
@@ -43,17 +46,15 @@ export function requestKey(source: string, options: ConvertOptions, checksum: Ch
   const url = parseUrl(source);
   // Every reader of the file can see the hash, and could try passwords against it.
   if (url !== null) url.password = "";
+  const place = url === null ? source : (withoutSignature(url) ?? url.href);
+  // With a checksum any mirror will do. Another file name is rather a new release beside a forgotten checksum.
+  const image =
+    checksum === undefined ? place : [path.basename(url?.pathname ?? source), checksum.algorithm, checksum.hex];
   const shaping = Object.entries(options)
     .filter(([name, value]) => value !== undefined && !NEUTRAL.has(name))
     .sort(([a], [b]) => (a < b ? -1 : 1));
   // The machine's architecture chooses among the platforms of a container image.
-  return keyOf([
-    (url && (withoutSignature(url) ?? url.href)) ?? source,
-    shaping,
-    checksum?.algorithm,
-    checksum?.hex,
-    process.arch,
-  ]);
+  return keyOf([image, shaping, process.arch]);
 }
 
 export function keyOf(facts: readonly unknown[]): string {

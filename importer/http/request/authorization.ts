@@ -11,7 +11,7 @@ export type Credentials =
   | { readonly kind: "bearer"; readonly token: string };
 
 /** Only POST may have side effects. */
-export type Method = "GET" | "OPTIONS" | "POST";
+export type Method = "GET" | "HEAD" | "OPTIONS" | "POST";
 
 /** A request as it is about to be sent. Signatures cover parts of it. */
 export interface UnsignedRequest {

@@ -25,10 +25,10 @@ const SIGNATURES = [
   { required: "signature key-pair-id", optional: "expires policy hash-algorithm" },
   // OpenStack Swift
   { required: "temp_url_sig", optional: "temp_url_expires temp_url_prefix temp_url_ip_range" },
-  // Azure's service, account and user delegation SAS
+  // Azure's service, account and user delegation SAS. GitHub's release assets have a token beside it.
   {
     required: "sig sv",
-    optional: "sr sp st se si sip spr ss srt sdd ses skoid sktid skt ske sks skv skdutid saoid suoid sduoid scid",
+    optional: "sr sp st se si sip spr ss srt sdd ses skoid sktid skt ske sks skv skdutid saoid suoid sduoid scid jwt",
   },
 ];
 
@@ -61,11 +61,13 @@ export function withoutSignature(url: URL): string | undefined {
   return own && `${url.origin}${url.pathname}?${fields.filter((field) => !own.includes(nameOf(field))).join("&")}`;
 }
 
-/** The names of all parameters of the URL's kind of signature. */
+/** The names of all parameters of the URL's kinds of signature. A CDN may add its own to that of its storage. */
 function signatureOf(url: URL, kinds: typeof SIGNATURES): readonly string[] | undefined {
   const names = new Set(fieldsOf(url).map(nameOf));
-  const kind = kinds.find(({ required }) => required.split(" ").every((name) => names.has(name)));
-  return kind && `${kind.required} ${kind.optional}`.split(" ");
+  const found = kinds.filter(({ required }) => required.split(" ").every((name) => names.has(name)));
+  return found.length === 0
+    ? undefined
+    : found.flatMap(({ required, optional }) => `${required} ${optional}`.split(" "));
 }
 
 function fieldsOf({ search }: URL): string[] {

@@ -62,6 +62,8 @@ export interface ContainerImageOptions extends ArchiveOptions {
   readonly asOneStream?: boolean;
   /** Makes the download of an artifact's blob, or of an image's largest layer, resumable. */
   readonly copy?: DownloadCopy | undefined;
+  /** For `manifestDigest`: take the registry's word, which costs no pull. */
+  readonly asksHead?: boolean;
   /** How layers are decompressed. */
   readonly decoding?: DecodeOptions;
 }
@@ -114,7 +116,7 @@ export async function manifestDigest(text: string, options: ContainerImageOption
   if (reference.kind === "archive") throw new UsageError("an image archive cannot be polled");
   const read = async (login?: RegistryLogin): Promise<string> => {
     const store = await openRegistry(reference, login, options);
-    return await store.rootDigest().finally(() => store.close());
+    return await store.rootDigest(options.asksHead).finally(() => store.close());
   };
   const given = givenLogin(reference, options);
   const accepted = given === undefined ? await tryStoredLogins(reference, options.env, read) : undefined;

@@ -16,7 +16,7 @@ import type { DownloadCopy } from "../../download/copy/download-copy.ts";
 import { Download } from "../../download/download.ts";
 import { ResumingReader } from "../../download/resuming-reader.ts";
 import { closeOnFailure } from "../../system/or-interrupted.ts";
-import { checkContent, type ContentDigest } from "./content-digest.ts";
+import { checkContent, parseContentDigest, type ContentDigest } from "./content-digest.ts";
 import type { ImageStore, StoredBlob } from "./image-store.ts";
 import { arrayAt, asObject, parseObject, textAt } from "./json-object.ts";
 import {
@@ -43,6 +43,8 @@ export interface RegistryOptions {
 
 /** Statuses whose body is read, since errors come with a JSON document. */
 const STATUSES = [200, 400, 401, 403, 404];
+
+const ACCEPT = { Accept: MANIFEST_TYPES.join(", ") };
 
 export class RegistryStore implements ImageStore {
   readonly #reference: RegistryReference;
@@ -119,10 +121,20 @@ export class RegistryStore implements ImageStore {
   }
 
   /** The digest of the manifest or index that the reference currently points to. */
-  async rootDigest(): Promise<string> {
+  async rootDigest(asksHead = false): Promise<string> {
     const { tag = "latest", digest } = this.#reference;
-    const bytes = await this.#manifestBytes(digest?.text ?? tag, digest);
-    return parseManifest(bytes).digest;
+    const version = digest?.text ?? tag;
+    const stated = asksHead ? await this.#statedDigest(version) : undefined;
+    return stated ?? parseManifest(await this.#manifestBytes(version, digest)).digest;
+  }
+
+  /** Undefined unless a HEAD gives a digest of the kind that `parseManifest` computes. A GET then explains any refusal. */
+  async #statedDigest(version: string): Promise<string | undefined> {
+    const request = { method: "HEAD", headers: ACCEPT, statuses: [...STATUSES, 405, 501] } as const;
+    const { status, headers, body } = await this.#client.send(this.#location(`manifests/${version}`), request);
+    body.close();
+    const digest = parseContentDigest(headers.get("docker-content-digest") ?? "");
+    return status === 200 && digest?.algorithm === "sha256" ? digest.text : undefined;
   }
 
   async #manifest(version: string, digest?: ContentDigest): Promise<ImageIndex | ImageManifest> {
@@ -131,7 +143,7 @@ export class RegistryStore implements ImageStore {
 
   async #manifestBytes(version: string, digest?: ContentDigest): Promise<Uint8Array> {
     const location = this.#location(`manifests/${version}`);
-    const request = { headers: { Accept: MANIFEST_TYPES.join(", ") }, statuses: STATUSES };
+    const request = { headers: ACCEPT, statuses: STATUSES };
     const response = await readDocument(this.#client, location, request, MAX_MANIFEST_LENGTH);
     if (response.status !== 200) throw this.#failure(`manifest ${version}`, response);
     if (digest !== undefined) checkContent(response.bytes, digest, `manifest ${version}`);
