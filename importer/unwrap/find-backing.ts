@@ -12,7 +12,7 @@ import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { SourceError } from "../errors.ts";
 import { isSameStorage } from "../system/same-storage.ts";
-import { baseName, likelyPaths, olderThan, onlyOne, refusedIfNewer, type FoundParent } from "./find-parent.ts";
+import { baseName, likelyPaths, onlyOne, type FoundParent } from "./find-parent.ts";
 import {
   allowing,
   folderOf,
@@ -48,7 +48,7 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   if (found !== undefined) {
     const warning = unverified(found, child, `by its name alone, in place of ${quoted(name)}`);
     const parent = directory.open(`./${path.basename(found)}`, found);
-    return { parent, warnings: [warning, ...refusedIfNewer(directory.parts, parent)] };
+    return { parent, warnings: [warning, ...modifiedAfter(directory.parts, parent, true)] };
   }
   if (exists) throw outside(name, child, nearby ?? given[0]);
   if (nearby === undefined) return { parent: directory.open(name, child.path), warnings: [] };
@@ -74,12 +74,17 @@ function choose(files: readonly string[], beside: string | undefined, child: Ima
  * Warns if the parent was modified later than one of its overlays. A running VM writes only to the top overlay, so the
  * parent may have been changed by mistake. It is not an error, because OpenStack updates the mtime of base images in
  * use.
+ * @param isGuessed only its name suggests that it is the parent, so its date is all the evidence
  */
-function modifiedAfter(chain: readonly ImageFilePart[], parent: ImageFilePart): Warning[] {
-  const older = olderThan(parent, chain);
+function modifiedAfter(chain: readonly ImageFilePart[], parent: ImageFilePart, isGuessed = false): Warning[] {
+  const { mtimeMs } = fs.fstatSync(parent.fd);
+  const older = chain.find(({ fd }) => fs.fstatSync(fd).mtimeMs < mtimeMs);
   if (older === undefined) return [];
-  const message = `the parent ${quoted(parent.path)} is newer than ${quotedFileName(older)}; if the source is a backup, the disk may be wrong, so allow only the directory of the parent's copy`;
-  return [{ code: "PARENT_MODIFIED", message }];
+  const newer = `the parent ${quoted(parent.path)} is newer than ${quotedFileName(older)}`;
+  const advice = isGuessed
+    ? ", and was found by its name alone; unless only copying changed its date, use the parent from the same backup"
+    : "; if the source is a backup, the disk may be wrong, so allow only the directory of the parent's copy";
+  return [{ code: "PARENT_MODIFIED", message: newer + advice, ...(isGuessed && { severity: "refusal" }) }];
 }
 
 function unverified(file: string, child: ImageFilePart, how: string): Warning {

@@ -80,22 +80,9 @@ export async function findParent(
   }
   if (link.identity.isDefault === true && recorded.length === 0) {
     const message = `${quoted(found)} was chosen as the parent of ${quotedFileName(child)} by its name alone: it is not at the recorded path, and any new disk has ${idOf(link.identity)}`;
-    warnings.push({ code: "PARENT_NOT_VERIFIED", message }, ...refusedIfNewer([child], parent));
+    warnings.push({ code: "PARENT_NOT_VERIFIED", message });
   }
   return { parent, warnings };
-}
-
-export function olderThan(parent: ImageFilePart, chain: readonly ImageFilePart[]): ImageFilePart | undefined {
-  const { mtimeMs } = fs.fstatSync(parent.fd);
-  return chain.find(({ fd }) => fs.fstatSync(fd).mtimeMs < mtimeMs);
-}
-
-/** For a parent that was found by its name alone. Its date is then the only evidence, and speaks against it. */
-export function refusedIfNewer(chain: readonly ImageFilePart[], parent: ImageFilePart): Warning[] {
-  const older = olderThan(parent, chain);
-  if (older === undefined) return [];
-  const message = `${quoted(parent.path)} has the name of the parent, but is newer than ${quotedFileName(older)}; unless only a copy changed its date, use the parent from the same backup`;
-  return [{ code: "PARENT_MODIFIED", severity: "refusal", message }];
 }
 
 function recordedPaths(names: readonly string[], child: ImageFilePart): string[] {
