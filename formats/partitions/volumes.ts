@@ -54,14 +54,14 @@ function* readVolumes(head: Uint8Array): Parsing<Volume[]> {
   const { partitions = [], sectorSize = SECTOR } = readPartitionTable(head) ?? {};
   const volumes: Volume[] = [];
   for (const partition of partitions.toSorted((a, b) => a.startInSectors - b.startInSectors)) {
-    const logical = EXTENDED.includes(partition.type) ? yield* readLogical(partition) : undefined;
-    volumes.push(...(logical ?? [yield* readVolume(partition, 0, sectorSize)]));
+    if (EXTENDED.includes(partition.type)) volumes.push(...(yield* readLogical(partition)));
+    else volumes.push(yield* readVolume(partition, 0, sectorSize));
   }
   return volumes;
 }
 
-/** @returns undefined if the chain of tables is broken, as it is in a cut disk */
-function* readLogical({ startInSectors: first }: Partition): Parsing<Volume[] | undefined> {
+/** @returns the extended partition itself if its chain of tables is broken, as it is in a cut disk */
+function* readLogical({ startInSectors: first, sizeInSectors }: Partition): Parsing<Volume[]> {
   const volumes: Volume[] = [];
   for (let table = first, count = 0; count < MAX_LOGICAL_PARTITIONS; count++) {
     const sector = yield* read(table * SECTOR, SECTOR);
@@ -74,7 +74,8 @@ function* readLogical({ startInSectors: first }: Partition): Parsing<Volume[] | 
     if (link === undefined) return volumes;
     table = first + link.startInSectors;
   }
-  return undefined;
+  const [start, end] = [first * SECTOR, (first + sizeInSectors) * SECTOR];
+  return [{ start, end, content: "volume", isSwap: false, statedEnd: undefined, isBoot: false }];
 }
 
 /** @param origin the sector from which the partition's start counts */

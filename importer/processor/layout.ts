@@ -8,19 +8,13 @@ import { MIB } from "../../formats/helpers/bytes.ts";
 import { VOLUME_PROBE_LENGTH } from "../../formats/identify/known-volume.ts";
 import { hasShortFooter, layoutWarnings, type Evidence } from "../../formats/identify/whole-disk.ts";
 import { readContents } from "../../formats/partitions/volumes.ts";
-import { acceptedCodes } from "../../formats/warning-codes.ts";
 import { DiskReader } from "../engine/disk-reader.ts";
-import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { LineFeeds, StreamSurvey } from "../io/stream-survey.ts";
-import { howToAccept } from "../options.ts";
-import { isLiveDisk, mayEndEarly } from "../sources/source-facts.ts";
+import { isLiveDisk } from "../sources/source-facts.ts";
 import type { Source } from "../sources/source.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
-import type { Context, Written } from "./state.ts";
-
-const CUT = "RAW_SHORTER_THAN_LAYOUT";
 
 type Reader = Pick<RandomAccess, "readAt">;
 
@@ -73,21 +67,10 @@ export class LayoutCheck {
   }
 }
 
-export async function writtenEvidence({ target }: Context, { output, virtualSize: size }: Written): Promise<Evidence> {
-  const { head } = output;
-  if (head === undefined) return await evidenceIn({ readAt: (into, offset) => target.readAt(into, offset) }, size);
+/** @param head the disk's start, if the target cannot be read back */
+export async function writtenEvidence(target: Reader, size: number, head: Uint8Array | undefined): Promise<Evidence> {
+  if (head === undefined) return await evidenceIn(target, size);
   return new StreamSurvey(head, size).evidence ?? { head, size, contents: () => undefined };
-}
-
-/** A raw download without a length may just have broken off, so another attempt can help. @throws SourceError */
-export function refuseCutDownload({ source, options }: Context, { format, wrappers, warnings }: Unwrapped): void {
-  const cut = warnings.all.find(({ code, severity }) => code === CUT && severity === undefined);
-  const isBare = format.name === "raw" && wrappers.length === 0;
-  const mayRetry = mayEndEarly(source) && isBare && options.checksum === undefined;
-  if (cut === undefined || !mayRetry || acceptedCodes(options.accept).includes(CUT)) return;
-  throw new SourceError("SOURCE_TRUNCATED", `the download has no length, and ${cut.message}`, {
-    remedy: ["Try again. ", howToAccept(CUT)],
-  });
 }
 
 async function evidenceIn(whole: Reader, size: number, known?: Uint8Array): Promise<Evidence> {

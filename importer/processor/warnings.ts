@@ -3,12 +3,14 @@ import { blankDiskNotes, cdromNotes, listedMachines } from "../../formats/archiv
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { showsItsEnd } from "../../formats/identify/whole-disk.ts";
 import { advise } from "../../formats/remedy.ts";
-import { OPTION } from "../options.ts";
+import { acceptedCodes, isNote } from "../../formats/warning-codes.ts";
+import { SourceError } from "../errors.ts";
+import { howToAccept, OPTION } from "../options.ts";
 import type { Totals } from "../engine/threads/counters.ts";
 import { unrecognisedNotes } from "../unwrap/detect-image.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
-import { isEndUnconfirmed } from "../sources/source-facts.ts";
+import { isEndUnconfirmed, mayEndEarly } from "../sources/source-facts.ts";
 import type { Source } from "../sources/source.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 
@@ -34,6 +36,20 @@ export function uncertainEndWarnings(
   return [
     { code: "SOURCE_END_UNCONFIRMED", message, advice, ...(showsItsEnd(start, size) && { severity: "disk-warning" }) },
   ];
+}
+
+/** A raw download without a length may just have broken off, so another attempt can help. @throws SourceError */
+export function refuseCutDownload({ source, options }: Context, { format, wrappers, warnings }: Unwrapped): void {
+  const code = "RAW_SHORTER_THAN_LAYOUT";
+  const cut = warnings.all.find(
+    (one) => one.code === code && (isEndUnconfirmed(source) ? !isNote(one) : one.severity === undefined),
+  );
+  const isBare = format.name === "raw" && wrappers.length === 0;
+  const mayRetry = mayEndEarly(source) && isBare && options.checksum === undefined;
+  if (cut === undefined || !mayRetry || acceptedCodes(options.accept).includes(code)) return;
+  throw new SourceError("SOURCE_TRUNCATED", `the download has no length, and ${cut.message}`, {
+    remedy: ["Try again. ", howToAccept(code)],
+  });
 }
 
 export function sourceNotes({ transport }: Source, resumedBytes: number): Warning[] {

@@ -41,7 +41,7 @@ export interface BaseTarget {
   readonly checkpoints?: CheckpointStore | undefined;
   /** Set if the target would take less space if it were opened with `savesSpace`. */
   readonly lessSpace?: LessSpace | undefined;
-  /** Whether data that the user had is gone even if the import fails. */
+  /** Defined for a target that is written in place: whether the user's data on it is gone even if the import fails. */
   readonly hasOverwritten?: boolean;
   /** Checks that the unfinished result still belongs to this run, as `commit` does. @throws TargetError TARGET_BUSY */
   requireOwn?(): void;

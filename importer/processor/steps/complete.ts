@@ -10,19 +10,19 @@ import type { Source } from "../../sources/source.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { BaseTarget, Target } from "../../targets/target.ts";
 import { checkLateManifest, digestTarget } from "../digest.ts";
-import { refuseCutDownload, writtenEvidence } from "../layout.ts";
+import { writtenEvidence } from "../layout.ts";
 import { encodeStaged } from "../encode-staged.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, Input } from "../state.ts";
 import { verifiedSize, verifyTarget } from "../verify.ts";
-import { notesOf, reflinkWarnings, sourceNotes, uncertainEndWarnings } from "../warnings.ts";
+import { notesOf, reflinkWarnings, refuseCutDownload, sourceNotes, uncertainEndWarnings } from "../warnings.ts";
 import { givesSameDisk } from "../same-disk.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   const { options, role, source, target, signal, meter } = context;
   const { input, output, virtualSize, finalSize, spilledBytes } = state;
-  await input.layout.run(() => writtenEvidence(context, state));
+  await input.layout.run(() => writtenEvidence(target, virtualSize, output.head));
   // `role.sums` marks a run that only computes checksums. It need not check whether the source changed meanwhile.
   const check =
     role.sums === undefined ? changeCheck(context, input, (again) => givesSameDisk(context, state, again)) : undefined;

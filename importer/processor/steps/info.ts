@@ -70,7 +70,7 @@ async function checkSumFirst(
   wrappers: readonly string[],
 ): Promise<void> {
   const isLocal = source.file !== undefined && source.file.spec.remote === undefined;
-  if (options.checksum === undefined || !isLocal || target.kind !== "block-device") return;
+  if (options.checksum === undefined || !isLocal || target.hasOverwritten === undefined) return;
   meter.waitingFor = "the checksum of the source";
   await new ChecksummedStream(activities.use(source.stream()), options.checksum).verify(wrappers);
   meter.waitingFor = undefined;
