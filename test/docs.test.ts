@@ -151,7 +151,10 @@ describe("docs/reference/errors.md", () => {
     };
     // An item of these codes may override its row.
     const overrides = {
+      refusal: ["PARENT_MODIFIED"],
       "disk-warning": [
+        "RAW_SHORTER_THAN_LAYOUT",
+        "SOURCE_ENDS_IN_SECTOR",
         "TARGET_NOTE",
         "OVERLAY_PARENT_MOVED",
         "SOURCE_END_UNCONFIRMED",
@@ -159,7 +162,7 @@ describe("docs/reference/errors.md", () => {
         "SOURCE_MAY_BE_PIECE",
       ],
       warning: ["ARCHIVE_NOTE", "SOURCE_RESTARTED"],
-      note: ["RAW_SHORTER_THAN_LAYOUT", "SECTOR_SIZE_DIFFERS", "TARGET_NOTE"],
+      note: ["RAW_SHORTER_THAN_LAYOUT", "SECTOR_SIZE_DIFFERS", "TARGET_NOTE", "VPC_SIZED_BY_GEOMETRY"],
     };
     for (const [severity, codes] of Object.entries(listed)) {
       const rows = Object.keys(WARNING_CODES).filter((code) => WARNING_CODES[code] === severity);

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import fs from "node:fs";
+import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { MIB } from "../../formats/helpers/bytes.ts";
@@ -18,6 +19,7 @@ import { noise } from "../support/builders/noise.ts";
 import { isolatedEnv } from "../support/isolation.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const [OLD, NEW] = [noise(0, MIB), noise(MIB, MIB)];
 const DATE = "Sat, 01 Jan 2022 00:00:00 GMT";
@@ -68,7 +70,7 @@ describe("ifChanged", () => {
         [await skips({ size: "2Mi" }), await skips(), await skips({}, `${url}?v=2`)],
         [false, false, false],
       );
-      for (const location of ["/one", "/two"]) {
+      for (const location of ["/one", "/two", "/two?build=2"]) {
         served.fault = (_, request) => (request.url === "/disk" ? { status: 302, headers: { location } } : {});
         assert.deepEqual([await skips(), await skips()], [false, true]);
       }
@@ -102,7 +104,7 @@ describe("ifChanged", () => {
       { bytes: gzipSync(OLD), etag: 'W/"1"', lastModified: undefined },
     ));
 
-  it("takes a listed checksum as the version, but not against the server's word", () =>
+  it("takes a listed checksum as the version", () =>
     withJob(
       async ({ run, skips, served, folder, holds }) => {
         const options = { checksumFile: `${folder}/SUMS` };
@@ -112,11 +114,132 @@ describe("ifChanged", () => {
           assert.equal((await run(options)).sourceVersion.checksum, `sha256:${hash("sha256", bytes)}`);
           assert.deepEqual([holds(bytes), await skips(options)], [true, true]);
         }
-        Object.assign(served, { bytes: OLD, etag: '"new"' });
-        await assert.rejects(run(options), { code: "SOURCE_CHECKSUM" });
       },
       { etag: undefined, lastModified: undefined },
     ));
+
+  it("asks no server for the checksum that it has, unless the file has another name", () =>
+    withJob(async ({ run, skips, served, server, url }) => {
+      const options = { checksum: hash("sha256", OLD) };
+      await run(options);
+      const before = server.requests.length;
+      assert.deepEqual([await skips(options), await skips(options, `${server.origin}/mirror/disk`)], [true, true]);
+      assert.equal(server.requests.length, before);
+      served.bytes = NEW;
+      await assert.rejects(run(options, `${url}-2`), { code: "SOURCE_CHECKSUM" });
+    }));
+
+  it("ignores the signature of a redirect", () =>
+    withJob(async ({ run, skips, served }) => {
+      const signed = (number) => ({ status: 302, headers: { location: `/blob?sv=1&sig=${number}&jwt=${number}` } });
+      served.fault = (number, request) => (request.url === "/disk" ? signed(number) : {});
+      await run();
+      assert.equal(await skips(), true);
+    }));
+
+  for (const outputFormat of ["raw", "qcow2"]) {
+    it(`verifies an unchanged ${outputFormat}, and keeps one that differs`, () =>
+      withJob(async ({ run, skips, out }) => {
+        const options = { outputFormat, verify: true };
+        await run({ outputFormat });
+        assert.deepEqual([await skips(options), await skips({ outputFormat })], [false, true]);
+        assert.deepEqual(await run(options).then(({ unchanged, digest }) => [unchanged, digest]), [true, undefined]);
+        const rot = `touch -r out date; echo rot | dd of=out bs=1K seek=900 conv=notrunc; touch -r date out`;
+        execFileSync("sh", ["-c", rot], { cwd: path.dirname(out), stdio: "pipe" });
+        await assert.rejects(run(options), { code: "TARGET_IO", message: /no longer holds/ });
+        assert.deepEqual([await skips({ ...options, force: true }), await skips(options)], [false, true]);
+      }));
+  }
+
+  for (const [what, line, options = {}] of [
+    ["a qcow2", "qemu-img create -qf qcow2 -F raw -b out vm"],
+    ["a qcow2 that was made elsewhere", "qemu-img create -qf qcow2 -u -F raw -b /gone/out vm 1M"],
+    [
+      "a VMDK",
+      "qemu-img create -qf vmdk -F vmdk -b out vm",
+      { outputFormat: "vmdk", formatOptions: { subformat: "streamOptimized" } },
+    ],
+  ]) {
+    it(`keeps the parent of ${what}`, { skip: requireTools("qemu-img") }, () =>
+      withJob(async ({ run, skips, served, server, folder }) => {
+        await run(options);
+        execFileSync("sh", ["-c", line], { cwd: folder });
+        assert.equal(await skips(options), true);
+        served.etag = '"2"';
+        const before = server.served();
+        await assert.rejects(run(options), { code: "USAGE", message: /"vm" has it as its parent/ });
+        assert.equal(server.served() - before, 1);
+        assert.equal(await skips({ ...options, force: true }), false);
+      }),
+    );
+  }
+
+  it("replaces a file beside the overlay of a namesake", { skip: requireTools("qemu-img") }, () =>
+    withJob(async ({ run, skips, served, folder }) => {
+      await run();
+      execFileSync("sh", ["-c", "mkdir 1; cp out 1; qemu-img create -qf qcow2 -F raw -b 1/out vm"], { cwd: folder });
+      served.etag = '"2"';
+      assert.equal(await skips(), false);
+    }),
+  );
+
+  it("keeps a file that is opened for writing during the download, but not for reading", () =>
+    withJob(async ({ run, skips, served, out, holds }) => {
+      await run();
+      await using _reader = await fs.promises.open(out, "r");
+      served.etag = '"2"';
+      assert.equal(await skips(), false);
+      let fd;
+      Object.assign(served, { bytes: NEW, etag: '"3"' });
+      served.fault = (_, { headers }) => void (headers.range === "bytes=0-0" || (fd ??= fs.openSync(out, "r+")));
+      await assert.rejects(run(), { code: "TARGET_BUSY", message: /open for writing/ });
+      fs.closeSync(fd);
+      assert.ok(holds(OLD));
+    }));
+
+  it("keeps the file of a loop device", { skip: requireLoopDevices() }, () =>
+    withJob(async ({ run, served, out }) => {
+      await run();
+      const device = execFileSync("losetup", ["-f", "--show", out], { encoding: "utf8" }).trim();
+      served.etag = '"2"';
+      await assert
+        .rejects(run(), { code: "TARGET_BUSY", message: new RegExp(device) })
+        .finally(() => execFileSync("losetup", ["-d", device]));
+    }),
+  );
+
+  it("hashes no password", () => {
+    assert.equal(requestKey("https://u:one@host/a", {}, undefined), requestKey("https://u:two@host/a", {}, undefined));
+  });
+
+  it("converts once more, and without force, after a record of 0.16.0", () =>
+    withJob(async ({ run, skips, out }) => {
+      await run();
+      const record = JSON.parse(loadKernel().readAttribute(Buffer.from(out), "user.decant.record"));
+      const old = { version: 1, file: record.file, content: { ...record.content, request: "other", keys: ["other"] } };
+      loadKernel().setAttribute(Buffer.from(out), "user.decant.record", Buffer.from(JSON.stringify(old)));
+      assert.deepEqual([await skips(), await skips()], [false, true]);
+    }));
+
+  for (const [what, head, methods] of [
+    ["gives a digest", (digest) => ({ headers: { "docker-content-digest": digest } }), ["HEAD"]],
+    ["refuses HEAD", () => ({ status: 405 }), ["HEAD", "GET"]],
+  ]) {
+    it(`asks a registry that ${what} with ${methods.join(" and ")}`, () =>
+      withJob(({ run, skips }) => {
+        const image = buildImage([buildLayer([file("disk/image", OLD)])]);
+        const asked = [];
+        const fault = (name, _, { method }) => {
+          if (name.includes("/manifests/")) asked.push(method);
+          return method === "HEAD" ? head(image.digest) : undefined;
+        };
+        return withStubRegistry({ images: { "os:latest": image }, fault }, async ({ host }) => {
+          await run({}, `docker://${host}/os`);
+          asked.length = 0;
+          assert.deepEqual([await skips({}, `docker://${host}/os`), asked], [true, methods]);
+        });
+      }));
+  }
 
   it("reads only the manifest of an unchanged container image", () =>
     withJob(({ run, holds }) => {
@@ -129,7 +252,7 @@ describe("ifChanged", () => {
           const before = requests.length;
           const { unchanged, source, sourceVersion } = await run({}, `docker://${host}/os`);
           assert.deepEqual([unchanged, source, sourceVersion], [true, first.source, first.sourceVersion]);
-          assert.ok(requests.slice(before).every(({ path }) => !path.includes("/blobs/")));
+          assert.ok(requests.slice(before).every((request) => !request.path.includes("/blobs/")));
         }
       });
     }));

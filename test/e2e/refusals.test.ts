@@ -2,7 +2,8 @@
  * What is refused by default, and the right inputs that come closest to it. Real tools make the disks.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { hash } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
@@ -11,11 +12,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { convert, convertAllDisks, inspect } from "../../importer/index.ts";
 import { inputBuilder, partitionedDisk, skip as skipTools } from "../inputs/input-builder.ts";
+import { buildImage, buildLayer, file as layerFile, ociArchive } from "../support/builders/container-image.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildOva } from "../support/builders/ova.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import { buildDynamicVhd } from "../support/builders/vhd.ts";
-import { runDecant } from "../support/process/run-decant.ts";
+import { ROOT, runDecant } from "../support/process/run-decant.ts";
 import { runWorker, workerPlace } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withRawServer } from "../support/servers/raw-server.ts";
@@ -31,6 +33,7 @@ const build = inputBuilder(disk);
 const TOOLS = String.raw`mkdir tree; cp noise tree
   table() { truncate -s 32M d; printf "$1" | sfdisk -q d; }
   ext4() { mke2fs -qF -t ext4 -O ^has_journal -d tree -E offset=$(($1 << 20)) d $2M; }
+  put() { printf "$2" | dd of=d bs=1 seek=$1 conv=notrunc; }
   crlf() { python3 -c 'import sys; b = sys.stdin.buffer.read().replace(b"\n", b"\r\n"); sys.stdout.buffer.write(b + b"\r\n" * (len(b) % 512 == 0))'; }`;
 
 function make(line, files = {}) {
@@ -67,7 +70,14 @@ describe("a disk's length", { skip }, () => {
       String.raw`table '1M,8M\n9M,20M\n'; ext4 1 4; head -c 7M d`,
       CUT,
     ],
-    ["ends in a partition of unknown content", `${TWO}; head -c 6M d`, CUT],
+    ["has too little of its last partition to tell what that holds", `${TWO}; head -c 5184K d`, CUT],
+    ["cuts a recognised volume without a size", `${TWO}; put 5M 'LUKS\\272\\276'; head -c 6M d`, CUT],
+    ["cuts a BitLocker volume", `${TWO}; put 5M '...-FVE-FS-'; put 5243390 'U\\252'; head -c 6M d`, CUT],
+    [
+      "ends in unknown content before the last partition",
+      String.raw`table '5M,8M\n1M,4M\n'; dd if=noise of=d bs=1M seek=1 conv=notrunc; head -c 3M d`,
+      CUT,
+    ],
     ["lacks the last partition of a GPT", `${gpt("L")}; head -c 5M d`],
     ["has only the boot partition of a GPT", `${gpt("U")}; head -c 5M d`, CUT],
     ["ends with the filesystem of a logical partition", `${LOGICAL}; head -c 15M d`],
@@ -96,6 +106,7 @@ describe("a disk's length", { skip }, () => {
     ["cuts a logical partition", `${LOGICAL}; head -c 14M d`, CUT],
     ["lacks the table of a logical partition", `${LOGICAL}; head -c 10M d`, CUT],
     ["cuts an ISO", "xorriso -as mkisofs -quiet -o d tree; head -c 512K d", CUT],
+    ["cuts the end of an ISO without a run-out", "xorriso -as mkisofs -quiet -no-pad -o d tree; head -c -100K d", CUT],
     ["cuts a squashfs", "mksquashfs tree d -quiet -no-progress; head -c 512K d", CUT],
     ["cuts an EROFS", "mkfs.erofs --quiet d tree; head -c 512K d", CUT],
     ["is that of an EROFS", "mkfs.erofs --quiet d tree; cat d"],
@@ -142,6 +153,109 @@ describe("a disk's length", { skip }, () => {
   }
 });
 
+describe("a disk that its maker may have meant to be short or odd", { skip }, () => {
+  const ISO = "xorriso -as mkisofs -quiet -o d tree";
+  const PROGRAM = String.raw`head -c 510 /dev/zero | tr '\0' x; printf 'U\252'`;
+  const KERNEL = String.raw`put 5243374 '\0\0\0\0\1\0\0\0\0\0\0\0\377\377\0\0U\252..HdrS'`;
+
+  for (const [what, line, code = CUT] of [
+    ["ends in a blank last partition", `${TWO}; head -c 6M d`],
+    ["ends in code", `${TWO}; head -c 5M d; cat noise`],
+    ["ends in code of an odd length", `${TWO}; head -c 5M d; head -c 100001 noise`],
+    ["ends in a boot loader", `${TWO}; head -c 5M d; ${PROGRAM}; head -c 100K noise`],
+    ["ends in a Linux kernel", `${TWO}; ${KERNEL}; head -c 6M d`],
+    ["ends in the last partition of a GPT", `${gpt("U")}; head -c 6M d`],
+    ["ends with a swap header", `${TWO}; put 5246966 SWAPSPACE2; head -c 5124K d`],
+    ["lacks an ISO's run-out", `${ISO}; head -c -300K d`],
+    ["lacks a part of an ISO's run-out", `${ISO}; head -c -4K d`],
+    ["is a boot sector and a kernel", `${PROGRAM}; head -c 100001 noise`, SHIFTED],
+  ]) {
+    it(`${what}: converts with ${code}`, async () => {
+      const raw = make(`(${line}) > out; gzip -1k out; qemu-img convert -f raw -O qcow2 out image; gzip -1k image`);
+      for (const name of code === CUT ? ["out", "out.gz", "image", "image.gz"] : ["out", "out.gz"]) {
+        assert.equal(await refusalOf(beside(raw, name), beside(raw, "disk"), { strict: true }), code, name);
+        const { warnings } = await convert(beside(raw, name), beside(raw, "disk"), { force: true });
+        assert.deepEqual(
+          warnings.map((one) => one.code),
+          [code],
+          name,
+        );
+        assert.equal(fs.readFileSync(beside(raw, "disk")).indexOf(fs.readFileSync(raw)), 0);
+      }
+    });
+  }
+
+  for (const [what, line, code] of [
+    [
+      "has over 64 MiB of unknown content",
+      String.raw`truncate -s 99M d; echo 1M,90M | sfdisk -q d; truncate -s 66M d; mv d out`,
+      CUT,
+    ],
+    ["is a boot sector and a kernel from a terminal", `(${PROGRAM}; crlf < noise) > out`, SHIFTED],
+    [
+      "lost a byte before the volume that precedes its code",
+      `${TWO}; (head -c 99K d; tail -c +101378 d | head -c 6000001) > out`,
+      SHIFTED,
+    ],
+  ]) {
+    it(`${what}: ${code}`, async () => assert.equal(await refusalOf(make(line), "null:"), code));
+  }
+
+  for (const [code, line] of [
+    [CUT, `${ONE}; head -c 3M d > out`],
+    [SHIFTED, "(cat noise; echo) > out"],
+    ["SOURCE_UNFINISHED", "cp disk.img out; touch out.aria2"],
+  ]) {
+    it(`has ${code} only as a warning if it matches the user's checksum`, async () => {
+      const file = make(line);
+      const checksum = hash("sha256", fs.readFileSync(file));
+      assert.equal(await refusalOf(file, "null:"), code);
+      assert.equal((await convert(file, "null:", { checksum })).warnings[0].code, code);
+      assert.equal(await refusalOf(file, "null:", { checksum, strict: true }), code);
+      await assert.rejects(convert(file, "null:", { checksum: "0".repeat(64) }), { code: "SOURCE_CHECKSUM" });
+    });
+  }
+
+  it("is refused despite its checksum if it is named like a first piece", async () => {
+    const bytes = disk.subarray(0, 32 * 1024);
+    await withServer({ bytes }, async ({ origin }) => {
+      const options = { checksum: hash("sha256", bytes) };
+      assert.equal(await refusalOf(`${origin}/disk.img.001`, "null:", options), CUT);
+      assert.equal(await refusalOf(`${origin}/disk-1.0.1.img`, "null:", options), undefined);
+    });
+  });
+});
+
+describe("a downloader's state file", { skip }, () => {
+  for (const [suffix, source] of [
+    ["aria2", "base"],
+    ["st", "link"],
+    ["lftp-pget-status", "out"],
+  ]) {
+    it(`.${suffix} refuses ${source}`, async () => {
+      const file = make(`image qcow2 base; ln -s base link; qemu-img create -qf qcow2 -F qcow2 -b base out`);
+      assert.equal(await refusalOf(beside(file, source), "null:", { follow: true }), undefined);
+      fs.writeFileSync(beside(file, `base.${suffix}`), "");
+      assert.equal(await refusalOf(beside(file, source), "null:", { follow: true }), "SOURCE_UNFINISHED");
+    });
+  }
+});
+
+describe("a VHD with a smaller geometry than its size", { skip }, () => {
+  for (const [offset, code] of [[undefined], [0, "VPC_SIZED_BY_GEOMETRY"], [4095, "VPC_SIZED_BY_GEOMETRY"]]) {
+    it(`and ${code ? `a byte at ${offset}` : "only zeros"} beyond it loses nothing`, async () => {
+      const blocks = [Buffer.alloc(4096), Buffer.alloc(4096)];
+      if (offset !== undefined) blocks[offset === 0 ? 0 : 1][offset || 512] = 1;
+      const sizes = { currentSize: 8192, geometry: [1, 1, 1], blockSize: 4096 };
+      const vhd = buildDynamicVhd({ ...sizes, creator: "vpc ", table: [0, 1], blocks });
+      const file = make("true", { out: vhd, "out.gz": gzipSync(vhd) });
+      await convert(file, beside(file, "disk"), { strict: true });
+      assert.deepEqual(fs.readFileSync(beside(file, "disk")), Buffer.concat(blocks, code ? 8192 : 512));
+      assert.equal(await refusalOf(`${file}.gz`, "null:", { strict: code === undefined }), code);
+    });
+  }
+});
+
 describe("a raw download over plain HTTP that only the connection's end ends", () => {
   const download = (body, options) => {
     const answer = (socket) => void socket.end(Buffer.concat([Buffer.from("HTTP/1.0 200 OK\r\n\r\n"), body]));
@@ -169,6 +283,7 @@ describe("one of several candidates", { skip }, () => {
     { name: "u-boot.img", content: page, code: "ARCHIVE_MEMBER_IGNORED" },
     { name: "board.img", content: uImage },
     { name: "idbloader.img", content: noise(0, MIB) },
+    { name: "QEMU_EFI.img", content: Buffer.concat([Buffer.alloc(4136, 255), Buffer.from("_FVH")], MIB) },
     { name: "vm.vmem", content: noise(0, MIB) },
   ]) {
     it(`is a disk beside ${name} of ${content.length} bytes: ${code ?? "no"}`, async () => {
@@ -177,6 +292,41 @@ describe("one of several candidates", { skip }, () => {
       assert.equal(await refusalOf(file, "null:", { member: "vm.qcow2" }), undefined);
     });
   }
+
+  for (const [base, overlay, code] of [
+    ["os-Snapshot", "os-Snapshot-web"],
+    ["os-Snapshot", "os-Snapshot-snap1", "SOURCE_HAS_SNAPSHOT"],
+    ["vm-snap", "vm-snap-2", "SOURCE_HAS_SNAPSHOT"],
+    ["snap-monday", "snap-tuesday", "SOURCE_HAS_SNAPSHOT"],
+  ]) {
+    it(`is ${base} beside its overlay ${overlay}: ${code ?? "no"}`, async () => {
+      const file = make(
+        `image qcow2 ${base}.qcow2; qemu-img create -qf qcow2 -F qcow2 -b ${base}.qcow2 ${overlay}.qcow2`,
+      );
+      assert.equal(await refusalOf(beside(file, `${base}.qcow2`), "null:"), code);
+    });
+  }
+
+  it("is a newer parent that only its name identifies", async () => {
+    const top = make("qemu-img create -qf qcow2 -u -F raw -b /gone/disk.img out 4M");
+    const options = { followDir: path.dirname(top) };
+    fs.utimesSync(beside(top, "disk.img"), 1e9, 1e9);
+    assert.equal(await refusalOf(top, "null:", options), undefined);
+    fs.utimesSync(top, 9e8, 9e8);
+    assert.equal(await refusalOf(top, "null:", options), "PARENT_MODIFIED");
+  });
+
+  it("is not a descriptor's own flat extent, also if a stream has that first", async () => {
+    const flat = "qemu-img convert -f raw -O vmdk -o subformat=monolithicFlat big m.vmdk";
+    const file = make(
+      `for n in $(seq 40); do cat noise; done > big; ${flat}; tar cf out m-flat.vmdk m.vmdk; gzip -1k out`,
+    );
+    const piped = spawnSync("sh", ["-c", `cat out | "$0"/bin/decant convert - null:`, ROOT], {
+      cwd: path.dirname(file),
+    });
+    assert.match(piped.stderr.toString(), /Select it with --member "m-flat.vmdk"/);
+    assert.deepEqual((await convert(`${file}.gz`, "null:", { strict: true })).virtualSize, 40 * MIB);
+  });
 
   it("is a file of a Parallels disk that has others", async () => {
     const names = [1, 2].map((n) => `vm.hdd.0.{00000000-0000-4000-8000-00000000000${n}}.hds`);
@@ -289,17 +439,6 @@ describe("accept", { skip }, () => {
 });
 
 describe("strict mode", { skip }, () => {
-  for (const [offset, code] of [[undefined], [0, "VPC_SIZED_BY_GEOMETRY"], [4095, "VPC_SIZED_BY_GEOMETRY"]]) {
-    it(`meets a geometry that cuts off ${code ? `a byte at ${offset}` : "only zeros"}`, async () => {
-      const blocks = [Buffer.alloc(4096), Buffer.alloc(4096)];
-      if (offset !== undefined) blocks[offset === 0 ? 0 : 1][offset || 512] = 1;
-      const sizes = { currentSize: 8192, geometry: [1, 1, 1], blockSize: 4096 };
-      const vhd = buildDynamicVhd({ ...sizes, creator: "vpc ", table: [0, 1], blocks });
-      const file = make("true", { out: vhd, "out.gz": gzipSync(vhd) });
-      for (const name of [file, `${file}.gz`]) assert.equal(await refusalOf(name, "null:", { strict: true }), code);
-    });
-  }
-
   it("accepts a wrong ovf:size only under a manifest", async () => {
     const ova = Buffer.from(buildOva({ disks: [{ name: "d.img", content: disk, capacity: disk.length }] }));
     const resize = `tar xf vm.ova; sed -i 's/ovf:href="d.img"[^>]*>/ovf:href="d.img" ovf:size="1"\\/>/' *.ovf`;
@@ -331,6 +470,20 @@ describe("a new file", { skip }, () => {
       assert.equal(fs.statSync(beside(file, "disk")).mode & 0o777, mode);
     });
   }
+
+  it("of a private later piece is private", async () => {
+    const file = make("split -dn 2 disk.img d.; chmod 600 d.01");
+    await convert(beside(file, "d.00"), file, { join: true });
+    assert.equal(fs.statSync(file).mode & 0o077, 0);
+  });
+
+  it("of a private OCI archive is private", async () => {
+    const file = make("chmod 600 out", {
+      out: ociArchive(buildImage([buildLayer([layerFile("disk/a", disk)])])),
+    });
+    await convert(`oci-archive:${file}`, beside(file, "disk"));
+    assert.equal(fs.statSync(beside(file, "disk")).mode & 0o077, 0);
+  });
 
   it("of a private OVA is private", async () => {
     const ova = buildOva({ disks: [{ name: "d.img", content: disk, capacity: disk.length }] });

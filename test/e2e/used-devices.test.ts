@@ -10,6 +10,9 @@ import { Readable } from "node:stream";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { convert } from "../../importer/index.ts";
+import { openBlockDevice } from "../../importer/targets/device/open-device.ts";
+import { loadKernel } from "../../importer/system/kernel.ts";
+import { dataOn } from "../../importer/worker/volume/used-volume.ts";
 import { partitionedDisk } from "../inputs/input-builder.ts";
 import { noise } from "../support/builders/noise.ts";
 import { DECANT_ENTRY, ROOT, runDecant } from "../support/process/run-decant.ts";
@@ -36,6 +39,7 @@ describe("a device", { skip }, () => {
     ["partition table", "echo 1M,4M | sfdisk -q --no-reread --no-tell-kernel $D"],
     ["ext filesystem", "mke2fs -qF $D"],
     ["qcow2 image", "qemu-img create -qf qcow2 $D 1M"],
+    ["VMFS", String.raw`printf '\r\320\1\300' | dd of=$D bs=1M seek=1 status=none`],
     ["Linux RAID", String.raw`printf '\374N+\251' | dd of=$D bs=4K seek=4094 status=none`],
   ]) {
     it(`that shows ${what} needs --force`, () =>
@@ -57,18 +61,33 @@ describe("a device", { skip }, () => {
       }));
   }
 
-  for (const { what, line = "true", options } of [
+  for (const { what, line = "true", options, error = /RAW_SHORTER_THAN_LAYOUT]$/ } of [
     { what: "raw disk" },
     { what: "qcow2", line: "qemu-img convert -O qcow2 $I $I.new; mv $I.new $I" },
-    { what: "raw disk with a checksum", options: { checksum: WRONG_SUM } },
+    { what: "raw disk with a checksum", options: { checksum: WRONG_SUM }, error: /sha256 is \w+, not 1+$/ },
   ]) {
     it(`is not touched for a local ${what} that is cut`, () =>
       withOldBytes(async (device, image) => {
-        execSync(`truncate -s 1536K $I; ${line}`, { env: { ...process.env, I: image } });
-        await assert.rejects(convert(image, device, options), /RAW_SHORTER_THAN_LAYOUT/);
+        execSync(`truncate -s 32K $I; ${line}`, { env: { ...process.env, I: image } });
+        await assert.rejects(convert(image, device, { force: true, ...options }), { message: error });
         assert.ok(fs.readFileSync(device).equals(OLD));
       }));
   }
+
+  it("that a failed import has overwritten is named in its error", () =>
+    withOldBytes((device) =>
+      assert.rejects(convert(Readable.from([LARGE]), device, { force: true, checksum: WRONG_SUM }), {
+        code: "SOURCE_CHECKSUM",
+        message: new RegExp(`${device} was already overwritten`),
+      }),
+    ));
+
+  it("with a signature behind an empty first MiB is kept from a standalone worker", () =>
+    withLoopDevice({ size: OLD.length, fill: "zeros" }, (device) => {
+      assert.equal(dataOn(device), undefined);
+      fs.writeFileSync(device, Buffer.concat([Buffer.alloc(MIB), Buffer.from("0dd001c0", "hex")]), { flag: "r+" });
+      assert.match(dataOn(device).found, /VMFS/);
+    }));
 
   it("is a source whatever layout its guest has written", () =>
     withOldBytes(async (device) => {
@@ -114,14 +133,59 @@ describe("what a failed import has written beyond the next disk", { skip }, () =
           .readFileSync(device)
           .subarray(offset, offset + 99)
           .includes("refused");
-      while (!isAt(5 * MIB)) await sleep(50);
+      while (!isAt(7 * MIB)) await sleep(50);
       child.kill("SIGKILL");
       await once(child, "close");
       await convert(image, device);
       const bytes = fs.readFileSync(device);
-      assert.equal(bytes.indexOf("refused image"), -1);
+      // The record lacks the last writes.
+      assert.equal(bytes.subarray(0, 4 * MIB).indexOf("refused image"), -1);
       assert.ok(bytes.subarray(LARGE.length).equals(OLD.subarray(LARGE.length)));
     }));
+
+  it("stays where another program has written since", () =>
+    withOldBytes(async (device, image) => {
+      await refuse(device);
+      execSync(`echo foreign | dd of=${device} bs=1K seek=5200 status=none`);
+      const before = fs.readFileSync(device);
+      await convert(image, device);
+      const expected = before.fill(0, 2 * MIB, 5 * MIB).fill(0, 6 * MIB, LARGE.length);
+      assert.ok(
+        fs
+          .readFileSync(device)
+          .subarray(2 * MIB)
+          .equals(expected.subarray(2 * MIB)),
+      );
+    }));
+
+  for (const [what, start] of [
+    ["a record of 0.16.0", Buffer.concat([Buffer.alloc(MIB), Buffer.from(`decant-wrote ${OLD.length}\n`)], MIB + 4096)],
+    ["a kill during the commit", Buffer.concat([Buffer.from(`decant-partial ${"0".repeat(32)} changing`)], 512)],
+  ]) {
+    for (const isOwnVolume of [true, false]) {
+      it(`${isOwnVolume ? "is zeroed on a controller's volume" : "stays on another device"} after ${what}`, () =>
+        withOldBytes(async (device) => {
+          fs.writeFileSync(device, start, { flag: "r+" });
+          const target = openBlockDevice(device, {
+            preallocate: "off",
+            direct: false,
+            kernel: loadKernel(),
+            isOwnVolume,
+          });
+          await target.begin(2 * MIB);
+          await target.resize(2 * MIB);
+          await target.flush();
+          target.commit();
+          const rest = isOwnVolume ? Buffer.alloc(OLD.length) : OLD;
+          assert.ok(
+            fs
+              .readFileSync(device)
+              .subarray(2 * MIB)
+              .equals(rest.subarray(2 * MIB)),
+          );
+        }));
+    }
+  }
 
   it("stays if the device has had another use since", () =>
     withOldBytes(async (device, image) => {

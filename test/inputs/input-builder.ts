@@ -11,12 +11,13 @@ import { requireTools } from "../support/tools.ts";
 
 export const skip = requireTools("qemu-img", "bzip2", "xz", "zstd", "lz4", "lzop", "zip", "7zz", "tar");
 
-/** A partition table, noise, text and holes. */
+/** A partition with LVM's signature, noise, text and holes. */
 export function partitionedDisk(size: number, noiseLength = size / 32): Buffer {
   const disk = Buffer.alloc(size);
   disk.write("800000008300000001000000", 446, "hex");
   disk.writeUInt32LE(size / 512 - 1, 458);
   disk.write("55aa", 510, "hex");
+  disk.write("LABELONE", 1024);
   disk.fill("ordinary text ", size / 2, (size * 5) / 8);
   noise(0, noiseLength).copy(disk, size / 8);
   noise(5, 64).copy(disk, size - 64);

@@ -2,12 +2,14 @@
  * The upload worker as a process, called as the proxy calls it.
  */
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { CONTROLLER_IDENTITY, RETIRE_PATH, STATE_PATH, workerIdentity } from "../../importer/contract/transfer.ts";
+import { partitionedDisk } from "../inputs/input-builder.ts";
 import { EVERY_FORMAT, imageIn } from "../support/builders/all-formats.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { noise } from "../support/builders/noise.ts";
@@ -86,6 +88,7 @@ describe("a POST to the upload worker", options, () => {
     await withTransferSite(async (site) => {
       const worker = await site.upload(site.place(), { env: { IMPORTER_IMAGE_SIZE: "68Mi" } });
       const gzip = zlib.gzipSync(raw);
+      const cut = partitionedDisk(2 * MIB).subarray(0, MIB);
       const refusals: [body: Buffer, headers: Record<string, string>, code: string, cause: RegExp][] = [
         [
           buildQcow2({ size: 1024 * MIB }),
@@ -103,6 +106,7 @@ describe("a POST to the upload worker", options, () => {
         [sampleBytes("qcow2/backing-file.qcow2"), {}, "FORMAT_UNSUPPORTED", /backing file/],
         [Buffer.from(gzip).fill(0, MIB, MIB + 9), {}, "FORMAT_CORRUPT", /gzip/],
         [image, { "x-decant-checksum": "0".repeat(64) }, "SOURCE_CHECKSUM", /sha256 is/],
+        [cut, { "x-decant-checksum": hash("sha256", cut) }, "FORMAT_INVALID", /RAW_SHORTER_THAN_LAYOUT/],
         [image, { "x-decant-format": "qed" }, "USAGE", /unknown disk format/],
         [image, { "x-decant-encoding": "sparse" }, "SOURCE_CHANGED", /invalid frame/],
         [Buffer.alloc(0), {}, "SOURCE_TRUNCATED", /empty/],

@@ -107,13 +107,13 @@ describe("a dynamic VHD", () => {
     assert.throws(() => openImage(vpc, mixed(4096).subarray(0, TABLE_AT + 15)), { code: "FORMAT_INVALID" });
   });
 
-  it("warns if the geometry is smaller than the current size", () => {
+  it("has its current size if there is data beyond its geometry", () => {
     const image = mixed(4096, { creator: "vpc ", geometry: [2, 3, 4] });
     const opened = openImage(vpc, image);
-    assert.equal(opened.virtualSize, 2 * 3 * 4 * 512);
+    assert.equal(opened.virtualSize, openImage(vpc, mixed(4096)).virtualSize);
     assert.deepEqual(
       opened.warnings.map((warning) => warning.code),
-      ["VPC_SIZED_BY_GEOMETRY"],
+      ["VPC_SIZE_DIFFERS"],
     );
     assert.deepEqual(opened.features, ["dynamic", "block size 4 KiB", "creator vpc"]);
   });

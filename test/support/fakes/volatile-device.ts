@@ -2,7 +2,7 @@
  * A block device with a volatile write cache, behind node:fs. It is divided into regions, of which the first is one
  * sector. A power loss leaves each region with any content that it has had since the last flush, which drops, tears and
  * reorders writes. A region's content is a string: the text of the first sector, or the byte that fills another region.
- * A record of leftover.ts follows that byte as `@OFFSET TEXT`.
+ * A record of leftover.ts follows that byte as `@OFFSET TEXT`, without its sums.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -77,10 +77,11 @@ export class VolatileDevice implements Disposable {
   }
 
   #write(bytes: Buffer, offset: number): number {
-    for (const { index, part, isWhole } of this.#parts(bytes, offset)) {
-      const [record] = /^decant-wrote \d+\n/.exec(part.toString("latin1", 0, 32)) ?? [];
+    for (const { index, part, isWhole, at } of this.#parts(bytes, offset)) {
+      const [record] = /^decant-wrote \d+/.exec(part.subarray(-4096).toString("latin1", 0, 32)) ?? [];
       if (record !== undefined) {
-        this.versions[index].push(`${this.content[index][0]}@${offset} ${record}`);
+        const filler = part.length > 4096 ? part.toString("latin1", 0, 1) : this.content[index][0];
+        this.versions[index].push(`${filler}@${at + part.length - 4096} ${record}\n`);
         continue;
       }
       const isFilled = part.subarray(1).equals(part.subarray(0, -1));

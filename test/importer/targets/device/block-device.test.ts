@@ -99,7 +99,7 @@ for (const sectorSize of [512, 4096] as const) {
         const before = readDevice(device);
         assert.match(before.toString("latin1", 0, 512), /^decant-partial [0-9a-f]{32}\0+$/);
         assertEmpty(before.subarray(512, RECORD_BEHIND_MARK));
-        assert.match(before.toString("latin1", RECORD_BEHIND_MARK, MIB), /^decant-wrote \d+\n\0+$/);
+        assert.match(before.toString("latin1", RECORD_BEHIND_MARK, MIB), /^decant-wrote \d+ \d+ [\w+/]+\n\0+$/);
         assertSame(before.subarray(MIB), disk.subarray(MIB));
         target.commit();
         assertSame(readDevice(device), disk);

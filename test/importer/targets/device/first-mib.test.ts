@@ -24,8 +24,8 @@ function withVolume(sectorSize, use) {
     using device = new VolatileDevice(path, [sectorSize, MIB / 2, MIB, MIB + MIDDLE, SIZE]);
     device.content = EMPTY;
     const kernel = { deviceGeometry: () => ({ size: SIZE, logicalSectorSize: sectorSize }), fallocate: () => "ENOSYS" };
-    const open = ({ resumes = false, aborted } = {}) => {
-      const options = { preallocate: "off", direct: false, kernel, aborted, stateFolder: resumes ? folder : undefined };
+    const open = ({ resumes = false, ...more } = {}) => {
+      const options = { preallocate: "off", direct: false, kernel, ...more, stateFolder: resumes ? folder : undefined };
       const target = new BlockDeviceTarget(path, fs.openSync(path, "r+"), 0, options, new Warnings());
       target.checkpoints?.restore(["source"], SIZE);
       return target;
@@ -118,6 +118,26 @@ for (const sectorSize of [512, 4096]) {
       }
       t.diagnostic(`${states.size} states`);
       assert.ok(states.size > 40 && states.keys().some((key) => key.endsWith("true")));
+    });
+
+    test("has the record of an earlier run after a kill at any write", async ({ device, open }) => {
+      for (const resumes of [false, true]) {
+        device.content = EMPTY;
+        const first = await write(open());
+        const killed = device.content;
+        first.abort();
+        for (const left of [killed, device.content]) {
+          device.content = left;
+          const seen = [];
+          device.onRequest = () => seen.push(device.content.join());
+          const second = open({ resumes });
+          await second.begin(SIZE);
+          second.abort();
+          device.onRequest = () => undefined;
+          assert.ok(seen.length > 1);
+          for (const content of seen) assert.match(content, /decant-wrote [1-9]/);
+        }
+      }
     });
 
     test("does not trust zeros that a killed run left unflushed", async ({ device, open }) => {
