@@ -75,7 +75,7 @@ export class ChecksummedStream extends WatchedStream {
     const hashed =
       wrapper && `The ${wrapper} file was hashed as it is stored, so a checksum of the unpacked image cannot match. `;
     throw new SourceError("SOURCE_CHECKSUM", `the source's ${algorithm} is ${actual}, not ${hex}`, {
-      remedy: `${hashed ?? "The whole source was hashed as it is stored. "}Check the source and the checksum; if both are right, the file is corrupt. No disk was kept.`,
+      remedy: `${hashed ?? "The whole source was hashed as it is stored. "}Check the source and the checksum; if both are right, the file is corrupt. The new disk was discarded.`,
       context: { algorithm, expected: hex, actual },
     });
   }

@@ -67,7 +67,7 @@ const faults: readonly Fault[] = [
   {
     name: "a checksum that differs",
     exit: 6,
-    message: /source's sha256 is [0-9a-f]{64}, not 0{64}\. .*No disk was kept\. \[SOURCE_CHECKSUM\]/,
+    message: /source's sha256 is [0-9a-f]{64}, not 0{64}\. .*The new disk was discarded\. \[SOURCE_CHECKSUM\]/,
     make: () => disk,
     args: () => ["--checksum", `sha256:${"0".repeat(64)}`],
   },
