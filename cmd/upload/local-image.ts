@@ -90,7 +90,7 @@ export class LocalImage implements Disposable {
   async check(signal: AbortSignal): Promise<void> {
     const { format, member, archive } = this.#flags;
     if (archive) return;
-    await enter("upload", async (warnings) => {
+    await enter("upload", { signal }, async (warnings) => {
       const found = await inspectWith(this.#path, { format, member, signal }, warnings, refuse);
       this.#virtualSize = found.virtualSize ?? undefined;
       // A raw disk has no tables to wait for, but a streamed 7z archive is copied whole.

@@ -31,7 +31,7 @@ export async function compare(
   options: CompareOptions = {},
   /** @internal */ to: Audience = "library",
 ): Promise<Comparison> {
-  return await enter(to, async (warnings) => {
+  return await enter(to, options, async (warnings) => {
     await using resources = new Resources();
     const [first, second] = [adoptSource(a, resources), adoptSource(b, resources)];
     const call = new Call(options, COMPARE_RULES, resources, warnings);

@@ -19,7 +19,7 @@ export async function convert(
   options: ConvertOptions = {},
   /** @internal */ to: Audience = "library",
 ): Promise<ConvertResult> {
-  return await enter(to, (warnings) =>
+  return await enter(to, options, (warnings) =>
     convertOne((resources) => adoptSource(source, resources), target, options, warnings),
   );
 }

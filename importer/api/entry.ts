@@ -7,16 +7,27 @@ import { consequences, errorCode } from "../contract/outcome.ts";
 import { hostRemedy } from "../system/host-remedy.ts";
 import { Warnings } from "../warnings.ts";
 import type { Audience, ShownWarning } from "../../formats/remedy.ts";
+import type { CommonOptions } from "./types.ts";
 
 /** Runs a call with a collector of its own, and words its warnings and its error for `audience`. */
-export async function enter<T>(audience: Audience, body: (warnings: Warnings) => Promise<T>): Promise<T> {
+export async function enter<T>(
+  audience: Audience,
+  options: Pick<CommonOptions, "signal">,
+  body: (warnings: Warnings) => Promise<T>,
+): Promise<T> {
   const warnings = new Warnings(audience);
   try {
     return await body(warnings);
   } catch (error) {
-    const worded = audience === "library" ? UsageError.forLibrary(error) : error;
+    const worded = audience === "library" ? UsageError.forLibrary(withReason(error, options)) : error;
     throw withWarnings(withHostRemedy(worded), warnings.shown().warnings);
   }
+}
+
+/** Makes the signal's reason the `cause` of an interruption, as in an AbortError. It tells a timeout from a cancellation. */
+export function withReason(error: unknown, options: Pick<CommonOptions, "signal">): unknown {
+  if (!(error instanceof Interrupted) || options.signal?.aborted !== true) return error;
+  return Object.assign(error, { cause: options.signal.reason as unknown });
 }
 
 /**

@@ -22,7 +22,7 @@ export async function inspect(
   /** @internal */ to: Audience = "library",
   /** @internal */ asQemuImg = false,
 ): Promise<Inspection> {
-  return await enter(to, async (warnings) => {
+  return await enter(to, options, async (warnings) => {
     const more: Details = async (opened, unwrapped, image) => ({
       ...(image !== undefined && image.virtualSize === undefined && (await statedSizeOf(opened, unwrapped))),
       ...(asQemuImg && (await qemuInfo(opened, unwrapped, image))),

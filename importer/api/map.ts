@@ -9,7 +9,7 @@ import { mapRows } from "./map-rows.ts";
 import { interruptible } from "../system/event-loop-yielder.ts";
 import { openImage } from "./open-image.ts";
 import type { DiskMap, ImageOptions, ImageSource, OpenMap } from "./types.ts";
-import { enter, withWarnings } from "./entry.ts";
+import { enter, withReason, withWarnings } from "./entry.ts";
 import type { Audience } from "../../formats/remedy.ts";
 
 /**
@@ -24,7 +24,7 @@ export async function map(source: ImageSource, options: ImageOptions = {}): Prom
       rows: await orInterrupted(Array.fromAsync(rows), AbortSignal.any(options.signal ? [options.signal] : [])),
     };
   } catch (error) {
-    throw withWarnings(error, image.warnings);
+    throw withWarnings(withReason(error, options), image.warnings);
   } finally {
     await close();
   }
@@ -36,7 +36,7 @@ export async function openMap(
   options: ImageOptions = {},
   /** @internal */ to: Audience = "library",
 ): Promise<OpenMap> {
-  return await enter(to, async (warnings) => {
+  return await enter(to, options, async (warnings) => {
     const resources = new Resources();
     try {
       const pending = adoptSource(source, resources);

@@ -27,7 +27,7 @@ export async function convertAllDisks(
   options: AllDisksOptions = {},
   /** @internal */ to: Audience = "library",
 ): Promise<AllDisksResult> {
-  return await enter(to, async (warnings) => {
+  return await enter(to, options, async (warnings) => {
     await using resources = new Resources();
     const pending = adoptSource(source, resources);
     if (typeof directory !== "string" && !(directory instanceof URL))
