@@ -68,6 +68,8 @@ export type SourceErrorContext = ErrorContext &
     readonly expired?: true;
     /** The server's Retry-After. */
     readonly retryAfterMs?: number;
+    /** When the server allows the next request, in ISO 8601, if that is later than decant waits. */
+    readonly retryAt?: string;
     /** The URL now redirects to a different path than it did earlier in the import. */
     readonly moved?: true;
     /** The server sent a file of another size, which may be a network's sign-in page. */

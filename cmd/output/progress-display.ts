@@ -94,7 +94,7 @@ function describe(progress: Progress, rate: Rate): ProgressText {
   const { done, total } = checking ?? progress;
   const pass = checking?.encoding === true ? "Encode" : "Check";
   const { phase, waitingFor } = checking === undefined ? progress : { phase: pass, waitingFor: undefined };
-  const wait = progress.reconnecting ? "server unavailable, retrying" : waitingFor && `waiting for ${waitingFor}`;
+  const wait = waitingFor ? `waiting for ${waitingFor}` : progress.reconnecting && "server unavailable, retrying";
   const speed = wait ? 0 : rate.sample(progress);
   const known = total !== undefined && total > 0;
   return {

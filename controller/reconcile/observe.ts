@@ -19,7 +19,15 @@ import { Turns } from "./turns.ts";
 
 export type UncachedFacts = Pick<
   ObservedDataVolume,
-  "pending" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents" | "lostNodes" | "workerAnswer"
+  | "pending"
+  | "proxyCopy"
+  | "rejected"
+  | "progress"
+  | "waitingFor"
+  | "grant"
+  | "primeEvents"
+  | "lostNodes"
+  | "workerAnswer"
 >;
 
 export interface ObserveOptions {

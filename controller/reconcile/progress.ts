@@ -1,6 +1,6 @@
 /**
- * Scrapes the progress of running workers (`45.31%`) from their metrics endpoints. The endpoint and its self-signed
- * certificate are untrusted, so size and time are limited and only one number is read.
+ * Scrapes the progress of running workers (`45.31%`), and any pause that their source demands, from their metrics endpoints. The endpoint and its self-signed
+ * certificate are untrusted, so size and time are limited and only numbers are read.
  */
 import https from "node:https";
 import net from "node:net";
@@ -8,6 +8,12 @@ import type { Pod } from "../api/kube.ts";
 import { nextDelayMs } from "../kube/backoff.ts";
 import { sendRequest, readText } from "../kube/http-exchange.ts";
 import { PROGRESS_METRIC } from "../../importer/contract/progress-metric.ts";
+import { PAUSE_METRIC, pauseText } from "../../importer/contract/server-pause.ts";
+
+export interface WorkerProgress {
+  readonly progress: string | undefined;
+  readonly waitingFor: string | undefined;
+}
 
 export interface MetricsEndpoint {
   readonly host: string;
@@ -45,10 +51,17 @@ export function progressIn(page: string, ownerUid: string): string | undefined {
   return `${Number(number).toFixed(2)}%`;
 }
 
+const PAUSE_LINE = new RegExp(`^${PAUSE_METRIC.name}\\{${PAUSE_METRIC.label}="(\\d{3})"\\} (\\d{1,8})$`, "m");
+
+function waitIn(page: string): string | undefined {
+  const [, status, seconds] = PAUSE_LINE.exec(page) ?? [];
+  return status === undefined ? undefined : pauseText({ status: Number(status), seconds: Number(seconds) });
+}
+
 /** @returns undefined on a timeout; the worker may be starting or exiting */
-export async function scrapeProgress({ host, port, ownerUid }: MetricsEndpoint): Promise<string | undefined> {
+export async function scrapeProgress({ host, port, ownerUid }: MetricsEndpoint): Promise<WorkerProgress | undefined> {
   const page = await readPage(host, port);
-  return page === undefined ? undefined : progressIn(page, ownerUid);
+  return page === undefined ? undefined : { progress: progressIn(page, ownerUid), waitingFor: waitIn(page) };
 }
 
 async function readPage(host: string, port: number): Promise<string | undefined> {
@@ -70,7 +83,7 @@ export interface ProgressOptions {
   readonly identityOf: (key: string) => string;
   readonly onProgress: (key: string) => void;
   readonly now: () => number;
-  readonly scrape?: (page: MetricsEndpoint) => Promise<string | undefined>;
+  readonly scrape?: (page: MetricsEndpoint) => Promise<WorkerProgress | undefined>;
 }
 
 const CONCURRENT_SCRAPES = 16;
@@ -84,7 +97,7 @@ const BACKOFF = { minMs: 2_000, maxMs: 30_000 };
 interface LastScrape {
   readonly identity: string;
   /** Undefined before the first value. */
-  readonly text: string | undefined;
+  readonly value: WorkerProgress | undefined;
   readonly pauseMs: number;
   /** The time of the next scrape. */
   readonly dueAt: number;
@@ -99,8 +112,8 @@ export class Progress {
     this.#options = options;
   }
 
-  of(key: string): string | undefined {
-    return this.#lastOf(key)?.text;
+  of(key: string): WorkerProgress | undefined {
+    return this.#lastOf(key)?.value;
   }
 
   /** Scrapes each running worker that is due, a few at a time. */
@@ -112,11 +125,13 @@ export class Progress {
     const scrapeNext = async (): Promise<void> => {
       for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
         const [key, page] = next;
-        const text = await scrape(page);
+        const scraped = await scrape(page);
         const before = this.#lastOf(key);
-        if (before === undefined || text === undefined || text === before.text) continue;
+        if (before === undefined || scraped === undefined) continue;
+        const value = { ...scraped, progress: scraped.progress ?? before.value?.progress };
+        if (value.progress === before.value?.progress && value.waitingFor === before.value?.waitingFor) continue;
         const pauseMs = nextDelayMs(BACKOFF, before.pauseMs);
-        this.#known.set(key, { ...before, text, pauseMs, dueAt: now() + pauseMs });
+        this.#known.set(key, { ...before, value, pauseMs, dueAt: now() + pauseMs });
         onProgress(key);
       }
     };
@@ -134,7 +149,7 @@ export class Progress {
     const known = this.#lastOf(key);
     if (known !== undefined) return known.dueAt <= now;
     const identity = this.#options.identityOf(key);
-    this.#known.set(key, { identity, text: undefined, pauseMs: BACKOFF.minMs, dueAt: now + BACKOFF.minMs });
+    this.#known.set(key, { identity, value: undefined, pauseMs: BACKOFF.minMs, dueAt: now + BACKOFF.minMs });
     return false;
   }
 }

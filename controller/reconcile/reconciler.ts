@@ -35,6 +35,7 @@ import { planProfile } from "../plan/storage-profile/plan-profile.ts";
 import { execute, NAMESPACE_TERMINATING, type Execution, type ExecutorOptions } from "./executor.ts";
 import { LostNodes } from "./lost-nodes.ts";
 import { NodeCache } from "./nodes.ts";
+import type { WorkerProgress } from "./progress.ts";
 import { observeCron, cloningDataVolumes } from "./observe-cron.ts";
 import { clusterFacts, observe, type UncachedFacts } from "./observe.ts";
 import { planWithOmitted, readOmitted } from "./omitted-annotations.ts";
@@ -61,7 +62,7 @@ export interface ReconcilerOptions {
   readonly installation: () => Installation | undefined;
   readonly health?: () => InstallationHealth | undefined;
   readonly callWorker: typeof callWorker;
-  readonly progressOf: (key: string) => string | undefined;
+  readonly progressOf: (key: string) => WorkerProgress | undefined;
   /**
    * Whether the work queue has so many waiting keys that plans should save API calls by not writing short-lived states.
    */
@@ -209,7 +210,7 @@ export class Reconciler {
   ): Promise<Planned> {
     const { cache, now, progressOf } = this.#options;
     const observeWith = (known: Partial<UncachedFacts>): ObservedDataVolume => {
-      const uncached = { pending: undefined, ...known, rejected, progress: progressOf(key) };
+      const uncached = { pending: undefined, ...known, rejected, progress: undefined, ...progressOf(key) };
       return observe(cache, { namespace, name, now: new Date(now()), uncached, facts: this.#facts });
     };
     const first = observeWith({});

@@ -11,7 +11,8 @@ import type { DownloadCopy } from "../download/copy/download-copy.ts";
 import { UsageError, type SourceError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { systemClock } from "../http/timing/clock.ts";
-import { isReconnecting } from "../http/timing/outage.ts";
+import { pauseText } from "../contract/server-pause.ts";
+import { isReconnecting, type ServerPause } from "../http/timing/outage.ts";
 import { DirectReads } from "../io/direct-reads.ts";
 import type { Pace } from "../io/random-access.ts";
 import { throttledFile, throttledStream } from "../io/throttle.ts";
@@ -142,8 +143,13 @@ export class Call {
     return isReconnecting(this.#http.outage);
   }
 
+  get serverPause(): ServerPause | undefined {
+    return this.#http.outage?.pauses.values().next().value;
+  }
+
   get waitingFor(): string | undefined {
-    return this.#http.outage?.waitingFor;
+    const { serverPause } = this;
+    return serverPause === undefined ? this.#http.outage?.waitingFor : pauseText(serverPause);
   }
 
   /**

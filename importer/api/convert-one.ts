@@ -6,10 +6,7 @@ import { performance } from "node:perf_hooks";
 import type { OutputFormat } from "../../formats/output/output-format.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
-import { asError, UsageError } from "../errors.ts";
-import type { Progress } from "../phases.ts";
-import type { Import } from "../processor/overlays/chain-import.ts";
-import type { Report } from "../processor/report.ts";
+import { UsageError } from "../errors.ts";
 import type { Role } from "../processor/role.ts";
 import { stagesOf, throughputOf } from "../processor/usage.ts";
 import { sourceTypeOf } from "../sources/registry.ts";
@@ -24,14 +21,13 @@ import { Call, pathOrUrl, type PendingSource } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
 import { spillFolderOf, unflushedBytes } from "./defaults.ts";
 import type { IfChanged } from "./if-changed/if-changed.ts";
+import { ProgressReports } from "./progress-reports.ts";
 import { importSource, type Policy } from "./import-source.ts";
 import { growthTo } from "./size.ts";
 import { checkTargetName } from "./target-names.ts";
 import type { ConvertOptions, ConvertResult, DiskStream } from "./types.ts";
 import type { Warnings } from "../warnings.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-
-const PROGRESS_INTERVAL_MS = 100;
 
 /** Hooks that convertAllDisks() uses when the disk is one of several. */
 export interface ConvertHooks {
@@ -71,8 +67,8 @@ export async function convertOne(
   const { format, compression } = chooseOutput(options);
   const policy = policyOf(targetName, options, call, format);
   const { onProgress, onNote, outputFormat = "raw" } = options;
-  const callbacks = new Callbacks(call);
-  warnings.onNote = onNote && callbacks.guard(onNote);
+  using reports = new ProgressReports(call, onProgress);
+  warnings.onNote = onNote && reports.guard(onNote);
   const ifChanged =
     options.ifChanged === true
       ? new (await import("./if-changed/if-changed.ts")).IfChanged(
@@ -108,12 +104,11 @@ export async function convertOne(
       warnings.add(...(warningsOf?.(source) ?? []));
       return { ...policy, beforeCommit: ifChanged?.beforeCommit };
     },
-    run: (running) =>
-      onProgress === undefined ? running.run() : runWithProgress(running, callbacks, onProgress, options),
+    run: (running) => reports.during(running, checkOf(options)),
     role,
     isPublished,
   }).catch((error: unknown) => {
-    throw callbacks.failure ?? error;
+    throw reports.failure ?? error;
   });
   const { seconds, bottleneck, cpuUse, limitRate, pauseSeconds } = throughputOf(
     report.usage,
@@ -205,51 +200,9 @@ function stateFolderOf(env: Call["env"]): string | undefined {
   return env["DECANT_STATE_DIR"] || undefined;
 }
 
-/** An exception that the caller's function throws in a timer would end the process, so it cancels the call instead. */
-class Callbacks {
-  readonly call: Call;
-  failure: Error | undefined;
-
-  constructor(call: Call) {
-    this.call = call;
-  }
-
-  guard<Args extends unknown[]>(callback: (...args: Args) => void): (...args: Args) => void {
-    return (...args) => {
-      try {
-        callback(...args);
-      } catch (error) {
-        this.failure = asError(error);
-        this.call.cancel();
-      }
-    };
-  }
-}
-
-async function runWithProgress(
-  attempts: Import,
-  callbacks: Callbacks,
-  onProgress: (progress: Progress) => void,
-  { digest, verify }: ConvertOptions,
-): Promise<Report> {
-  const { call } = callbacks;
-  const tick = callbacks.guard(() => {
-    const { signal, isReconnecting } = call;
-    const { progress } = attempts;
-    const check = digest ? "the digest of the whole disk" : verify && "the verification of the disk";
-    const waitingFor = progress.waitingFor ?? call.waitingFor ?? (progress.phase === "Complete" && check);
-    if (!signal.aborted)
-      onProgress({
-        ...progress,
-        ...(isReconnecting && { reconnecting: true }),
-        ...(waitingFor && { waitingFor }),
-      });
-  });
-  using _ = setInterval(tick, PROGRESS_INTERVAL_MS);
-  tick();
-  const report = await attempts.run();
-  onProgress(attempts.progress);
-  return report;
+function checkOf({ digest, verify }: ConvertOptions): string | undefined {
+  if (digest === true) return "the digest of the whole disk";
+  return verify === true ? "the verification of the disk" : undefined;
 }
 
 function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call, format: OutputFormat): Policy {

@@ -111,8 +111,8 @@ const MESSAGE_RULES: readonly MessageRule[] = [
   {
     codes: REQUEST_FAILURES,
     when: (site, { status, proxy }) => isInitialRequest(site, "http") && typeof status === "number" && proxy !== true,
-    text: (own, { status, mirror, via, expired }) => {
-      const more = (mirror ?? via ?? expired) === undefined ? "" : `: ${own}`;
+    text: (own, { status, mirror, via, expired, retryAt }) => {
+      const more = (mirror ?? via ?? expired ?? retryAt) === undefined ? "" : `: ${own}`;
       const known = STATUS_CODES[Number(status)];
       return `expected status code 200, got ${text(status)}. Status: ${text(status)}${known === undefined ? "" : ` ${known}`}${more}`;
     },

@@ -10,16 +10,13 @@ import { amended } from "../../formats/errors.ts";
 import { readFully, type ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { Interrupted, SourceError } from "../errors.ts";
-import { backoffMs } from "../http/timing/retry-delay.ts";
 import { endOf, type Span } from "../io/pieces.ts";
 import { ChangeSignal } from "../system/change-signal.ts";
+import { ConnectionLimit } from "./connection-limit.ts";
 import { RateMeter } from "./rate-meter.ts";
 import type { RemoteFile } from "./remote-file.ts";
 import { ResponseCursor, type NextRead } from "./response-cursor.ts";
 import { ResumingReader } from "./resuming-reader.ts";
-
-/** How long the connection limit stays lowered after an extra connection has failed. */
-const BACKOFF = { firstMs: 4000, factor: 2, maxMs: 64_000 };
 
 /**
  * An idle main connection is replaced with a new request after this time, because servers eventually close a response
@@ -39,6 +36,7 @@ export type Fill = (into: Uint8Array, offset: number, next?: NextRead) => Promis
 interface Connection {
   readonly reader: ResumingReader;
   readonly cursor: ResponseCursor;
+  readonly openedMs: number;
 }
 
 /** A contiguous range of the file that is being read, and the extra connection that serves it, if any. */
@@ -53,6 +51,7 @@ export class Connections {
   keepsFirstGet = false;
   readonly #file: RemoteFile;
   readonly #size: number;
+  readonly #limit: ConnectionLimit;
   readonly #changed = new ChangeSignal();
   readonly #extras = new Set<ResumingReader>();
   /**
@@ -66,8 +65,6 @@ export class Connections {
   #mainQueue: Promise<unknown> = Promise.resolve();
   #mainUsedMs: number;
   #hasClosedFirstGet = false;
-  #refusal: { readonly error: SourceError; readonly limit: number; readonly untilMs: number } | undefined;
-  #backoffs = 0;
   #isClosed = false;
 
   /**
@@ -75,11 +72,19 @@ export class Connections {
    * @param body the bytes of `first` from the start of the file
    * @param file the file that later connections read from
    */
-  constructor(first: ResumingReader, body: ByteStream, size: number, file = first.file) {
+  constructor(
+    first: ResumingReader,
+    body: ByteStream,
+    size: number,
+    file = first.file,
+    limit = new ConnectionLimit(file.client.clock),
+  ) {
     this.#file = file;
     this.#size = size;
-    this.#main = { reader: first, cursor: new ResponseCursor(body, { offset: 0, length: size }, this.meter) };
+    this.#limit = limit;
     this.#mainUsedMs = this.#nowMs;
+    const cursor = new ResponseCursor(body, { offset: 0, length: size }, this.meter);
+    this.#main = { reader: first, cursor, openedMs: this.#nowMs };
   }
 
   get maxExtras(): number {
@@ -117,7 +122,7 @@ export class Connections {
       if (this.#takesExtra(run, offset)) {
         if (await this.#onExtra(run, ({ reader }) => readFully(reader, into))) return this.#release(run);
       } else if (this.#extras.size > 0) await this.#changed.next();
-      else if ((isOptional || this.keepsFirstGet) && this.#refusal !== undefined) throw this.#refusal.error;
+      else if ((isOptional || this.keepsFirstGet) && this.#limit.refusal !== undefined) throw this.#limit.refusal;
       else if (isOptional || this.keepsFirstGet)
         throw new SourceError("SOURCE_UNAVAILABLE", "only one connection is allowed");
       else return await this.#onMain(() => this.#readInstead(into, offset));
@@ -131,18 +136,13 @@ export class Connections {
       this.#takesExtra(run, span.offset) &&
       (await this.#onExtra(run, ({ reader }) => reader.connect().then(() => use(reader))));
     this.#release(run);
-    return isServed ? undefined : this.#refusal?.error;
+    return isServed ? undefined : this.#limit.refusal;
   }
 
   /** Replaces the main connection with a request from `offset`, once all runs have ended. @throws Interrupted */
   async moveTo(offset: number): Promise<void> {
     while (this.#runs.size > 0) await this.#changed.next();
     await this.#onMain(() => Promise.resolve(this.#replaceMain(offset)));
-  }
-
-  /** Allows extra connections again. */
-  endBackoff(): void {
-    this.#refusal = undefined;
   }
 
   close(): void {
@@ -152,11 +152,7 @@ export class Connections {
   }
 
   get #nowMs(): number {
-    return Number(this.#file.client.clock.ticks()) / 1e6;
-  }
-
-  get #limit(): number {
-    return this.#refusal !== undefined && this.#nowMs < this.#refusal.untilMs ? this.#refusal.limit : Infinity;
+    return this.#limit.nowMs;
   }
 
   async #fill(run: Run, into: Uint8Array, offset: number, next: NextRead | undefined): Promise<void> {
@@ -168,7 +164,7 @@ export class Connections {
         if (run.extra !== undefined) this.#release(run);
         return await this.#onMain(() => fill(this.#main));
       }
-      if (isOldest && this.#limit === Infinity && this.#nowMs - this.#mainUsedMs > MAX_RESERVE_MS)
+      if (isOldest && this.#limit.allowed > 0 && this.#nowMs - this.#mainUsedMs > MAX_RESERVE_MS)
         await this.#renewMain(offset);
       else if (run.extra !== undefined || this.#takesExtra(run, offset)) {
         if (await this.#onExtra(run, fill)) return;
@@ -180,14 +176,19 @@ export class Connections {
   #open(start: number, end: number): Connection {
     if (this.#isClosed) throw new Interrupted();
     const reader = new ResumingReader(this.#file, start, end);
-    return { reader, cursor: new ResponseCursor(reader, { offset: start, length: end - start }, this.meter) };
+    const cursor = new ResponseCursor(reader, { offset: start, length: end - start }, this.meter);
+    return { reader, cursor, openedMs: this.#nowMs };
   }
 
   /** Opens an extra connection for `run`. @returns false if the connection limit does not allow it */
   #takesExtra(run: Run, offset: number): boolean {
-    if (this.#extras.size >= Math.min(this.#limit, this.maxExtras)) return false;
+    if (this.#extras.size >= Math.min(this.#limit.allowed, this.maxExtras)) return false;
     run.extra = this.#open(offset, run.end);
     run.extra.reader.isOptional = true;
+    run.extra.reader.onResponse = () => {
+      this.#limit.noteServed([...this.#extras].filter(({ isConnected }) => isConnected).length);
+      this.#changed.notify();
+    };
     this.#extras.add(run.extra.reader);
     return true;
   }
@@ -197,15 +198,14 @@ export class Connections {
    * @returns false if that connection failed; it is then closed, and the connection limit is lowered
    */
   async #onExtra(run: Run, work: (extra: Connection) => Promise<unknown>): Promise<boolean> {
+    const extra = run.extra as Connection;
     try {
-      await work(run.extra as Connection);
+      await work(extra);
       return true;
     } catch (error) {
       this.#release(run);
       if (!(error instanceof SourceError)) throw error;
-      const isBackingOff = this.#limit !== Infinity;
-      const untilMs = isBackingOff ? (this.#refusal?.untilMs ?? 0) : this.#nowMs + backoffMs(BACKOFF, ++this.#backoffs);
-      this.#refusal = { error, limit: Math.min(this.#limit, this.#extras.size), untilMs };
+      this.#limit.noteFailure(error, this.#extras.size, extra.openedMs);
       return false;
     }
   }
@@ -220,7 +220,7 @@ export class Connections {
   /**
    * Serializes work on the main connection. Once the initial request for the whole file has been closed, this
    * connection depends on range requests. Its errors are then marked `ranges: "unusable"`, so that the import restarts
-   * without them.
+   * without them, unless the server has asked to be left alone.
    */
   async #onMain(work: () => Promise<void>): Promise<void> {
     const done = this.#mainQueue.then(work);
@@ -229,7 +229,8 @@ export class Connections {
       await done;
       this.#mainUsedMs = this.#nowMs;
     } catch (error) {
-      if (!this.#hasClosedFirstGet || !(error instanceof SourceError)) throw error;
+      if (!this.#hasClosedFirstGet || !(error instanceof SourceError) || error.context.retryAt !== undefined)
+        throw error;
       throw amended(error, { context: { ranges: "unusable" } });
     }
   }
@@ -258,7 +259,7 @@ export class Connections {
     // If the server refuses extra connections with a transient error, it may just allow one connection at a time.
     // Closing the main connection and requesting a later offset is then faster than discarding a long gap. This is done
     // only if the main connection has been reopened before, which shows that reopening works.
-    const isReplaceable = this.#hasClosedFirstGet && this.#refusal?.error.context.transient === true;
+    const isReplaceable = this.#hasClosedFirstGet && this.#limit.refusal?.context.transient === true;
     if (reader.isConnected && cursor.covers(piece, isReplaceable ? MAX_GAP_IF_REFUSED : Infinity))
       return await cursor.skip(piece.offset, SKIP_LENGTH);
     this.#replaceMain(piece.offset);

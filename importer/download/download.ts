@@ -14,9 +14,10 @@ import { proxyFor } from "../network/proxies.ts";
 import { mayPass } from "../http/failure.ts";
 import { mayExpire } from "../http/request/signed-url.ts";
 import { versionOf } from "../http/response/representation.ts";
-import { MAX_ATTEMPTS } from "../http/timing/retry-delay.ts";
+import { isSlowDown, MAX_ATTEMPTS } from "../http/timing/retry-delay.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { CachedAccess, type UncachedAccess } from "./cached-access.ts";
+import { ConnectionLimit } from "./connection-limit.ts";
 import { Connections } from "./connections.ts";
 import { DownloadStream } from "./download-stream.ts";
 import { Downloader } from "./downloader.ts";
@@ -48,6 +49,7 @@ export class Download {
   /** True if range requests were given up after a transient error. The server may support them nevertheless. */
   mayHaveRanges = false;
   readonly #first: ResumingReader;
+  readonly #limit: ConnectionLimit;
   #connections: Connections | undefined;
   #downloader: Downloader | undefined;
   #index: RandomAccess | undefined;
@@ -57,6 +59,7 @@ export class Download {
     this.size = first.file.representation.size;
     this.#first = first;
     this.file = first.file;
+    this.#limit = new ConnectionLimit(first.file.client.clock);
     this.openedMs = first.file.client.clock.now();
   }
 
@@ -123,7 +126,7 @@ export class Download {
     const reader = new ResumingReader(trial, 0, 1);
     reader.isOptional = true;
     try {
-      if (file.client.options.maxConnections !== 1) await reader.readAll();
+      if (file.client.options.maxConnections !== 1 && !this.#limit.isPaused) await reader.readAll();
     } catch (error) {
       if (!(error instanceof SourceError)) throw error;
       if (error.context.rangeIgnored === true) return noRanges;
@@ -131,6 +134,7 @@ export class Download {
         await file.client.wait(attempt);
         return await this.obstacleToResuming(reading, attempt + 1);
       }
+      if (isSlowDown(error)) this.#limit.noteFailure(error, 0, 0);
       if (!mayPass(error)) return `a range request failed: ${error.message}`;
     }
     if (!isVerified && file.representation.validator === undefined)
@@ -202,14 +206,14 @@ export class Download {
         if (waitsForRanges ? !mayPass(error) && !asksAgain : error.context.transient !== true) return undefined;
         // The range request may have failed because the first GET is still open: a server that allows only one
         // connection answers other requests with 503, or not at all.
-        if ((attempt > 1 && !asksAgain) || error.context.stalled === true) {
+        if ((attempt > 1 && !asksAgain) || error.context.stalled === true || this.#limit.isPaused) {
           // A 500 does not suggest range support: servers without it often answer every range request with 500.
           this.mayHaveRanges = !waitsForRanges && error.context.status !== 500;
           if (!waitsForRanges) return undefined;
           [connections.keepsFirstGet, this.usesRanges] = [false, true];
         }
         await this.file.client.wait(attempt);
-        connections.endBackoff();
+        this.#limit.reset();
       }
     }
   }
@@ -220,9 +224,9 @@ export class Download {
    */
   async servesRangeAgain(): Promise<boolean> {
     const connections = this.#connect(this.#first);
-    for (let attempt = 1; attempt < MAX_ATTEMPTS; attempt++) {
+    for (let attempt = 1; attempt < MAX_ATTEMPTS && !this.#limit.isPaused; attempt++) {
       await this.file.client.wait(attempt);
-      connections.endBackoff();
+      this.#limit.reset();
       const refusal = await connections.probe({ offset: this.#size - 1, length: 1 }, () => Promise.resolve());
       if (refusal?.context.transient !== true || refusal.context.stalled === true) return refusal === undefined;
     }
@@ -292,7 +296,7 @@ export class Download {
   }
 
   #connect(body: ByteStream, file = this.file): Connections {
-    return (this.#connections ??= new Connections(this.#first, body, this.#size, file));
+    return (this.#connections ??= new Connections(this.#first, body, this.#size, file, this.#limit));
   }
 
   #access(connections: Connections): UncachedAccess {

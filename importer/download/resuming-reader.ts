@@ -41,6 +41,8 @@ export class ResumingReader implements ByteStream {
   isOptional = false;
   /** The response headers of the initial request for the file, if this reader sent that request. */
   headers: ResponseHeaders = { get: () => null };
+  /** Called when the server has accepted a range request. */
+  onResponse: (() => void) | undefined;
   readonly #closing = new AbortController();
   readonly #continuity: Continuity;
   #position: number;
@@ -176,6 +178,7 @@ export class ResumingReader implements ByteStream {
     if ((file.representation.size ?? Infinity) < this.#position)
       throw changed(location, `it now ends before byte ${this.#position}`);
     this.#current = { body: response.body, end };
+    this.onResponse?.();
     return end;
   }
 

@@ -1,7 +1,7 @@
 /**
  * Maps request failures to error codes, and decides whether to retry.
  */
-import type { ErrorDetails } from "../../formats/errors.ts";
+import { amended, type ErrorDetails } from "../../formats/errors.ts";
 import { STATUS_CODES } from "node:http";
 import { advise, type Remedy } from "../../formats/remedy.ts";
 import { JOB_CREDENTIALS, OPTION } from "../options.ts";
@@ -152,7 +152,7 @@ interface Refusal {
 
 /**
  * Describes a response with an unexpected status.
- * @param nowMs used if Retry-After is a date, and for a link's expiry
+ * @param nowMs stands in for a missing Date header, to which Retry-After and a link's expiry are compared
  * @param asRegistry the user named the source as a container registry, so the error does not suggest docker://
  * @param proxy named in the message for plain http, where the response may come from the proxy itself
  */
@@ -164,10 +164,11 @@ export function statusFailure(
   proxy?: URL,
 ): Failure {
   const { status, headers } = refusal;
-  const expiry = passedExpiry(refusal, location, nowMs);
+  const serverMs = Date.parse(headers.get("date") ?? "") || nowMs;
+  const expiry = passedExpiry(refusal, location, serverMs);
   const remedy = expiry === undefined ? remedyFor(refusal, location, asRegistry) : RENEW_LINK;
   const isTransient = isTransientStatus(status);
-  const retryAfterMs = isTransient ? parseRetryAfter(headers.get("retry-after"), nowMs) : undefined;
+  const retryAfterMs = isTransient ? parseRetryAfter(headers.get("retry-after"), serverMs) : undefined;
   const via = location.current.protocol === "http:" ? proxy?.host : undefined;
   const by = via === undefined ? "" : ` through the proxy ${via}`;
   return failureOf(
@@ -197,15 +198,28 @@ const RENEW_LINK: Remedy = {
  * When the user's link expired, if that explains the refusal: GCS answers 400, Swift 401 and the others 403. The server's
  * clock decides. A redirect to another signature shows that the link itself was accepted.
  */
-function passedExpiry(
-  { status, headers }: Refusal,
-  { first, current }: SourceLocation,
-  nowMs: number,
-): string | undefined {
+function passedExpiry({ status }: Refusal, { first, current }: SourceLocation, serverMs: number): string | undefined {
   if (![400, 401, 403].includes(status) || current.search !== first.search) return undefined;
-  const expiry = expiredAt(first, Date.parse(headers.get("date") ?? "") || nowMs);
-  return expiry
-    ?.toISOString()
+  const expiry = expiredAt(first, serverMs);
+  return expiry && timeText(expiry);
+}
+
+/** The error for a Retry-After that is longer than decant waits. */
+export function pauseTooLong(error: SourceError, nowMs: number): SourceError {
+  const seconds = Math.ceil((error.context.retryAfterMs ?? 0) / 1000);
+  const end = new Date((Math.ceil(nowMs / 1000) + seconds) * 1000);
+  const later = `Try again after ${timeText(end)}`;
+  const orWait = advise`${later}, or raise ${OPTION.outageTimeout} to wait that long.`;
+  return amended(error, {
+    message: `${error.message}, and asks for a pause of ${seconds} seconds`,
+    remedy: { local: orWait, job: orWait, pod: `It accepts requests again after ${timeText(end)}.` },
+    context: { retryAt: end.toISOString() },
+  });
+}
+
+function timeText(time: Date): string {
+  return time
+    .toISOString()
     .replace("T", " ")
     .replace(/\.\d+Z$/, " UTC");
 }

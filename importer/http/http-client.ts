@@ -11,9 +11,17 @@ import { Agents } from "../network/agents.ts";
 import { authorizerFor, type Authorizer, type Method } from "./request/authorization.ts";
 import { BodyReader, type Throttle } from "./response/body-reader.ts";
 import { BulkTransport } from "./connection/bulk-transport.ts";
-import { connectionFailure, mayPass, stallFailure, statusFailure, type Failure, type Sent } from "./failure.ts";
+import {
+  connectionFailure,
+  mayPass,
+  pauseTooLong,
+  stallFailure,
+  statusFailure,
+  type Failure,
+  type Sent,
+} from "./failure.ts";
 import type { HttpOptions } from "./http-options.ts";
-import { markWaiting } from "./timing/outage.ts";
+import { markPause, markWaiting, pauseLimitMs } from "./timing/outage.ts";
 import { sleep, systemClock, type Clock } from "./timing/clock.ts";
 import type { SourceLocation } from "./request/source-location.ts";
 import { proxyFor } from "../network/proxies.ts";
@@ -137,15 +145,28 @@ export class HttpClient {
     for (let attempt = 1; "error" in outcome; attempt++) {
       const isExhausted =
         attempt >= MAX_ATTEMPTS && Number(this.clock.ticks() - started) / 1e6 >= (outage?.limitMs ?? 0);
-      if (!isRetried(outcome, location, request) || !repeats || isExhausted) throw outcome.error;
-      await this.wait(attempt, outcome.error.context.retryAfterMs, signal);
+      if (!isRetried(outcome, location, request) || !repeats) throw outcome.error;
+      if (!this.waitsFor(outcome.error)) throw pauseTooLong(outcome.error, this.clock.now());
+      if (isExhausted) throw outcome.error;
+      await this.wait(attempt, outcome.error, signal);
       outcome = await this.#try(location, request, signal, attempt + 1);
     }
     return outcome;
   }
 
-  /** Backs off after a failed attempt. `attempt` starts at 1. */
-  async wait(attempt: number, retryAfterMs?: number, signal: AbortSignal = this.#closing.signal): Promise<void> {
+  /** Whether the error's Retry-After, if it has one, is short enough to wait for. */
+  waitsFor({ context }: SourceError): boolean {
+    return (context.retryAfterMs ?? 0) <= pauseLimitMs(this.options.outage);
+  }
+
+  /**
+   * Backs off after a failed attempt. `attempt` starts at 1.
+   * @param refusal its Retry-After is obeyed, so check it with `waitsFor` first
+   */
+  async wait(attempt: number, refusal?: SourceError, signal: AbortSignal = this.#closing.signal): Promise<void> {
+    const { status = 0, retryAfterMs = 0 } = refusal?.context ?? {};
+    const { outage } = this.options;
+    using _ = outage && markPause(outage, { status, seconds: Math.ceil(retryAfterMs / 1000) });
     const delayMs = retryDelayMs(attempt, this.clock.random(), retryAfterMs);
     trace(`retry ${attempt} in ${delayMs} ms`);
     await sleep(delayMs, this.clock, signal);

@@ -12,6 +12,8 @@ import type { AddressInfo, Socket } from "node:net";
 import type { Registry } from "prom-client";
 import { tlsProfileOptions } from "../contract/tls-profile.ts";
 import { CLONE_PROGRESS_METRIC, PROGRESS_METRIC, ProgressScale } from "../contract/progress-metric.ts";
+import { PAUSE_METRIC } from "../contract/server-pause.ts";
+import type { ServerPause } from "../http/timing/outage.ts";
 import type { Usage } from "../processor/usage.ts";
 import { registerUsage } from "./usage-metrics.ts";
 
@@ -26,6 +28,8 @@ export interface MetricsServerOptions {
   readonly progress: () => { readonly done: number; readonly total: number | undefined };
   /** Called on each scrape. A clone has none. */
   readonly usage?: (() => Usage | undefined) | undefined;
+  /** Called on each scrape. */
+  readonly serverPause?: (() => ServerPause | undefined) | undefined;
 }
 
 export interface MetricsServer {
@@ -100,11 +104,27 @@ function openSockets(server: https.Server): ReadonlySet<Socket> {
   return sockets;
 }
 
-async function makeRegistry({ ownerUid, progress, usage, isClone = false }: MetricsServerOptions): Promise<Registry> {
-  const { Counter, Registry, collectDefaultMetrics } = await import("prom-client");
+async function makeRegistry(options: MetricsServerOptions): Promise<Registry> {
+  const { ownerUid, progress, usage, serverPause, isClone = false } = options;
+  const { Counter, Gauge, Registry, collectDefaultMetrics } = await import("prom-client");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   if (usage !== undefined) await registerUsage(registry, usage);
+  if (serverPause !== undefined) {
+    const { name, help, label } = PAUSE_METRIC;
+    const gauge = new Gauge({
+      name,
+      help,
+      labelNames: [label],
+      registers: [],
+      collect() {
+        const pause = serverPause();
+        this.reset();
+        if (pause !== undefined) this.set({ [label]: pause.status }, pause.seconds);
+      },
+    });
+    registry.registerMetric(gauge);
+  }
   if (ownerUid === undefined) return registry;
   const scale = new ProgressScale();
   for (const { name, help } of isClone ? [PROGRESS_METRIC, CLONE_PROGRESS_METRIC] : [PROGRESS_METRIC]) {

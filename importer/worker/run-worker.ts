@@ -28,6 +28,7 @@ import { diskFirmware } from "./volume/disk-firmware.ts";
 import { diskFit } from "./volume/disk-fit.ts";
 import { fetchLabels, labelReader } from "./source/image-labels.ts";
 import { blankInto, cleansUpAfter, importInto } from "./import-image.ts";
+import type { Call } from "../api/call.ts";
 import { logProgress } from "./progress-log.ts";
 import { startMetricsServer, type MetricsServer } from "./metrics-server.ts";
 import { workerCall } from "./source/worker-call.ts";
@@ -69,7 +70,7 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
  */
 export async function serveMetrics(
   { env, paths, log }: Worker,
-  run: Pick<WorkerRun, "progress"> & Partial<Pick<WorkerRun, "usage">>,
+  run: Pick<WorkerRun, "progress"> & Partial<Pick<WorkerRun, "usage" | "serverPause">>,
   { isClone = false } = {},
 ): Promise<MetricsServer | undefined> {
   try {
@@ -80,6 +81,7 @@ export async function serveMetrics(
       tlsProfile: tlsProfileOf(env),
       progress: () => run.progress,
       usage: run.usage,
+      serverPause: run.serverPause,
     });
   } catch (error) {
     log.error("cannot start the metrics server", error, { port: paths.metricsPort });
@@ -92,6 +94,7 @@ class WorkerRun {
   #stage: WorkerStep = "start-up";
   #request: ImportRequest | undefined;
   #import: Import | undefined;
+  #call: Call | undefined;
 
   constructor(worker: Worker) {
     this.#worker = worker;
@@ -106,6 +109,8 @@ class WorkerRun {
   }
 
   readonly usage = (): Usage | undefined => this.#import?.usage();
+
+  readonly serverPause = (): Call["serverPause"] => this.#call?.serverPause;
 
   async run(): Promise<Ending> {
     const { env, paths, log, mode } = this.#worker;
@@ -239,6 +244,7 @@ class WorkerRun {
       // Errors in the stage "connect" get CDI's wording, which would not say which overlay is missing.
       onOpen: (isEndpoint) => (this.#stage = isEndpoint ? "connect" : "choice"),
     });
+    this.#call = call.call;
     const openTarget = (aborted?: AnyTarget, savesSpace?: boolean): AnyTarget => {
       this.#stage = "Transfer";
       return this.#openTarget(volume, request, aborted, savesSpace);

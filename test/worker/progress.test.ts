@@ -6,6 +6,7 @@ import fs from "node:fs";
 import https from "node:https";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { scrapeProgress } from "../../controller/reconcile/progress.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
 import { buildTar } from "../support/builders/tar.ts";
@@ -41,6 +42,34 @@ const registry: Serve = async (use) => {
     await use({ IMPORTER_SOURCE: "registry", IMPORTER_ENDPOINT: `docker://${host}/disk:1`, INSECURE_TLS: "true" });
   });
 };
+
+describe("a worker whose server asks for a pause", () => {
+  const withPause = (seconds: number, use) =>
+    withServer({ bytes: disk, fault: () => ({ status: 429, headers: { "retry-after": String(seconds) } }) }, (server) =>
+      withTemporaryFolder(async (folder) => {
+        const port = await freePort();
+        const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: server.origin, DECANT_METRICS_PORT: String(port) };
+        await use(startWorker(workerPlace(folder), { env }), port);
+      }),
+    );
+
+  it("tells the controller what it waits for", () =>
+    withPause(120, async ({ child, ended }, port) => {
+      let waitingFor;
+      while (waitingFor === undefined && child.exitCode === null) {
+        await sleep(50);
+        waitingFor = (await scrapeProgress({ host: "127.0.0.1", port, ownerUid: "owner" }))?.waitingFor;
+      }
+      child.kill("SIGTERM");
+      await ended;
+      assert.equal(waitingFor, "the server (HTTP 429, retry after 2 min 00 s)");
+    }));
+
+  it("ends with the time to return if the pause is too long", () =>
+    withPause(3000, async ({ ended }) => {
+      assert.match((await ended).message, /got 429\..* a pause of 3000 seconds\. .* again after .* UTC/);
+    }));
+});
 
 describe("the worker's progress metric", { concurrency: 2 }, () => {
   for (const [name, serve] of [

@@ -76,6 +76,8 @@ export interface ObservedDataVolume {
     | undefined;
   /** The last progress scraped from the worker, such as `45.31%`. */
   readonly progress: string | undefined;
+  /** What the worker waited for at that scrape. It completes "waiting for …". */
+  readonly waitingFor?: string | undefined;
   /** The DataVolume's verified permission to clone from another namespace. */
   readonly grant?: CloneGrant | undefined;
   /** The temporary objects of clones into a PVC of this name, even if that PVC no longer exists. */

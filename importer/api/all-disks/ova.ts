@@ -18,6 +18,7 @@ import { OvaReader, type DiskMember } from "../../unwrap/ova-reader.ts";
 import { pathOrUrl, type Call, type PendingSource } from "../call.ts";
 import { readChecksumFile } from "../checksum-file.ts";
 import { listEntryOf } from "../disk-list.ts";
+import { reportWaits } from "../progress-reports.ts";
 import type { AllDisksOptions, AllDisksResult, ConvertedDisk, ConvertOptions } from "../types.ts";
 import { sourceVersionOf } from "../../sources/source-version.ts";
 import type { DiskDirectory } from "./disk-directory.ts";
@@ -59,7 +60,8 @@ export async function convertOva(
   const { checksumFile, checksum: given, strict = false } = options;
   const list = checksumFile === undefined ? undefined : await readChecksumFile(checksumFile, pending, [], call);
   const stated = given === undefined ? undefined : parseChecksum(withAlgorithm(given));
-  const source = await call.open(pending, { allowsDowngrade: (list ?? stated) !== undefined, allDisks: true });
+  const opening = call.open(pending, { allowsDowngrade: (list ?? stated) !== undefined, allDisks: true });
+  const source = await reportWaits(opening, call, options.onProgress);
   const checksum = list?.checksumOf(pending, source.pieces) ?? stated;
   expectChanges(source, { hasChecksum: checksum !== undefined, canRestart: false });
   const checksummed = checksum && new ChecksummedStream(source.stream(), checksum);

@@ -4,10 +4,24 @@
 
 export const DEFAULT_OUTAGE_SECONDS = 300;
 
+/** A Retry-After up to this length is waited for even under a shorter limit. */
+const MIN_PAUSE_LIMIT_MS = 60_000;
+
+/** A shorter pause is not shown. */
+const MIN_SHOWN_SECONDS = 3;
+
+/** A wait that a server asked for with Retry-After. */
+export interface ServerPause {
+  readonly status: number;
+  readonly seconds: number;
+}
+
 export interface OutagePolicy {
   readonly limitMs: number;
   /** The number of requests that are currently being retried. */
   waiting: number;
+  /** The pauses that requests are currently waiting out. */
+  readonly pauses: Set<ServerPause>;
   /**
    * What the import is waiting for, if the delay is not an outage: for example, another task of the VM. The progress
    * line shows it after "waiting for".
@@ -16,11 +30,22 @@ export interface OutagePolicy {
 }
 
 export function outagePolicy(seconds = DEFAULT_OUTAGE_SECONDS): OutagePolicy {
-  return { limitMs: seconds * 1000, waiting: 0 };
+  return { limitMs: seconds * 1000, waiting: 0, pauses: new Set() };
 }
 
 export function isReconnecting(policy: OutagePolicy | undefined): boolean {
   return (policy?.waiting ?? 0) > 0;
+}
+
+/** The longest Retry-After that is waited for. */
+export function pauseLimitMs(policy: OutagePolicy | undefined): number {
+  return Math.max(MIN_PAUSE_LIMIT_MS, policy?.limitMs ?? 0);
+}
+
+/** Shows a pause until the result is disposed. */
+export function markPause(policy: OutagePolicy, pause: ServerPause): Disposable {
+  if (pause.seconds >= MIN_SHOWN_SECONDS) policy.pauses.add(pause);
+  return { [Symbol.dispose]: () => void policy.pauses.delete(pause) };
 }
 
 /** Counts a request as waiting until the result is disposed. */

@@ -1,7 +1,8 @@
 /**
  * Computes retry delays: exponential backoff, half of it random jitter, so that importers that lost the same server do
- * not all return at once. Retry-After (RFC 9110 10.2.3) is honoured up to a limit.
+ * not all return at once. Retry-After (RFC 9110 10.2.3) is honoured in full.
  */
+import type { SourceError } from "../../errors.ts";
 
 /** The limit on attempts per request, and on consecutive connections without progress. */
 export const MAX_ATTEMPTS = 6;
@@ -19,8 +20,8 @@ interface Backoff {
 }
 
 const RETRY_BACKOFF: Backoff = { firstMs: 250, factor: 2, maxMs: 10_000 };
-/** Caps Retry-After, which a hostile server could set to a year. */
-const MAX_RETRY_AFTER_MS = 60_000;
+/** A longer Retry-After counts as a year, so that its end is a valid date. */
+const MAX_RETRY_AFTER_MS = 365 * 86_400_000;
 
 /** Exponential backoff, without jitter. @param failures how many there have been, starting at 1 */
 export function backoffMs({ firstMs, factor, maxMs }: Backoff, failures: number): number {
@@ -35,13 +36,17 @@ export function backoffMs({ firstMs, factor, maxMs }: Backoff, failures: number)
 export function retryDelayMs(attempt: number, random: number, retryAfterMs: number | undefined): number {
   const full = backoffMs(RETRY_BACKOFF, attempt);
   const ownMs = Math.round(full / 2 + (full / 2) * random);
-  return Math.max(ownMs, Math.min(MAX_RETRY_AFTER_MS, retryAfterMs ?? 0));
+  return Math.max(ownMs, retryAfterMs ?? 0);
+}
+
+/** Whether the server asks for fewer requests. */
+export function isSlowDown({ context }: SourceError): boolean {
+  return context.status === 429 || context.status === 503;
 }
 
 /** Accepts seconds or a date. Returns undefined if the header is missing or invalid. */
 export function parseRetryAfter(header: string | null, nowMs: number): number | undefined {
   if (header === null) return undefined;
-  if (/^\d{1,9}$/.test(header.trim())) return Number(header) * 1000;
-  const date = Date.parse(header);
-  return Number.isNaN(date) ? undefined : Math.max(0, date - nowMs);
+  const ms = /^\d+$/.test(header.trim()) ? Number(header) * 1000 : Date.parse(header) - nowMs;
+  return Number.isNaN(ms) ? undefined : Math.min(MAX_RETRY_AFTER_MS, Math.max(0, ms));
 }

@@ -1,6 +1,7 @@
 /**
  * Requests a recently modified file again, to see whether it is still being written on the server.
  */
+import { isSlowDown } from "../../http/timing/retry-delay.ts";
 import { SourceError } from "../../errors.ts";
 import type { HttpClient, HttpResponse } from "../../http/http-client.ts";
 import type { SourceLocation } from "../../http/request/source-location.ts";
@@ -74,9 +75,8 @@ async function requestFirstByte(
     return response;
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
-    const { status, retryAfterMs } = error.context;
-    if (repeats || (status !== 429 && status !== 503)) return undefined;
-    await client.wait(1, retryAfterMs, signal);
+    if (repeats || !isSlowDown(error) || !client.waitsFor(error)) return undefined;
+    await client.wait(1, error, signal);
     return await requestFirstByte(client, location, signal, true);
   }
 }

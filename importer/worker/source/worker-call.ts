@@ -101,8 +101,8 @@ function namedFormat(format: string | undefined): ConvertOptions["format"] {
  */
 function logOutages(call: Call, log: Log): void {
   const check = (): void => {
-    if (call.isReconnecting) log.warn("the server is unavailable; retrying");
-    else if (call.waitingFor !== undefined) log.info("waiting", { for: call.waitingFor });
+    if (call.waitingFor !== undefined) log.info("waiting", { for: call.waitingFor });
+    else if (call.isReconnecting) log.warn("the server is unavailable; retrying");
   };
   setInterval(check, OUTAGE_LOG_INTERVAL_MS).unref();
 }

@@ -4,7 +4,10 @@ import type { ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { describe, it } from "node:test";
 import { scrapeProgress, Progress, progressIn, metricsEndpointOf } from "../../../controller/reconcile/progress.ts";
-import { pod } from "../../support/cluster/objects.ts";
+import { CSI_CLASS, LOCAL_CLASS, pod } from "../../support/cluster/objects.ts";
+import { fromUrl } from "../../support/cluster/simulation/objects.ts";
+import { start, vm } from "../../support/cluster/simulation/one-disk.ts";
+import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
 import { makeAuthority } from "../../support/servers/certificates.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
@@ -59,7 +62,15 @@ describe("scrapeProgress", () => {
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const page = { host: "127.0.0.1", port: (server.address() as AddressInfo).port, ownerUid: "uid" };
     try {
-      assert.equal(await scrapeProgress(page), "12.50%");
+      assert.deepEqual(await scrapeProgress(page), { progress: "12.50%", waitingFor: undefined });
+      for (const [line, waitingFor] of [
+        ['{status="429"} 120', "the server (HTTP 429, retry after 2 min 00 s)"],
+        ['{status="<b>"} 120', undefined],
+        ['{status="429"} 1e308', undefined],
+      ]) {
+        body = `${LINE} 12.5\ndecant_worker_retry_after_seconds${line}\n`;
+        assert.deepEqual(await scrapeProgress(page), { progress: "12.50%", waitingFor });
+      }
       body = `${"x".repeat(1_000_000)}\n${body}`;
       assert.equal(await scrapeProgress(page), undefined);
     } finally {
@@ -119,18 +130,54 @@ describe("scrapeProgress against a misbehaving metrics server", () => {
   }
 });
 
+describe("a worker that waits for its server", () => {
+  for (const [storage, className] of [
+    ["CSI storage", CSI_CLASS],
+    ["other storage", LOCAL_CLASS],
+  ]) {
+    it(`says so in the DataVolume's Running condition while it waits, on ${storage}`, async () => {
+      const cluster = new SimulatedCluster();
+      await start(cluster, fromUrl("endless"), className);
+      const messageFor = async (waitingFor) => {
+        cluster.progress = { progress: "1.00%", waitingFor };
+        cluster.restart();
+        await cluster.settle();
+        const { status, reason, message = "" } = vm(cluster).status.conditions.find(({ type }) => type === "Running");
+        assert.deepEqual([status, reason], ["True", "Pod is running"]);
+        return message;
+      };
+      assert.equal(await messageFor("the server (HTTP 429)"), "Waiting for the server (HTTP 429)");
+      assert.equal(await messageFor(undefined), "");
+    });
+  }
+});
+
 describe("Progress", () => {
+  it("reports the start and the end of a wait, although the percentage stays", async () => {
+    const [reported, waits] = [[], [undefined, "the server", "the server", undefined]];
+    let time = 0;
+    const progress = new Progress({
+      endpoints: () => new Map([["a", { host: "h", port: 1, ownerUid: "uid" }]]),
+      identityOf: () => "",
+      onProgress: (key) => reported.push(progress.of(key).waitingFor),
+      scrape: async () => ({ progress: "1.00%", waitingFor: waits.shift() }),
+      now: () => time,
+    });
+    for (; waits.length > 0; time += 2000) await progress.scrapeAll();
+    assert.deepEqual(reported, [undefined, "the server", undefined]);
+  });
+
   it("does not show a deleted import's progress for a new one of the same name", async () => {
     let [time, uid] = [0, "old"];
     const progress = new Progress({
       endpoints: () => new Map([["a", { host: "h", port: 1, ownerUid: uid }]]),
       identityOf: () => uid,
       onProgress: () => undefined,
-      scrape: async () => "90.00%",
+      scrape: async () => ({ progress: "90.00%" }),
       now: () => time,
     });
     for (; time <= 2000; time += 2000) await progress.scrapeAll();
-    assert.equal(progress.of("a"), "90.00%");
+    assert.equal(progress.of("a").progress, "90.00%");
     uid = "new";
     assert.equal(progress.of("a"), undefined);
   });
@@ -139,7 +186,7 @@ describe("Progress", () => {
     const reported: string[] = [];
     let pages = new Map([["a", { host: "h", port: 1, ownerUid: "uid" }]]);
     let text: string | undefined = "1.00%";
-    const scrape = async (): Promise<string | undefined> => text;
+    const scrape = async () => ({ progress: text });
     let time = 0;
     const progress = new Progress({
       identityOf: () => "",
@@ -151,7 +198,7 @@ describe("Progress", () => {
     for (; time <= 10_000; time += 2000) await progress.scrapeAll();
     text = undefined;
     await progress.scrapeAll();
-    assert.deepEqual([reported, progress.of("a")], [["a"], "1.00%"]);
+    assert.deepEqual([reported, progress.of("a").progress], [["a"], "1.00%"]);
     pages = new Map();
     await progress.scrapeAll();
     assert.equal(progress.of("a"), undefined);
@@ -162,7 +209,7 @@ describe("Progress", () => {
     const reported: number[] = [];
     let time = 0;
     let isMoving = true;
-    const scrape = async (): Promise<string | undefined> => (isMoving ? `${(time / 10_000).toFixed(2)}%` : "1.00%");
+    const scrape = async () => ({ progress: isMoving ? `${(time / 10_000).toFixed(2)}%` : "1.00%" });
     const onProgress = (): void => void reported.push(time / 1000);
     const progress = new Progress({
       identityOf: () => "",

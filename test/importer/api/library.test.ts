@@ -5,7 +5,16 @@ import { PassThrough, Readable } from "node:stream";
 import { describe, it } from "node:test";
 import { pathToFileURL } from "node:url";
 import zlib from "node:zlib";
-import { compare, convert, inspect, Interrupted, map, openMap, type Progress } from "../../../importer/index.ts";
+import {
+  compare,
+  convert,
+  convertAllDisks,
+  inspect,
+  Interrupted,
+  map,
+  openMap,
+  type Progress,
+} from "../../../importer/index.ts";
 import { noise } from "../../support/builders/noise.ts";
 import { sampleBytes } from "../../support/builders/sample-images.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
@@ -140,6 +149,32 @@ describe("convert()", () => {
         await assert.rejects(convert(stream, target, { threads: 2, signal: controller.signal, onProgress }), expected);
         assert.deepEqual([left(), stream.destroyed], [[], true]);
       }
+    }));
+
+  it("reports a wait for the server before the source is open, and gives the signal's reason as the cause", () =>
+    withServer({ bytes: DISK, fault: () => ({ status: 429, headers: { "retry-after": "120" } }) }, async (server) => {
+      for (const run of [convert, convertAllDisks]) {
+        const controller = new AbortController();
+        const onProgress = ({ waitingFor }: Progress) => controller.abort(waitingFor);
+        await assert.rejects(run(server.origin, "null:", { signal: controller.signal, onProgress }), {
+          code: "INTERRUPTED",
+          cause: "the server (HTTP 429, retry after 2 min 00 s)",
+        });
+      }
+      for (const run of [inspect, map])
+        await assert.rejects(run(server.origin, { signal: AbortSignal.abort("late") }), { cause: "late" });
+    }));
+
+  it("says when to return if the server asks for a longer pause than it waits", () =>
+    withServer({ bytes: DISK, fault: () => ({ status: 503, headers: { "retry-after": "3000" } }) }, async (server) => {
+      const started = Date.now();
+      await assert.rejects(convert(server.origin, "null:"), ({ message, remedy, retry, context }) => {
+        assert.match(message, /503 Service Unavailable, and asks for a pause of 3000 seconds$/);
+        assert.match(remedy, /^Try again after [-\d]+ [:\d]+ UTC, or raise the option outageTimeout/);
+        assert.ok(retry === "transient" && Date.parse(context.retryAt) >= started + 3_000_000);
+        return true;
+      });
+      assert.equal(server.requests.length, 1);
     }));
 
   it("fails one of two concurrent calls for the same target with TARGET_BUSY", () =>

@@ -131,16 +131,24 @@ describe("Downloader", () => {
     }
   }
 
-  it("uses extra connections again a while after a refusal", () =>
-    withRemote(
-      { fault: (number) => (number === 2 ? { status: 503 } : undefined) },
-      async ({ downloader, requests, advanceClock }) => {
-        await assertDownloads(downloader, [span(3 * MIB, MIB), span(7 * MIB, MIB)]);
-        await advanceClock(5000);
-        await assertDownloads(downloader, [span(15 * MIB, MIB)]);
-        assert.deepEqual(requests(), [span(3 * MIB, MIB), span(15 * MIB, MIB)]);
-      },
-    ));
+  for (const [refusal, seconds] of [
+    [{ status: 500 }, 4],
+    [{ status: 503 }, 600],
+    [{ status: 429, headers: { "retry-after": "1" } }, 600],
+    [{ status: 429, headers: { "retry-after": "3000" } }, 3000],
+  ] as const)
+    it(`uses extra connections again ${seconds} s after ${JSON.stringify(refusal)}`, () =>
+      withRemote(
+        { fault: (number) => (number === 2 ? refusal : undefined) },
+        async ({ downloader, requests, advanceClock }) => {
+          await assertDownloads(downloader, [span(3 * MIB, MIB), span(7 * MIB, MIB)]);
+          await advanceClock(seconds * 1000 - 1);
+          await assertDownloads(downloader, [span(11 * MIB, MIB)]);
+          await advanceClock(1);
+          await assertDownloads(downloader, [span(15 * MIB, MIB)]);
+          assert.deepEqual(requests(), [span(3 * MIB, MIB), span(15 * MIB, MIB)]);
+        },
+      ));
 
   it("replaces an idle main connection with an open-ended range that survives the URL's expiry", () =>
     withRemote(

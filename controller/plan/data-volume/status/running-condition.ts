@@ -25,7 +25,9 @@ export function runningCondition(view: StatusView, phase: DataVolumePhase): Cond
   const text = annotations[ANNOTATIONS.running];
   const isRunning = text === undefined ? false : parseGoBool(text);
   if (isRunning === undefined) return reasonedCondition("Running", "Unknown", reason, message);
-  return reasonedCondition("Running", isRunning ? "True" : "False", reason, message);
+  if (!isRunning) return reasonedCondition("Running", "False", reason, message);
+  const { waitingFor } = view.observed;
+  return reasonedCondition("Running", "True", reason, waitingFor === undefined ? message : `Waiting for ${waitingFor}`);
 }
 
 function unschedulableText({ observed: { worker } }: StatusView): string {

@@ -28,6 +28,29 @@ function download(failure: Fault, seconds: number, first: Fault = { cutAfter: 10
   });
 }
 
+describe("Retry-After", () => {
+  const slowDown = (after: string, date?: string) => ({ status: 429, headers: { "retry-after": after, date } });
+
+  it("is waited for in full up to the outage limit, before the first byte too", async () => {
+    for (const first of [undefined, slowDown("300")]) {
+      const { result, waited } = await download(slowDown("300"), 300, first);
+      assert.ok(bytes.equals(result) && waited >= 300 && waited < 301);
+    }
+  });
+
+  it("fails at once beyond that limit", async () => {
+    for (const first of [undefined, slowDown("301")]) {
+      const { result, waited } = await download(slowDown("301"), 300, first);
+      assert.ok(result === "SOURCE_UNAVAILABLE" && waited < 1);
+    }
+  });
+
+  it("is compared with the server's clock if it is a date", async () => {
+    const first = slowDown("Fri, 01 Jan 2100 00:00:20 GMT", "Fri, 01 Jan 2100 00:00:00 GMT");
+    assert.equal((await download({}, 0, first)).waited, 20);
+  });
+});
+
 describe("a server outage during a download", () => {
   for (const failure of [...[404, 429, 502, 503, 522].map((status) => ({ status })), { hangsUp: true }]) {
     it(`of almost five minutes is waited out: ${JSON.stringify(failure)}`, async () => {

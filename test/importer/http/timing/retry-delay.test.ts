@@ -9,10 +9,10 @@ describe("retryDelayMs", () => {
     assert.deepEqual(delays(0.999999), [250, 500, 1000, 8000, 10_000, 10_000]);
   });
 
-  it("honours Retry-After up to a minute", () => {
+  it("honours Retry-After in full", () => {
     assert.equal(retryDelayMs(1, 0, 3000), 3000);
     assert.equal(retryDelayMs(7, 0, 10), 5000);
-    assert.equal(retryDelayMs(1, 0, 31_536_000_000), 60_000);
+    assert.equal(retryDelayMs(1, 0, 200_000), 200_000);
   });
 });
 
@@ -23,6 +23,8 @@ describe("parseRetryAfter", () => {
     assert.equal(parseRetryAfter(" 0 ", now), 0);
     assert.equal(parseRetryAfter("Wed, 21 Oct 2015 07:28:30 GMT", now), 30_000);
     assert.equal(parseRetryAfter("Wed, 21 Oct 2015 07:27:30 GMT", now), 0, "in the past");
+    for (const header of ["9".repeat(400), "Wed, 21 Oct 9999 07:27:30 GMT"])
+      assert.equal(parseRetryAfter(header, now), 365 * 86_400_000);
     for (const header of [null, "", "soon", "NaN", "1e9x"]) assert.equal(parseRetryAfter(header, now), undefined);
   });
 });

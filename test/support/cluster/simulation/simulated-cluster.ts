@@ -92,6 +92,8 @@ export class SimulatedCluster {
   isIdle: (pod: any) => boolean = () => true;
   /** What upload workers say of their state instead, by their UIDs. */
   readonly workerStates = new Map<string, string>();
+  /** What a scrape of any worker yields. */
+  progress: { progress?: string; waitingFor?: string } | undefined;
   /** Called after every step of the controller or the model. */
   onStep: () => void = () => undefined;
   /** The controller is killed before its write of this number, and starts again. */
@@ -208,7 +210,7 @@ export class SimulatedCluster {
         if (path === RETIRE_PATH) return { status: this.isIdle(pod) ? 204 : 409, text: "" };
         return { status: 200, text: this.workerStates.get(pod.metadata.uid) ?? (this.isIdle(pod) ? "idle" : "busy") };
       },
-      progressOf: () => undefined,
+      progressOf: () => this.progress,
       isQueueDeep: () => false,
     });
   }
