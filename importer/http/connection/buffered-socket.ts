@@ -30,6 +30,8 @@ export class BufferedSocket implements ByteStream {
   #isPaused = false;
   #end: { readonly error: Error | undefined } | undefined;
   #wake: (() => void) | undefined;
+  /** The unfilled rest of the buffer of a read that has not returned. */
+  #wanted: Uint8Array | undefined;
 
   constructor(connect: (onread: net.OnReadOpts) => net.Socket) {
     this.socket = connect({ buffer: () => this.#free(), callback: (count) => this.#add(count) });
@@ -47,10 +49,20 @@ export class BufferedSocket implements ByteStream {
 
   /** @throws the socket's error, after the bytes that came before it */
   read(into: Uint8Array): number | Promise<number> {
-    if (this.#received > this.#taken) return this.#take(into);
+    // A paused socket has more to deliver in the next turn of the event loop.
+    const hasMore = this.#isPaused && this.#end === undefined;
+    const count = this.#take(into);
+    if (count === into.length || (count > 0 && !hasMore)) return count;
     if (this.#end?.error !== undefined) throw this.#end.error;
     if (this.#end !== undefined) return 0;
-    return new Promise<void>((resolve) => (this.#wake = resolve)).then(() => this.read(into));
+    this.#wanted = into.subarray(count);
+    const woken = new Promise<void>((resolve) => (this.#wake = resolve));
+    if (count > 0) this.#wakeReader();
+    return woken.then(() => {
+      const missing = this.#fillWanted();
+      this.#wanted = undefined;
+      return into.length - missing || this.read(into);
+    });
   }
 
   /**
@@ -107,21 +119,32 @@ export class BufferedSocket implements ByteStream {
   /** Records `count` received bytes. Returns false if the socket must pause, as Node.js's `onread` callback does. */
   #add(count: number): boolean {
     this.#received += count;
+    if (this.#received - this.#taken >= HIGH_WATER) this.#fillWanted();
     this.#isPaused ||= this.#received - this.#taken >= HIGH_WATER;
     this.#wakeReader();
     return !this.#isPaused;
   }
 
+  /** @returns how many bytes the waiting read still has room for */
+  #fillWanted(): number {
+    this.#wanted = this.#wanted?.subarray(this.#take(this.#wanted));
+    return this.#wanted?.length ?? 0;
+  }
+
   #take(into: Uint8Array): number {
-    const start = this.#taken % RING_LENGTH;
-    const bytes = this.#ring.subarray(start, start + Math.min(into.length, this.#received - this.#taken));
-    copyBytes(into, bytes);
-    this.#taken += bytes.length;
+    const count = Math.min(into.length, this.#received - this.#taken);
+    for (let at = 0; at < count;) {
+      const start = (this.#taken + at) % RING_LENGTH;
+      const bytes = this.#ring.subarray(start, start + count - at);
+      copyBytes(into, bytes, at);
+      at += bytes.length;
+    }
+    this.#taken += count;
     if (this.#isPaused && this.#received - this.#taken < HIGH_WATER && this.#end === undefined) {
       this.#isPaused = false;
       this.socket.resume();
     }
-    return bytes.length;
+    return count;
   }
 
   #finish(error: Error | undefined): void {
