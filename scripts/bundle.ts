@@ -51,8 +51,12 @@ const COMMON = {
   format: "esm",
   platform: "node",
   target: "node24",
+  // esbuild would replace `using` with helper functions, although Node.js 24 has it.
+  supported: { using: true },
   logLevel: "warning",
 } as const;
+
+const OLD_SYNTAX = { target: "node18", supported: {} } as const;
 
 const made = path.join(HOME, `.dist-${process.pid}`);
 const dist = path.join(HOME, "dist");
@@ -60,8 +64,8 @@ try {
   for (const [name, training] of Object.entries(PROGRAMS)) await bundleProgram(name, training);
   await bundle([THREAD]);
   // Older versions must be able to parse all of the library, or they would never reach the check.
-  await bundle(["scripts/check-node-version.ts"], { target: "node18" });
-  await bundle(["importer/index.ts"], { target: "node18", banner: { js: 'import "./check-node-version.js";' } });
+  await bundle(["scripts/check-node-version.ts"], OLD_SYNTAX);
+  await bundle(["importer/index.ts"], { ...OLD_SYNTAX, banner: { js: 'import "./check-node-version.js";' } });
   emitDeclarations();
   fs.rmSync(dist, { recursive: true, force: true });
   fs.renameSync(made, dist);
