@@ -3,7 +3,6 @@
  * any other read pass through an aligned buffer.
  */
 import fs from "node:fs";
-import { promisify } from "node:util";
 import { alignUp, MIB } from "../../formats/helpers/bytes.ts";
 import { alignedBuffer } from "../system/direct-io.ts";
 import { isPageAligned, PAGE } from "../system/page-aligned.ts";
@@ -15,8 +14,6 @@ export interface Descriptor {
   /** The file may grow, so its stated size is only a bound, and a read is short at its present end. */
   readonly grows?: boolean | undefined;
 }
-
-const read = promisify(fs.read);
 
 /** Even a short read takes a whole buffer, and a used image has many of them pending. */
 const BUFFER_LENGTH = MIB / 2 + PAGE;
@@ -34,11 +31,22 @@ export function readSome(file: Descriptor, into: Uint8Array, position: number): 
 }
 
 /** As `readSome`, on one of libuv's threads. */
-export async function readSomeInBackground(file: Descriptor, into: Uint8Array, position: number): Promise<number> {
-  if (canReadInPlace(file, into, position)) return (await read(file.fd, into, 0, into.length, position)).bytesRead;
+export function readSomeInBackground(file: Descriptor, into: Uint8Array, position: number): Promise<number> {
+  return canReadInPlace(file, into, position)
+    ? read(file, into, into.length, position)
+    : readAligned(file, into, position);
+}
+
+async function readAligned(file: Descriptor, into: Uint8Array, position: number): Promise<number> {
   if (pending >= MAX_PENDING) return readSome(file, into, position);
   using aligned = new AlignedRead(into, position);
-  return aligned.deliver((await read(file.fd, aligned.buffer, 0, aligned.length, aligned.position)).bytesRead);
+  return aligned.deliver(await read(file, aligned.buffer, aligned.length, aligned.position));
+}
+
+function read({ fd }: Descriptor, into: Uint8Array, length: number, position: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    fs.read(fd, into, 0, length, position, (error, count) => (error === null ? resolve(count) : reject(error)));
+  });
 }
 
 function canReadInPlace({ direct }: Descriptor, into: Uint8Array, position: number): boolean {

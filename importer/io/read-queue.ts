@@ -2,10 +2,12 @@
  * Starts reads in order, a few at a time. A read that libuv has queued cannot be cancelled, and thousands of them would
  * delay an interrupt for minutes on slow storage.
  */
-import { interruptionPoint } from "../system/event-loop-yielder.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
+import { throwIfInterrupted } from "../system/or-interrupted.ts";
 
 export class ReadQueue {
-  readonly #yieldTurn: () => Promise<void>;
+  readonly #yielder = new EventLoopYielder();
+  readonly #signal: AbortSignal | undefined;
   /** The last read of each lane. A lane runs its reads one after the other. */
   readonly #lanes: Promise<void>[];
   #added = 0;
@@ -13,7 +15,7 @@ export class ReadQueue {
 
   constructor(lanes: number, signal: AbortSignal | undefined) {
     this.#lanes = Array.from({ length: lanes }, () => Promise.resolve());
-    this.#yieldTurn = interruptionPoint(signal);
+    this.#signal = signal;
   }
 
   /**
@@ -24,19 +26,25 @@ export class ReadQueue {
     const waiting = ranges.values();
     const work = async (earlier: Promise<void> | undefined): Promise<void> => {
       await earlier;
-      for (const range of waiting) {
-        await this.#yieldTurn();
-        if (this.#failure !== undefined) return;
-        await read(range);
+      try {
+        for (const range of waiting) {
+          const turn = this.#yielder.due();
+          if (turn !== undefined) await turn;
+          throwIfInterrupted(this.#signal);
+          if (this.#failure !== undefined) return;
+          await read(range);
+        }
+      } catch (error) {
+        this.fail(error);
       }
     };
     const lanes = this.#lanes;
-    await Promise.all(
-      Array.from({ length: Math.min(ranges.length, lanes.length) }, () => {
-        const lane = this.#added++ % lanes.length;
-        return (lanes[lane] = work(lanes[lane]).catch((error: unknown) => this.fail(error)));
-      }),
-    );
+    const working: Promise<void>[] = [];
+    while (working.length < Math.min(ranges.length, lanes.length)) {
+      const lane = this.#added++ % lanes.length;
+      working.push((lanes[lane] = work(lanes[lane])));
+    }
+    for (const one of working) await one;
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 

@@ -20,7 +20,7 @@ export class Channel {
   readonly #port: MessagePort;
   readonly #worker: Worker;
   readonly #exited = Promise.withResolvers<void>();
-  readonly #awaited: Numbered<PromiseWithResolvers<unknown>>[] = [];
+  readonly #awaited: Numbered<Omit<PromiseWithResolvers<unknown>, "promise">>[] = [];
   readonly #objectIds = new Set<number>();
   #nextNumber = 0;
 
@@ -61,16 +61,15 @@ export class Channel {
     });
   }
 
-  async post(request: Request): Promise<unknown> {
-    const { objectId, moved } = request;
-    if (this.crash !== undefined) {
-      await this.#exited.promise;
-      throw this.crash;
-    }
+  /** @throws at once if the request cannot be sent */
+  post(request: Request): Promise<unknown> {
+    const { objectId, calls, moved } = request;
+    const { crash } = this;
+    if (crash !== undefined) return this.#exited.promise.then(() => Promise.reject(crash));
     const create = this.#objectIds.has(objectId) ? undefined : request.create;
-    this.#port.postMessage({ ...request, create, number: this.#nextNumber }, moved ? [moved] : []);
+    this.#port.postMessage({ objectId, create, calls, moved, number: this.#nextNumber }, moved ? [moved] : []);
     this.#objectIds.add(objectId);
-    return await this.#nextReply();
+    return this.#nextReply();
   }
 
   /** The thread exits once it finds its port closed. */
@@ -85,9 +84,7 @@ export class Channel {
   }
 
   #nextReply(): Promise<unknown> {
-    const reply = { ...Promise.withResolvers(), number: this.#nextNumber++ };
-    this.#awaited.push(reply);
-    return reply.promise;
+    return new Promise((resolve, reject) => this.#awaited.push({ resolve, reject, number: this.#nextNumber++ }));
   }
 
   #receive(reply: Numbered<Reply> | undefined): void {
