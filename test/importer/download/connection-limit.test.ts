@@ -72,7 +72,7 @@ describe("a server that refuses extra connections", () => {
         const start = { head: new Uint8Array(0), stream: first };
         assert.equal(await download.tryRanges(start, (file) => file.readAt(new Uint8Array(1), 6 * MIB)), undefined);
         assert.equal(await download.servesRangeAgain(), false);
-        assert.equal(requests.length, 1 + 1);
+        assert.deepEqual([requests.length, first.file.client.clock.ticks()], [1 + 1, 0n]);
       },
     ));
 
