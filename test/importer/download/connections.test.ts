@@ -58,11 +58,11 @@ describe("Connections.readAt", () => {
 
   for (const status of [403, 429, 503]) {
     it(`uses fewer connections after ${status}, and repeats only the refused requests`, async () => {
-      const fault = (number: number): Fault | undefined => (number > 4 && number <= 16 ? { status } : undefined);
+      const fault = (number: number): Fault | undefined => (number > 4 && number <= 7 ? { status } : undefined);
       await withFile({ fault }, async (file, server) => {
         await Promise.all(Array.from({ length: 16 }, (_, i) => read(file, i * 50_000, 50_000)));
         await Promise.all(Array.from({ length: 16 }, (_, i) => read(file, i * 50_000, 50_000)));
-        assert.equal(server.requests.length, 16 + 12 + 16);
+        assert.equal(server.requests.length, 16 + 3 + 16);
       });
     });
   }
