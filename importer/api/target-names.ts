@@ -33,8 +33,10 @@ const NOT_RAW_SUFFIXES: readonly (readonly [RegExp, Remedy])[] = [
     ),
   [/\.qcow$/i, advise`Use ${OPTION.qcow2} for a qcow2.`],
   [/\.(?:qed|vdi|vhdx)$/i, "Write a raw disk under another name, and give that to qemu-img convert."],
-  [/\.(?:ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i, "Choose another name, and then compress or pack the disk."],
 ];
+
+/** No output format is a compressed file or an archive. */
+const WRAPPER_SUFFIX = /\.(?:ova|gz|xz|zst|zstd|bz2|lz4|lzma|zip|7z|tar|tgz|txz)$/i;
 
 /** Says how to get the storage's device. Undefined for an ordinary path. */
 export function storageRemedy(target: string): string | undefined {
@@ -50,6 +52,12 @@ export function checkTargetName(target: string, format: ConvertOptions["outputFo
     throw new UsageError(`a target that starts with "${start}" is neither a local file nor a block device`, {
       remedy: `${ofStorage} If a local path is meant, start it with ./`,
       context: { path: target.replace(/(?<=\/\/).*@|:key=.*|\?.*/gs, "") },
+    });
+  }
+  if (WRAPPER_SUFFIX.test(target)) {
+    throw new UsageError(`${target} is named like a compressed file or an archive, which decant does not write`, {
+      remedy: "Choose another name, and then compress or pack the disk.",
+      context: { path: target },
     });
   }
   const [, remedy] = NOT_RAW_SUFFIXES.find(([suffix]) => suffix.test(target)) ?? [];

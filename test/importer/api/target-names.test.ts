@@ -49,12 +49,19 @@ describe("a target that is named like storage", () => {
 });
 
 describe("a target that is named like another format", () => {
-  for (const target of ["disk.qcow2", "DISK.VMDK", "disk.vhdx", "disk.raw.gz", "./vm.ova"]) {
+  for (const target of ["disk.qcow2", "DISK.VMDK", "disk.vhdx"]) {
     it(`needs its format stated: ${target}`, async () => {
       await assert.rejects(warningsOf(target), { code: "USAGE", remedy: /outputFormat: "raw"/ });
       assert.equal(await warningsOf(target, { outputFormat: "raw" }), "");
     });
   }
+
+  it("is refused in every format if it is a compressed file or an archive", async () => {
+    for (const target of ["disk.raw.gz", "os.qcow2.XZ", "./vm.ova", "disk.tgz"]) {
+      for (const outputFormat of [undefined, "raw", "qcow2"])
+        await assert.rejects(warningsOf(target, { outputFormat }), { code: "USAGE", remedy: /compress or pack/ });
+    }
+  });
 
   it("may be a flat extent, which is raw", async () => assert.equal(await warningsOf("disk-flat.vmdk"), ""));
 });
