@@ -66,7 +66,7 @@ export function openTarget(place: string | Pipe, options: TargetOptions = {}): O
   const output = chooseOutput(options);
   const { layout = { hasOverlays: false, threads: 1, libraries: "auto" } } = options;
   if (typeof place !== "string" || place === NULL_TARGET) {
-    const storage = typeof place === "string" ? openNullTarget() : place.open();
+    const storage = typeof place === "string" ? openNullTarget() : place.open(options.unflushedBytes === undefined);
     reportUnmet(storage, options);
     return place === NULL_TARGET
       ? storage

@@ -47,8 +47,12 @@ export class Pipe {
     return this.#isStdout && !(this.#stream instanceof net.Socket) ? "/dev/stdout" : "/dev/null";
   }
 
-  /** Opens the storage for one attempt. @throws UsageError */
-  open(): Owned<Target> {
+  /**
+   * Opens the storage for one attempt.
+   * @param flushes whether to flush a file or a block device that standard output is redirected to
+   * @throws UsageError
+   */
+  open(flushes: boolean): Owned<Target> {
     if ("isTTY" in this.#stream && this.#stream.isTTY === true) {
       throw new UsageError("refusing to write a disk to a terminal", {
         remedy: "Redirect standard output, or specify a file.",
@@ -69,7 +73,7 @@ export class Pipe {
         await this.#append(bytes.length, bytes, wait);
       },
       resize: (size) => this.#append(size - this.#position, undefined, wait),
-      flush: async () => void (await wait(this.#end())),
+      flush: async () => void (await wait(this.#end(flushes))),
     };
   }
 
@@ -104,10 +108,11 @@ export class Pipe {
     this.#filled = 0;
   }
 
-  async #end(): Promise<void> {
+  async #end(flushes: boolean): Promise<void> {
     await this.#send();
     await this.#sent;
     if (!this.#isStdout) await this.#call((done) => this.#stream.end(done));
+    else if (flushes && isStorage(1)) await this.#call((done) => fs.fsync(1, done));
     this.#isComplete = true;
   }
 
@@ -131,6 +136,11 @@ export class Pipe {
     if (!isClosed) return toTargetError(cause, "write to", name);
     return new TargetError("TARGET_IO", `${name} was closed before the end of the disk`, { cause });
   }
+}
+
+function isStorage(fd: number): boolean {
+  const stat = fs.fstatSync(fd);
+  return stat.isFile() || stat.isBlockDevice();
 }
 
 /** For a file, process.stdout ignores a short write, and for a block device it discards everything. */

@@ -21,7 +21,7 @@ import { buildTar } from "../support/builders/tar.ts";
 import { DECANT_ENTRY, ROOT } from "../support/process/run-decant.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
-import { requireTools } from "../support/tools.ts";
+import { requirePtrace, requireTools } from "../support/tools.ts";
 
 const DISK = baseDisk(6 * MIB);
 
@@ -181,6 +181,16 @@ describe("- as the target", () => {
     inFolder((_, folder) => {
       assert.notEqual(shell("trap '' XFSZ; ulimit -f 100; decant convert -q blank:1Mi - > out", folder).status, 0);
     }));
+
+  it("fails if a file cannot be flushed, unless --no-flush is given", { skip: requirePtrace() }, () =>
+    inFolder((put, folder) => {
+      const faulty = `strace -f -o calls -P ${put("out", "")} -e trace=fsync -e inject=fsync:error=EIO`;
+      const run = (flags) => shell(`${faulty} "$NODE" "$ENTRY" convert -q ${flags} blank:1Mi - > out`, folder);
+      const { status, stderr } = run("");
+      assert.deepEqual([status, run("--no-flush").status], [1, 0]);
+      assert.match(stderr, /standard output.*TARGET_IO/s);
+    }),
+  );
 
   it("refuses to append to its source", () =>
     inFolder((put, folder) => {
