@@ -92,13 +92,10 @@ const IMPORTER: Ban[] = [
   KUBERNETES,
   folders("cmd|controller|images|test|bench", "importer/ imports only formats/."),
   {
-    group: [
-      ...FORMAT_NAMES.filter((name) => name !== "raw").flatMap((name) => [
-        `**/formats/${name}.ts`,
-        `**/formats/${name}/**`,
-      ]),
-      "!**/formats/qcow2/new-image.ts",
-    ],
+    group: FORMAT_NAMES.filter((name) => name !== "raw").flatMap((name) => [
+      `**/formats/${name}.ts`,
+      `**/formats/${name}/**`,
+    ]),
     message: "Get disk formats from formats/registry.ts.",
   },
 ];

@@ -1,6 +1,7 @@
 /**
  * Passes convert's options for caching, preallocation and the output format on to the measured commands.
  */
+import { isBareDisk } from "../../formats/output/registry.ts";
 import type { ConvertOptions } from "../../importer/api/types.ts";
 import { chooseOutput, type OutputRequest } from "../../importer/targets/output/output.ts";
 import { fromQemuImg, isDirectMode, type QemuImgFlags } from "../options/qemu-img-options.ts";
@@ -26,9 +27,9 @@ export function outputFlags(
   target: string,
 ): OutputFlags | undefined {
   const request = fromQemuImg({ ...(O && { O }), ...(c && { c }), o }, target);
-  const { name } = chooseOutput(request).format;
-  if (name === "raw" && o.length === 0) return undefined;
-  return { request, words: [`-O ${name}`, ...o.map((option) => `-o ${option}`), ...(c ? ["-c"] : [])] };
+  const { format } = chooseOutput(request);
+  if (isBareDisk(format) && o.length === 0) return undefined;
+  return { request, words: [`-O ${format.name}`, ...o.map((option) => `-o ${option}`), ...(c ? ["-c"] : [])] };
 }
 
 /** The flags that apply to this target, as the tool spells them. */

@@ -4,7 +4,12 @@
 import fs from "node:fs";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import { OUTPUT_FORMAT_NAMES, outputFormats } from "../../formats/output/registry.ts";
+import {
+  DEFAULT_OUTPUT_FORMAT,
+  isBareDisk,
+  OUTPUT_FORMAT_NAMES,
+  outputFormats,
+} from "../../formats/output/registry.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import { storageRemedy } from "../../importer/api/target-names.ts";
 import { UsageError } from "../../importer/errors.ts";
@@ -137,7 +142,7 @@ export function fromQemuImg<Flags extends ConvertOptions>(
   let { preallocate } = flags;
   let compression: ConvertOptions["compression"] = "zlib";
   const { attributes, others } = takeAttributes(creation);
-  const outputFormat = format === undefined || format === "host_device" ? "raw" : format;
+  const outputFormat = format === undefined || format === "host_device" ? DEFAULT_OUTPUT_FORMAT : format;
   const formatOptions: [name: string, value: string][] = [];
   for (const option of others) {
     const [, name = "", value = "on"] = /^([^=]*)(?:=(.*))?$/s.exec(option) ?? [];
@@ -151,8 +156,9 @@ export function fromQemuImg<Flags extends ConvertOptions>(
       throw new UsageError("-o takes creation options, not a format", {
         remedy: `Write -O ${option}, with a capital O.`,
       });
-    // qemu-img takes a bare name as a switch, but a raw disk has none.
-    if (!option.includes("=") && (outputFormat === "raw" || !/^\w+$/.test(option))) {
+    // qemu-img takes a bare name as a switch, but a bare disk has none.
+    const hasSwitches = outputFormats.some((one) => one.name === outputFormat && !isBareDisk(one));
+    if (!option.includes("=") && !(hasSwitches && /^\w+$/.test(option))) {
       throw new UsageError(`-o ${quoted(option)} is not supported for ${outputFormat}`, {
         remedy: "The target is the second argument.",
       });

@@ -4,6 +4,7 @@
 import type { Compression } from "../codecs/cluster-encoder.ts";
 import type { DecoderChoice } from "../codecs/codec.ts";
 import type { DiskFormat } from "../disk-format.ts";
+import type { Table } from "./table.ts";
 
 export interface OutputFormat {
   /** The value of `-O`, and the name of the parser that reads the result. */
@@ -14,15 +15,19 @@ export interface OutputFormat {
   readonly title: string;
   /** Without the dot. */
   readonly suffix: string;
-  readonly maxSize: number;
+  /** The largest disk that other programs open. */
+  maxSize(options: FormatOptions): number;
   /** The disk grows to a multiple of this size. With 1, it may be empty or end inside a sector. */
   readonly sizeUnit: number;
   /** qemu-img's creation options (`-o`), each with the values that are accepted. The first value is the default. */
   readonly options: Readonly<Record<string, readonly [string, ...string[]]>>;
   /** Absent if the format is never compressed. */
   readonly compression?: BlockCompression;
-  readonly layout: FlatLayout | ClusterLayout | SequentialLayout;
+  readonly layout: FlatLayout | TableLayout | SequentialLayout;
 }
+
+/** Has a value for each of the format's options. */
+export type FormatOptions = Readonly<Record<string, string>>;
 
 export interface BlockEncoder {
   /** The result is valid until the next call, and at most a sixteenth longer than the block. */
@@ -38,7 +43,7 @@ interface BlockCompression {
   /** Whether it needs no `-c`. */
   readonly isAlways?: boolean;
   /** A power of two, up to 64 KiB. */
-  readonly blockSize: number;
+  blockSize(options: FormatOptions): number;
   /** Called once in each thread. */
   openEncoder(compression: Compression, libraries: DecoderChoice): BlockEncoder;
 }
@@ -50,9 +55,11 @@ export interface FlatLayout {
   readonly trailer?: (size: number, id: Uint8Array) => Uint8Array;
 }
 
-/** Placed, in any order: qcow2's tables say where each cluster lies. */
-interface ClusterLayout {
-  readonly kind: "clusters";
+/** Placed, in any order: blocks are appended at their first write, and a table maps them. */
+interface TableLayout {
+  readonly kind: "table";
+  /** Called in each thread, so the result must have no state. */
+  open(options: FormatOptions, compression?: Compression): Table;
 }
 
 /** Encoded in disk order, from the file's first byte to its last. */
@@ -60,8 +67,7 @@ interface SequentialLayout {
   readonly kind: "sequential";
   /** Whether the head has the same length for every size. A stream of unknown size then needs no temporary disk. */
   readonly hasFixedHead?: boolean;
-  /** @param options has a value for each of the format's options */
-  open(options: Readonly<Record<string, string>>): Encoder;
+  open(options: FormatOptions): Encoder;
 }
 
 /** Bytes, which need to stay valid only until the next chunk is taken, or a number of zeros. */

@@ -7,7 +7,7 @@ export const rawOutput = {
   name: "raw",
   title: "raw disk",
   suffix: "raw",
-  maxSize: Infinity,
+  maxSize: () => Infinity,
   sizeUnit: 1,
   options: {},
   layout: { kind: "flat" },

@@ -14,3 +14,10 @@ export type OutputFormatName = (typeof FORMATS)[number]["name"];
 export const outputFormats: readonly OutputFormat[] = FORMATS;
 
 export const OUTPUT_FORMAT_NAMES: readonly OutputFormatName[] = [...new Set(FORMATS.map(({ name }) => name))];
+
+export const DEFAULT_OUTPUT_FORMAT = rawOutput.name;
+
+/** Whether the file is the disk and nothing else. Only such a format can go to a device, or be resumed. */
+export function isBareDisk({ layout }: OutputFormat): boolean {
+  return layout.kind === "flat" && layout.trailer === undefined;
+}

@@ -13,7 +13,7 @@ export const fixedVhdOutput = {
   title: "fixed VHD",
   suffix: "vhd",
   // Hyper-V's limit, above which qemu-img refuses the file too.
-  maxSize: 2040 * GIB,
+  maxSize: () => 2040 * GIB,
   sizeUnit: MIB,
   options: { force_size: ["on", "yes", "true", "y"] },
   layout: { kind: "flat", trailer: footerOf },

@@ -30,10 +30,10 @@ export const streamVmdkOutput = {
   title: "stream-optimized VMDK",
   suffix: "vmdk",
   // VMware's limit. The file itself ends at 2 TiB.
-  maxSize: 62 * 1024 * GIB,
+  maxSize: () => 62 * 1024 * GIB,
   sizeUnit: SECTOR,
   options: { adapter_type: ["ide", "lsilogic", "buslogic", "legacyESX"] },
-  compression: { types: ["zlib"], isAlways: true, blockSize: GRAIN_SIZE, openEncoder: openZlibEncoder },
+  compression: { types: ["zlib"], isAlways: true, blockSize: () => GRAIN_SIZE, openEncoder: openZlibEncoder },
   layout: {
     kind: "sequential",
     hasFixedHead: true,

@@ -3,7 +3,7 @@
  * package's public declarations must not import it.
  */
 import { performance } from "node:perf_hooks";
-import type { OutputFormat } from "../../formats/output/output-format.ts";
+import { isBareDisk } from "../../formats/output/registry.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { UsageError } from "../errors.ts";
@@ -13,7 +13,7 @@ import { sourceTypeOf } from "../sources/registry.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
-import { chooseOutput, sizeIn } from "../targets/output/output.ts";
+import { chooseOutput, sizeIn, type Output } from "../targets/output/output.ts";
 import { pipeOf, type Pipe } from "../targets/pipe.ts";
 import { progressPaths } from "../targets/progress-paths.ts";
 import type { BaseTarget, Owned, Target } from "../targets/target.ts";
@@ -64,9 +64,10 @@ export async function convertOne(
   checkTargetName(targetName, options.outputFormat);
   if (pipe !== undefined && options.verify === true)
     throw new UsageError(advise`${OPTION.verify} reads the target back, which a pipe does not allow`);
-  const { format, compression } = chooseOutput(options);
-  const policy = policyOf(targetName, options, call, format);
-  const { onProgress, onNote, outputFormat = "raw" } = options;
+  const chosen = chooseOutput(options);
+  const { format, compression } = chosen;
+  const policy = policyOf(targetName, options, call, chosen);
+  const { onProgress, onNote } = options;
   using reports = new ProgressReports(call, onProgress);
   warnings.onNote = onNote && reports.guard(onNote);
   const ifChanged =
@@ -79,7 +80,7 @@ export async function convertOne(
         )
       : undefined;
   const output = {
-    ...(outputFormat !== "raw" && { outputFormat }),
+    ...(!isBareDisk(format) && { outputFormat: format.name as NonNullable<ConvertResult["outputFormat"]> }),
     ...(compression !== undefined && { compression: compression.type }),
   };
   const unchanged = await ifChanged?.unchanged();
@@ -157,7 +158,7 @@ function targetOpener(
   ifChanged: IfChanged | undefined,
 ): (aborted?: BaseTarget, savesSpace?: boolean) => Owned<Target> {
   const { force = false, preallocate = "off", direct = false, resume = false } = options;
-  const { outputFormat = "raw", formatOptions, compression, compressionLevel, scratch, overlays = [] } = options;
+  const { outputFormat, formatOptions, compression, compressionLevel, scratch, overlays = [] } = options;
   const { assumeZero = false, unwrittenIsZero = false } = options;
   const settings = {
     outputFormat,
@@ -175,8 +176,7 @@ function targetOpener(
     reflink: options.reflink,
     reservedSpace,
     unflushedBytes: options.flush === false ? unflushedBytes(role !== undefined) : undefined,
-    // Other formats have no checkpoints, because their metadata is written last.
-    resume: resume && outputFormat === "raw",
+    resume,
     stateFolder: stateFolderOf(env),
   };
   return (aborted, savesSpace) => {
@@ -205,11 +205,11 @@ function checkOf({ digest, verify }: ConvertOptions): string | undefined {
   return verify === true ? "the verification of the disk" : undefined;
 }
 
-function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call, format: OutputFormat): Policy {
+function policyOf(targetName: string, options: ConvertOptions, { warnings }: Call, output: Output): Policy {
   const grown = growthTo(options.size, warnings);
   return {
-    finalSize: (virtualSize) => sizeIn(format, grown(virtualSize)),
-    checkRoom: (leastSize) => void sizeIn(format, leastSize),
+    finalSize: (virtualSize) => sizeIn(output, grown(virtualSize)),
+    checkRoom: (leastSize) => void sizeIn(output, leastSize),
     spillFolder: spillFolderOf(targetName, options.scratch),
   };
 }

@@ -1,7 +1,7 @@
 /**
  * Refuses a target whose name promises something other than what would be written.
  */
-import { outputFormats } from "../../formats/output/registry.ts";
+import { isBareDisk, outputFormats } from "../../formats/output/registry.ts";
 import { advise, type Remedy } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import { OPTION } from "../options.ts";
@@ -23,7 +23,7 @@ const STORAGE_NAMES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
 /** Suffixes that promise something other than a raw disk, and how to get that. */
 const NOT_RAW_SUFFIXES: readonly (readonly [RegExp, Remedy])[] = [
   ...outputFormats
-    .filter(({ name }) => name !== "raw")
+    .filter((one) => !isBareDisk(one))
     .map(
       (one) =>
         [

@@ -82,7 +82,7 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
   const outlet: DiskOutlet = {
     pool,
     minHoleLength: target.ordered?.blocks?.size,
-    isOrdered: target.ordered !== undefined,
+    isOrdered: pool.isOrdered,
     checkFits: (end) => checkFits(target, end),
     data: (offset, length) => zeros.remove(offset, length),
     zero: (offset, length) => zeros.add(offset, length),
@@ -92,7 +92,7 @@ export function diskOutlet(target: Target, pool: JobPool, signal?: AbortSignal, 
       await zeros.settle(signal);
     },
     inline(bytes, offset) {
-      if (target.ordered === undefined) {
+      if (!pool.isOrdered) {
         sums?.add(bytes, offset);
         lastInline = target.writeAt(bytes, offset);
       } else lastInline = pool.submitNow(inlineJob(bytes, offset), (result) => outlet.jobDone(result));

@@ -2,58 +2,35 @@
  * Joins a storage and the layout of an output format into one target. A layout therefore knows nothing of names, ownership or
  * the commit.
  */
+import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { Layout, Owned, Target } from "./target.ts";
 
+export interface LayoutOptions {
+  /** The directory for temporary files. */
+  readonly scratch: string;
+  readonly libraries: DecoderChoice;
+  /** Whether overlays follow, which may rewrite any part of the disk. */
+  readonly hasOverlays: boolean;
+  readonly threads: number;
+}
+
 export interface OwnedLayout extends Layout {
-  /** Default: as its storage. */
-  readonly keepsData?: boolean;
   /** Releases its temporary files and its objects on the writer thread. It never throws, and may be called again. */
   close(): void;
 }
 
-export function formatted(storage: Owned<Target>, layout: OwnedLayout): Owned<Target> {
-  const { kind, name, warnings, thread, sectorSize, capacity, isIrrevocable } = storage;
-  return {
-    kind,
-    name,
-    warnings,
-    thread,
-    sectorSize,
-    capacity,
-    isIrrevocable,
-    get keepsData() {
-      return layout.keepsData ?? storage.keepsData;
-    },
-    get lessSpace() {
-      return storage.lessSpace;
-    },
-    requireOwn: () => storage.requireOwn?.(),
-    commit() {
-      layout.close();
-      storage.commit();
-    },
-    abort() {
-      layout.close();
-      storage.abort();
-    },
-
-    zeros: layout.zeros,
-    get writer() {
-      return layout.writer;
-    },
-    get ordered() {
-      return layout.ordered;
-    },
-    get staged() {
-      return layout.staged;
-    },
-    begin: (...args) => layout.begin(...args),
-    reach: (size) => layout.reach?.(size),
-    writeAt: (bytes, offset) => layout.writeAt(bytes, offset),
-    readAt: (into, offset) => layout.readAt(into, offset),
-    nextData: (offset) => layout.nextData(offset),
-    resize: (size) => layout.resize(size),
-    finish: async (signal) => await layout.finish?.(signal),
-    flush: (verifies) => layout.flush(verifies),
+/** The target has each member of the layout, and the storage's where the layout has none of that name. */
+export function formatted(storage: Owned<Target>, layout: Partial<OwnedLayout>): Owned<Target> {
+  const closeAnd = (end: "commit" | "abort") => (): void => {
+    layout.close?.();
+    storage[end]();
   };
+  const own = { commit: closeAnd("commit"), abort: closeAnd("abort") };
+  return new Proxy(storage, {
+    get(_, key) {
+      const owner = [own, layout].find((one) => key in one) ?? storage;
+      const member: unknown = Reflect.get(owner, key);
+      return typeof member === "function" ? member.bind(owner) : member;
+    },
+  });
 }

@@ -13,19 +13,21 @@ import { reportUnmet, type FileAttributes } from "./file/attributes.ts";
 import { refuseMissingDevice } from "./file/file-path-checks.ts";
 import { openFileTarget, targetExists } from "./file/file.ts";
 import type { RecordOptions } from "./file/record.ts";
+import type { LayoutOptions } from "./formatted.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import { openBlockDevice } from "./device/open-device.ts";
 import { refuseUsedDevice } from "./device/used-device.ts";
 import { modeOfNewFiles, withinSourceMode } from "./file/file-access.ts";
-import { inFormat, type LayoutOptions } from "./output/open-layout.ts";
+import { inFormat } from "./output/open-layout.ts";
 import { chooseOutput, type OutputRequest } from "./output/output.ts";
 import { STDOUT_TARGET, type Pipe } from "./pipe.ts";
 import type { BaseTarget, Owned, Preallocation, Target } from "./target.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+import { isBareDisk } from "../../formats/output/registry.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 
-/** Only a flat format can be combined with `preallocate`, and only raw with `resume`. */
+/** Only a flat format can be combined with `preallocate`, and `resume` applies only to a bare disk. */
 export interface TargetOptions extends OutputRequest, FileAttributes, Pick<WriterSpec, "unflushedBytes"> {
   /** A `scratch` that is undefined stands for the target's directory. */
   readonly layout?: Omit<LayoutOptions, "scratch"> & { readonly scratch?: string | undefined };
@@ -72,16 +74,16 @@ export function openTarget(place: string | Pipe, options: TargetOptions = {}): O
       ? storage
       : inFormat(storage, output, { ...layout, scratch: layout.scratch ?? os.tmpdir() });
   }
-  const { name, title } = output.format;
-  if (name === "raw") return openRaw(place, options);
+  if (isBareDisk(output.format)) return openRaw(place, options);
   const stat = statTarget(place);
   if (stat?.isBlockDevice() === true) {
-    throw new UsageError(`a ${title} can only be written to a file, and ${place} is a block device`, {
+    throw new UsageError(`a ${output.format.title} can only be written to a file, and ${place} is a block device`, {
       remedy: "Write a raw disk to the device.",
     });
   }
   const scratch = layout.scratch ?? path.dirname(stat ? realPath(place) : absolutePath(place));
-  return inFormat(openRaw(place, options), output, { ...layout, scratch });
+  // Other formats have no checkpoints, because their metadata is written last.
+  return inFormat(openRaw(place, { ...options, resume: false }), output, { ...layout, scratch });
 }
 
 function openRaw(name: string, options: TargetOptions): Owned<Target> {

@@ -2,8 +2,8 @@
  * The interface of a target. Its storage is a file, a block device, a pipe or `null:`, and its `Layout` says how the disk is stored
  * there. The storage holds a raw disk by itself, and formatted.ts gives it the layout of another format.
  *
- * A target lives in the main thread. It hands writes, zeroing and flushes to its writer thread, and jobs write through a
- * DiskWriter created from its `writer`. The order is: begin, writes and zeros in any order, `zeros.finish`, resize,
+ * A target lives in the main thread. It hands writes, zeroing and flushes to its writer thread, and jobs write to the
+ * descriptor that its `writer` describes. The order is: begin, writes and zeros in any order, `zeros.finish`, resize, finish,
  * flush, commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths
  * are in bytes of the disk. The zeroed and written ranges of one image never overlap.
  */
@@ -15,7 +15,7 @@ import type { RandomAccess } from "../io/random-access.ts";
 import type { ReadPiece } from "../io/range-reader.ts";
 import type { Thread } from "../system/threads/thread.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
-import type { DiskWriterSpec } from "./disk-writer.ts";
+import type { DiskWriterSpec } from "./table/block-map.ts";
 import type { Warnings } from "../warnings.ts";
 import type { ZeroRanges } from "./zero-ranges.ts";
 
@@ -116,12 +116,8 @@ export interface BlockSpec {
 /** Takes an image's data in the order in which it was read, whichever thread decoded it. */
 export interface OrderedWrites {
   readonly blocks?: BlockSpec | undefined;
-  /** Whether a thread that runs all jobs may write through the target's `writer` instead, which saves two copies. */
-  readonly allowsWriter?: boolean;
   /** Called for one piece at a time. @throws TargetError */
   write(piece: Piece): Promise<void>;
-  /** Writes a job's uncompressed pieces from shared memory, without a copy. Calls may overlap, and keep their order. */
-  writeShared?(pieces: readonly Piece[]): Promise<void>;
 }
 
 export interface Staged {
@@ -138,7 +134,7 @@ export interface Layout {
    * has returned.
    */
   readonly writer: DiskWriterSpec | undefined;
-  /** Set if the order of the writes decides where their data goes. It may change until `begin` has returned. */
+  /** Set if the data must pass the main thread in the order of the jobs, and not go to `writer`. It may change until `begin` has returned. */
   readonly ordered?: OrderedWrites | undefined;
   /** Set by `begin` if the disk goes to a temporary file first. */
   readonly staged?: Staged | undefined;
@@ -155,11 +151,11 @@ export interface Layout {
    * written.
    * @throws TargetError
    */
-  reach?(size: number): void;
+  readonly reach?: ((size: number) => void) | undefined;
   /** Queues a write of a copy of `bytes`. `zeros.sync`, `resize` and `flush` wait for it. @throws TargetError */
   writeAt(bytes: Uint8Array, offset: number): Promise<void>;
   /**
-   * Reads the disk as it will be after commit.
+   * Reads the disk as it will be after commit. What has passed `ordered` can be read only after `finish`.
    * @returns the number of bytes, which is short only at the target's end
    * @throws TargetError TARGET_IO; UsageError for `null:`
    */
@@ -176,7 +172,7 @@ export interface Layout {
   /**
    * Syncs everything written, except a device's first MiB, which stays in memory until commit.
    * @param verifies prepare for verification: later reads come from the storage, and the target itself checks what the
-   *   caller cannot read back, such as qcow2 metadata
+   *   caller cannot read back, such as a format's header
    * @throws TargetError
    */
   flush(verifies?: boolean): Promise<void>;

@@ -9,6 +9,7 @@ import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { alignUp, GIB, KIB, MIB, SECTOR } from "../../formats/helpers/bytes.ts";
 import { convert, convertAllDisks } from "../../importer/index.ts";
+import { chooseOutput } from "../../importer/targets/output/output.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { dice } from "../support/builders/mutated-images.ts";
 import { noise } from "../support/builders/noise.ts";
@@ -154,11 +155,12 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => format.n
 
     it("refuses a disk that is too large before it reads the disk, and leaves no file", () =>
       inFolder(async (at, folder) => {
-        const size = format.maxSize + SECTOR;
+        const maxSize = format.maxSize(chooseOutput(options).options);
+        const size = maxSize + SECTOR;
         const endless = async function* () {
           for (;;) yield noise(1, MIB);
         };
-        const refusal = { code: "TARGET_TOO_SMALL", message: new RegExp(`at most ${format.maxSize} bytes`) };
+        const refusal = { code: "TARGET_TOO_SMALL", message: new RegExp(`at most ${maxSize} bytes`) };
         await assert.rejects(convert(`blank:${size}`, at("out"), options), refusal);
         await assert.rejects(convert(endless(), at("out"), { ...options, size }), refusal);
         assert.deepEqual(fs.readdirSync(folder), []);

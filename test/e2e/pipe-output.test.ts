@@ -61,7 +61,7 @@ function shell(line, cwd) {
 }
 
 describe("a stream as the target", { skip: requireTools("qemu-img", "qemu-io") }, () => {
-  for (const { title, options } of OUTPUTS.filter(({ format }) => format.layout.kind !== "clusters")) {
+  for (const { title, options } of OUTPUTS.filter(({ format }) => format.layout.kind !== "table")) {
     it(`gets the same ${title} as a file does, from any source, and is ended`, () =>
       inFolder(async (put, folder) => {
         const image = imageOf(DISK, "qcow2", ["-c"]);

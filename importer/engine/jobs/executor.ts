@@ -11,8 +11,10 @@ import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
 import { beat } from "../../system/threads/pending-writes.ts";
 import type { ReadSpec } from "../../io/random-access.ts";
-import { openDiskWriter, type DiskWriter, type DiskWriterSpec } from "../../targets/disk-writer.ts";
+import { PositionedWriter } from "../../targets/positioned-writer.ts";
+import { BlockMap, type DiskWriterSpec } from "../../targets/table/block-map.ts";
 import { Collector, openBlockEncoder, type Blocks } from "../ordered/collector.ts";
+import { TurnTaker } from "../ordered/turns.ts";
 import { Counters } from "../threads/counters.ts";
 import { DiskSums } from "../disk-sums.ts";
 import { beyondEnd, decodingFailed } from "../extent-errors.ts";
@@ -27,6 +29,8 @@ export interface ExecutorSpec {
   readonly read: ReadSpec | undefined;
   /** Where a job without an `output` writes. If undefined, its data is decoded and discarded. */
   readonly writer: DiskWriterSpec | undefined;
+  /** The shared word of `Turns`. Set if the writer has a map. */
+  readonly turns?: Int32Array | undefined;
   /** Set if the output is compressed. */
   readonly blocks?: Blocks | undefined;
   /** Whether unwritten ranges of the target read as zeros. */
@@ -47,6 +51,8 @@ export interface ExecutorSpec {
 
 /** Decoded clusters that follow each other on the disk are gathered up to this length before they are written. */
 const GATHER_LENGTH = 512 * 1024;
+/** A job that waits for its turn keeps this much. A longer one holds its turn while it decodes the rest. */
+const KEPT_LENGTH = 4 * GATHER_LENGTH;
 
 /**
  * On a target that does not start zeroed, runs of zeros shorter than this are written like data. Longer runs are
@@ -57,7 +63,8 @@ export const MIN_ZERO_RANGE = 64 * 1024;
 export class JobExecutor {
   readonly counters: Counters;
   readonly #spec: ExecutorSpec;
-  readonly #writer: DiskWriter | undefined;
+  readonly #writer: PositionedWriter | undefined;
+  readonly #turns: TurnTaker | undefined;
   readonly #encoder: BlockEncoder | undefined;
   readonly #ownCollector: Collector;
   /** Set while a job with an `output` runs. */
@@ -67,16 +74,22 @@ export class JobExecutor {
   readonly #decoder: BlockDecoder;
   readonly #stopped: Int32Array;
   #gathered = Buffer.alloc(0);
+  /** The bytes before it wait for the job's turn. */
+  #gatheredStart = 0;
   #gatheredLength = 0;
   #gatheredOffset = 0;
   #zeroRanges: number[] = [];
   #crc: number | undefined;
   #isSequential = false;
+  #turn = 0;
 
   constructor(spec: ExecutorSpec) {
     this.#spec = spec;
     this.counters = new Counters(spec.counters);
-    this.#writer = spec.writer && openDiskWriter(spec.writer);
+    const { writer, turns } = spec;
+    this.#writer = writer && new PositionedWriter(writer);
+    if (writer?.map !== undefined && turns === undefined) throw new Error("a table's blocks need turns");
+    this.#turns = writer?.map && turns && new TurnTaker(new BlockMap(writer.map, writer), turns);
     this.#encoder =
       spec.blocks && openBlockEncoder(spec.blocks, spec.decoders, (ms) => this.#computed("compressMs", ms));
     this.#ownCollector = new Collector(spec.blocks, this.#encoder);
@@ -90,8 +103,25 @@ export class JobExecutor {
   run(job: Job): JobResult {
     this.#zeroRanges = [];
     this.#crc = job.needsCrc === true ? 0 : undefined;
-    this.#isSequential = job.isSequential === true;
+    this.#isSequential = job.isSequential === true && this.#turns === undefined;
     this.#collector = job.output && this.#ownCollector.begin(job.output);
+    this.#turn = job.turn ?? 0;
+    try {
+      this.#runRows(job);
+      this.#writeInTurn(true);
+    } catch (error) {
+      this.#turns?.cancel();
+      throw error;
+    }
+    return { zeroRanges: Float64Array.from(this.#zeroRanges), crc: this.#crc, pieces: this.#collector?.finish() };
+  }
+
+  [Symbol.dispose](): void {
+    this.#decoder.close();
+    this.#encoder?.close?.();
+  }
+
+  #runRows(job: Job): void {
     const { bytes, items, positions } = job;
     for (let row = 0; row < items.length / ITEM_FIELDS;) {
       if (Atomics.load(this.#stopped, 0) !== 0) break;
@@ -103,12 +133,6 @@ export class JobExecutor {
       }
     }
     this.#flush();
-    return { zeroRanges: Float64Array.from(this.#zeroRanges), crc: this.#crc, pieces: this.#collector?.finish() };
-  }
-
-  [Symbol.dispose](): void {
-    this.#decoder.close();
-    this.#encoder?.close?.();
   }
 
   /**
@@ -142,11 +166,15 @@ export class JobExecutor {
     const skip = itemField(items, row, ITEM.skip);
     const decodedLength = itemField(items, row, ITEM.decodedLength);
     const follows = this.#gatheredOffset + this.#gatheredLength === offset && skip === 0;
-    if (!follows || this.#gatheredLength + decodedLength > this.#gathered.length) this.#flush();
-    if (this.#gathered.length < decodedLength) {
-      this.#gathered = pageAligned(Math.max(GATHER_LENGTH, decodedLength));
+    if (!follows || this.#gatheredLength + decodedLength > GATHER_LENGTH) this.#flush();
+    if (this.#gatheredStart + this.#gatheredLength + decodedLength > this.#gathered.length) {
+      this.#flush();
+      if (this.#gatheredStart > 0) this.#writeInTurn(false);
+      if (this.#gathered.length < decodedLength)
+        this.#gathered = pageAligned(Math.max(this.#turns ? KEPT_LENGTH : GATHER_LENGTH, decodedLength));
     }
-    const into = this.#gathered.subarray(this.#gatheredLength, this.#gatheredLength + decodedLength);
+    const at = this.#gatheredStart + this.#gatheredLength;
+    const into = this.#gathered.subarray(at, at + decodedLength);
     const started = performance.now();
     try {
       this.#decoder.decode(itemEncoding(items, row), stored, into, skip + length);
@@ -157,6 +185,7 @@ export class JobExecutor {
     this.counters.add("bytesDecoded", decodedLength);
     if (skip !== 0) {
       this.#put(into.subarray(skip, skip + length), offset);
+      this.#keep(decodedLength);
       return;
     }
     if (this.#gatheredLength === 0) this.#gatheredOffset = offset;
@@ -174,12 +203,29 @@ export class JobExecutor {
     if (this.#gatheredLength === 0) return;
     const length = this.#gatheredLength;
     this.#gatheredLength = 0;
-    this.#put(this.#gathered.subarray(0, length), this.#gatheredOffset);
+    this.#put(this.#gathered.subarray(this.#gatheredStart, this.#gatheredStart + length), this.#gatheredOffset);
+    this.#keep(length);
+  }
+
+  #keep(length: number): void {
+    if (this.#turns !== undefined) this.#gatheredStart += length;
+  }
+
+  #writeInTurn(isLast: boolean): void {
+    if (this.#turns === undefined) return;
+    const writes = this.#turns.place(this.#turn, isLast);
+    const started = performance.now();
+    for (const [hostOffset, bytes] of writes) {
+      if (Atomics.load(this.#stopped, 0) === 0) this.#write(bytes, hostOffset);
+      beat(this.#spec.heartbeat);
+    }
+    this.counters.add("writeMs", performance.now() - started);
+    this.#gatheredStart = 0;
   }
 
   #write(bytes: Uint8Array, offset: number): void {
     const { limit, heartbeat } = this.#spec;
-    const writer: DiskWriter | undefined = this.#collector ?? this.#writer;
+    const writer: Pick<PositionedWriter, "write"> | undefined = this.#collector ?? this.#writer;
     if (limit === undefined || writer === undefined) return writer?.write(bytes, offset, this.#isSequential);
     for (let at = 0; at < bytes.length; at += limit.pieceLength) {
       const piece = bytes.subarray(at, at + limit.pieceLength);
@@ -208,6 +254,7 @@ export class JobExecutor {
       const before = performance.now();
       const isShared = hostOffset !== undefined && this.#reflink?.(hostOffset + start, offset + start, end - start);
       if (isShared === true) this.counters.add("bytesShared", end - start);
+      else if (this.#turns !== undefined) this.#turns.add(bytes.subarray(start, end), offset + start);
       else this.#write(bytes.subarray(start, end), offset + start);
       writeMs += performance.now() - before;
       this.counters.add("bytesWritten", end - start);

@@ -42,6 +42,8 @@ export interface Job {
   readonly needsCrc?: boolean;
   /** The jobs come in disk order, and one thread runs them all. */
   readonly isSequential?: boolean;
+  /** Its place among the jobs that append blocks to the same file. */
+  readonly turn?: number | undefined;
   /** Shared memory in which the job leaves its data, instead of writing it. */
   readonly output?: Uint8Array | undefined;
 }

@@ -13,7 +13,7 @@ import { interruptionPoint } from "../../system/event-loop-yielder.ts";
 import { PAGE } from "../../system/page-aligned.ts";
 import { routeExtent, type DiskOutlet } from "../disk-outlet.ts";
 import { ENCODED_RUN_LENGTH, JobPlanner, RUN_LENGTH } from "../jobs/planner.ts";
-import { PART_LENGTH } from "../ordered/ordered-output.ts";
+import { PART_LENGTH } from "../ordered/split-job.ts";
 import { localJobs } from "./local-jobs.ts";
 import { JobReader, type ReadOptions } from "./read-jobs.ts";
 

@@ -5,8 +5,8 @@ import { workerData, type MessagePort } from "node:worker_threads";
 import { MemberCalls } from "../../extract/member-calls.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { describeError } from "../../system/threads/thread-error.ts";
-import { Qcow2Calls } from "../../targets/qcow2/qcow2-calls.ts";
 import { StorageCalls } from "../../targets/storage-calls.ts";
+import { TableCalls } from "../../targets/table/table-calls.ts";
 import { JobExecutor } from "../jobs/executor.ts";
 import {
   runCalls,
@@ -20,7 +20,7 @@ import {
 const CLASSES: Record<HostedKind, new (spec: never) => object> = {
   jobs: JobExecutor,
   storage: StorageCalls,
-  qcow2: Qcow2Calls,
+  table: TableCalls,
   members: MemberCalls,
 };
 

@@ -11,10 +11,12 @@ import { Thread } from "../../system/threads/thread.ts";
 import { JobExecutor, type ExecutorSpec } from "../jobs/executor.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN, type Job, type JobResult } from "../jobs/job.ts";
 import type { OrderedOutput } from "../ordered/ordered-output.ts";
+import { splitJob } from "../ordered/split-job.ts";
+import { Turns } from "../ordered/turns.ts";
 import { Counters, sumTotals, type Totals } from "./counters.ts";
 import { mostJobs, type ThreadPlan } from "./plan-threads.ts";
 
-export type PoolSpec = Omit<ExecutorSpec, "blocks" | "counters" | "stopped" | "heartbeat">;
+export type PoolSpec = Omit<ExecutorSpec, "blocks" | "turns" | "counters" | "stopped" | "heartbeat">;
 
 /** After one thread has crashed, how long the others may take to end by themselves. */
 const CRASH_GRACE_MS = 10_000;
@@ -50,15 +52,19 @@ export class JobPool {
   readonly #plan: ThreadPlan;
   readonly #writer: Thread;
   readonly #ordered: OrderedOutput | undefined;
+  readonly #turns: Turns | undefined;
+  /** Those that take turns, with the next one first. */
+  readonly #rotation: JobRunner[] = [];
   #unfinished = 0;
   #error: Error | undefined;
 
   constructor(spec: PoolSpec, plan: ThreadPlan, writer: Thread, ordered?: OrderedOutput) {
     this.#ordered = ordered;
+    this.#turns = spec.writer?.map && new Turns();
     this.#spec = spec;
     this.#plan = plan;
     this.#writer = writer;
-    this.#add(writer);
+    this.#rotation.push(this.#add(writer));
     // Under a limit, even a tiny image would block the main thread for long.
     if (spec.limit !== undefined) writer.start();
     this.#growTo(plan.atStart);
@@ -67,6 +73,11 @@ export class JobPool {
   /** How many threads run jobs now. */
   get threads(): number {
     return this.#runners.length;
+  }
+
+  /** Whether the order of the jobs decides where the target puts their data. */
+  get isOrdered(): boolean {
+    return (this.#ordered ?? this.#turns) !== undefined;
   }
 
   /** Starts the threads for decoding before the first such job has been read. */
@@ -80,7 +91,7 @@ export class JobPool {
    */
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#prepareFor(job);
-    const parts = this.#ordered?.split(job) ?? [job];
+    const parts = this.isOrdered ? splitJob(job, this.#ordered?.blocks?.size) : [job];
     const partDone = done && joinResults(parts.length, done);
     for (const part of parts) {
       while (this.#error === undefined && this.#unfinished >= this.#mostJobs) await this.#changed.next();
@@ -91,10 +102,9 @@ export class JobPool {
   /** Like `submit`, but the job is queued before this returns, however full the queues are. */
   async submitNow(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#throwIfFailed();
-    // An ordered output waits for the writer thread, so that is the last choice.
-    const runners = this.#ordered === undefined ? this.#runners : this.#runners.toReversed();
-    const runner = runners.reduce((least, one) => (one.load < least.load ? one : least));
-    const running = this.#run(runner, this.threads === 1 ? job : { ...job, isSequential: false }, done);
+    const runner = this.#nextRunner();
+    const isSequential = this.threads === 1 && job.isSequential === true;
+    const running = this.#run(runner, { ...job, isSequential, turn: this.#turns?.next() }, done);
     if (runner.thread.isRunning) return;
     await running;
     this.#throwIfFailed();
@@ -142,9 +152,16 @@ export class JobPool {
     return Math.min(mostJobs(this.#plan, this.threads), this.#ordered?.mostParts ?? Infinity);
   }
 
-  /** A single thread that writes by itself keeps the order too. */
-  get #collects(): boolean {
-    return this.#ordered !== undefined && (this.threads > 1 || this.#spec.writer === undefined);
+  #nextRunner(): JobRunner {
+    if (this.#turns !== undefined) {
+      // Two neighbouring jobs on one thread would make the next thread wait for both.
+      const next = this.#rotation.shift() as JobRunner;
+      this.#rotation.push(next);
+      return next;
+    }
+    // An ordered output waits for the writer thread, so that is the last choice.
+    const runners = this.#ordered === undefined ? this.#runners : this.#runners.toReversed();
+    return runners.reduce((least, one) => (one.load < least.load ? one : least));
   }
 
   #prepareFor({ items }: Job): void {
@@ -160,28 +177,33 @@ export class JobPool {
     while (this.threads < count && this.#error === undefined) {
       const further = new Thread(this.#writer);
       this.#ownThreads.push(further.keepAlive());
-      this.#add(further);
+      const runner = this.#add(further);
       for (const { thread } of this.#runners) thread.start();
+      // If the thread failed to start, its jobs would wait for their turns on the main thread, and block the earlier ones.
+      void further.idle().then(() => further.isRunning && this.#rotation.push(runner));
     }
   }
 
-  #add(thread: Thread): void {
+  #add(thread: Thread): JobRunner {
     const counters = new Counters();
     const spec = {
       ...this.#spec,
       blocks: this.#ordered?.blocks,
+      turns: this.#turns?.shared,
       counters: counters.shared,
       stopped: this.#stopped,
       heartbeat: thread.pendingWrites.heartbeat,
     };
     this.#allCounters.push(counters);
-    this.#runners.push(new JobRunner(thread, spec));
+    const runner = new JobRunner(thread, spec);
+    this.#runners.push(runner);
+    return runner;
   }
 
   async #run(runner: JobRunner, job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {
     this.#unfinished++;
     try {
-      const result = await (this.#ordered?.run(job, this.#collects, (one) => runner.run(one)) ?? runner.run(job));
+      const result = await (this.#ordered?.run(job, (one) => runner.run(one)) ?? runner.run(job));
       // After a failure or `close`, the thread may have abandoned the job halfway.
       if (this.#error === undefined) done?.(result);
     } catch (error) {
@@ -193,6 +215,7 @@ export class JobPool {
 
   #fail(error: Error): void {
     this.#error ??= error;
+    this.#turns?.cancel();
     this.#changed.notify();
   }
 

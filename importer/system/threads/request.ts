@@ -5,7 +5,7 @@ import { beat } from "./pending-writes.ts";
 import type { ThreadError } from "./thread-error.ts";
 
 /** The classes whose objects a thread can host. */
-export type HostedKind = "jobs" | "storage" | "qcow2" | "members";
+export type HostedKind = "jobs" | "storage" | "table" | "members";
 
 export type MethodCall = readonly [method: string, ...args: unknown[]];
 

@@ -5,25 +5,21 @@ import { createHash } from "node:crypto";
 import type { Encoder, FlatLayout } from "../../../formats/output/output-format.ts";
 import type { OwnedLayout } from "../formatted.ts";
 import { BOOT_AREA, type Target } from "../target.ts";
-import { writeStructures } from "./structures.ts";
+import { Structures } from "./structures.ts";
 
-export function withTrailer(file: Target, trailer: NonNullable<FlatLayout["trailer"]>): OwnedLayout {
+/** The rest is the file's own. */
+export function withTrailer(file: Target, trailer: NonNullable<FlatLayout["trailer"]>): Partial<OwnedLayout> {
+  const structures = new Structures(file);
   let size = 0;
   return {
-    zeros: file.zeros,
-    writer: file.writer,
-    begin: (virtualSize, plan) => file.begin(virtualSize, plan),
-    reach: (least) => file.reach?.(least),
-    writeAt: (bytes, offset) => file.writeAt(bytes, offset),
     readAt: (into, offset) => file.readAt(into.subarray(0, Math.max(0, size - offset)), offset),
-    nextData: (offset) => file.nextData(offset),
     resize: (finalSize) => file.resize((size = finalSize)),
-    async flush(verifies = false) {
+    async finish() {
       const start = new Uint8Array(BOOT_AREA);
       file.readAt(start.subarray(0, size), 0);
-      await writeStructures(file, () => [[size, trailer(size, idOf(start, size))]], verifies);
+      await structures.write([[size, trailer(size, idOf(start, size))]], size);
     },
-    close: () => undefined,
+    flush: (verifies = false) => structures.flush(verifies),
   };
 }
 

@@ -2,19 +2,12 @@
  * Gives a storage the layout that an output format needs on it.
  */
 import { UsageError } from "../../errors.ts";
-import { formatted, type OwnedLayout } from "../formatted.ts";
-import { CompressedQcow2Layout } from "../qcow2/compressed.ts";
-import { Qcow2Layout } from "../qcow2/qcow2.ts";
+import { formatted, type LayoutOptions, type OwnedLayout } from "../formatted.ts";
+import { TableLayout } from "../table/table.ts";
 import type { Owned, Target } from "../target.ts";
 import { flatEncoder, withTrailer } from "./flat.ts";
-import { blocksOf, type Output } from "./output.ts";
-import { SequentialLayout, type SequentialOptions } from "./sequential.ts";
-
-export interface LayoutOptions extends SequentialOptions {
-  /** Whether overlays follow, which may rewrite any part of the disk. */
-  readonly hasOverlays: boolean;
-  readonly threads: number;
-}
+import type { Output } from "./output.ts";
+import { SequentialLayout } from "./sequential.ts";
 
 /** Takes ownership of `storage`. @throws UsageError, TargetError */
 export function inFormat(storage: Owned<Target>, output: Output, options: LayoutOptions): Owned<Target> {
@@ -28,7 +21,7 @@ export function inFormat(storage: Owned<Target>, output: Output, options: Layout
 }
 
 /** Undefined if the storage holds the disk as it is. */
-function openLayout(storage: Target, output: Output, options: LayoutOptions): OwnedLayout | undefined {
+function openLayout(storage: Target, output: Output, options: LayoutOptions): Partial<OwnedLayout> | undefined {
   const { layout, title } = output.format;
   const isPipe = storage.isIrrevocable === true;
   if (layout.kind === "sequential") return new SequentialLayout(storage, output, layout.open(output.options), options);
@@ -36,12 +29,10 @@ function openLayout(storage: Target, output: Output, options: LayoutOptions): Ow
     if (isPipe) return new SequentialLayout(storage, output, flatEncoder(layout), options);
     return layout.trailer && withTrailer(storage, layout.trailer);
   }
-  layout.kind satisfies "clusters";
   if (isPipe) {
     throw new UsageError(`a ${title} cannot be written to a pipe: its header depends on all of its data`, {
       remedy: "Write it to a file.",
     });
   }
-  const blocks = blocksOf(output);
-  return blocks === undefined ? new Qcow2Layout(storage) : new CompressedQcow2Layout(storage, blocks, options);
+  return new TableLayout(storage, output, layout.open(output.options, output.compression), options);
 }

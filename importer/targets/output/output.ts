@@ -3,8 +3,8 @@
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { COMPRESSION_LEVELS, type Compression } from "../../../formats/codecs/cluster-encoder.ts";
-import type { OutputFormat } from "../../../formats/output/output-format.ts";
-import { outputFormats, type OutputFormatName } from "../../../formats/output/registry.ts";
+import type { FormatOptions, OutputFormat } from "../../../formats/output/output-format.ts";
+import { DEFAULT_OUTPUT_FORMAT, outputFormats, type OutputFormatName } from "../../../formats/output/registry.ts";
 import { advise, option, type Remedy } from "../../../formats/remedy.ts";
 import { TargetError, UsageError } from "../../errors.ts";
 import { OPTION } from "../../options.ts";
@@ -12,8 +12,7 @@ import type { BlockSpec } from "../target.ts";
 
 export interface Output {
   readonly format: OutputFormat;
-  /** Has a value for each of the format's options. */
-  readonly options: Readonly<Record<string, string>>;
+  readonly options: FormatOptions;
   readonly compression: Compression | undefined;
 }
 
@@ -27,7 +26,7 @@ export interface OutputRequest {
 
 /** @throws UsageError if the format lacks what is asked for */
 export function chooseOutput(request: OutputRequest = {}): Output {
-  const { outputFormat: name = "raw", formatOptions: { subformat, ...given } = {} } = request;
+  const { outputFormat: name = DEFAULT_OUTPUT_FORMAT, formatOptions: { subformat, ...given } = {} } = request;
   const named = outputFormats.filter((one) => one.name === name);
   const format = named.find((one) => one.subformat === subformat);
   if (format === undefined) {
@@ -62,7 +61,8 @@ export function spellingOf({ name, subformat }: OutputFormat): Remedy {
 }
 
 /** The size that a disk has in the format. @throws TargetError TARGET_TOO_SMALL */
-export function sizeIn({ title, maxSize, sizeUnit }: OutputFormat, size: number): number {
+export function sizeIn({ format, options }: Output, size: number): number {
+  const [{ title, sizeUnit }, maxSize] = [format, format.maxSize(options)];
   // The formats that round have no form for a disk without sectors.
   const rounded = sizeUnit === 1 ? size : Math.max(1, Math.ceil(size / sizeUnit)) * sizeUnit;
   if (rounded <= maxSize) return rounded;
@@ -76,8 +76,8 @@ export function sizeIn({ title, maxSize, sizeUnit }: OutputFormat, size: number)
   );
 }
 
-export function blocksOf({ format, compression }: Output): BlockSpec | undefined {
-  const size = format.compression?.blockSize;
+export function blocksOf({ format, options, compression }: Output): BlockSpec | undefined {
+  const size = format.compression?.blockSize(options);
   return compression && size !== undefined ? { format: outputFormats.indexOf(format), size, compression } : undefined;
 }
 

@@ -4,21 +4,13 @@
  * Data that arrives in disk order goes straight to the encoder. Any other data waits in a temporary disk, and so does data for a
  * pipe that has yet to pass a check. The state machine then copies that disk to the encoder, once all checks have passed.
  */
-import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import type { Chunk, Encoder } from "../../../formats/output/output-format.ts";
-import type { OwnedLayout } from "../formatted.ts";
-import type { DiskWriterSpec } from "../disk-writer.ts";
+import type { LayoutOptions, OwnedLayout } from "../formatted.ts";
 import type { OrderedWrites, Piece, Staged, Target, WritePlan } from "../target.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
 import { blocksOf, type Output } from "./output.ts";
 import { TemporaryDisk } from "./temporary-disk.ts";
 import { WrittenImage } from "./written-image.ts";
-
-export interface SequentialOptions {
-  /** The directory for the temporary disk. */
-  readonly scratch: string;
-  readonly libraries: DecoderChoice;
-}
 
 export class SequentialLayout implements OwnedLayout {
   readonly zeros = new ZeroRanges({
@@ -27,14 +19,15 @@ export class SequentialLayout implements OwnedLayout {
     clear: (ranges) => this.#disk?.clear(ranges) ?? [],
     drain: async () => await this.#disk?.drain(),
   });
+  readonly reach = undefined;
   ordered: OrderedWrites | undefined;
   staged: Staged | undefined;
   readonly #storage: Target;
   readonly #output: Output;
   readonly #encoder: Encoder;
-  readonly #options: SequentialOptions;
+  readonly #options: LayoutOptions;
+  readonly #written: WrittenImage;
   #disk: TemporaryDisk | undefined;
-  #image: WrittenImage | undefined;
   #size = 0;
   /** The size that the head was written for. */
   #statedSize = 0;
@@ -43,14 +36,15 @@ export class SequentialLayout implements OwnedLayout {
   #length = 0;
   #state: "new" | "encoding" | "encoded" | "closed" = "new";
 
-  constructor(storage: Target, output: Output, encoder: Encoder, options: SequentialOptions) {
+  constructor(storage: Target, output: Output, encoder: Encoder, options: LayoutOptions) {
     this.#storage = storage;
     this.#output = output;
     this.#encoder = encoder;
     this.#options = options;
+    this.#written = new WrittenImage(storage, output.format.name, options.libraries);
   }
 
-  get writer(): DiskWriterSpec | undefined {
+  get writer(): Target["writer"] {
     return this.#disk?.writer;
   }
 
@@ -80,11 +74,11 @@ export class SequentialLayout implements OwnedLayout {
   }
 
   readAt(into: Uint8Array, offset: number): number {
-    return this.#readable().readAt(into, offset);
+    return (this.#disk ?? this.#written).readAt(into, offset);
   }
 
   nextData(offset: number): number {
-    return this.#readable().nextData(offset);
+    return (this.#disk ?? this.#written).nextData(offset);
   }
 
   async resize(size: number): Promise<void> {
@@ -100,15 +94,14 @@ export class SequentialLayout implements OwnedLayout {
   async flush(verifies?: boolean): Promise<void> {
     await this.#end();
     if (this.#state === "encoded") await this.#storage.flush(verifies);
-    // What was read before the flush may not be on the storage.
-    this.#forgetImage();
+    this.#written.close();
   }
 
   close(): void {
     this.#state = "closed";
     this.zeros.close();
     this.#disk?.close();
-    this.#forgetImage();
+    this.#written.close();
   }
 
   async #encodeStaged(copy: Parameters<Staged["encode"]>[0]): Promise<void> {
@@ -139,6 +132,7 @@ export class SequentialLayout implements OwnedLayout {
     this.#length = await this.#write(this.#encoder.tail(this.#size), this.#length);
     if (this.#size !== this.#statedSize) await this.#write(this.#encoder.head(this.#size), 0);
     await this.#storage.resize(this.#length);
+    this.#written.complete(this.#length);
     this.#state = "encoded";
   }
 
@@ -150,18 +144,5 @@ export class SequentialLayout implements OwnedLayout {
       at += typeof chunk === "number" ? chunk : chunk.length;
     }
     return at;
-  }
-
-  #readable(): TemporaryDisk | WrittenImage {
-    const { format } = this.#output;
-    return (
-      this.#disk ??
-      (this.#image ??= new WrittenImage(this.#storage, this.#length, format.name, this.#options.libraries))
-    );
-  }
-
-  #forgetImage(): void {
-    this.#image?.close();
-    this.#image = undefined;
   }
 }

@@ -1,32 +1,46 @@
 /**
- * Finishes a file by writing its format's own structures, such as a header or a footer.
+ * Finishes a file with its format's own structures, such as a header or a footer.
  */
-import { hex } from "../../../formats/helpers/bytes.ts";
+import { crc32 } from "node:zlib";
+import { hex, MIB } from "../../../formats/helpers/bytes.ts";
+import type { Structure } from "../../../formats/output/table.ts";
 import { TargetError } from "../../errors.ts";
 import type { Target } from "../target.ts";
 
-/**
- * Writes the structures, ends the file after the last, and flushes it.
- * @param structures yields them in file order
- * @param verifies also read them back, since verifying the disk's content does not cover them
- * @throws TargetError
- */
-export async function writeStructures(
-  file: Target,
-  structures: () => Iterable<readonly [hostOffset: number, bytes: Uint8Array]>,
-  verifies: boolean,
-): Promise<void> {
-  let end = 0;
-  for (const [hostOffset, bytes] of structures()) {
-    await file.writeAt(bytes, hostOffset);
-    end = hostOffset + bytes.length;
+/** Every method throws TargetError. */
+export class Structures {
+  readonly #file: Target;
+  /** Neighbours are joined up to about a MiB. */
+  readonly #written: { readonly offset: number; length: number; crc: number }[] = [];
+
+  constructor(file: Target) {
+    this.#file = file;
   }
-  await file.resize(end);
-  await file.flush(verifies);
-  for (const [offset, bytes] of verifies ? structures() : []) {
-    const stored = Buffer.alloc(bytes.length);
-    if (stored.subarray(0, file.readAt(stored, offset)).equals(bytes)) continue;
-    const message = `verification failed: the metadata at ${hex(offset)} of ${file.name} differs from what was written`;
-    throw new TargetError("TARGET_IO", message, { context: { offset } });
+
+  /** Cuts off whatever follows the data, before any structure is written there. @returns the file's length */
+  async write(structures: Iterable<Structure>, dataEnd: number): Promise<number> {
+    let end = dataEnd;
+    for (const [offset, bytes] of structures) {
+      if (offset >= dataEnd && end === dataEnd) await this.#file.resize(end);
+      await this.#file.writeAt(bytes, offset);
+      end = Math.max(end, offset + bytes.length);
+      let last = this.#written.at(-1);
+      if (last === undefined || last.offset + last.length !== offset || last.length >= MIB)
+        this.#written.push((last = { offset, length: 0, crc: 0 }));
+      [last.length, last.crc] = [last.length + bytes.length, crc32(bytes, last.crc)];
+    }
+    await this.#file.resize(end);
+    return end;
+  }
+
+  /** @param verifies also read them back, since verifying the disk's content does not cover all of them */
+  async flush(verifies: boolean): Promise<void> {
+    await this.#file.flush(verifies);
+    for (const { offset, length, crc } of verifies ? this.#written : []) {
+      const stored = Buffer.alloc(length);
+      if (crc32(stored.subarray(0, this.#file.readAt(stored, offset))) === crc) continue;
+      const message = `verification failed: the metadata at ${hex(offset)} of ${this.#file.name} differs from what was written`;
+      throw new TargetError("TARGET_IO", message, { context: { offset } });
+    }
   }
 }

@@ -36,7 +36,7 @@ it("a VMDK has each table after its grains, and then the directory, the footer a
 });
 
 it("a VMDK's descriptor fits into its first sector, even for the largest disk", () => {
-  const [head] = open().head(streamVmdkOutput.maxSize);
+  const [head] = open().head(streamVmdkOutput.maxSize());
   assert.match(head.toString("latin1", 512, 1024), /^# Disk DescriptorFile\n.*adapterType = "buslogic"\n/s);
 });
 

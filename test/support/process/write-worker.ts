@@ -1,13 +1,14 @@
 /**
- * A worker thread that writes every other piece of a range through a DiskWriter, for tests of threads that share
+ * A worker thread that writes every other piece of a range, for tests of threads that share
  * sectors.
  */
 import { workerData } from "node:worker_threads";
-import { openDiskWriter } from "../../../importer/targets/disk-writer.ts";
-import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
+import { PositionedWriter } from "../../../importer/targets/positioned-writer.ts";
+import type { DiskWriterSpec } from "../../../importer/targets/table/block-map.ts";
+import { TableCalls } from "../../../importer/targets/table/table-calls.ts";
 
 export interface WriteWork {
-  readonly spec: WriterSpec;
+  readonly spec: DiskWriterSpec;
   readonly offset: number;
   readonly pieces: number;
   readonly pieceLength: number;
@@ -22,7 +23,7 @@ const { spec, offset, pieces, pieceLength, first, step, toCome } = workerData as
 const barrier = new Int32Array(toCome);
 if (Atomics.sub(barrier, 0, 1) === 1) Atomics.notify(barrier, 0);
 for (let left = Atomics.load(barrier, 0); left > 0; left = Atomics.load(barrier, 0)) Atomics.wait(barrier, 0, left);
-const writer = openDiskWriter(spec);
+const writer = spec.map === undefined ? new PositionedWriter(spec) : new TableCalls(spec);
 for (let i = first; i < pieces; i += step) {
   writer.write(new Uint8Array(pieceLength).fill(i), offset + i * pieceLength);
 }

@@ -7,6 +7,7 @@ import { outputFormats } from "../../../../formats/output/registry.ts";
 import { JobExecutor } from "../../../../importer/engine/jobs/executor.ts";
 import { ITEM_FIELDS, setItem } from "../../../../importer/engine/jobs/job.ts";
 import { OrderedOutput } from "../../../../importer/engine/ordered/ordered-output.ts";
+import { splitJob } from "../../../../importer/engine/ordered/split-job.ts";
 import { dice } from "../../../support/builders/mutated-images.ts";
 import { noise } from "../../../support/builders/noise.ts";
 
@@ -31,9 +32,9 @@ async function piecesOf(jobs, isAscending) {
   const write = async ({ offset, bytes, isBlock }) => void pieces.push({ offset, bytes: Buffer.from(bytes), isBlock });
   const output = new OrderedOutput({ blocks: BLOCKS, write }, isAscending, "portable");
   using executor = new JobExecutor({ blocks: output.blocks, startsZeroed: true, decoders: "portable" });
-  const parts = jobs.flatMap((ranges) => output.split(jobOf(ranges)));
+  const parts = jobs.flatMap((ranges) => splitJob(jobOf(ranges), BLOCK));
   await Promise.all(
-    parts.map((part, index) => output.run(part, true, (job) => sleep(parts.length - index, executor.run(job)))),
+    parts.map((part, index) => output.run(part, (job) => sleep(parts.length - index, executor.run(job)))),
   );
   await output.finish();
   return pieces;
