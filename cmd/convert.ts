@@ -56,6 +56,7 @@ Passwords and tokens come from files and the environment: netrc, AWS profiles an
 Examples:
   decant convert disk.qcow2 disk.raw
   decant convert -O qcow2 appliance.ova disk.qcow2
+  decant convert -O vhdx disk.qcow2 disk.vhdx
   decant convert -O vpc -o subformat=fixed disk.qcow2 disk.vhd
   decant convert -O vmdk -o subformat=streamOptimized disk.qcow2 - | ssh host 'cat > disk.vmdk'
   decant convert --all-disks appliance.ova disks/

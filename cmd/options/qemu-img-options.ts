@@ -24,9 +24,12 @@ const PREALLOCATIONS = ["off", "falloc", "full"] as const;
 const DIRECT_MODES = ["none", "off", "directsync"];
 const CACHE_MODES = [...DIRECT_MODES, "writeback", "writethrough", "unsafe"];
 
-const SUBFORMATS = outputFormats.flatMap(({ name, subformat }) =>
-  subformat === undefined ? [] : [`${name} needs -o subformat=${subformat}`],
-);
+const FORMAT_OPTIONS = OUTPUT_FORMAT_NAMES.flatMap((name) => {
+  const named = outputFormats.filter((one) => one.name === name);
+  const keys = new Set(named.flatMap(({ options }) => Object.keys(options)));
+  const subformats = named.length > 1 ? [`subformat=${named.map(({ subformat }) => subformat).join(" or ")}`] : [];
+  return keys.size === 0 ? [] : [`${name}: ${[...subformats, ...keys].join(", ")}`];
+});
 
 export interface QemuImgFlags {
   readonly O?: (typeof OUTPUT_FORMATS)[number];
@@ -44,7 +47,7 @@ export interface QemuImgFlags {
 export function outputFormatOption(): Option {
   return new CommonOption(
     "-O <format>",
-    `the output format; default: raw, but a target that is named like another format is refused. ${SUBFORMATS.join(", and ")}`,
+    "the output format; default: raw, but a target that is named like another format is refused",
     `${OUTPUT_FORMAT_NAMES.join(", ")}; default: raw`,
   )
     .choices(OUTPUT_FORMATS)
@@ -94,7 +97,7 @@ export function addQemuImgOptions(command: Command): Command {
     .optionsGroup("Options of qemu-img convert:")
     .option(
       "-o <options>",
-      `preallocation=MODE, ${ATTRIBUTES_HELP}, compression_type=zlib or zstd, or an option of the output format, such as subformat=fixed, adapter_type=lsilogic or compat=1.1`,
+      `preallocation=MODE, ${ATTRIBUTES_HELP}, compression_type=zlib or zstd, or an option of the output format. ${FORMAT_OPTIONS.join("; ")}`,
       creationOptions,
     )
     .option("-S <size>", "0 means --preallocate full; any other size leaves the disk sparse", (size: string) =>

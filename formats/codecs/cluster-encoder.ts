@@ -18,7 +18,7 @@ export const COMPRESSION_LEVELS = { zlib: { usual: 4, most: 9 }, zstd: { usual: 
 
 const WINDOW_BITS = 12;
 
-/** Holds the result of any cluster, so that node:zlib need not join pieces. */
+/** Holds the result of a usual cluster, so that node:zlib need not join pieces. */
 export const CHUNK_SIZE = 65 * KIB;
 
 /** The result is valid until the next call, and may be longer than the cluster. */
@@ -33,7 +33,7 @@ export function openClusterEncoder({ type, level }: Compression, libraries: Deco
     return (last =
       type === "zstd"
         ? zlib.zstdCompressSync(cluster, zstdOptions(level, cluster))
-        : zlib.deflateRawSync(cluster, deflateOptions(level)));
+        : zlib.deflateRawSync(cluster, deflateOptions(level, cluster)));
   };
 }
 
@@ -42,20 +42,28 @@ export function encodeInBackground({ type, level }: Compression, cluster: Uint8A
   return new Promise((resolve, reject) => {
     const done = (error: Error | null, result: Buffer): void => (error === null ? resolve(result) : reject(error));
     if (type === "zstd") zlib.zstdCompress(cluster, zstdOptions(level, cluster), done);
-    else zlib.deflateRaw(cluster, deflateOptions(level), done);
+    else zlib.deflateRaw(cluster, deflateOptions(level, cluster), done);
   });
 }
 
-/** Left to the garbage collector, the results would take 35 MB in each thread. A shared pool of Node.js has another length. */
+/** Left to the garbage collector, the results would take 35 MB in each thread. A shared pool of Node.js is shorter. */
 export function freeEncoded({ buffer }: Uint8Array): void {
-  if (buffer instanceof ArrayBuffer && buffer.byteLength === CHUNK_SIZE) buffer.transfer(0);
+  if (buffer instanceof ArrayBuffer && buffer.byteLength >= CHUNK_SIZE) buffer.transfer(0);
 }
 
-function deflateOptions(level: number): zlib.ZlibOptions {
-  return { level, windowBits: WINDOW_BITS, memLevel: 9, chunkSize: CHUNK_SIZE };
+function chunkSizeFor(length: number): number {
+  return Math.ceil(length / (64 * KIB)) * CHUNK_SIZE;
+}
+
+function deflateOptions(level: number, { length }: Uint8Array): zlib.ZlibOptions {
+  return { level, windowBits: WINDOW_BITS, memLevel: 9, chunkSize: chunkSizeFor(length) };
 }
 
 /** With the size, zstd chooses a small window and small tables. */
 function zstdOptions(level: number, { length }: Uint8Array): zlib.ZstdOptions {
-  return { params: { [zlib.constants.ZSTD_c_compressionLevel]: level }, pledgedSrcSize: length, chunkSize: CHUNK_SIZE };
+  return {
+    params: { [zlib.constants.ZSTD_c_compressionLevel]: level },
+    pledgedSrcSize: length,
+    chunkSize: chunkSizeFor(length),
+  };
 }

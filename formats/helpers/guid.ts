@@ -14,6 +14,14 @@ export function guidAt(bytes: Uint8Array, at: number): string {
   return [...fields, digits(view.getUint16(at + 6, true), 4), tail.slice(0, 4), tail.slice(4)].join("-");
 }
 
+/** The binary form of a GUID's text, or of a UUID's bytes in the order of that text. */
+export function guidOf(uuid: string | Uint8Array): Uint8Array {
+  const guid = typeof uuid === "string" ? Buffer.from(uuid.replaceAll("-", ""), "hex") : Buffer.from(uuid);
+  guid.subarray(0, 4).swap32();
+  guid.subarray(4, 8).swap16();
+  return guid;
+}
+
 function digits(value: number, width: number): string {
   return value.toString(16).toUpperCase().padStart(width, "0");
 }

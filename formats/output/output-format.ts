@@ -4,12 +4,13 @@
 import type { Compression } from "../codecs/cluster-encoder.ts";
 import type { DecoderChoice } from "../codecs/codec.ts";
 import type { DiskFormat } from "../disk-format.ts";
+import type { FormatOption } from "./options.ts";
 import type { Table } from "./table.ts";
 
 export interface OutputFormat {
   /** The value of `-O`, and the name of the parser that reads the result. */
   readonly name: DiskFormat["name"];
-  /** The value of `-o subformat`, which the user must then give. Several formats may share a name if this differs. */
+  /** The value of `-o subformat`, by which formats of one name differ. The first of them in the registry is the default. */
   readonly subformat?: string;
   /** What messages call it, after "a". */
   readonly title: string;
@@ -19,8 +20,14 @@ export interface OutputFormat {
   maxSize(options: FormatOptions): number;
   /** The disk grows to a multiple of this size. With 1, it may be empty or end inside a sector. */
   readonly sizeUnit: number;
-  /** qemu-img's creation options (`-o`), each with the values that are accepted. The first value is the default. */
-  readonly options: Readonly<Record<string, readonly [string, ...string[]]>>;
+  /** The sector sizes that the file can state, the usual one first. Absent if only the VM's configuration decides. */
+  readonly sectorSizes?: readonly [number, ...number[]];
+  /** Whether it calls `uuid` of the finished disk, for which all data is hashed. */
+  readonly hasUuid?: boolean;
+  /** qemu-img's creation options (`-o`). */
+  readonly options: Readonly<Record<string, FormatOption>>;
+  /** Says why these values cannot be combined. */
+  conflictIn?(options: FormatOptions, compression: Compression | undefined): string | undefined;
   /** Absent if the format is never compressed. */
   readonly compression?: BlockCompression;
   readonly layout: FlatLayout | TableLayout | SequentialLayout;
@@ -28,6 +35,21 @@ export interface OutputFormat {
 
 /** Has a value for each of the format's options. */
 export type FormatOptions = Readonly<Record<string, string>>;
+
+/** The same disk must give the same file, so a format takes nothing from the clock, and nothing at random. */
+export interface FinishedDisk {
+  /** Already rounded to the format's `sizeUnit`. */
+  readonly size: number;
+  /** Without its directory. It is the user's text, and may hold any character. */
+  readonly fileName: string;
+  /** The one of the format's `sectorSizes` that suits the disk's partition table. */
+  readonly sectorSize: number;
+  /**
+   * 16 bytes in the order of RFC 9562, derived from all of the disk and from the file's name. Hypervisors refuse two disks with one UUID.
+   * @param purpose tells several UUIDs of one file apart
+   */
+  uuid(purpose?: string): Uint8Array;
+}
 
 export interface BlockEncoder {
   /** The result is valid until the next call, and at most a sixteenth longer than the block. */
@@ -42,7 +64,7 @@ interface BlockCompression {
   readonly types: readonly [Compression["type"], ...Compression["type"][]];
   /** Whether it needs no `-c`. */
   readonly isAlways?: boolean;
-  /** A power of two, up to 64 KiB. */
+  /** A power of two, up to 2 MiB. */
   blockSize(options: FormatOptions): number;
   /** Called once in each thread. */
   openEncoder(compression: Compression, libraries: DecoderChoice): BlockEncoder;
@@ -51,8 +73,8 @@ interface BlockCompression {
 /** Placed, in any order: each byte lies at its offset on the disk. */
 export interface FlatLayout {
   readonly kind: "flat";
-  /** What follows the disk. @param id a UUID that depends only on the disk */
-  readonly trailer?: (size: number, id: Uint8Array) => Uint8Array;
+  /** What follows the disk. */
+  readonly trailer?: (disk: FinishedDisk) => Uint8Array;
 }
 
 /** Placed, in any order: blocks are appended at their first write, and a table maps them. */
@@ -84,5 +106,5 @@ export interface Encoder {
    * @throws FormatError if the file outgrows the format
    */
   data(bytes: Uint8Array, offset: number): Iterable<Chunk>;
-  tail(size: number): Iterable<Chunk>;
+  tail(disk: FinishedDisk): Iterable<Chunk>;
 }

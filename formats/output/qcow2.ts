@@ -3,8 +3,9 @@
  */
 import { encodeInBackground, freeEncoded, openClusterEncoder, type Compression } from "../codecs/cluster-encoder.ts";
 import type { DecoderChoice } from "../codecs/codec.ts";
-import { KIB } from "../helpers/bytes.ts";
+import { KIB, MIB } from "../helpers/bytes.ts";
 import { maxSizeOf, NewQcow2, tableEntries } from "../qcow2/new-image.ts";
+import { oneOf, powerOfTwo } from "./options.ts";
 import type { BlockEncoder, FormatOptions, OutputFormat } from "./output-format.ts";
 import type { Table } from "./table.ts";
 
@@ -15,23 +16,26 @@ export const qcow2Output = {
   maxSize: (options) => maxSizeOf(clusterSizeOf(options)),
   sizeUnit: 1,
   options: {
-    compat: ["1.1", "v3"],
-    cluster_size: ["64k", "64K", "65536"],
-    refcount_bits: ["16"],
-    lazy_refcounts: ["off"],
-    extended_l2: ["off"],
+    compat: oneOf("1.1", "0.10"),
+    cluster_size: powerOfTwo(64 * KIB, 4 * KIB, 2 * MIB),
+    refcount_bits: oneOf("16"),
+    lazy_refcounts: oneOf("off"),
+    extended_l2: oneOf("off"),
   },
+  conflictIn: ({ compat }, compression) =>
+    compat === "0.10" && compression?.type === "zstd" ? "compression with zstd needs compat=1.1" : undefined,
   compression: { types: ["zlib", "zstd"], blockSize: clusterSizeOf, openEncoder },
   layout: { kind: "table", open },
 } as const satisfies OutputFormat;
 
-function clusterSizeOf(_options: FormatOptions): number {
-  return 64 * KIB;
+function clusterSizeOf(options: FormatOptions): number {
+  return Number(options["cluster_size"]);
 }
 
 function open(options: FormatOptions, compression?: Compression): Table {
   const blockSize = clusterSizeOf(options);
-  const file = new NewQcow2({ clusterSize: blockSize, compression: compression?.type });
+  const version = options["compat"] === "0.10" ? 2 : 3;
+  const file = new NewQcow2({ version, clusterSize: blockSize, compression: compression?.type });
   const compress = compression && ((cluster: Uint8Array) => compressInPlace(cluster, compression));
   return {
     blockSize,

@@ -4,10 +4,23 @@
 import type { OutputFormat } from "./output-format.ts";
 import { qcow2Output } from "./qcow2.ts";
 import { rawOutput } from "./raw.ts";
-import { fixedVhdOutput } from "./vhd.ts";
-import { streamVmdkOutput } from "./vmdk.ts";
+import { sparseVmdkOutput } from "./sparse-vmdk.ts";
+import { streamVmdkOutput } from "./stream-vmdk.ts";
+import { vdiOutput } from "./vdi.ts";
+import { dynamicVhdOutput, fixedVhdOutput } from "./vhd.ts";
+import { vhdxOutput } from "./vhdx.ts";
 
-const FORMATS = [rawOutput, qcow2Output, fixedVhdOutput, streamVmdkOutput] as const;
+/** Of several formats with one name, the first is the default, as in qemu-img. */
+const FORMATS = [
+  rawOutput,
+  qcow2Output,
+  vhdxOutput,
+  dynamicVhdOutput,
+  fixedVhdOutput,
+  sparseVmdkOutput,
+  streamVmdkOutput,
+  vdiOutput,
+] as const;
 
 export type OutputFormatName = (typeof FORMATS)[number]["name"];
 

@@ -24,6 +24,7 @@ const COMPRESSED = 0x4000_0000;
 const COMPRESSION_TYPE_BIT = 8n;
 
 interface Qcow2Settings {
+  readonly version: 2 | 3;
   readonly clusterSize: number;
   readonly compression: "zlib" | "zstd" | undefined;
 }
@@ -126,16 +127,17 @@ export class NewQcow2 {
   }
 
   #header(size: number, l1Offset: number, refcountTable: number, refcountTableClusters: number): Uint8Array {
-    const { clusterSize, compression } = this.#settings;
+    const { version, clusterSize, compression } = this.#settings;
     const header = Buffer.alloc(clusterSize);
     header.write(QCOW2_MAGIC, "latin1");
-    header.writeUInt32BE(3, 4);
+    header.writeUInt32BE(version, 4);
     header.writeUInt32BE(Math.log2(clusterSize), 20);
     header.writeBigUInt64BE(BigInt(alignUp(size, SECTOR)), 24);
     header.writeUInt32BE(this.#l1Entries(size), 36);
     header.writeBigUInt64BE(BigInt(l1Offset), 40);
     header.writeBigUInt64BE(BigInt(refcountTable), 48);
     header.writeUInt32BE(refcountTableClusters, 56);
+    if (version === 2) return header;
     header.writeUInt32BE(REFCOUNT_ORDER, 96);
     header.writeUInt32BE(V3_LENGTH, 100);
     if (compression === "zstd") {

@@ -17,7 +17,7 @@ import type { DiskParameters } from "./metadata.ts";
 import type { Region } from "./region-table.ts";
 
 const ENTRY_LENGTH = 8;
-const SECTORS_PER_BITMAP = 2 ** 23; // a sector bitmap block has 1 MiB
+export const SECTORS_PER_BITMAP = 2 ** 23; // a sector bitmap block has 1 MiB
 
 /** The unit that is read and sorted at once. It maps 128 GiB with 1 MiB blocks, or 4 TiB with Hyper-V's 32 MiB. */
 export const BAT_PAGE_LENGTH = MIB;
@@ -27,7 +27,7 @@ const CACHED_SNAPSHOT_PAGES = 2; // a chain has many; a block and its bitmap may
 
 const PAYLOAD_BLOCK_NOT_PRESENT = 0;
 const PAYLOAD_BLOCK_ZERO = 2;
-const PAYLOAD_BLOCK_FULLY_PRESENT = 6;
+export const PAYLOAD_BLOCK_FULLY_PRESENT = 6;
 const PAYLOAD_BLOCK_PARTIALLY_PRESENT = 7;
 const SB_BLOCK_PRESENT = 6;
 const RESERVED_STATE = 4;

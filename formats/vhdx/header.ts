@@ -14,8 +14,8 @@ import { GUID_LENGTH, guidAt, isNilGuid } from "../helpers/guid.ts";
 export const HEADER_SECTION_USED = 320 * KIB;
 export const HEADER_SECTION_LENGTH = MIB;
 
-const FILE_IDENTIFIER = "vhdxfile";
-const HEADER_OFFSETS = [64 * KIB, 128 * KIB] as const;
+export const FILE_IDENTIFIER = "vhdxfile";
+export const HEADER_OFFSETS = [64 * KIB, 128 * KIB] as const;
 const HEADER_LENGTH = 4 * KIB;
 const SUPPORTED_VERSION = 1;
 const SUPPORTED_LOG_VERSION = 0;

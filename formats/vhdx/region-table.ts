@@ -12,14 +12,14 @@ import { crc32cOfStructure } from "./structure-checksum.ts";
 import { guidAt } from "../helpers/guid.ts";
 import { HEADER_SECTION_LENGTH, type Header } from "./header.ts";
 
-const TABLE_OFFSETS = [192 * KIB, 256 * KIB] as const;
+export const TABLE_OFFSETS = [192 * KIB, 256 * KIB] as const;
 const TABLE_LENGTH = 64 * KIB;
 const TABLE_HEADER_LENGTH = 16;
 const ENTRY_LENGTH = 32;
 const MAX_REGIONS = 2047; // the specification's limit, which fills the table
 
-const BAT_REGION = "2DC27766-F623-4200-9D64-115E9BFD4A08";
-const METADATA_REGION = "8B7CA206-4790-4B9A-B8FE-575F050F886E";
+export const BAT_REGION = "2DC27766-F623-4200-9D64-115E9BFD4A08";
+export const METADATA_REGION = "8B7CA206-4790-4B9A-B8FE-575F050F886E";
 
 /** A host range, with a name for messages. */
 export interface Region {

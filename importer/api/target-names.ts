@@ -5,7 +5,7 @@ import { isBareDisk, outputFormats } from "../../formats/output/registry.ts";
 import { advise, type Remedy } from "../../formats/remedy.ts";
 import { UsageError } from "../errors.ts";
 import { OPTION } from "../options.ts";
-import { spellingOf } from "../targets/output/output.ts";
+import { formatsAdvice } from "../targets/output/output.ts";
 import type { ConvertOptions } from "./types.ts";
 
 /** How qemu-img, Proxmox VE and container tools name storage. To decant they would be relative paths. */
@@ -18,21 +18,6 @@ const STORAGE_NAMES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
     "For a container image, write a file, and build the image from that.",
   ],
   [/^[a-z][\w+]*:\/\//, "Specify the path of a file or a block device."],
-];
-
-/** Suffixes that promise something other than a raw disk, and how to get that. */
-const NOT_RAW_SUFFIXES: readonly (readonly [RegExp, Remedy])[] = [
-  ...outputFormats
-    .filter((one) => !isBareDisk(one))
-    .map(
-      (one) =>
-        [
-          new RegExp(`\\.(?:${one.suffix}|${one.name})$`, "i"),
-          advise`Use ${spellingOf(one)} for a ${one.title}.`,
-        ] as const,
-    ),
-  [/\.qcow$/i, advise`Use ${OPTION.qcow2} for a qcow2.`],
-  [/\.(?:qed|vdi|vhdx)$/i, "Write a raw disk under another name, and give that to qemu-img convert."],
 ];
 
 /** No output format is a compressed file or an archive. */
@@ -60,11 +45,22 @@ export function checkTargetName(target: string, format: ConvertOptions["outputFo
       context: { path: target },
     });
   }
-  const [, remedy] = NOT_RAW_SUFFIXES.find(([suffix]) => suffix.test(target)) ?? [];
+  const remedy = formatRemedy(target);
   // VMware's flat extents are raw.
   if (format !== undefined || remedy === undefined || /-flat\.vmdk$/i.test(target)) return;
   throw new UsageError(`${target} is named like another format, but would be a raw disk`, {
     remedy: advise`${remedy} For a raw disk under this name, use ${OPTION.raw}.`,
     context: { path: target },
   });
+}
+
+/** How to get the format that a suffix promises. Undefined for a suffix that suits a raw disk. */
+function formatRemedy(target: string): Remedy | undefined {
+  const suffix = /\.(\w+)$/
+    .exec(target)?.[1]
+    ?.toLowerCase()
+    .replace(/^qcow$/, "qcow2");
+  const named = outputFormats.filter((one) => !isBareDisk(one) && (one.suffix === suffix || one.name === suffix));
+  if (named.length > 0) return formatsAdvice(named);
+  return suffix === "qed" ? "Write a raw disk under another name, and give that to qemu-img convert." : undefined;
 }

@@ -76,6 +76,8 @@ export interface Output {
   readonly signal: AbortSignal;
   /** Checksums of the decoded data. Set if the data will be compared later. */
   readonly sums: DiskSums | undefined;
+  /** The same, but also set if only the output's UUID needs them. */
+  readonly contentSums: DiskSums | undefined;
   /** The disk's first bytes, if the target cannot be read back. */
   readonly head: Uint8Array | undefined;
 }

@@ -3,6 +3,7 @@
  * the commit.
  */
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
+import type { OutputFormat } from "../../formats/output/output-format.ts";
 import type { Layout, Owned, Target } from "./target.ts";
 
 export interface LayoutOptions {
@@ -20,12 +21,12 @@ export interface OwnedLayout extends Layout {
 }
 
 /** The target has each member of the layout, and the storage's where the layout has none of that name. */
-export function formatted(storage: Owned<Target>, layout: Partial<OwnedLayout>): Owned<Target> {
+export function formatted(storage: Owned<Target>, format: OutputFormat, layout: Partial<OwnedLayout>): Owned<Target> {
   const closeAnd = (end: "commit" | "abort") => (): void => {
     layout.close?.();
     storage[end]();
   };
-  const own = { commit: closeAnd("commit"), abort: closeAnd("abort") };
+  const own = { format, commit: closeAnd("commit"), abort: closeAnd("abort") };
   return new Proxy(storage, {
     get(_, key) {
       const owner = [own, layout].find((one) => key in one) ?? storage;

@@ -10,6 +10,7 @@
 import type { Compression } from "../../formats/codecs/cluster-encoder.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
+import type { FinishedDisk, OutputFormat } from "../../formats/output/output-format.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { ReadPiece } from "../io/range-reader.ts";
@@ -73,6 +74,8 @@ export interface Target extends BaseTarget, Layout {
   /** The disk is padded to a multiple of this many bytes: 1 for a file, or a device's logical sector (512 or 4096). */
   readonly sectorSize: number;
   readonly capacity: number | undefined;
+  /** Absent if the storage holds the disk as it is. */
+  readonly format?: OutputFormat;
   /** Whether the disk can be read back. For a pipe, `begin` decides that. */
   readonly keepsData: boolean;
   /** Whether a reader sees each write at once, which `abort` cannot undo. */
@@ -168,7 +171,7 @@ export interface Layout {
    * Called after the last `resize`: does long work that had to wait for all the data.
    * @throws TargetError, Interrupted
    */
-  finish?(signal: AbortSignal): Promise<void>;
+  finish?(disk: FinishedDisk, signal: AbortSignal): Promise<void>;
   /**
    * Syncs everything written, except a device's first MiB, which stays in memory until commit.
    * @param verifies prepare for verification: later reads come from the storage, and the target itself checks what the

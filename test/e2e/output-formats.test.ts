@@ -1,65 +1,33 @@
 /**
- * What holds for every output format of the registry. qemu-img and libyal's libraries read the files back.
+ * What holds for every output format of the registry. qemu-img and a second reader read the files back.
  */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { alignUp, GIB, KIB, MIB, SECTOR } from "../../formats/helpers/bytes.ts";
+import { isBareDisk } from "../../formats/output/registry.ts";
 import { convert, convertAllDisks } from "../../importer/index.ts";
 import { chooseOutput } from "../../importer/targets/output/output.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { dice } from "../support/builders/mutated-images.ts";
 import { noise } from "../support/builders/noise.ts";
-import { OUTPUTS, VHD, VMDK } from "../support/builders/outputs.ts";
+import { OUTPUTS, VMDK } from "../support/builders/outputs.ts";
 import { buildOva } from "../support/builders/ova.ts";
 import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
 import { imageOf } from "../support/builders/qemu-images.ts";
 import { usedImage } from "../support/builders/used-image.ts";
 import { buildVhdx, PAYLOAD, writeLog } from "../support/builders/vhdx.ts";
-import { readRangesWith } from "../support/process/python-readers.ts";
+import { assertHolds, inFolder, put, requireOutputReaders } from "../support/output-readers.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { writeInline } from "../support/system/inline-writes.ts";
-import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
-import { requireLibraries, requireTools } from "../support/tools.ts";
 
-const skip = requireTools("qemu-img", "qemu-io") || requireLibraries("python3-libvhdi", "python3-libvmdk");
-const SECOND_READERS = { vpc: "libvhdi", vmdk: "libvmdk" };
+const skip = requireOutputReaders();
 const DISK = baseDisk(5 * MIB + 3 * SECTOR);
 
-function inFolder(use) {
-  return withTemporaryFolder((folder) => use((name) => `${folder}/${name}`, folder));
-}
-
-/** An old file, since decant waits for one that was modified just now. */
-function put(file, bytes) {
-  fs.writeFileSync(file, bytes);
-  fs.utimesSync(file, 1e9, 1e9);
-  return file;
-}
-
-/** @param ranges those that the second reader reads; default: all */
-function assertHolds(file, { name }, raw, size, ranges = [[0, size]]) {
-  const info = JSON.parse(execFileSync("qemu-img", ["info", "--output=json", "-f", name, file], { encoding: "utf8" }));
-  assert.equal(info["virtual-size"], size);
-  qemuImg("compare", "-f", name, "-F", "raw", file, raw);
-  if (!(name in SECOND_READERS)) return;
-  const read = readRangesWith(SECOND_READERS[name], file, ranges);
-  const fd = fs.openSync(raw, "r");
-  const expected = ranges.map(([offset, length]) => {
-    const bytes = Buffer.alloc(length);
-    fs.readSync(fd, bytes, 0, length, offset);
-    return bytes;
-  });
-  fs.closeSync(fd);
-  assert.equal(read.size, size);
-  assert.ok(read.bytes.equals(Buffer.concat(expected)), `${SECOND_READERS[name]} reads another disk`);
-}
-
-for (const { format, title, options } of OUTPUTS.filter(({ format }) => format.name !== "raw")) {
+for (const { format, title, options } of OUTPUTS.filter(({ format }) => !isBareDisk(format))) {
   const rounded = (size) => alignUp(alignUp(size, SECTOR), format.sizeUnit);
 
   describe(`a ${title}`, { skip }, () => {
@@ -153,6 +121,15 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => format.n
         }
       }));
 
+    it("is left alone by ifChanged until an option changes", () =>
+      inFolder((at) =>
+        withServer({ bytes: DISK, etag: '"1"' }, async ({ origin }) => {
+          const run = async (more) =>
+            (await convert(`${origin}/disk`, at("out"), { ...options, ifChanged: true, ...more })).unchanged;
+          assert.deepEqual([await run(), await run(), await run({ size: "9Mi" })], [undefined, true, undefined]);
+        }),
+      ));
+
     it("refuses a disk that is too large before it reads the disk, and leaves no file", () =>
       inFolder(async (at, folder) => {
         const maxSize = format.maxSize(chooseOutput(options).options);
@@ -176,9 +153,11 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => format.n
     it("fails verification if the storage has changed the file", (t) =>
       inFolder(async (at, folder) => {
         writeInline(t);
-        const image = put(at("image"), gzipSync(imageOf(noise(1, MIB), "qcow2")));
-        for (const source of [put(at("raw"), noise(1, MIB)), image]) {
-          const damage = t.mock.method(fs, "fsyncSync", (fd) => fs.writeSync(fd, "damage", 600 * KIB));
+        const image = put(at("image"), gzipSync(imageOf(noise(1, 2 * MIB), "qcow2")));
+        for (const source of [put(at("raw"), noise(1, 2 * MIB)), image]) {
+          const damage = t.mock.method(fs, "fsyncSync", (fd) =>
+            fs.writeSync(fd, "damage", fs.fstatSync(fd).size - 400 * KIB),
+          );
           await assert.rejects(convert(source, at("out"), { ...options, verify: true, threads: 1 }), {
             code: "TARGET_IO",
           });
@@ -233,27 +212,18 @@ describe("a VMDK's temporary disk", { skip }, () => {
     }));
 });
 
-describe("a fixed VHD's footer", () => {
-  it("has a UUID that tells disks apart, and no date", () =>
-    inFolder(async (at) => {
-      const ids = [];
-      for (const seed of [1, 2]) {
-        await convert(put(at("raw"), noise(seed, MIB)), at("out"), { ...VHD, force: true });
-        const footer = fs.readFileSync(at("out")).subarray(MIB);
-        assert.deepEqual([footer.length, footer.readUInt32BE(24), footer.readUInt32BE(56)], [512, 0, 0xffff_10ff]);
-        ids.push(footer.toString("hex", 68, 84));
-      }
-      assert.notEqual(ids[0], ids[1]);
-    }));
-});
-
 describe("convert -O", () => {
   for (const [args, message] of [
-    ["-O vpc", /default subformat of vpc.* -O vpc -o subformat=fixed/],
-    ["-O vpc -o subformat=dynamic", /"dynamic" of vpc.* -O vpc -o subformat=fixed/],
-    ["-O vmdk", /default subformat of vmdk.* -O vmdk -o subformat=streamOptimized/],
+    ["-O vhdx -o subformat=fixed", /"fixed" of vhdx.* use -O vhdx\./],
+    ["-O vmdk -o subformat=monolithicFlat", /use -O vmdk\..* -O vmdk -o subformat=streamOptimized/],
+    ["-O vdi -o static", /"static=on" is not supported for vdi/],
+    ["-O vhdx -o block_size=3M", /a power of two from 1 MiB to 256 MiB/],
+    ["-O qcow2 -o cluster_size=2k", /a power of two from 4 KiB to 2 MiB/],
+    ["-O qcow2 -c -o compat=0.10,compression_type=zstd", /needs compat=1.1/],
+    ['-O vmdk -o toolsversion=1"', /a whole number/],
+    ["-O vmdk -c", /sparse VMDK cannot be compressed/],
     ["-O vmdk -o subformat=streamOptimized,adapter_type=sata", /Use ide or lsilogic/],
-    ["-O vmdk -o subformat=streamOptimized,compat6", /"compat6=on" is not supported for vmdk/],
+    ["-O vmdk -o compat6,hwversion=13", /mutually exclusive/],
     ["-O vmdk -o subformat=streamOptimized --reflink", /not supported for vmdk output/],
     ["-O vpc -o subformat=fixed -c", /fixed VHD cannot be compressed/],
   ] as const) {

@@ -66,12 +66,13 @@ describe("a stream as the target", { skip: requireTools("qemu-img", "qemu-io") }
       inFolder(async (put, folder) => {
         const image = imageOf(DISK, "qcow2", ["-c"]);
         const grown = { ...options, size: "7Mi" };
-        await convert(put("image", image), `${folder}/out`, grown);
+        // A UUID depends on the target's name.
+        await convert(put("image", image), `${folder}/-`, grown);
         await withServer({ bytes: image, etag: '"1"' }, async ({ origin }) => {
           for (const source of [`${folder}/image`, put("gz", gzipSync(DISK)), `${origin}/image`]) {
             const { outcome, bytes, isEnded } = await piped(source, grown);
             assert.deepEqual([outcome.target, isEnded], ["-", true], outcome.message);
-            assert.ok(bytes.equals(fs.readFileSync(`${folder}/out`)), source);
+            assert.ok(bytes.equals(fs.readFileSync(`${folder}/-`)), source);
           }
         });
       }));

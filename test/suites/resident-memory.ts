@@ -34,6 +34,8 @@ const IMAGES = {
 /** Outputs whose data waits in memory for its turn, as the end of a command line. */
 const ORDERED_OUTPUTS = {
   qcow2: '-O qcow2 "$TARGET"',
+  vhdx: '-O vhdx "$TARGET"',
+  "qcow2 with large clusters": '-c -O qcow2 -o cluster_size=2M --compression-level 1 "$TARGET"',
   vmdk: '-O vmdk -o subformat=streamOptimized "$TARGET"',
   pipe: "- > /dev/null",
 } as const;

@@ -22,7 +22,6 @@ const STATE_LENGTH = 128 * KIB;
 const ISAL_LEVEL = 2;
 /** More than ISAL_DEF_LVL2_DEFAULT. */
 const LEVEL_BUF_LENGTH = 384 * KIB;
-const OUTPUT_LENGTH = 128 * KIB;
 
 type Deflate = (cluster: Uint8Array) => Uint8Array;
 
@@ -47,9 +46,10 @@ function bind(windowBits: number): Deflate {
   const run: (state: Uint8Array) => number = library.handle.func("isal_deflate_stateless", "int", ["void *"]);
   const state = new Uint8Array(STATE_LENGTH);
   const tables = new Uint8Array(LEVEL_BUF_LENGTH);
-  const output = new Uint8Array(OUTPUT_LENGTH);
+  let output = new Uint8Array(0);
   const fields = viewOf(state);
   return (cluster) => {
+    if (output.length < 2 * cluster.length) output = new Uint8Array(2 * cluster.length);
     init(state);
     fields.setBigUint64(NEXT_IN, library.address(cluster), true);
     fields.setUint32(AVAIL_IN, cluster.length, true);

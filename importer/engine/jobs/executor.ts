@@ -6,6 +6,7 @@ import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import { createBlockDecoder, type BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
+import { copyBytes } from "../../../formats/helpers/bytes.ts";
 import type { BlockEncoder } from "../../../formats/output/output-format.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { pageAligned } from "../../system/page-aligned.ts";
@@ -13,7 +14,7 @@ import { beat } from "../../system/threads/pending-writes.ts";
 import type { ReadSpec } from "../../io/random-access.ts";
 import { PositionedWriter } from "../../targets/positioned-writer.ts";
 import { BlockMap, type DiskWriterSpec } from "../../targets/table/block-map.ts";
-import { Collector, openBlockEncoder, type Blocks } from "../ordered/collector.ts";
+import { blockSizeInJobs, Collector, openBlockEncoder, type Blocks } from "../ordered/collector.ts";
 import { TurnTaker } from "../ordered/turns.ts";
 import { Counters } from "../threads/counters.ts";
 import { DiskSums } from "../disk-sums.ts";
@@ -114,6 +115,16 @@ export class JobExecutor {
       throw error;
     }
     return { zeroRanges: Float64Array.from(this.#zeroRanges), crc: this.#crc, pieces: this.#collector?.finish() };
+  }
+
+  /** Compresses the block at the start of this shared memory, in place. @returns its new length */
+  compress(memory: Uint8Array): number {
+    if (this.#encoder === undefined) throw new Error("the output is not compressed");
+    const started = performance.now();
+    const encoded = this.#encoder.encode(memory.subarray(0, this.#spec.blocks?.size));
+    if (encoded.buffer !== memory.buffer) copyBytes(memory, encoded);
+    this.counters.add("writeMs", performance.now() - started);
+    return encoded.length;
   }
 
   [Symbol.dispose](): void {
@@ -260,7 +271,7 @@ export class JobExecutor {
       this.counters.add("bytesWritten", end - start);
       this.counters.add("writes", 1);
     };
-    splitZeros(bytes, offset, putRun, this.#spec.blocks?.size);
+    splitZeros(bytes, offset, putRun, blockSizeInJobs(this.#spec.blocks));
     beat(this.#spec.heartbeat);
     this.counters.add("writeMs", writeMs);
     this.counters.add("zeroSearchMs", performance.now() - started - writeMs);

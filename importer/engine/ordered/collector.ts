@@ -4,7 +4,7 @@
  */
 import { performance } from "node:perf_hooks";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
-import { copyBytes, isZero } from "../../../formats/helpers/bytes.ts";
+import { copyBytes, isZero, KIB } from "../../../formats/helpers/bytes.ts";
 import type { BlockEncoder } from "../../../formats/output/output-format.ts";
 import { outputFormats } from "../../../formats/output/registry.ts";
 import type { BlockSpec, Piece } from "../../targets/target.ts";
@@ -19,6 +19,7 @@ export interface Blocks extends BlockSpec {
 export type CollectedPiece = readonly [offset: number, length: number, isBlock: boolean];
 
 const NOTHING = new Uint8Array(0);
+const MAX_BLOCK_IN_JOBS = 64 * KIB;
 
 /** A block of zeros becomes empty. @param onEncoded gets the milliseconds that each block took */
 export function openBlockEncoder(
@@ -40,6 +41,11 @@ export function openBlockEncoder(
   };
 }
 
+/** Undefined unless jobs compress whole blocks. Few jobs would hold all of a large block, so the main thread joins those. */
+export function blockSizeInJobs(blocks: BlockSpec | undefined): number | undefined {
+  return blocks !== undefined && blocks.size <= MAX_BLOCK_IN_JOBS ? blocks.size : undefined;
+}
+
 export class Collector {
   readonly #joiner: BlockJoiner | undefined;
   readonly #encoder: BlockEncoder | undefined;
@@ -48,7 +54,8 @@ export class Collector {
   #filled = 0;
 
   constructor(blocks: Blocks | undefined, encoder: BlockEncoder | undefined) {
-    this.#joiner = blocks && new BlockJoiner(blocks.size, blocks.isAscending);
+    const size = blockSizeInJobs(blocks);
+    this.#joiner = size === undefined ? undefined : new BlockJoiner(size, blocks?.isAscending === true);
     this.#encoder = encoder;
   }
 

@@ -10,6 +10,7 @@ import { Hosted } from "../../system/threads/hosted.ts";
 import { Thread } from "../../system/threads/thread.ts";
 import { JobExecutor, type ExecutorSpec } from "../jobs/executor.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN, type Job, type JobResult } from "../jobs/job.ts";
+import { blockSizeInJobs } from "../ordered/collector.ts";
 import type { OrderedOutput } from "../ordered/ordered-output.ts";
 import { splitJob } from "../ordered/split-job.ts";
 import { Turns } from "../ordered/turns.ts";
@@ -23,6 +24,8 @@ const CRASH_GRACE_MS = 10_000;
 
 /** The main thread's handle on a `JobExecutor`. */
 class JobRunner extends Hosted<JobExecutor> {
+  readonly compress = this.method("compress");
+
   constructor(thread: Thread, spec: ExecutorSpec) {
     super(thread, "jobs", spec, () => new JobExecutor(spec));
   }
@@ -60,6 +63,7 @@ export class JobPool {
 
   constructor(spec: PoolSpec, plan: ThreadPlan, writer: Thread, ordered?: OrderedOutput) {
     this.#ordered = ordered;
+    if (ordered !== undefined) ordered.compressors = this;
     this.#turns = spec.writer?.map && new Turns();
     this.#spec = spec;
     this.#plan = plan;
@@ -91,7 +95,7 @@ export class JobPool {
    */
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#prepareFor(job);
-    const parts = this.isOrdered ? splitJob(job, this.#ordered?.blocks?.size) : [job];
+    const parts = this.isOrdered ? splitJob(job, blockSizeInJobs(this.#ordered?.blocks)) : [job];
     const partDone = done && joinResults(parts.length, done);
     for (const part of parts) {
       while (this.#error === undefined && this.#unfinished >= this.#mostJobs) await this.#changed.next();
@@ -109,6 +113,10 @@ export class JobPool {
     await running;
     this.#throwIfFailed();
     await this.#yielder.due();
+  }
+
+  compress(memory: Uint8Array): Promise<number> {
+    return this.#nextRunner().compress(memory);
   }
 
   /** Waits until one of the jobs under way has ended; false if there is none. Rejects with the first error of any job. */

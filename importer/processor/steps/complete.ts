@@ -56,7 +56,8 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   for (const late of input.lateManifests) await checkLateManifest(context, late);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
-  if (target.guestSectorSize === undefined) context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize));
+  if (target.guestSectorSize === undefined)
+    context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize, output.head));
   // Check again, because flushing and verifying may have added warnings.
   options.warnings.check(options);
   if (staged !== undefined) {

@@ -28,32 +28,38 @@ export interface OutputRequest {
 export function chooseOutput(request: OutputRequest = {}): Output {
   const { outputFormat: name = DEFAULT_OUTPUT_FORMAT, formatOptions: { subformat, ...given } = {} } = request;
   const named = outputFormats.filter((one) => one.name === name);
-  const format = named.find((one) => one.subformat === subformat);
+  const format = subformat === undefined ? named[0] : named.find((one) => one.subformat === subformat);
   if (format === undefined) {
-    const what = subformat === undefined ? "qemu-img's default subformat" : `the subformat ${quoted(subformat)}`;
-    throw new UsageError(`decant does not write ${what} of ${name}`, {
-      remedy: [
-        named.map((one) => advise`For a ${one.title}, use ${spellingOf(one)}. `),
-        "qemu-img convert writes the others.",
-      ],
+    throw new UsageError(`decant does not write the subformat ${quoted(String(subformat))} of ${name}`, {
+      remedy: [formatsAdvice(named), " qemu-img convert writes the others."],
     });
   }
-  for (const [key, value] of Object.entries(given)) {
-    const values = Object.hasOwn(format.options, key) ? format.options[key] : undefined;
-    if (values?.includes(value) === true) continue;
-    const subject = { command: "-o", library: "the format option" };
-    throw new UsageError(advise`${subject} ${quoted(`${key}=${value}`)} is not supported for ${name}`, {
-      remedy:
-        values === undefined ? "Omit it, or use qemu-img convert." : `Use ${values.join(" or ")}, or qemu-img convert.`,
-    });
+  const options = Object.fromEntries(Object.entries(format.options).map(([key, rule]) => [key, rule.default]));
+  for (const [key, text] of Object.entries(given)) {
+    const rule = Object.hasOwn(format.options, key) ? format.options[key] : undefined;
+    const value = rule?.parse(text);
+    if (value === undefined) {
+      const subject = { command: "-o", library: "the format option" };
+      throw new UsageError(advise`${subject} ${quoted(`${key}=${text}`)} is not supported for ${name}`, {
+        remedy: rule === undefined ? "Omit it, or use qemu-img convert." : `Use ${rule.expected}, or qemu-img convert.`,
+      });
+    }
+    options[key] = value;
   }
-  const defaults = Object.fromEntries(Object.entries(format.options).map(([key, [first]]) => [key, first]));
-  return { format, options: { ...defaults, ...given }, compression: compressionOf(format, request) };
+  const compression = compressionOf(format, request);
+  const conflict = format.conflictIn?.(options, compression);
+  if (conflict !== undefined) throw new UsageError(conflict);
+  return { format, options, compression };
 }
 
-/** How a user asks for the format. */
-export function spellingOf({ name, subformat }: OutputFormat): Remedy {
-  if (subformat === undefined) return option(`-O ${name}`, `outputFormat: "${name}"`);
+/** How a user asks for each of these formats. */
+export function formatsAdvice(formats: readonly OutputFormat[]): Remedy {
+  return formats.map((one, index) => advise`${index === 0 ? "" : " "}For a ${one.title}, use ${spellingOf(one)}.`);
+}
+
+function spellingOf(format: OutputFormat): Remedy {
+  const { name, subformat } = format;
+  if (outputFormats.find((one) => one.name === name) === format) return option(`-O ${name}`, `outputFormat: "${name}"`);
   return option(
     `-O ${name} -o subformat=${subformat}`,
     `outputFormat: "${name}" with formatOptions: { subformat: "${subformat}" }`,

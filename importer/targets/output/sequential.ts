@@ -4,7 +4,7 @@
  * Data that arrives in disk order goes straight to the encoder. Any other data waits in a temporary disk, and so does data for a
  * pipe that has yet to pass a check. The state machine then copies that disk to the encoder, once all checks have passed.
  */
-import type { Chunk, Encoder } from "../../../formats/output/output-format.ts";
+import type { Chunk, Encoder, FinishedDisk } from "../../../formats/output/output-format.ts";
 import type { LayoutOptions, OwnedLayout } from "../formatted.ts";
 import type { OrderedWrites, Piece, Staged, Target, WritePlan } from "../target.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
@@ -28,6 +28,7 @@ export class SequentialLayout implements OwnedLayout {
   readonly #options: LayoutOptions;
   readonly #written: WrittenImage;
   #disk: TemporaryDisk | undefined;
+  #finished: FinishedDisk | undefined;
   #size = 0;
   /** The size that the head was written for. */
   #statedSize = 0;
@@ -87,7 +88,8 @@ export class SequentialLayout implements OwnedLayout {
   }
 
   /** A file must be readable for the checks. A pipe gets its end only after them, so that a failure leaves it incomplete. */
-  async finish(): Promise<void> {
+  async finish(disk: FinishedDisk): Promise<void> {
+    this.#finished = disk;
     if (this.#storage.isIrrevocable !== true) await this.#end();
   }
 
@@ -129,7 +131,8 @@ export class SequentialLayout implements OwnedLayout {
 
   async #end(): Promise<void> {
     if (this.#state !== "encoding") return;
-    this.#length = await this.#write(this.#encoder.tail(this.#size), this.#length);
+    if (this.#finished === undefined) throw new Error("flush() before finish()");
+    this.#length = await this.#write(this.#encoder.tail(this.#finished), this.#length);
     if (this.#size !== this.#statedSize) await this.#write(this.#encoder.head(this.#size), 0);
     await this.#storage.resize(this.#length);
     this.#written.complete(this.#length);

@@ -162,9 +162,9 @@ export class BlockMap {
   }
 
   /** Replaces the host offset of each allocated block in a range; 0 unmaps it. */
-  remap(start: number, end: number, change: (hostOffset: number, block: number) => number): void {
+  remap(start: number, end: number, change: (hostOffset: number) => number): void {
     for (const [from, to] of this.#slicesOf(start, end, false))
-      this.#visit(from, to, false, (host, block) => host && change(host, block));
+      this.#visit(from, to, false, (host) => host && change(host));
   }
 
   /** Allocates one block of a compressed image, which may be done only once. @returns the host offset */

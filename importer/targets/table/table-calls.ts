@@ -1,7 +1,7 @@
 /**
  * The calls on a file that holds its disk in mapped blocks. They run on the target's writer thread.
  */
-import { alignDown, alignUp, MIB } from "../../../formats/helpers/bytes.ts";
+import { alignDown, alignUp, isZero, MIB } from "../../../formats/helpers/bytes.ts";
 import { targetCall } from "../../errors.ts";
 import { Hosted } from "../../system/threads/hosted.ts";
 import type { Thread } from "../../system/threads/thread.ts";
@@ -15,6 +15,7 @@ export class TableStorage extends Hosted<TableCalls> {
   readonly write = this.queuedWrite("write");
   readonly store = this.queuedWrite("store");
   readonly clear = this.method("clear");
+  readonly unmapZeros = this.method("unmapZeros");
   readonly drain = this.method("drain");
   readonly writeTables = this.method("writeTables");
   readonly compact = this.method("compact");
@@ -49,18 +50,22 @@ export class TableCalls {
     this.#file.write(bytes, this.#map.pack(offset, bytes.length));
   }
 
-  /** Unmaps the whole blocks in a range, and writes zeros to the partial blocks at its ends. @returns whether any was unmapped */
-  clear([start, end]: Range): boolean {
+  /** Unmaps the whole blocks in a range, and writes zeros to the partial blocks at its ends. */
+  clear([start, end]: Range): void {
     const from = Math.min(end, alignUp(start, this.#map.table.blockSize));
     const to = Math.max(from, alignDown(end, this.#map.table.blockSize));
     for (const { hostOffset, length } of [...this.#map.runs(start, from), ...this.#map.runs(to, end)])
       this.#file.zeroes(hostOffset, length);
-    let hasUnmapped = false;
-    this.#map.remap(from, to, () => {
-      hasUnmapped = true;
-      return 0;
-    });
-    return hasUnmapped;
+    this.#map.remap(from, to, () => 0);
+  }
+
+  /** Unmaps those of the blocks that hold only zeros. No write may be under way. */
+  unmapZeros(blocks: readonly number[]): void {
+    const { blockSize } = this.#map.table;
+    const buffer = Buffer.alloc(Math.min(MIB, blockSize));
+    const hasData = (host: number): boolean =>
+      piecesOf([[0, blockSize]], MIB).some(([at]) => !isZero(this.#read(buffer, host + at)));
+    for (const block of blocks) this.#map.remap(block, block + 1, (host) => (hasData(host) ? host : 0));
   }
 
   drain(): void {

@@ -5,7 +5,8 @@
  * A compressed block is written once, so the file has no gaps. Data that may still change waits uncompressed in a temporary
  * file: blocks whose parts do not arrive one after the other, and the whole disk if overlays follow. `finish` compresses it.
  */
-import { alignUp, isZero } from "../../../formats/helpers/bytes.ts";
+import { alignDown, alignUp, isZero } from "../../../formats/helpers/bytes.ts";
+import type { FinishedDisk } from "../../../formats/output/output-format.ts";
 import { outputFormats } from "../../../formats/output/registry.ts";
 import type { StoredBlock, Structure, Table } from "../../../formats/output/table.ts";
 import { runAhead } from "../../io/read-ahead.ts";
@@ -18,7 +19,7 @@ import type { WriterSpec } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import type { Layout, Piece, Target, WritePlan } from "../target.ts";
 import { TemporaryFile } from "../temporary-file.ts";
-import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
+import { MAX_RANGES, ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import { blockMapSpec } from "./block-map.ts";
 import { TableStorage } from "./table-calls.ts";
 
@@ -40,9 +41,10 @@ export class TableLayout implements OwnedLayout {
   /** Takes the uncompressed data. It is `#final`, unless the format is compressed. */
   readonly #plain: TableStorage;
   readonly #written: WrittenImage;
+  /** The blocks at the ends of the cleared ranges, which may now be empty too. */
+  readonly #cleared = new Set<number>();
   #size = 0;
   #start = 0;
-  #hasGaps = false;
 
   /** @param file a new, sparse file @throws TargetError */
   constructor(file: Target, output: Output, table: Table, options: LayoutOptions) {
@@ -95,10 +97,10 @@ export class TableLayout implements OwnedLayout {
     await this.#plain.writeTables();
   }
 
-  async finish(signal: AbortSignal): Promise<void> {
+  async finish(disk: FinishedDisk, signal: AbortSignal): Promise<void> {
     await (this.#temporary ? this.#compressStaged(this.#temporary, signal) : this.#compact());
     await this.#final.writeTables();
-    this.#written.complete(await this.#structures.write(this.#described(), this.#final.map.end));
+    this.#written.complete(await this.#structures.write(this.#described(disk), this.#final.map.end));
   }
 
   async flush(verifies = false): Promise<void> {
@@ -114,25 +116,26 @@ export class TableLayout implements OwnedLayout {
     this.#written.close();
   }
 
-  *#described(): Generator<Structure> {
+  *#described(disk: FinishedDisk): Generator<Structure> {
     const { map } = this.#final;
     let isBehindBlocks = false;
     const blocks = (): Iterable<StoredBlock> => {
       if (isBehindBlocks && !this.#table.inlineTables) throw new Error("a table follows the blocks");
       return map.blocks(this.#size);
     };
-    const image = { size: this.#size, start: this.#start, end: map.end, tables: map.tables, blocks };
+    const image = { ...disk, size: this.#size, start: this.#start, end: map.end, tables: map.tables, blocks };
     for (const structure of this.#table.structures(image)) {
       isBehindBlocks ||= structure[0] >= map.end;
       yield structure;
     }
   }
 
-  /** A disk of unknown size may have outgrown the room for its table. */
+  /** An overlay may have left gaps, and a disk of unknown size may have outgrown the room for its table. */
   async #compact(): Promise<void> {
     const [first, { stride, borrowsBlocks }] = [this.#start, this.#final.map];
     this.#start += alignUp(Math.max(0, this.#table.dataStart(this.#size) - first), stride);
-    if (this.#hasGaps || borrowsBlocks || this.#start > first)
+    await this.#final.unmapZeros([...this.#cleared]);
+    if (this.#cleared.size > 0 || borrowsBlocks || this.#start > first)
       await this.#final.compact(this.#size, first, this.#start);
   }
 
@@ -163,7 +166,9 @@ export class TableLayout implements OwnedLayout {
 
   async *#clear(ranges: readonly Range[]): AsyncGenerator<ZeroStep> {
     for (const range of ranges) {
-      if (await this.#plain.clear(range)) this.#hasGaps = true;
+      await this.#plain.clear(range);
+      if (this.#cleared.size < MAX_RANGES)
+        for (const at of [range[0], range[1] - 1]) this.#cleared.add(alignDown(at, this.#table.blockSize));
       yield ["cleared", range[1] - range[0]];
     }
   }

@@ -38,6 +38,11 @@ def layer(file, parent):
     if parent: image.parent = io.BytesIO(parent[0].read().ljust(image.size, bytes(1)))
     stream = image.open()
     return io.BytesIO(b"".join(stream.read(image.block_size) for _ in range(image.number_of_blocks))), image.size`,
+  "dissect-vdi-ranges": `
+from dissect.hypervisor.disk.vdi import VDI
+def layer(file, parent):
+    image = VDI(open(file, "rb"))
+    return image.open(), image.size`,
   "dissect-qcow2": `
 from dissect.hypervisor.disk.qcow2 import QCow2
 def layer(file, parent):
@@ -72,12 +77,14 @@ stream, size = layer(sys.argv[1], None)
 sys.stdout.buffer.write(size.to_bytes(6, "big"))
 for offset, length in json.loads(sys.argv[2]):
     stream.seek(offset)
-    sys.stdout.buffer.write(stream.read(length))`;
+    # dissect maps only the first block of a read.
+    for at in range(offset - offset % 65536, offset + length, 65536):
+        sys.stdout.buffer.write(stream.read(min(at + 65536, offset + length) - max(at, offset)))`;
 
 /** @returns the disk's size, and the bytes of the ranges */
 export function readRangesWith(reader: keyof typeof READERS, file: string, ranges: readonly (readonly number[])[]) {
   const args = ["-B", "-c", READERS[reader] + READ_RANGES, file, JSON.stringify(ranges)];
-  const output = execFileSync(PYTHON, args, { maxBuffer: Infinity });
+  const output = execFileSync(PYTHON, args, { env: { PYTHONPATH: DISSECT_FOLDER }, maxBuffer: Infinity });
   return { size: output.readUIntBE(0, 6), bytes: output.subarray(6) };
 }
 

@@ -6,17 +6,18 @@ import { it } from "node:test";
 import { inflateSync } from "node:zlib";
 import { openZlibEncoder } from "../../../formats/codecs/zlib-encoder.ts";
 import { alignUp, KIB, MIB } from "../../../formats/helpers/bytes.ts";
-import { streamVmdkOutput, VmdkEncoder } from "../../../formats/output/vmdk.ts";
+import { streamVmdkOutput, VmdkEncoder } from "../../../formats/output/stream-vmdk.ts";
 import { noise } from "../../support/builders/noise.ts";
 
-const open = () => streamVmdkOutput.layout.open({ adapter_type: "buslogic" });
+const OPTIONS = { adapter_type: "legacyESX", hwversion: "4294967295", toolsversion: "2147483647" };
+const open = () => streamVmdkOutput.layout.open(OPTIONS);
 
 function fileOf(size, offsets) {
   const [encoder, chunks] = [open(), []];
   const keep = (more) => chunks.push(...Array.from(more, (chunk) => Buffer.from(chunk)));
   keep(encoder.head(size));
   for (const offset of offsets) keep(encoder.data(Buffer.alloc(600, 1), offset));
-  keep(encoder.tail(size));
+  keep(encoder.tail({ size }));
   return Buffer.concat(chunks);
 }
 
@@ -37,11 +38,11 @@ it("a VMDK has each table after its grains, and then the directory, the footer a
 
 it("a VMDK's descriptor fits into its first sector, even for the largest disk", () => {
   const [head] = open().head(streamVmdkOutput.maxSize());
-  assert.match(head.toString("latin1", 512, 1024), /^# Disk DescriptorFile\n.*adapterType = "buslogic"\n/s);
+  assert.match(head.toString("latin1", 512, 1024), /^# Disk DescriptorFile\n.*toolsVersion = "2147483647"\n/s);
 });
 
 it("a VMDK refuses to grow beyond what its tables can address", () => {
-  const encoder = new VmdkEncoder("ide", 1000);
+  const encoder = new VmdkEncoder(OPTIONS, 1000);
   const add = (grain) => [...encoder.data(Buffer.alloc(64 * KIB), grain * 64 * KIB)];
   for (let grain = 0; grain < 6; grain++) add(grain);
   assert.throws(() => add(6), { code: "FORMAT_OUT_OF_BOUNDS" });
