@@ -36,6 +36,33 @@ export async function digestImage(
   return (await hashAll("sha256", interruptible(pieces, signal))).digest("hex");
 }
 
+/** Hashes a temporary disk in step with its encoder, so that both are one pass. */
+export class RunningDigest {
+  readonly #hash = createHash("sha256");
+  readonly #pieces: AsyncIterator<DiskPiece>;
+  #reached = 0;
+
+  constructor(context: Context, size: number) {
+    this.#pieces = interruptible(withShortHoles(readBack(context, size), size), context.signal);
+  }
+
+  /** @throws TargetError, Interrupted */
+  async reach(offset: number): Promise<void> {
+    while (this.#reached < offset) {
+      const next = await this.#pieces.next();
+      if (next.done === true) throw new Error(`the disk ends before ${offset}`);
+      const { length, bytes } = next.value;
+      this.#hash.update(bytes ?? zeros.subarray(0, length));
+      this.#reached += length;
+    }
+  }
+
+  /** Called once the disk's end is reached. */
+  finish(): string {
+    return this.#hash.digest("hex");
+  }
+}
+
 /** @throws FormatError FORMAT_CORRUPT if the written disk is not the one that the manifest lists */
 export async function checkLateManifest(context: Context, { name, digest, length, tail }: LateManifest): Promise<void> {
   const hash = await hashPieces(context, digest.algorithm, readBack(context, length), length);

@@ -12,10 +12,14 @@ import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Piece } from "../targets/target.ts";
+import { RunningDigest } from "./digest.ts";
 import type { Context, Output } from "./state.ts";
 
-/** @param first what wrote the temporary disk */
-export async function encodeStaged(context: Context, first: Output, file: RandomAccess): Promise<void> {
+/**
+ * @param first what wrote the temporary disk
+ * @returns the disk's digest, if it was asked for
+ */
+export async function encodeStaged(context: Context, first: Output, file: RandomAccess): Promise<string | undefined> {
   const { target, options, activities, meter } = context;
   const [{ ordered }, { signal }, { threads, decoders, limitWriteRate }] = [target, first, options];
   if (ordered === undefined) throw new Error("a staged target needs its data in order");
@@ -24,13 +28,15 @@ export async function encodeStaged(context: Context, first: Output, file: Random
   const image = await driveParser(namedRaw.open(file.size), file);
   throwIfInterrupted(signal);
   let reached = 0;
-  const reach = (offset: number): void => {
+  const digest = options.digest ? new RunningDigest(context, file.size) : undefined;
+  const reach = async (offset: number): Promise<void> => {
+    await digest?.reach(offset);
     meter.countChecked(offset - reached);
     reached = offset;
   };
-  const write = (piece: Piece): Promise<void> => {
-    reach(piece.offset);
-    return ordered.write(piece);
+  const write = async (piece: Piece): Promise<void> => {
+    await reach(piece.offset);
+    await ordered.write(piece);
   };
   const limit = limitWriteRate === undefined ? undefined : writeLimit(limitWriteRate);
   const output = ordered.blocks === undefined ? "buffered" : "compressed";
@@ -47,9 +53,10 @@ export async function encodeStaged(context: Context, first: Output, file: Random
   const skip = (): void => undefined;
   await copyDisk(image, file, { ...diskOutlet(target, pool, signal), zero: skip, hole: skip }, { signal });
   await pool.finish();
-  reach(file.size);
+  await reach(file.size);
   meter.isEncoding = false;
   // A job's time for writing includes that for compressing.
   const { compressMs } = pool.totals();
   for (const counter of ["compressMs", "writeMs"] as const) first.outlet.pool.counters.add(counter, compressMs);
+  return digest?.finish();
 }

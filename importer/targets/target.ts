@@ -125,7 +125,7 @@ export interface OrderedWrites {
 
 export interface Staged {
   /** Called after `flush`, and followed by another. @param copy passes the temporary raw disk to `ordered`, in disk order */
-  encode(copy: (file: RandomAccess) => Promise<void>): Promise<void>;
+  encode<T>(copy: (file: RandomAccess) => Promise<T>): Promise<T>;
 }
 
 /** Writes and reads a disk in one output format. */

@@ -50,18 +50,19 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   });
   const hashed = input.lateManifests.reduce((sum, { length }) => sum + length, 0);
   const staged = role.followedBy === "overlay" ? undefined : target.staged;
-  const passes = Number(options.digest) + Number(staged !== undefined);
+  const passes = Number(options.digest || staged !== undefined);
   meter.expectChecks(hashed + (options.verify ? verifiedSize(state) : 0) + passes * finalSize);
   if (options.verify && staged === undefined) await verifyTarget(context, state);
   for (const late of input.lateManifests) await checkLateManifest(context, late);
-  const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
+  let digest =
+    options.digest && staged === undefined ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
   if (target.guestSectorSize === undefined)
     context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize, output.head));
   // Check again, because flushing and verifying may have added warnings.
   options.warnings.check(options);
   if (staged !== undefined) {
-    await staged.encode((file) => encodeStaged(context, output, file));
+    digest = await staged.encode((file) => encodeStaged(context, output, file));
     await meter.timeTarget("flush", () => target.flush(options.verify));
     if (options.verify) await verifyTarget(context, state);
     options.warnings.check(options);

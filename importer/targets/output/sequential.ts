@@ -5,6 +5,7 @@
  * pipe that has yet to pass a check. The state machine then copies that disk to the encoder, once all checks have passed.
  */
 import type { Chunk, Encoder, FinishedDisk } from "../../../formats/output/output-format.ts";
+import type { RandomAccess } from "../../io/random-access.ts";
 import type { LayoutOptions, OwnedLayout } from "../formatted.ts";
 import type { OrderedWrites, Piece, Staged, Target, WritePlan } from "../target.ts";
 import { ZeroRanges } from "../zero-ranges.ts";
@@ -106,13 +107,14 @@ export class SequentialLayout implements OwnedLayout {
     this.#written.close();
   }
 
-  async #encodeStaged(copy: Parameters<Staged["encode"]>[0]): Promise<void> {
+  async #encodeStaged<T>(copy: (file: RandomAccess) => Promise<T>): Promise<T> {
     const disk = this.#disk;
     if (disk?.file === undefined) throw new Error("encode() before resize()");
     await this.#start(this.#size);
-    await copy(disk.file);
+    const result = await copy(disk.file);
     this.#disk = undefined;
     disk.close();
+    return result;
   }
 
   async #start(size: number): Promise<void> {
