@@ -1,13 +1,14 @@
 /**
  * A command's view of the process: streams, environment and the stop signal. Tests substitute their own.
  */
-import { closeSync, fstatSync, openSync, readFileSync, writeSync } from "node:fs";
+import { closeSync, constants as fsConstants, fstatSync, openSync, readFileSync, writeSync } from "node:fs";
 import { constants } from "node:os";
 import { performance } from "node:perf_hooks";
 import { orUndefined } from "../../formats/helpers/or-undefined.ts";
 import { lineWithoutSecrets, rememberUrlSecrets } from "../../importer/contract/without-secrets.ts";
 import { TargetError } from "../../importer/errors.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
+import { readOrEmpty } from "../../importer/system/kernel-files.ts";
 import { consequences } from "../../importer/contract/outcome.ts";
 import { progressRequests } from "./progress-signal.ts";
 
@@ -48,8 +49,12 @@ const SIGNALLED = 128;
 /** A signal this soon after the first is the same request: `timeout` signals its child, and then its process group. */
 const FORWARDED_SIGNAL_MS = 500;
 
+/** Node.js makes them non-blocking, for the other programs that share them too, and undoes that only at a normal exit. */
+const blockingPipes: (NodeJS.WriteStream & { readonly _handle?: { setBlocking?(isBlocking: boolean): void } })[] = [];
+
 export function processIo(): CommandIo {
   rememberUrlSecrets([...process.argv.slice(2), ...Object.values(process.env).map(String)]);
+  for (const fd of [1, 2].filter(isBlockingPipe)) blockingPipes.push(fd === 1 ? process.stdout : process.stderr);
   let stop: AbortController | undefined;
   // The launcher sets this under nohup, because Node.js resets ignored signals as it starts.
   const ignoresHangUp = process.env["DECANT_SIGHUP_IGNORED"] === "1";
@@ -68,6 +73,13 @@ export function processIo(): CommandIo {
     maxRss: peakMemory,
     exit: (status) => (stop?.signal.aborted === true ? endInterrupted(status) : process.exit(status)),
   };
+}
+
+function isBlockingPipe(fd: number): boolean {
+  const stat = orUndefined(() => fstatSync(fd));
+  if (stat === undefined || !(stat.isFIFO() || stat.isSocket())) return false;
+  const flags = /^flags:\s*(\d+)$/m.exec(readOrEmpty(`/proc/self/fdinfo/${fd}`))?.[1] ?? "0";
+  return (Number.parseInt(flags, 8) & fsConstants.O_NONBLOCK) === 0;
 }
 
 /** Replaces the descriptor itself, because Node.js and libraries write to it too. */
@@ -96,6 +108,7 @@ function peakMemory(): number {
  * process kills itself with SIGINT, which a shell also shows as 130.
  */
 function endInterrupted(status: number): never {
+  for (const { _handle: handle } of blockingPipes) handle?.setBlocking?.(true);
   loadKernel()?.exitNow(status);
   // Commands with their own status for an interrupt do not read standard input.
   if (status !== EXIT_INTERRUPTED) process.exit(status);

@@ -4,6 +4,7 @@
 import { readLimitOption } from "../../importer/options.ts";
 import { MIN_REPORTED_SECONDS, throughputText } from "../../importer/contract/throughput.ts";
 import type { ConvertedDisk, ConvertOptions, ConvertResult } from "../../importer/index.ts";
+import { isStorage } from "../../importer/targets/pipe.ts";
 import { showBytes } from "./units.ts";
 import { stagesText } from "./stages.ts";
 
@@ -24,7 +25,9 @@ export function summaryText(
   const { label, file = "" } = result;
   if (label !== undefined) lines.splice(1, 0, `  ${driveText({ ...result, label, file })}`);
   if (result.seconds >= MIN_REPORTED_SECONDS)
-    lines.push(`  ${throughputText(result, "command", readLimitOption(options))}`);
+    lines.push(
+      `  ${throughputText(result, "command", readLimitOption(options), result.target === "-" && !isStorage(1))}`,
+    );
   if (isVerbose) {
     lines.push(`  ${result.phases.map(({ phase, seconds }) => `${phase} ${seconds.toFixed(2)} s`).join(" · ")}`);
     const stages = stagesText(result.stages);

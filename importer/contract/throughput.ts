@@ -52,15 +52,18 @@ export function bottleneckText(bottleneck: Bottleneck, to: Audience, cpuUse: Cpu
 /**
  * For example `read 10.0 MB/s, wrote 25.3 MB/s`, followed by the bottleneck if there is one.
  * @param readLimit the option that limited the reads, if any did
+ * @param isPiped whether the target is another program
  */
 export function throughputText(
   { bytesRead, bytesWritten, bytesFilled = 0, seconds, bottleneck, cpuUse, limitRate, pauseSeconds }: Throughput,
   to: Audience,
   readLimit: Remedy = OPTION.limitRate,
+  isPiped = false,
 ): string {
   const rates = `read ${showRate(bytesRead / seconds)}, wrote ${showRate((bytesWritten + bytesFilled) / seconds)}`;
   if (limitRate !== undefined)
     return `${rates}; limited by ${wordRemedy(bottleneck === "target" ? OPTION.limitWriteRate : readLimit, to) ?? "a rate limit"} to ${showRate(limitRate)}`;
+  if (isPiped && bottleneck === "target") return `${rates}; limited by the program that reads the pipe`;
   if (pauseSeconds !== undefined)
     return `${rates}; limited by the target, mostly by one wait of ${pauseSeconds} s: check whether the storage paused`;
   return bottleneck === undefined ? rates : `${rates}; ${bottleneckText(bottleneck, to, cpuUse)}`;

@@ -138,7 +138,8 @@ export class Pipe {
   }
 }
 
-function isStorage(fd: number): boolean {
+/** Whether the descriptor leads to a file or a block device, and not to another program. */
+export function isStorage(fd: number): boolean {
   const stat = fs.fstatSync(fd);
   return stat.isFile() || stat.isBlockDevice();
 }

@@ -2,18 +2,21 @@
  * Standard output and a caller's stream as the target.
  */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
+import { once } from "node:events";
 import fs from "node:fs";
+import net from "node:net";
 import path from "node:path";
 import { PassThrough, Writable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { noise } from "../support/builders/noise.ts";
-import { OUTPUTS } from "../support/builders/outputs.ts";
+import { OUTPUTS, VMDK } from "../support/builders/outputs.ts";
 import { buildOva, ovaEntries } from "../support/builders/ova.ts";
 import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
 import { imageOf } from "../support/builders/qemu-images.ts";
@@ -92,6 +95,16 @@ describe("a stream as the target", { skip: requireTools("qemu-img", "qemu-io") }
       assert.ok(bytes.equals(Buffer.from(DISK).fill(0, 65_536, 196_608)));
       assert.equal(outcome.digest, hash("sha256", bytes));
       assert.equal((await piped(`${folder}/base`, { digest: true })).outcome.digest, hash("sha256", DISK));
+    }));
+
+  it("has its digest computed in the pass that encodes it", () =>
+    inFolder(async (put) => {
+      for (const options of [{}, VMDK]) {
+        const totals = new Set();
+        const onProgress = ({ checking }) => checking && totals.add(checking.total);
+        const { outcome } = await piped(put("raw", DISK), { ...options, size: "9Mi", digest: true, onProgress });
+        assert.deepEqual([outcome.digest, [...totals]], [hash("sha256", Buffer.concat([DISK], 9 * MIB)), [9 * MIB]]);
+      }
     }));
 
   it("gets no byte if a check fails, and is destroyed", () =>
@@ -177,6 +190,38 @@ describe("- as the target", () => {
     assert.equal(status, 1);
     assert.match(stderr, /^decant: standard output was closed before the end of the disk.*\[TARGET_IO\]\n$/);
   });
+
+  it("names a reader that pauses as the limit, and not the storage", () => {
+    const { stderr } = shell("decant convert blank:8Mi - | { head -c 1; sleep 6; cat; } > /dev/null");
+    assert.match(stderr.replaceAll(/\s+/g, " "), /limited by the program that reads the pipe/);
+  });
+
+  it("leaves the pipe blocking after a signal", () =>
+    inFolder((_, folder) => {
+      const writer = `"$NODE" "$ENTRY" convert -q blank:1Ti - & echo $! > pid; wait; grep flags /proc/self/fdinfo/3 3>&1 > flags`;
+      shell(
+        `{ ${writer}; } | { head -c 2M; until [ -s pid ]; do sleep 0.1; done; kill "$(< pid)"; cat; } > /dev/null`,
+        folder,
+      );
+      const [, flags] = /(\d+)/.exec(fs.readFileSync(`${folder}/flags`, "utf8"));
+      assert.equal(Number.parseInt(flags, 8) & fs.constants.O_NONBLOCK, 0);
+    }));
+
+  it("may be the socket that the source comes from", () =>
+    inFolder(async (_, folder) => {
+      await using server = net.createServer({ pauseOnConnect: true }).listen(`${folder}/socket`);
+      const client = net.connect({ path: `${folder}/socket`, allowHalfOpen: true });
+      const [socket] = await once(server, "connection");
+      const args = [path.join(ROOT, DECANT_ENTRY), "convert", "--progress", "json", "-", "-"];
+      const child = spawn(process.execPath, args, { stdio: [socket, socket, "pipe"] });
+      const exited = once(child, "exit");
+      socket.destroy();
+      // By its first progress, decant has found the socket empty.
+      await once(child.stderr, "data");
+      child.stderr.resume();
+      client.end(DISK);
+      assert.deepEqual([(await buffer(client)).equals(DISK), await exited], [true, [0, null]]);
+    }));
 
   it("fails if a file takes only a part of the last write", () =>
     inFolder((_, folder) => {
