@@ -123,11 +123,11 @@ export type ConvertOptions = ImageOptions &
     /** On Btrfs, turns off copy-on-write for the file, and with it checksums and compression. */
     nocow: boolean;
     /**
-     * Default: raw, unless the target is named like another format, which is refused. A device takes only raw, and a pipe no
-     * qcow2.
+     * Default: raw, unless the target is named like another format, which is refused. A device takes only raw, and a pipe
+     * also a fixed VHD or a stream-optimized VMDK.
      */
     outputFormat: OutputFormatName;
-    /** The format's options, as for `-o`: `{ subformat: "fixed" }` for `vpc`, or `{ subformat: "streamOptimized" }` for `vmdk`. */
+    /** The format's options, as for `-o`, such as `{ subformat: "fixed" }` for `vpc`. */
     formatOptions: Readonly<Record<string, string>>;
     /** Compresses the clusters of a qcow2. Reading zstd needs QEMU 5.1. */
     compression: "zlib" | "zstd";

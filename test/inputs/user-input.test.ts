@@ -47,7 +47,7 @@ describe("decant convert arguments", { skip }, () => {
     const args = ["-p", "-f", "qcow2", "-O", "raw"];
     const { disk, result } = await convertFile(`file://${file}`, path.dirname(file), { args, target: `${file}.qcow2` });
     assert.deepEqual([disk?.equals(DISK), codes(result?.warnings)], [true, []]);
-    assert.equal((await convertImage(DISK, { args: ["-O", "vmdk"] })).status, 2);
+    assert.equal((await convertImage(DISK, { args: ["-O", "qed"] })).status, 2);
     const info = JSON.parse((await runDecant(["info", "--output=json", file])).stdout);
     assert.deepEqual([info.format, info["virtual-size"]], ["qcow2", DISK.length]);
   });
