@@ -26,9 +26,15 @@ export function timesPowerOfX(value: number, exponent: number): number {
  * What bytes at this offset add to the CRC of a range. A CRC is linear, so a range's pieces may be XORed in any order and
  * with any lengths, and zeros add nothing.
  */
-export function crcShare(bytes: Uint8Array, offset: number): number {
+export function crcShare(
+  bytes: Uint8Array,
+  offset: number,
+  update: (bytes: Uint8Array, crc: number) => number = crc32,
+): number {
   // The inversions cancel those that CRC-32 applies at its start and end, which are not linear.
-  return isZero(bytes) ? 0 : timesPowerOfX(~crc32(bytes, 0xffff_ffff), 8 * (ORDER - ((offset + bytes.length) % ORDER)));
+  return isZero(bytes)
+    ? 0
+    : timesPowerOfX(~update(bytes, 0xffff_ffff), 8 * (ORDER - ((offset + bytes.length) % ORDER)));
 }
 
 function multiply(a: number, b: number): number {

@@ -3,6 +3,7 @@
  *
  * Holes need no bookkeeping, and adding the same disk twice leaves all sums zero.
  */
+import type { Crc32 } from "../../formats/codecs/input-window.ts";
 import { crcShare } from "../../formats/helpers/crc-polynomial.ts";
 import { alignDown, MIB } from "../../formats/helpers/bytes.ts";
 
@@ -17,8 +18,10 @@ export const SUMS_PERIOD = SUMS * BLOCK;
 export class DiskSums {
   readonly shared: SharedArrayBuffer;
   readonly #sums: Int32Array;
+  readonly #crc32: Crc32 | undefined;
 
-  constructor(shared = new SharedArrayBuffer(SUMS * Int32Array.BYTES_PER_ELEMENT)) {
+  constructor(shared = new SharedArrayBuffer(SUMS * Int32Array.BYTES_PER_ELEMENT), crc?: Crc32) {
+    this.#crc32 = crc;
     this.shared = shared;
     this.#sums = new Int32Array(shared);
   }
@@ -26,7 +29,11 @@ export class DiskSums {
   add(bytes: Uint8Array, offset: number): void {
     for (let at = offset; at < offset + bytes.length;) {
       const end = Math.min(offset + bytes.length, alignDown(at, BLOCK) + BLOCK);
-      Atomics.xor(this.#sums, Math.floor(at / BLOCK) % SUMS, crcShare(bytes.subarray(at - offset, end - offset), at));
+      Atomics.xor(
+        this.#sums,
+        Math.floor(at / BLOCK) % SUMS,
+        crcShare(bytes.subarray(at - offset, end - offset), at, this.#crc32),
+      );
       at = end;
     }
   }

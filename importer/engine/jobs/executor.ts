@@ -6,6 +6,7 @@ import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
 import { createBlockDecoder, type BlockDecoder } from "../../../formats/codecs/block-decoder.ts";
+import { chooseCrc32 } from "../../../formats/codecs/crc32.ts";
 import { copyBytes } from "../../../formats/helpers/bytes.ts";
 import type { BlockEncoder } from "../../../formats/output/output-format.ts";
 import { loadKernel } from "../../system/kernel.ts";
@@ -95,7 +96,7 @@ export class JobExecutor {
       spec.blocks && openBlockEncoder(spec.blocks, spec.decoders, (ms) => this.#computed("compressMs", ms));
     this.#ownCollector = new Collector(spec.blocks, this.#encoder);
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
-    this.#sums = spec.sums && new DiskSums(spec.sums);
+    this.#sums = spec.sums && new DiskSums(spec.sums, chooseCrc32(spec));
     this.#decoder = createBlockDecoder(spec.decoders);
     this.#stopped = new Int32Array(spec.stopped ?? new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   }
