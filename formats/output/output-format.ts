@@ -4,6 +4,7 @@
 import type { Compression } from "../codecs/cluster-encoder.ts";
 import type { DecoderChoice } from "../codecs/codec.ts";
 import type { DiskFormat } from "../disk-format.ts";
+import type { FinishedDisk } from "./finished-disk.ts";
 import type { FormatOption } from "./options.ts";
 import type { Table } from "./table.ts";
 
@@ -35,21 +36,6 @@ export interface OutputFormat {
 
 /** Has a value for each of the format's options. */
 export type FormatOptions = Readonly<Record<string, string>>;
-
-/** The same disk must give the same file, so a format takes nothing from the clock, and nothing at random. */
-export interface FinishedDisk {
-  /** Already rounded to the format's `sizeUnit`. */
-  readonly size: number;
-  /** Without its directory. It is the user's text, and may hold any character. */
-  readonly fileName: string;
-  /** The one of the format's `sectorSizes` that suits the disk's partition table. */
-  readonly sectorSize: number;
-  /**
-   * 16 bytes in the order of RFC 9562, derived from all of the disk and from the file's name. Hypervisors refuse two disks with one UUID.
-   * @param purpose tells several UUIDs of one file apart
-   */
-  uuid(purpose?: string): Uint8Array;
-}
 
 export interface BlockEncoder {
   /** The result is valid until the next call, and at most a sixteenth longer than the block. */

@@ -7,7 +7,8 @@
 import { openZlibEncoder } from "../codecs/zlib-encoder.ts";
 import { GRAIN_MARKER_LENGTH } from "../disk-format.ts";
 import { alignUp, copyBytes, SECTOR, TIB } from "../helpers/bytes.ts";
-import type { Chunk, Encoder, FinishedDisk, FormatOptions, OutputFormat } from "./output-format.ts";
+import type { FinishedDisk } from "./finished-disk.ts";
+import type { Chunk, Encoder, FormatOptions, OutputFormat } from "./output-format.ts";
 import {
   descriptorOf,
   ENTRY_SIZE,

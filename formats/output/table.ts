@@ -5,7 +5,7 @@
  * blocks and remembers where they are. It asks for the structures once, after the last block.
  */
 import { KIB } from "../helpers/bytes.ts";
-import type { FinishedDisk } from "./output-format.ts";
+import type { FinishedDisk } from "./finished-disk.ts";
 
 export interface Table {
   /** A power of two, from 4 KiB. */

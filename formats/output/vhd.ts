@@ -18,7 +18,8 @@ import {
   vhdChecksum,
 } from "../vpc/footer.ts";
 import { oneOf } from "./options.ts";
-import type { FinishedDisk, OutputFormat } from "./output-format.ts";
+import type { FinishedDisk } from "./finished-disk.ts";
+import type { OutputFormat } from "./output-format.ts";
 import { entryTable, type Structure, type Table, type TableImage } from "./table.ts";
 
 const VHD = {

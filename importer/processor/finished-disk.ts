@@ -3,7 +3,7 @@
  */
 import { createHash } from "node:crypto";
 import path from "node:path";
-import type { FinishedDisk } from "../../formats/output/output-format.ts";
+import type { FinishedDisk } from "../../formats/output/finished-disk.ts";
 import { DiskSums } from "../engine/disk-sums.ts";
 import { statedSectorSize } from "./sector-size.ts";
 import type { Context, Written } from "./state.ts";

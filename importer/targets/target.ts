@@ -10,7 +10,8 @@
 import type { Compression } from "../../formats/codecs/cluster-encoder.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import type { FinishedDisk, OutputFormat } from "../../formats/output/output-format.ts";
+import type { FinishedDisk } from "../../formats/output/finished-disk.ts";
+import type { OutputFormat } from "../../formats/output/output-format.ts";
 import type { Remedy } from "../../formats/remedy.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { ReadPiece } from "../io/range-reader.ts";

@@ -10,7 +10,7 @@ import { withTemporaryFolder } from "./system/temporary-folder.ts";
 import { requireLibraries, requireTools } from "./tools.ts";
 
 /** By the format's name. qemu-img alone reads any other. */
-export const SECOND_READERS = {
+const SECOND_READERS = {
   qcow2: "dissect-qcow2",
   vdi: "dissect-vdi-ranges",
   vhdx: "libvhdi",

@@ -4,7 +4,8 @@
  * Data that arrives in disk order goes straight to the encoder. Any other data waits in a temporary disk, and so does data for a
  * pipe that has yet to pass a check. The state machine then copies that disk to the encoder, once all checks have passed.
  */
-import type { Chunk, Encoder, FinishedDisk } from "../../../formats/output/output-format.ts";
+import type { FinishedDisk } from "../../../formats/output/finished-disk.ts";
+import type { Chunk, Encoder } from "../../../formats/output/output-format.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import type { LayoutOptions, OwnedLayout } from "../formatted.ts";
 import type { OrderedWrites, Piece, Staged, Target, WritePlan } from "../target.ts";

@@ -6,7 +6,7 @@
  * file: blocks whose parts do not arrive one after the other, and the whole disk if overlays follow. `finish` compresses it.
  */
 import { alignDown, alignUp, isZero } from "../../../formats/helpers/bytes.ts";
-import type { FinishedDisk } from "../../../formats/output/output-format.ts";
+import type { FinishedDisk } from "../../../formats/output/finished-disk.ts";
 import { outputFormats } from "../../../formats/output/registry.ts";
 import type { StoredBlock, Structure, Table } from "../../../formats/output/table.ts";
 import { runAhead } from "../../io/read-ahead.ts";
