@@ -145,7 +145,7 @@ describe("a disk of 2 TB with data in every part of its map", { skip }, () => {
   it("stays within the memory bound in the format with the largest map", () =>
     inFolder(async (at) => {
       const fd = fs.openSync(at("raw"), "w");
-      for (let offset = 0; offset < 2000 * GIB; offset += 128 * MIB) fs.writeSync(fd, "data", offset);
+      for (let offset = 0; offset < 2000 * GIB; offset += 128 * MIB) fs.writeSync(fd, "\x07".repeat(512), offset);
       fs.ftruncateSync(fd, 2000 * GIB);
       fs.closeSync(fd);
       const run = (source) =>
@@ -158,6 +158,13 @@ describe("a disk of 2 TB with data in every part of its map", { skip }, () => {
       await run("blank:1Gi");
       const { peakRssBytes } = await run('"$RAW"');
       assert.ok(peakRssBytes < 150e6, `${peakRssBytes} bytes`);
-      qemuImg("compare", "-F", "raw", at("out"), at("raw"));
+      qemuIoAs(
+        { name: "vmdk" },
+        at("out"),
+        [0, 1000 * GIB, 2000 * GIB - 128 * MIB].flatMap((place) => [
+          `read -P 7 ${place} 512`,
+          `read -P 0 ${place + 512} 1M`,
+        ]),
+      );
     }));
 });

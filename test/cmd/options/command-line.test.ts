@@ -39,7 +39,7 @@ const wrong: readonly [command: keyof typeof commands, args: readonly string[], 
   ["convert", ["-t", "some", "a", "b"], /Allowed choices are none/],
   ["convert", ["-S", "some", "a", "b"], /not a quantity/],
   ["convert", ["-O", "qed", "a", "b"], /only raw, qcow2, .*; use qemu-img convert/],
-  ["convert", ["-O", "qcow2", "-o", "compat=0.10", "a", "b"], /-o "compat=0.10" is not supported for qcow2/],
+  ["convert", ["-O", "qcow2", "-o", "refcount_bits=8", "a", "b"], /-o "refcount_bits=8" is not supported for qcow2/],
   [
     "convert",
     ["-HX-Token:hunter2", "a", "b"],
