@@ -129,17 +129,38 @@ for (const { format, title, options } of [...TABLES, ...VARIANTS]) {
   });
 }
 
-it("a damaged cluster ends the threads that wait for their turns", { skip }, () =>
-  inFolder(async (at, folder) => {
-    qemuImg("convert", "-c", "-O", "qcow2", put(at("raw"), Buffer.concat([DISK, DISK, DISK, DISK])), at("image"));
-    const image = fs.readFileSync(at("image"));
-    put(at("image"), image.fill(0xff, image.length - 5 * MIB, image.length - 5 * MIB + 100 * KIB));
-    await assert.rejects(convert(at("image"), at("out"), { outputFormat: "vdi", threads: 4 }), {
-      code: "FORMAT_CORRUPT",
+describe("threads that take turns", { skip }, () => {
+  const VDI = { outputFormat: "vdi", force: true };
+  /** The first thread runs all jobs until the others have started, and the limit makes the import outlast that. */
+  const THREADS = { threads: 4, limitWriteRate: 16 * MIB };
+  const withImage = (use) =>
+    inFolder(async (at, folder) => {
+      await convert(put(at("raw"), Buffer.alloc(72 * MIB, DISK)), at("image"), {
+        outputFormat: "qcow2",
+        compression: "zlib",
+        compressionLevel: 1,
+      });
+      await use(at, put(at("image"), fs.readFileSync(at("image"))), folder);
     });
-    assert.deepEqual(fs.readdirSync(folder), ["image", "raw"]);
-  }),
-);
+
+  it("write the same file as one thread", () =>
+    withImage(async (at, image) => {
+      const files = new Set();
+      for (const options of [{ threads: 1 }, THREADS]) {
+        await convert(image, at("out"), { ...VDI, ...options });
+        files.add(hash("sha256", fs.readFileSync(at("out"))));
+      }
+      assert.equal(files.size, 1);
+    }));
+
+  it("all end after a damaged cluster", () =>
+    withImage(async (at, image, folder) => {
+      const bytes = fs.readFileSync(image);
+      put(image, bytes.fill(0xff, bytes.length - 5 * MIB, bytes.length - 5 * MIB + 100 * KIB));
+      await assert.rejects(convert(image, at("out"), { ...VDI, ...THREADS }), { code: "FORMAT_CORRUPT" });
+      assert.deepEqual(fs.readdirSync(folder), ["image", "raw"]);
+    }));
+});
 
 describe("a disk of 2 TB with data in every part of its map", { skip }, () => {
   it("stays within the memory bound in the format with the largest map", () =>

@@ -100,7 +100,7 @@ it("Apple's LZ4 framing is refused", async () => {
 
 it("a target's name gets the advice for its suffix", async () => {
   await withShell((sh) => {
-    assert.match(sh("decant convert -q disk.img out.qcow2").stderr, /Use -O qcow2 for a qcow2/);
+    assert.match(sh("decant convert -q disk.img out.qcow2").stderr, /For a qcow2, use -O qcow2/);
     assert.match(sh("decant convert -q disk.img out.vmdk").stderr, /-O vmdk -o subformat=streamOptimized/);
     assert.match(sh("decant convert -q disk.img out.qcow2.gz").stderr, /compress/);
   });
