@@ -67,7 +67,7 @@ export class NewQcow2 {
     return clusterSize + alignUp(this.#l1Entries(size) * ENTRY_SIZE, clusterSize);
   }
 
-  /** The header, the L1 table and the refcounts, one cluster at a time. */
+  /** The header, the L1 table and the refcounts. */
   *structures(image: TableImage): Generator<Structure> {
     const { clusterSize } = this.#settings;
     const { size, start, tables } = image;
@@ -128,7 +128,7 @@ export class NewQcow2 {
 
   #header(size: number, l1Offset: number, refcountTable: number, refcountTableClusters: number): Uint8Array {
     const { version, clusterSize, compression } = this.#settings;
-    const header = Buffer.alloc(clusterSize);
+    const header = Buffer.alloc(SECTOR);
     header.write(QCOW2_MAGIC, "latin1");
     header.writeUInt32BE(version, 4);
     header.writeUInt32BE(Math.log2(clusterSize), 20);

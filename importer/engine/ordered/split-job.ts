@@ -3,7 +3,9 @@
  */
 import { isArrayBuffer } from "node:util/types";
 import { alignDown, alignUp, MIB } from "../../../formats/helpers/bytes.ts";
+import type { BlockSpec } from "../../targets/target.ts";
 import { ITEM, ITEM_FIELDS, itemField, type Job } from "../jobs/job.ts";
+import { blockSizeInJobs } from "./collector.ts";
 
 /** A job is split once it covers this much of the disk. */
 export const PART_LENGTH = MIB / 2;
@@ -13,16 +15,16 @@ const UNCOMPRESSED_PART_LENGTH = 1.5 * MIB;
 /**
  * Splits a job between its rows. The cuts must not depend on the threads: an overlay's short runs of zeros are
  * written, and only longer ones free their blocks.
- * @param blockSize set if the output is compressed
+ * @param blocks set if the output is compressed
  */
-export function splitJob(job: Job, blockSize: number | undefined): Job[] {
+export function splitJob(job: Job, blocks: BlockSpec | undefined): Job[] {
   const { bytes, items, positions } = job;
   // Memory that is not shared moves to one thread.
   if (isArrayBuffer(bytes.buffer)) return [job];
-  const length = blockSize === undefined ? UNCOMPRESSED_PART_LENGTH : PART_LENGTH;
+  const length = blocks === undefined ? UNCOMPRESSED_PART_LENGTH : PART_LENGTH;
   const parts: Job[] = [];
   for (let first = 0, end; first < positions.length; first = end) {
-    ({ end } = cover(items, first, blockSize, length));
+    ({ end } = cover(items, first, blockSizeInJobs(blocks), length));
     parts.push({
       bytes,
       items: items.slice(first * ITEM_FIELDS, end * ITEM_FIELDS),

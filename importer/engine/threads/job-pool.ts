@@ -10,7 +10,6 @@ import { Hosted } from "../../system/threads/hosted.ts";
 import { Thread } from "../../system/threads/thread.ts";
 import { JobExecutor, type ExecutorSpec } from "../jobs/executor.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN, type Job, type JobResult } from "../jobs/job.ts";
-import { blockSizeInJobs } from "../ordered/collector.ts";
 import type { OrderedOutput } from "../ordered/ordered-output.ts";
 import { splitJob } from "../ordered/split-job.ts";
 import { Turns } from "../ordered/turns.ts";
@@ -95,7 +94,7 @@ export class JobPool {
    */
   async submit(job: Job, done?: (result: JobResult) => void): Promise<void> {
     this.#prepareFor(job);
-    const parts = this.isOrdered ? splitJob(job, blockSizeInJobs(this.#ordered?.blocks)) : [job];
+    const parts = this.isOrdered ? splitJob(job, this.#ordered?.blocks) : [job];
     const partDone = done && joinResults(parts.length, done);
     for (const part of parts) {
       while (this.#error === undefined && this.#unfinished >= this.#mostJobs) await this.#changed.next();

@@ -32,7 +32,7 @@ async function piecesOf(jobs, isAscending) {
   const write = async ({ offset, bytes, isBlock }) => void pieces.push({ offset, bytes: Buffer.from(bytes), isBlock });
   const output = new OrderedOutput({ blocks: BLOCKS, write }, isAscending, "portable");
   using executor = new JobExecutor({ blocks: output.blocks, startsZeroed: true, decoders: "portable" });
-  const parts = jobs.flatMap((ranges) => splitJob(jobOf(ranges), BLOCK));
+  const parts = jobs.flatMap((ranges) => splitJob(jobOf(ranges), BLOCKS));
   await Promise.all(
     parts.map((part, index) => output.run(part, (job) => sleep(parts.length - index, executor.run(job)))),
   );
