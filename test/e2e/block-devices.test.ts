@@ -187,7 +187,8 @@ function changesOf(trace: readonly string[], device: string): Change[] {
     if (write !== null) changes.push({ line, offset: Number(write[2]), length: Number(write[1]) });
     else if (zeroing !== null) changes.push({ line, offset: Number(zeroing[1]), length: Number(zeroing[2]) });
     else if (ioctl !== null) changes.push({ line, offset: Number(ioctl[2]), length: Number(ioctl[3]) });
-    else if (!/\bioctl\(.*BLK\w*(GET|SIZE|RRPART)/.test(line)) assert.fail(`unexpected system call: ${line}`);
+    else if (!/\bioctl\(.*(BLK\w*(GET|SIZE|RRPART)|FDGET|CDROM_)/.test(line))
+      assert.fail(`unexpected system call: ${line}`);
   }
   return changes;
 }

@@ -159,7 +159,7 @@ describe("ifChanged", () => {
       "qemu-img create -qf vmdk -F vmdk -b out vm",
       { outputFormat: "vmdk", formatOptions: { subformat: "streamOptimized" } },
     ],
-  ]) {
+  ] as const) {
     it(`keeps the parent of ${what}`, { skip: requireTools("qemu-img") }, () =>
       withJob(async ({ run, skips, served, server, folder }) => {
         await run(options);
@@ -224,7 +224,7 @@ describe("ifChanged", () => {
   for (const [what, head, methods] of [
     ["gives a digest", (digest) => ({ headers: { "docker-content-digest": digest } }), ["HEAD"]],
     ["refuses HEAD", () => ({ status: 405 }), ["HEAD", "GET"]],
-  ]) {
+  ] as const) {
     it(`asks a registry that ${what} with ${methods.join(" and ")}`, () =>
       withJob(({ run, skips }) => {
         const image = buildImage([buildLayer([file("disk/image", OLD)])]);

@@ -161,7 +161,7 @@ describe("what a failed import has written beyond the next disk", { skip }, () =
   for (const [what, start] of [
     ["a record of 0.16.0", Buffer.concat([Buffer.alloc(MIB), Buffer.from(`decant-wrote ${OLD.length}\n`)], MIB + 4096)],
     ["a kill during the commit", Buffer.concat([Buffer.from(`decant-partial ${"0".repeat(32)} changing`)], 512)],
-  ]) {
+  ] as const) {
     for (const isOwnVolume of [true, false]) {
       it(`${isOwnVolume ? "is zeroed on a controller's volume" : "stays on another device"} after ${what}`, () =>
         withOldBytes(async (device) => {
