@@ -42,8 +42,7 @@ export class SourceLocks {
    */
   add(fd: number, name: string): void {
     const { isShared } = this;
-    this.rights.push(fs.fstatSync(fd));
-    this.warnings.push(...unfinishedDownloadWarnings(fd, name));
+    this.addUnlocked(fd, name);
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
     if (holder === undefined || holder === "reader")
       this.#files.push({ fd, name, size: fs.fstatSync(fd).size, version: fileVersion(fd) });
@@ -51,6 +50,12 @@ export class SourceLocks {
     const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
     if (holder === "qemu" && !isShared) throw new SourceError("SOURCE_UNAVAILABLE", use, { remedy: this.#remedy });
     this.#warn(use, holder !== "reader");
+  }
+
+  /** For a file whose own digests show any change. */
+  addUnlocked(fd: number, name: string): void {
+    this.rights.push(fs.fstatSync(fd));
+    this.warnings.push(...unfinishedDownloadWarnings(fd, name));
   }
 
   /** Whether another process holds one of the files, or has written to it. Ask while the files are open. */

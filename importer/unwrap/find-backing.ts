@@ -80,7 +80,7 @@ function modifiedAfter(chain: readonly ImageFilePart[], parent: ImageFilePart, i
   const { mtimeMs } = fs.fstatSync(parent.fd);
   const older = chain.find(({ fd }) => fs.fstatSync(fd).mtimeMs < mtimeMs);
   if (older === undefined) return [];
-  const newer = `the parent ${quoted(parent.path)} is newer than ${quotedFileName(older)}`;
+  const newer = `the parent ${quoted(path.normalize(parent.path))} is newer than ${quotedFileName(older)}`;
   const advice = isGuessed
     ? ", and was found by its name alone; unless only copying changed its date, use the parent from the same backup"
     : "; if the source is a backup, the disk may be wrong, so allow only the directory of the parent's copy";

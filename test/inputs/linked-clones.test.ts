@@ -39,7 +39,7 @@ describe("a parent in another directory", { skip }, () => {
     it(`is the copy in ${place} of a backup whose original has changed`, async () => {
       const out = make(`mkdir -p live/vm live/${place}; mv disk.img live/${place}
         ${overlay("live/vm/top", `$PWD/live/${place}/disk.img`)}; cp -r live out; echo changed > live/${place}/disk.img
-        touch -d yesterday out/vm/top; touch live/vm/top`);
+        touch -d yesterday out/vm/top; touch -d 2020-01-01 out/${place}/disk.img; touch live/vm/top`);
       const [top, root] = [`${out}/vm/top`, path.dirname(out)];
       const both = { context: {}, remedy: new RegExp(` backup .*out/${place}".*live/${place}"`) };
       for (const options of [{ follow: true }, { followDir: out }])

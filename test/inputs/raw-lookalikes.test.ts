@@ -155,10 +155,8 @@ describe("a raw disk that is shorter than its partition table or filesystem", ()
     await withServer({ bytes, fault: () => ({ framing: "chunked" }) }, async ({ origin }) => {
       await assert.rejects(convert(origin, "null:"), { code: "SOURCE_TRUNCATED" });
       await assert.rejects(convert(origin, "null:", { checksum: hash("sha256", DISK) }), { code: "SOURCE_CHECKSUM" });
-      await assert.rejects(convert(origin, "null:", { checksum: hash("sha256", bytes) }), {
-        code: "FORMAT_INVALID",
-        message: /RAW_SHORTER_THAN_LAYOUT/,
-      });
+      const { warnings } = await convert(origin, "null:", { checksum: hash("sha256", bytes) });
+      assert.equal(warnings[0].code, "RAW_SHORTER_THAN_LAYOUT");
     });
   });
 

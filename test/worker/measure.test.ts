@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { gzipSync, zstdCompressSync } from "node:zlib";
+import { partitionedDisk } from "../inputs/input-builder.ts";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { filesystemFor } from "../../importer/contract/target-size.ts";
 import { freeSpace } from "../../importer/worker/volume/free-space.ts";
@@ -53,6 +54,12 @@ describe("measuring an image", { concurrency: 2, skip: requireTools("qemu-img", 
         assert.equal((await measure(settings)).size, DISK.length);
     });
   }
+
+  it("finds the size of a short disk only if a checksum is to vouch for it", async () => {
+    const bytes = partitionedDisk(2 * MIB).subarray(0, MIB);
+    assert.match((await measure({ bytes })).message, /RAW_SHORTER_THAN_LAYOUT/);
+    assert.equal((await measure({ bytes }, { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` })).size, MIB);
+  });
 
   it("does not take the first zstd frame's size for the disk's", async () => {
     const frame = zstdCompressSync(DISK, { pledgedSrcSize: DISK.length });

@@ -34,11 +34,10 @@ export async function info(context: Context): Promise<After<"Info">> {
   const onLateManifest = canReadBack(context) ? (late: LateManifest) => void lateManifests.push(late) : undefined;
   const opened = await openInput(context, { ...unwrapping, onLateManifest });
   const { unwrapped } = opened;
-  await checkSumFirst(context, unwrapped.wrappers);
   const secondReading = await openSecondReading(context, unwrapped, unwrapping);
   const inputOf = async (image: DiskImage): Promise<ImageInput> => {
     checkCapacity(context.source, image);
-    context.warnings.scope().watch(() => image.warnings);
+    unwrapped.warnings.watch(() => image.warnings);
     const layout = new LayoutCheck(context.source, unwrapped, options.decoders, role.overlay !== undefined);
     await layout.run();
     options.warnings.check(options);
@@ -62,18 +61,6 @@ export async function info(context: Context): Promise<After<"Info">> {
     ),
   );
   return { outcome: "stream", input: await inputOf(await copier.drive(opening)), copier };
-}
-
-/** A device has no old version to go back to, so a local file is hashed before the first write, and again as it is copied. */
-async function checkSumFirst(
-  { source, target, options, meter, activities }: Context,
-  wrappers: readonly string[],
-): Promise<void> {
-  const isLocal = source.file !== undefined && source.file.spec.remote === undefined;
-  if (options.checksum === undefined || !isLocal || target.hasOverwritten === undefined) return;
-  meter.waitingFor = "the checksum of the source";
-  await new ChecksummedStream(activities.use(source.stream()), options.checksum).verify(wrappers);
-  meter.waitingFor = undefined;
 }
 
 /**

@@ -73,7 +73,11 @@ export class OciArchive implements ImageStore {
 
   /** @throws SourceError; FormatError FORMAT_UNRECOGNISED if it is not a tar with an image layout */
   static open(reference: ArchiveReference, { locks, directReads, pace }: ArchiveOptions = {}): OciArchive {
-    const open = (path: string): Source => openFile(path, locks, directReads);
+    const open = (path: string): Source => {
+      const source = openFile(path, undefined, directReads);
+      if (source.file?.spec.fd !== undefined) locks?.addUnlocked(source.file.spec.fd, path);
+      return source;
+    };
     return new OciArchive(
       reference,
       (reference.isDirectory === true ? directoryFiles : tarFiles)(reference.path, open),
