@@ -65,6 +65,14 @@ spec:
               containerPort: 8080
             - name: api
               containerPort: 8443
+          # A busy node may take minutes to start it.
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: metrics
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 300
           livenessProbe:
             httpGet:
               path: /healthz
@@ -82,7 +90,7 @@ spec:
             limits:
               memory: 512Mi
             requests:
-              cpu: 50m
+              cpu: 100m
               memory: 128Mi
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

@@ -111,6 +111,14 @@ spec:
               containerPort: 8443
             - name: probes
               containerPort: 8080
+          # A busy node may take minutes to start it.
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: probes
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 300
           livenessProbe:
             httpGet:
               path: /healthz
@@ -127,7 +135,7 @@ spec:
             limits:
               memory: 512Mi
             requests:
-              cpu: 50m
+              cpu: 100m
               memory: 96Mi
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

@@ -26,7 +26,7 @@ controller:
   proxyCaRole: true
   resources:
     requests:
-      cpu: 50m
+      cpu: 100m
       memory: 128Mi
     limits:
       memory: 512Mi
@@ -45,7 +45,7 @@ uploadProxy:
   terminationGracePeriodSeconds: 600
   resources:
     requests:
-      cpu: 50m
+      cpu: 100m
       memory: 96Mi
     limits:
       memory: 512Mi

@@ -70,6 +70,14 @@ spec:
               containerPort: {{ .Values.controller.metricsPort | default 8080 | int }}
             - name: api
               containerPort: {{ .Values.controller.apiPort | default 8443 | int }}
+          # A busy node may take minutes to start it.
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: metrics
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 300
           livenessProbe:
             httpGet:
               path: /healthz

@@ -115,6 +115,14 @@ spec:
               containerPort: 8443
             - name: probes
               containerPort: {{ .Values.controller.metricsPort | default 8080 | int }}
+          # A busy node may take minutes to start it.
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: probes
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 300
           livenessProbe:
             httpGet:
               path: /healthz
