@@ -94,6 +94,10 @@ export class UploadTarget {
     if (!takesUpload) throw refuse("exists and is not an upload target");
     if (hasSucceeded(objects) || annotations[ANNOTATIONS.podPhase] === "Succeeded")
       throw refuse("is already populated");
+    if (dataVolume !== undefined && isInTheWay(flags, objects)) {
+      await this.#delete(dataVolume);
+      return false;
+    }
     const contentType = dataVolume ? (dataVolume.spec.contentType ?? "kubevirt") : annotations[ANNOTATIONS.contentType];
     if (contentType !== undefined && (contentType === "archive") !== (archive === true)) {
       throw refuse(archive ? "expects a disk image" : "expects an archive (--archive)");
@@ -123,8 +127,9 @@ export class UploadTarget {
 
   async create(flags: StorageFlags & { readonly size: number }, maxSpill: number | undefined): Promise<void> {
     const { storageClass, accessMode, archive, forceBind } = flags;
-    const size = `${Math.max(1, Math.ceil(flags.size / MIB))}Mi`;
+    const size = `${wholeMib(flags.size)}Mi`;
     const annotations = {
+      [ANNOTATIONS.madeByUpload]: "true",
       ...(forceBind && { [ANNOTATIONS.immediateBind]: "true" }),
       // The page cannot ask for it, as this command does.
       ...(flags.strict && flags.link && { [ANNOTATIONS.strict]: "true" }),
@@ -223,6 +228,14 @@ export class UploadTarget {
     }
   }
 
+  async #delete(dataVolume: DataVolume): Promise<void> {
+    await this.#api
+      .delete(keyOf(dataVolume), { uid: dataVolume.metadata.uid ?? "" })
+      .catch((error: unknown) => Promise.reject(clusterError("replace the DataVolume", error)));
+    await this.#until("free yet", (now) => (now.dataVolume ?? now.claim) === undefined);
+    this.#waiting.notify(`Deleted the DataVolume ${this.#namespace}/${this.#name}, which never got a PVC`);
+  }
+
   /** The cause that the worker would give in a refusal. The user may lack the permission to read pods. */
   async #noScratchCause(name: string): Promise<string | undefined> {
     const pod = (await this.#api.find(CACHED_KINDS.Pod, name, this.#namespace).catch(() => undefined)) as
@@ -243,9 +256,9 @@ export class UploadTarget {
       if (!(objects instanceof Error) && isReached(objects)) return objects;
       const state = objects instanceof Error ? objects.message : await this.#describe(objects);
       if (performance.now() > deadline || (!(objects instanceof Error) && hasFailed(objects))) {
-        throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`, {
-          remedy: objects instanceof Error ? undefined : remedyFor(objects),
-        });
+        const message = `${this.#namespace}/${this.#name} is not ${goal}${state && `: ${state}`}`;
+        const remedy = objects instanceof Error ? undefined : remedyFor(objects);
+        throw remedy === undefined ? new TargetError("TARGET_IO", message) : new UsageError(message, { remedy });
       }
       if (state !== told && state !== "") notify(`Waiting: ${state}`);
       told = state;
@@ -292,7 +305,27 @@ function isClaimInvalid(dataVolume: DataVolume | undefined): boolean {
 
 function remedyFor({ dataVolume, claim }: Objects): string | undefined {
   if (claim !== undefined || !isClaimInvalid(dataVolume)) return undefined;
-  return "To change --size, --storage-class, --access-mode or --volume-mode, upload to another name.";
+  const change = "--size, --storage-class, --access-mode or --volume-mode";
+  return isOwn(dataVolume)
+    ? `Repeat the command with another ${change}.`
+    : `To change ${change}, upload to another name.`;
+}
+
+function isOwn(dataVolume: DataVolume | undefined): boolean {
+  return annotationsOf(dataVolume)[ANNOTATIONS.madeByUpload] === "true";
+}
+
+/** Whether an earlier run's DataVolume has no PVC, and was refused or has other settings than this run wants. */
+function isInTheWay(flags: StorageFlags, objects: Objects): boolean {
+  const { dataVolume, claim } = objects;
+  if (claim !== undefined || !isOwn(dataVolume)) return false;
+  const hasOtherSize =
+    flags.size !== undefined && requestedBytes(dataVolume?.spec.storage ?? {}) !== wholeMib(flags.size) * MIB;
+  return isClaimInvalid(dataVolume) || hasOtherSize || unmetFlags(flags, objects).length > 0;
+}
+
+function wholeMib(size: number): number {
+  return Math.max(1, Math.ceil(size / MIB));
 }
 
 function describe({ dataVolume, claim }: Objects): string {

@@ -208,7 +208,11 @@ describe("decant upload", { skip }, () => {
       const { stderr } = await cluster.decant("upload", file, NAME).ended;
       const [, flag] = /--size.*(--access-mode).*upload to another name/.exec(stderr);
       assert.doesNotMatch(stderr, /delete/);
-      cluster.dataVolume = undefined; // stands for another name
+      cluster.dataVolume.metadata = {
+        namespace: "default",
+        name: NAME,
+        annotations: { "decant.dev/made-by-upload": "true" },
+      };
       assert.equal((await cluster.decant("upload", flag, "ReadWriteOnce", file, NAME).ended).status, 0);
       assert.deepEqual(cluster.dataVolume.spec.storage.accessModes, ["ReadWriteOnce"]);
 

@@ -378,7 +378,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       await fails(cluster, ["--context", "other", "-n", "images", file], 2, /is not an upload target/);
       const conditions = [{ status: "False", reason: "ErrClaimNotValid", message: "no \u001B[2Jsuch class" }];
       cluster.dataVolume = { spec: { source: { upload: {} } }, status: { conditions } };
-      await fails(cluster, [file], 1, /not ready for the upload: Pending; no +\[2Jsuch class/);
+      await fails(cluster, [file], 2, /not ready for the upload: Pending; no +\[2Jsuch class/);
     });
   });
 });

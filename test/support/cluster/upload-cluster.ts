@@ -209,6 +209,9 @@ export class UploadCluster {
         this.dataVolume = applyPatch(dataVolume, (await json(request)) as MergePatch);
         send(this.dataVolume);
         return void (await this.onDataVolume());
+      case `DELETE datavolumes/${NAME}`:
+        this.dataVolume = undefined;
+        return send({});
       case "POST events":
         this.events.push((await json(request)) as object);
         return send(this.events.at(-1), 201);
