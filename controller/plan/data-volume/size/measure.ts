@@ -2,7 +2,7 @@
  * Finds the size for an import that requests none. A pod measures the image, and is kept until the PVC exists, because
  * its status holds the result.
  */
-import { filesystemFor, MIB } from "../../../../importer/contract/target-size.ts";
+import { MIB } from "../../../../importer/contract/target-size.ts";
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Pod } from "../../../api/kube.ts";
@@ -42,7 +42,7 @@ export function isMeasured(dataVolume: Pick<DataVolume, "spec">): boolean {
 }
 
 function sizeForDisk(diskSize: number): SourceSize {
-  return { bytes: Math.ceil(diskSize / MIB) * MIB, isFilesystem: false, filesystemRequest: filesystemFor(diskSize) };
+  return { bytes: Math.ceil(diskSize / MIB) * MIB, isFilesystem: false };
 }
 
 /** @returns undefined if the size is not known yet, after reporting why */

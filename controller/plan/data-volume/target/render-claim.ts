@@ -3,17 +3,22 @@
  * and its profile, and its size is raised to leave room for the disk.
  */
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
+import { filesystemFor } from "../../../../importer/contract/target-size.ts";
 import type { ContentType, DataVolume, StorageSpec } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
 import type { ClaimSpec, StorageClass } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { truncate } from "../../../api/truncate.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { SMALLEST_REQUEST } from "../../common/invalid-size.ts";
 import { defaultClass, findClass, profileOf } from "../../common/storage-class.ts";
 import { chooseProperties, forContent, type ChosenProperties } from "./claim-properties.ts";
 import { claimSize } from "./claim-size.ts";
 import { firstAvailableVolume } from "./static-volumes.ts";
+
+/** In bytes. An event's whole message may have 1024. */
+const MAX_CLASSES_LENGTH = 600;
 
 /** `refused` is a message for the user. */
 export type RenderedClaim = { readonly spec: ClaimSpec } | { readonly refused: string };
@@ -24,8 +29,8 @@ export interface SourceSize {
   /** True if `bytes` is a filesystem's size, and so already includes the overhead. */
   readonly isFilesystem: boolean;
   /**
-   * The smallest request that a Filesystem PVC needs for this disk. It is given separately, because a filesystem's real
-   * overhead may exceed the configured one.
+   * The request of a Filesystem PVC that already holds this disk. Without one, a filesystem gets room to spare, because its
+   * real overhead may exceed the configured one.
    */
   readonly filesystemRequest?: number;
 }
@@ -56,7 +61,10 @@ export function renderClaim(
   const minimum = annotationsOf(profileOf(found?.metadata.name, facts))[ANNOTATIONS.minimumSupportedSize];
   const size = claimSize(facts, sourceSize === undefined ? spec : withSourceSize(spec, sourceSize), minimum);
   if ("refused" in size) return size;
-  const least = spec.volumeMode === "Block" ? 0 : (sourceSize?.filesystemRequest ?? 0);
+  const least =
+    spec.volumeMode === "Block" || sourceSize?.isFilesystem !== false
+      ? 0
+      : (sourceSize.filesystemRequest ?? filesystemFor(sourceSize.bytes));
   const request = least > (quantityInBytes(size.request) ?? 0) ? String(least) : size.request;
   const { resources } = storage;
   return { spec: { ...spec, resources: { ...resources, requests: { ...resources?.requests, storage: request } } } };
@@ -103,5 +111,12 @@ function propertiesWithoutClass(
     storageClassName === undefined
       ? "there is no default storage class"
       : `there is no storage class ${storageClassName}, nor an available volume of it that fits`;
-  return { refused: `PVC spec is missing accessMode and no storageClass to choose profile: ${cause}` };
+  return {
+    refused: `PVC spec is missing accessMode and no storageClass to choose profile: ${cause}${classesIn(facts)}`,
+  };
+}
+
+function classesIn({ storageClasses }: ClusterFacts): string {
+  const names = storageClasses.map(({ metadata }) => metadata.name).sort();
+  return names.length === 0 ? "" : `. The classes are ${truncate(names.join(", "), MAX_CLASSES_LENGTH)}`;
 }
