@@ -40,6 +40,7 @@ export const REASONS = [
   "ErrClaimLost",
   "ErrClaimNotFilled",
   "ErrHandingOver",
+  "ErrVolumeNotCounted",
   // Reasons that concern a clone.
   "CloneWithoutSource",
   "ImportPVCNotReady",

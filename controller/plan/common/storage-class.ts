@@ -13,6 +13,11 @@ export function findClass({ storageClasses }: ClusterFacts, name: string | undef
   return storageClasses.find(({ metadata }) => metadata.name === name);
 }
 
+/** The class that provisioners and quotas take, for which an old annotation outranks the spec. */
+export function classOf(claim: Claim): string | undefined {
+  return annotationsOf(claim)[ANNOTATIONS.betaClass] ?? claim.spec.storageClassName;
+}
+
 /** The class for a `storage` spec that names none: KubeVirt's default class for a VM disk, else Kubernetes' default. */
 export function defaultClass(facts: ClusterFacts, contentType: ContentType): StorageClass | undefined {
   const forMachines =

@@ -22,6 +22,7 @@ import { passImmediateBinding } from "./immediate-binding.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { leaveDeletedNode } from "./prime/deleted-node.ts";
 import { planPrime, reportMissingVolume } from "./prime/prime.ts";
+import { replaceUncountedPrime } from "./prime/uncounted-prime.ts";
 import { dropCopiedState, markRecordedState } from "./recorded-state.ts";
 import { requestScratchVolumes } from "./scratch-shortage.ts";
 import { planExpansion, rejectedExpansion } from "./size/expand.ts";
@@ -79,7 +80,7 @@ export function planDataVolume(observed: ObservedDataVolume): readonly Action[] 
 }
 
 function planFill(draft: DataVolumeDraft): void {
-  if (leaveDeletedNode(draft)) return;
+  if (leaveDeletedNode(draft) || replaceUncountedPrime(draft)) return;
   reportStrandedVolume(draft);
   const operation = operationOf(draft.observed.target);
   if (operation === "clone") return planClone(draft);

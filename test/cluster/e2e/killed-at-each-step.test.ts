@@ -74,7 +74,6 @@ const PATHS: readonly Path[] = [
         ["metadata", "annotations", ANNOTATIONS.populatorProgress],
         "100.0%",
       ),
-      "its volume gets the policy Retain": patches(VOLUME, POLICY, "Retain"),
       "its volume changes hands": patches(VOLUME, ["spec", "claimRef"]),
       "its volume gets its policy back": patches(VOLUME, POLICY, "Delete"),
       "it is called Succeeded": patches("DataVolume", ["status", "phase"], "Succeeded"),

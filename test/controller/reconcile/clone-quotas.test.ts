@@ -52,7 +52,7 @@ describe("a source whose volume is larger than its request", () => {
   for (const strategy of ["snapshot", "csi-clone"])
     for (const [title, size, status, expected] of [
       ["is cloned by the storage if the driver has rounded it up", "600Mi", {}, [strategy, 1024]],
-      ["is copied if it is far larger", "500Mi", {}, ["copy", 500]],
+      ["is cloned by the storage whatever the factor", "16Mi", {}, [strategy, 1024]],
       ["is copied if a quota counts its expansion", "600Mi", { allocatedResources: { storage: "1Gi" } }, ["copy", 600]],
     ] as const)
       it(`${title}, with the strategy ${strategy}`, async () => {
@@ -64,7 +64,7 @@ describe("a source whose volume is larger than its request", () => {
       });
 });
 
-it("a rounded source that is deleted after its snapshot was taken is copied from that snapshot", async () => {
+it("a rounded source that is deleted after its snapshot was taken is restored from that snapshot", async () => {
   const cluster = await clusterWith({});
   const { metadata } = cluster.find(PVC, GOLDEN, "disk");
   const patch = { spec: sizePatch("600Mi") };
@@ -77,5 +77,5 @@ it("a rounded source that is deleted after its snapshot was taken is copied from
   await deleteDisk(cluster);
   cluster.model.remove(restore());
   cluster.model.isDriverFailing = false;
-  assert.deepEqual([await outcome(cluster), strategyOf(cluster)], [DONE, "copy"]);
+  assert.deepEqual([await outcome(cluster), strategyOf(cluster)], [DONE, "snapshot"]);
 });

@@ -124,7 +124,7 @@ describe("an existing PVC that is smaller than the record", () => {
           assert.deepEqual([await outcome(cluster), sizes(cluster)], [DONE, [GIB, GIB]]);
         });
 
-  it("keeps a larger restore that 0.14.0 has started, through a passing error", async () => {
+  it("replaces a larger restore that 0.14.0 has started", async () => {
     const cluster = await withSnapshot(DRIVERS.reportsNoSize);
     cluster.model.isDriverFailing = true;
     await start(cluster, OWN);
@@ -138,7 +138,7 @@ describe("an existing PVC that is smaller than the record", () => {
     });
     await cluster.runFor(20);
     cluster.model.isDriverFailing = false;
-    assert.deepEqual([await outcome(cluster), sizes(cluster)], [DONE, [GIB, 5 * GIB]]);
+    assert.deepEqual([await outcome(cluster), sizes(cluster)], [DONE, [GIB, GIB]]);
   });
 });
 

@@ -12,8 +12,9 @@ import { ANNOTATIONS, NO_PROVISIONER } from "../../../controller/api/names.ts";
 import { hasEnded, hasPodRole, mountedClaims } from "../../../controller/api/pods.ts";
 import { TARGET_VOLUME } from "../../../controller/plan/common/pod/pod-spec.ts";
 import { workerStatus } from "../../../controller/plan/common/pod/running-state.ts";
+import { classOf } from "../../../controller/plan/common/storage-class.ts";
 import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
-import { LONGHORN, LateCopies, NODE_LABEL, PASSING_ERROR, POOL_SIZE, Refusals, USED_BYTES } from "./drivers.ts";
+import { LONGHORN, LateCopies, NODE_LABEL, PASSING_ERROR, Refusals, USED_BYTES, capacityFor } from "./drivers.ts";
 import { CORDONED, CRASH_LOOP, DONE, NO_NODE, container, isOnNode, nodeFor, resultOf, writes } from "./model-pods.ts";
 import { CSI_PROVISIONER } from "./objects.ts";
 
@@ -306,11 +307,12 @@ export class ClusterModel {
       const made: Volume = {
         apiVersion: "v1",
         kind: "PersistentVolume",
-        metadata: { name, annotations: { "pv.kubernetes.io/provisioned-by": provisioner } },
+        metadata: { name, annotations: { "pv.kubernetes.io/provisioned-by": provisioner ?? "" } },
         spec: {
           claimRef,
+          ...(provisioner !== NO_PROVISIONER && { storageClassName: classOf(claim) }),
           persistentVolumeReclaimPolicy: (this.#classOf(claim) as any).reclaimPolicy ?? "Delete",
-          capacity: parameters["capacity"] ? { storage: POOL_SIZE } : spec.resources?.requests,
+          capacity: capacityFor(claim, parameters),
           ...(path && provisioner !== CSI_PROVISIONER ? { hostPath: { path } } : { csi }),
           ...(place && { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } }),
         },
@@ -409,6 +411,8 @@ export class ClusterModel {
   #resize(): boolean {
     for (const claim of this.#claims()) {
       if (claim.status?.phase !== "Bound" || capacityOf(claim) >= requestedBytes(claim.spec)) continue;
+      if (this.find<Volume>("PersistentVolume", claim.spec.volumeName)?.spec.claimRef?.uid !== claim.metadata.uid)
+        continue;
       if (requestedBytes(claim.spec) > this.maxExpandedSize) {
         const { conditions = [] } = claim.status;
         const refusal = { type: "ControllerResizeError", status: "True", message: "too large" };

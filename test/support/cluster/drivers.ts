@@ -1,6 +1,8 @@
 /**
  * The ways in which real storage drivers differ, as the StorageClass parameters that the cluster model obeys.
  */
+import { requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
+
 export const DRIVERS = {
   /** Volumes are tied to a node, which the driver names by a label of its own. */
   local: { topology: "node" },
@@ -24,6 +26,12 @@ export const LONGHORN = "driver.longhorn.io";
 export const NODE_LABEL = "topology";
 export const POOL_SIZE = "1Ti";
 export const USED_BYTES = "584Ki";
+
+/** The parameter `minimum` is the size in bytes to which the driver rounds smaller volumes up. */
+export function capacityFor({ spec }, { capacity, minimum }: Record<string, string>) {
+  if (capacity) return { storage: POOL_SIZE };
+  return requestedBytes(spec) < Number(minimum) ? { storage: minimum } : spec.resources?.requests;
+}
 
 export const PASSING_ERROR = "rpc error: code = Internal desc = the backend is restarting";
 

@@ -19,16 +19,10 @@ import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts"
 import { capabilitiesOf } from "../../storage-profile/capabilities.ts";
 import { fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import { allowRequest } from "../handover/counted-volume.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { isOnDeletedNode } from "../prime/deleted-node.ts";
-import {
-  awaitsNodeExpansion,
-  capacityOf,
-  countedBytes,
-  requestedBytes,
-  volumeSizeOf,
-  resizeFailure,
-} from "../target/claim-size.ts";
+import { awaitsNodeExpansion, capacityOf, requestedBytes, volumeSizeOf, resizeFailure } from "../target/claim-size.ts";
 import { discard } from "../stalled-objects.ts";
 import { recordState } from "../worker/record-state.ts";
 import { targetAttachment } from "../worker/transfer-pod.ts";
@@ -50,9 +44,6 @@ import {
 
 /** A snapshot that is not ready within this time is reported to the user. */
 const SLOW_SNAPSHOT_MS = 30_000;
-
-/** The largest factor between a volume and its request that is taken for a driver's rounding. */
-const MAX_ROUNDING = 2;
 
 const PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity";
 
@@ -109,18 +100,13 @@ function requestVolume(clone: Clone<CloneSource>, from: Claim | Snapshot): Block
     from.kind === "VolumeSnapshot"
       ? [snapshotReference(from), restoreRequest(from, target), sourceClaimOf(from, draft.observed.lookup)]
       : [{ kind: from.kind, name: from.metadata.name }, volumeSizeOf(from), from];
-  if (isCounted(bytes, requestedBytes(target.spec), original)) return createTemporaryClaim(clone, { reference, bytes });
+  if (allowRequest(draft, target, bytes, original)) {
+    const blocker = createTemporaryClaim(clone, { reference, bytes });
+    // A quota may have room for the target's request, but not for the rounded one.
+    if (blocker?.reason !== "ErrExceededQuota" || bytes <= requestedBytes(target.spec)) return blocker;
+  }
   recordStrategy(draft, target, fallBack("SourceLargerThanRequest"));
   return undefined;
-}
-
-/**
- * Whether a request accounts for a volume of `bytes`. It also does if the driver has rounded up the original PVC, for
- * which a quota counts no more. Some drivers round to 8Gi, but a far larger volume may be a static one.
- */
-function isCounted(bytes: number, request: number, original: Claim | undefined): boolean {
-  const isRounded = original !== undefined && countedBytes(original) <= request && bytes <= MAX_ROUNDING * request;
-  return bytes <= request || isRounded;
 }
 
 function takeSnapshot(clone: Clone, source: ClaimSource): Blocker | undefined {

@@ -14,6 +14,7 @@ import { temporaryLabels } from "../../common/own-labels.ts";
 import { beyondNodeSelection, placementAnnotation } from "../../common/pod/placement.ts";
 import { podAnnotations } from "../../common/pod/pod-annotations.ts";
 import { isUnschedulable } from "../../common/pod/running-state.ts";
+import { classOf } from "../../common/storage-class.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { foreignMetadata, portableMetadata, unportableNames } from "../prime/foreign-metadata.ts";
 import { userAnnotations } from "../user-annotations.ts";
@@ -84,7 +85,7 @@ export function createTemporaryClaim(
   from?: { readonly reference: DataReference; readonly bytes: number },
 ): Blocker | undefined {
   const { draft, target, names, selectedNode } = clone;
-  const { accessModes, storageClassName, volumeMode, volumeAttributesClassName } = target.spec;
+  const { accessModes, volumeMode, volumeAttributesClassName } = target.spec;
   const resources = from?.bytes ? { requests: { storage: String(from.bytes) } } : target.spec.resources;
   const metadata = temporaryClaimMetadata(clone, names.claim);
   const copied = [ANNOTATIONS.contentType, ANNOTATIONS.preallocationRequested, ANNOTATIONS.podRetain];
@@ -102,7 +103,7 @@ export function createTemporaryClaim(
     spec: defined({
       accessModes,
       resources,
-      storageClassName,
+      storageClassName: classOf(target),
       volumeMode,
       volumeAttributesClassName,
       dataSourceRef: from?.reference,

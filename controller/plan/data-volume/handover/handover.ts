@@ -1,13 +1,14 @@
 /**
  * The handover step: copies the worker's state from the prime to the target and, once the worker has succeeded, moves the PV in
- * three patches, each with a resourceVersion precondition:
- * 1. The PV is reserved for the target, and its reclaim policy becomes Retain.
- * 2. Its claimRef is set to the target. Kubernetes binds the target and marks the prime Lost.
- * 3. Once the target is bound, the policy is restored. With the worker gone, the prime can then be deleted.
+ * two patches, each with a resourceVersion precondition:
+ * 1. The PV is reserved for the target, its reclaim policy becomes Retain, and its claimRef is set to the target. That is one
+ *    patch, so that the prime cannot be enlarged between the check and the rebind. Kubernetes binds the target and marks the
+ *    prime Lost.
+ * 2. Once the target is bound, the policy is restored. With the worker gone, the prime can then be deleted.
  * If the target is deleted, the reservation is removed and the original policy applies.
  */
 import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../../api/kube.ts";
-import type { MergePatch } from "../../../api/merge-patch.ts";
+import { joinPatches, type MergePatch } from "../../../api/merge-patch.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { diskState, isFilled } from "../../common/claim-state.ts";
@@ -16,6 +17,8 @@ import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath, primeRef } from "../claim-to-fill.ts";
 import { checkTemporaryObject } from "../clone/permission.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import { reportUncountedPrime } from "../prime/uncounted-prime.ts";
+import { isCounted } from "./counted-volume.ts";
 import { mirrorPrime } from "./mirror.ts";
 import { endReservation, isReservedFor, reserveVolume, reservedVolume } from "./volume-reservation.ts";
 
@@ -51,7 +54,7 @@ function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefine
   const reservedPv = reservedVolume(target.metadata, draft.observed.reserved);
   if (reservedPv !== undefined) {
     const { claimRef } = reservedPv.spec;
-    // Rebind even if the prime is gone. The claimRef still has the prime's name, which contains the target's UID and so
+    // 0.16.0 and older reserved it first. Rebind even if the prime is gone. The claimRef still has the prime's name, which contains the target's UID and so
     // proves that the PV was filled for this target.
     if (isOfPrime(claimRef, target)) patchVolume(draft, reservedPv, { spec: { claimRef: referenceTo(target) } });
     else if (!refersTo(claimRef, target.metadata)) warnOfTakenVolume(draft, target, reservedPv);
@@ -72,8 +75,11 @@ function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefine
     return;
   }
   const { claimRef } = volume.spec;
-  if (refersTo(claimRef, prime.metadata)) patchVolume(draft, volume, reserveVolume(volume, target.metadata));
-  else if (!refersTo(claimRef, target.metadata)) warnOfTakenVolume(draft, target, volume);
+  if (refersTo(claimRef, target.metadata)) return;
+  if (!refersTo(claimRef, prime.metadata)) return warnOfTakenVolume(draft, target, volume);
+  if (!isCounted(target, prime)) return reportUncountedPrime(draft, target, prime);
+  const rebind = { spec: { claimRef: referenceTo(target) } };
+  patchVolume(draft, volume, joinPatches(reserveVolume(volume, target.metadata), rebind));
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Protects a filled PV during the handover by reserving it: its reclaim policy becomes Retain, and two annotations
- * record the original policy and the target. One patch sets all this before the rebind, and another undoes it
+ * record the original policy and the target. One patch sets all this with the rebind, and another undoes it
  * afterwards. Deleting the prime, the target or the controller in between loses nothing, since the PV is found by its
  * reservation. Only administrators and the controller may change PVs, so tenants cannot forge a reservation.
  */

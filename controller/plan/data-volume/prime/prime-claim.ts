@@ -14,6 +14,7 @@ import { preallocationFor } from "../../common/config-values.ts";
 import { importAnnotations } from "../../common/import-annotations.ts";
 import { temporaryLabels } from "../../common/own-labels.ts";
 import { podAnnotations } from "../../common/pod/pod-annotations.ts";
+import { classOf } from "../../common/storage-class.ts";
 import { foreignMetadata } from "./foreign-metadata.ts";
 
 /** Annotations of the target that configure the worker, besides those that the pod inherits. */
@@ -43,7 +44,8 @@ export function primeClaim(
         };
   if (wanted === undefined) return undefined;
   const { namespace, uid = "" } = target.metadata;
-  const { accessModes, resources, storageClassName, volumeMode, volumeAttributesClassName } = target.spec;
+  const { accessModes, resources, volumeMode, volumeAttributesClassName } = target.spec;
+  const storageClassName = classOf(target);
   const foreign = foreignMetadata(target);
   return {
     apiVersion: "v1",

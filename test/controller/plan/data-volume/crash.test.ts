@@ -75,23 +75,23 @@ const blankDevice: DataVolume = {
 };
 
 const SCENARIOS: readonly Scenario[] = [
-  { name: "populator", objects: [dataVolume()], changes: 15, paces: BOTH },
+  { name: "populator", objects: [dataVolume()], changes: 14, paces: BOTH },
   {
     name: "populator, waiting for a consumer",
     objects: [importInto(WAITING_CSI_CLASS), consumer],
     // The status says ImportScheduled when the pinned worker is created, which is after its prime is bound.
     // Before that, it stops asking for a consumer.
-    changes: 17,
+    changes: 16,
     paces: LAZY,
   },
   {
     name: "populator, with immediate binding",
     objects: [importInto(WAITING_CSI_CLASS, { [ANNOTATIONS.immediateBind]: "" })],
-    changes: 15,
+    changes: 14,
     paces: LAZY,
   },
-  { name: "hand-made PVC", objects: [populatedClaim(), importSource()], changes: 10, paces: BOTH },
-  { name: "blank device", objects: [blankDevice], changes: 15, paces: LAZY },
+  { name: "hand-made PVC", objects: [populatedClaim(), importSource()], changes: 9, paces: BOTH },
+  { name: "blank device", objects: [blankDevice], changes: 14, paces: LAZY },
   {
     name: "in place, with immediate binding",
     objects: [importInto(LOCAL_CLASS, { [ANNOTATIONS.immediateBind]: "" })],

@@ -59,10 +59,11 @@ function withReference(from: Volume, claimRef: ObjectReference): Volume {
 }
 
 describe("planHandover, step by step", () => {
-  it("1. reserves the PV for the target and sets its reclaim policy to Retain", () => {
+  it("1. reserves and rebinds the PV in one patch", () => {
     const patch = onlyPatch(planned({}).actions);
     assert.equal(patch.resourceVersion, "1");
-    assert.deepEqual(applyPatch(volume, patch.patch), reservedPv);
+    const claimRef = { namespace: NAMESPACE, name: "fedora", uid: "target-uid", resourceVersion: "1" };
+    assert.deepEqual(applyPatch(volume, patch.patch), withReference(reservedPv, claimRef));
   });
 
   it("1. reserves the PV in the pass that sees the worker succeed, after patching the target", () => {
@@ -73,7 +74,7 @@ describe("planHandover, step by step", () => {
     ]);
   });
 
-  it("2. points the PV's claimRef at the target", () => {
+  it("1. rebinds a PV that 0.16.0 has only reserved", () => {
     const patch = onlyPatch(planned({ volume: reservedPv, reserved: [reservedPv] }).actions);
     assert.equal(patch.resourceVersion, "1");
     assert.deepEqual(patch.patch, {
@@ -89,12 +90,12 @@ describe("planHandover, step by step", () => {
     });
   });
 
-  it("2. does nothing until Kubernetes binds the target", () => {
+  it("1. does nothing more until Kubernetes binds the target", () => {
     assert.deepEqual(actionsOf({ volume: swapped, reserved: [swapped] }), []);
     assert.deepEqual(actionsOf({ volume: swapped, reserved: [swapped], prime: lostPrime }), []);
   });
 
-  it("3. restores the PV's reclaim policy once the target is bound", () => {
+  it("2. restores the PV's reclaim policy once the target is bound", () => {
     const patch = onlyPatch(planned({ target: boundTarget, volume: swapped, reserved: [swapped] }).actions);
     assert.equal(patch.resourceVersion, "1");
     const arrived = applyPatch(swapped, patch.patch);
@@ -102,7 +103,7 @@ describe("planHandover, step by step", () => {
     assert.deepEqual(arrived.metadata.annotations, {});
   });
 
-  it("3. deletes the prime PVC once it is Lost, after restoring the reclaim policy", () => {
+  it("2. deletes the prime PVC once it is Lost, after restoring the reclaim policy", () => {
     assert.deepEqual(actionsOf({ target: boundTarget, prime: lostPrime, volume: swapped, reserved: [swapped] }), [
       VOLUME,
       "delete PersistentVolumeClaim prime-target-uid",
@@ -115,7 +116,7 @@ describe("planHandover, step by step", () => {
     assert.deepEqual(actionsOf({ target: boundTarget, prime: leaving }), []);
   });
 
-  it("3. keeps the prime PVC with retainAfterCompletion, and emits one event", () => {
+  it("2. keeps the prime PVC with retainAfterCompletion, and emits one event", () => {
     const annotations = { ...DONE, [ANNOTATIONS.podRetain]: "true" };
     const retained = { ...lostPrime, metadata: { ...lostPrime.metadata, annotations } };
     const parts = { target: boundTarget, prime: retained };
