@@ -91,7 +91,7 @@ describe("a prime that its target does not account for", () => {
     ["size", claimSpec(WAITING_CSI_CLASS, sizePatch("9Gi"))],
     ["class", claimSpec(CSI_CLASS)],
     ["class by annotation", claimSpec(WAITING_CSI_CLASS), { [ANNOTATIONS.betaClass]: CSI_CLASS }],
-  ]) {
+  ] as const) {
     for (const [isFilled, state] of [
       [false, "Succeeded"],
       [true, "ErrVolumeNotCounted"],
@@ -114,7 +114,7 @@ describe("a prime that its target does not account for", () => {
 
   for (const [kind, source] of Object.entries(SOURCES)) {
     it(`is never handed over, whenever that of ${kind} is enlarged behind a slow watch`, async () => {
-      const states = new Set();
+      const states = new Set<string>();
       for (let steps = 0; ; steps++) {
         const cluster = await clusterWith();
         await create(cluster, "disk", source);

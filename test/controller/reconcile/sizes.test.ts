@@ -113,6 +113,14 @@ describe("a DataVolume without a size", () => {
     });
   }
 
+  it("gets an import's room if it clones a block volume to a filesystem", async () => {
+    const cluster = await importing("large", NO_SIZE, IMMEDIATE, "base");
+    await create(cluster, fromUrl("large"), { ...NO_SIZE, ...FILESYSTEM }, IMMEDIATE, "import");
+    await create(cluster, fromClaim("base", TEAM), { ...NO_SIZE, ...FILESYSTEM });
+    const imported = requestedBytes(cluster.find(PVC, TEAM, "import").spec);
+    assert.deepEqual([await outcome(cluster), size(cluster)], [done("large"), imported]);
+  });
+
   it("shares its extra room with clones as an upload does, and as an import with a size does not", async () => {
     for (const [from, state] of [
       [{ source: { upload: {} } }, "Succeeded"],

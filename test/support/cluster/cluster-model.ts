@@ -12,9 +12,16 @@ import { ANNOTATIONS, NO_PROVISIONER } from "../../../controller/api/names.ts";
 import { hasEnded, hasPodRole, mountedClaims } from "../../../controller/api/pods.ts";
 import { TARGET_VOLUME } from "../../../controller/plan/common/pod/pod-spec.ts";
 import { workerStatus } from "../../../controller/plan/common/pod/running-state.ts";
-import { classOf } from "../../../controller/plan/common/storage-class.ts";
 import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
-import { LONGHORN, LateCopies, NODE_LABEL, PASSING_ERROR, Refusals, USED_BYTES, capacityFor } from "./drivers.ts";
+import {
+  LONGHORN,
+  LateCopies,
+  PASSING_ERROR,
+  Refusals,
+  USED_BYTES,
+  directoryOf,
+  provisionedVolume,
+} from "./drivers.ts";
 import { CORDONED, CRASH_LOOP, DONE, NO_NODE, container, isOnNode, nodeFor, resultOf, writes } from "./model-pods.ts";
 import { CSI_PROVISIONER } from "./objects.ts";
 
@@ -293,31 +300,13 @@ export class ClusterModel {
         continue;
       }
       this.#pools.set(name, spec.storageClassName);
-      const { namespace = "", uid = "" } = metadata;
-      const claimRef = { apiVersion: "v1", kind: claim.kind, namespace, name: metadata.name, uid };
       // Other programs' restores are copied at once, so that they count as finished disks.
       const from = parameters["copies"] && metadata.name.startsWith("tmp-") && spec.dataSourceRef;
-      if (from) this.#late.start(name, this.find(from.kind, from.name, namespace), content);
+      if (from) this.#late.start(name, this.find(from.kind, from.name, metadata.namespace), content);
       else this.#disks.set(name, content);
       if (parameters["topology"]) this.#homes.set(name, home);
       const place = this.#homes.get(name) ?? this.topologyFor(claim);
-      const matchExpressions = [{ key: NODE_LABEL, operator: "In", values: [place] }];
-      const path = this.directoryFor(claim, name);
-      const csi = { driver: provisioner, ...(path && { volumeAttributes: { subDir: path } }) };
-      const made: Volume = {
-        apiVersion: "v1",
-        kind: "PersistentVolume",
-        metadata: { name, annotations: { "pv.kubernetes.io/provisioned-by": provisioner ?? "" } },
-        spec: {
-          claimRef,
-          ...(provisioner !== NO_PROVISIONER && { storageClassName: classOf(claim) }),
-          persistentVolumeReclaimPolicy: (this.#classOf(claim) as any).reclaimPolicy ?? "Delete",
-          capacity: capacityFor(claim, parameters),
-          ...(path && provisioner !== CSI_PROVISIONER ? { hostPath: { path } } : { csi }),
-          ...(place && { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } }),
-        },
-      };
-      this.#create(made);
+      this.#create(provisionedVolume(name, claim, this.#classOf(claim), place, this.directoryFor(claim, name)));
       return true;
     }
     return false;
@@ -606,10 +595,6 @@ export class ClusterModel {
   #classOf({ spec }: Claim): Partial<StorageClass> {
     return this.find<StorageClass>("StorageClass", spec.storageClassName ?? "") ?? {};
   }
-}
-
-function directoryOf({ spec }: Volume): string | undefined {
-  return spec.hostPath?.path ?? spec.csi?.volumeAttributes?.["subDir"];
 }
 
 function keyText({ kind, ...rest }: KubeObject | ObjectKey): string {

@@ -1,7 +1,10 @@
 /**
  * The ways in which real storage drivers differ, as the StorageClass parameters that the cluster model obeys.
  */
+import { NO_PROVISIONER } from "../../../controller/api/names.ts";
+import { classOf } from "../../../controller/plan/common/storage-class.ts";
 import { requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { CSI_PROVISIONER } from "./objects.ts";
 
 export const DRIVERS = {
   /** Volumes are tied to a node, which the driver names by a label of its own. */
@@ -28,9 +31,35 @@ export const POOL_SIZE = "1Ti";
 export const USED_BYTES = "584Ki";
 
 /** The parameter `minimum` is the size in bytes to which the driver rounds smaller volumes up. */
-export function capacityFor({ spec }, { capacity, minimum }: Record<string, string>) {
+function capacityFor({ spec }, { capacity, minimum }: Record<string, string>) {
   if (capacity) return { storage: POOL_SIZE };
   return requestedBytes(spec) < Number(minimum) ? { storage: minimum } : spec.resources?.requests;
+}
+
+/** The PV that the class's driver makes for the PVC, on the node `place` and in the directory `path`. */
+export function provisionedVolume(name: string, claim, storageClass, place?: string, path?: string) {
+  const { provisioner, parameters = {}, reclaimPolicy = "Delete" } = storageClass;
+  const { namespace = "", uid = "" } = claim.metadata;
+  const matchExpressions = [{ key: NODE_LABEL, operator: "In", values: [place] }];
+  const csi = { driver: provisioner, ...(path && { volumeAttributes: { subDir: path } }) };
+  return {
+    apiVersion: "v1",
+    kind: "PersistentVolume",
+    metadata: { name, annotations: { "pv.kubernetes.io/provisioned-by": provisioner ?? "" } },
+    spec: {
+      claimRef: { apiVersion: "v1", kind: claim.kind, namespace, name: claim.metadata.name, uid },
+      ...(provisioner !== NO_PROVISIONER && { storageClassName: classOf(claim) }),
+      persistentVolumeReclaimPolicy: reclaimPolicy,
+      capacity: capacityFor(claim, parameters),
+      ...(path && provisioner !== CSI_PROVISIONER ? { hostPath: { path } } : { csi }),
+      ...(place && { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } }),
+    },
+  };
+}
+
+/** The directory of a volume, for drivers whose volumes may share one. */
+export function directoryOf({ spec }): string | undefined {
+  return spec.hostPath?.path ?? spec.csi?.volumeAttributes?.["subDir"];
 }
 
 export const PASSING_ERROR = "rpc error: code = Internal desc = the backend is restarting";

@@ -54,8 +54,8 @@ function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefine
   const reservedPv = reservedVolume(target.metadata, draft.observed.reserved);
   if (reservedPv !== undefined) {
     const { claimRef } = reservedPv.spec;
-    // 0.16.0 and older reserved it first. Rebind even if the prime is gone. The claimRef still has the prime's name, which contains the target's UID and so
-    // proves that the PV was filled for this target.
+    // 0.16.0 and older reserved it first. Rebind even if the prime is gone: the claimRef still has the prime's name, which
+    // contains the target's UID and so proves that the PV was filled for this target.
     if (isOfPrime(claimRef, target)) patchVolume(draft, reservedPv, { spec: { claimRef: referenceTo(target) } });
     else if (!refersTo(claimRef, target.metadata)) warnOfTakenVolume(draft, target, reservedPv);
     return;

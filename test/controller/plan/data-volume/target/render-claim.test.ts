@@ -90,6 +90,8 @@ describe("the storage class of a storage spec", () => {
       refusal(rendered({}, { storageClasses: [] })),
       /PVC spec is missing accessMode and no storageClass to choose profile: there is no default/,
     );
+    const storageClasses = ["slow", "fast"].map((name) => ({ metadata: { name } }));
+    assert.match(refusal(rendered({}, { storageClasses })), /\. The classes are fast, slow$/);
   });
 });
 
