@@ -108,7 +108,7 @@ export async function measure(
     setInterval(() => peaks.sample(), options.pollsRarely === true ? SAMPLE_MS : POLL_MS),
     setInterval(look, SAMPLE_MS),
   ];
-  const [stdout, stderr, times] = [1, 2, 3].map((at) => lastOf(child, at)) as [Output, Output, Output];
+  const [stdout, stderr, times] = [1, 2, 3].map((at) => lastOf(child, at)) as [TextTail, TextTail, TextTail];
   if (heard !== undefined) child.stdio[2]?.on("data", (chunk: Buffer) => heard(chunk.toString(), seconds()));
   const stop = endOnSignal(child, options.signal);
   try {
@@ -161,13 +161,13 @@ function endOnSignal(child: ChildProcess, signal: AbortSignal | undefined): () =
   };
 }
 
-interface Output {
+interface TextTail {
   text: string;
 }
 
 /** Collects the tail of a child's output. */
-function lastOf(child: ChildProcess, descriptor: number): Output {
-  const output: Output = { text: "" };
+function lastOf(child: ChildProcess, descriptor: number): TextTail {
+  const output: TextTail = { text: "" };
   child.stdio[descriptor]?.on("data", (chunk: Buffer) => {
     output.text = (output.text + chunk.toString()).slice(-MAX_OUTPUT);
   });

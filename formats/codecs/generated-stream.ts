@@ -2,18 +2,18 @@ import { withRead, type ByteStream } from "../helpers/byte-stream.ts";
 import { copyBytes } from "../helpers/bytes.ts";
 import { closedStream } from "./errors.ts";
 
-/** Bytes, or a count of zeros. */
-export type Piece = Uint8Array | number;
+/** A number counts zeros. */
+export type BytesOrZeros = Uint8Array | number;
 
 /**
  * Reads the pieces of a generator as a stream. A piece is fully copied before the next is requested, so its buffer can be reused.
  * @param input what the generator reads; it is closed with the stream
  */
-export function generatedStream(source: AsyncIterable<Piece>, input: Pick<ByteStream, "close">): ByteStream {
+export function generatedStream(source: AsyncIterable<BytesOrZeros>, input: Pick<ByteStream, "close">): ByteStream {
   const pieces = source[Symbol.asyncIterator]();
   let pending: Uint8Array = new Uint8Array(0);
   let zeros = 0;
-  let next: Promise<IteratorResult<Piece>> | undefined;
+  let next: Promise<IteratorResult<BytesOrZeros>> | undefined;
   let isClosed = false;
   const assertOpen = (): void => {
     if (isClosed) throw closedStream();

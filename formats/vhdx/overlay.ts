@@ -12,7 +12,7 @@ import { alignDown } from "../helpers/bytes.ts";
 export const LOG_SECTOR = 4096;
 
 /** A piece of a host range: unchanged, replaced by bytes, or replaced by zeros. */
-export interface Piece {
+export interface Segment {
   readonly kind: "file" | "bytes" | "zero";
   readonly length: number;
   /** Set exactly when `kind` is `bytes`. The overlay owns it. */
@@ -61,7 +61,7 @@ export class LogOverlay {
   }
 
   /** The piece that starts at `offset`, cut at `end`. */
-  pieceAt(offset: number, end: number): Piece {
+  pieceAt(offset: number, end: number): Segment {
     const sectorOffset = alignDown(offset, LOG_SECTOR);
     const sector = this.#sectors.get(sectorOffset);
     if (sector !== undefined) {

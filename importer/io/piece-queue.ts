@@ -10,7 +10,7 @@ export interface PieceRange {
   readonly end: number;
 }
 
-interface Piece extends PieceRange {
+interface Fetch extends PieceRange {
   readonly coming: Promise<Uint8Array>;
   bytes?: Uint8Array;
 }
@@ -25,7 +25,7 @@ export interface PieceSource {
 export class PieceQueue {
   readonly #atOnce: number;
   readonly #source: PieceSource;
-  readonly #pieces: Piece[] = [];
+  readonly #pieces: Fetch[] = [];
   #isClosed = false;
 
   /** @param atOnce the most pieces in the queue, including the one being read */
@@ -49,7 +49,7 @@ export class PieceQueue {
 
   /** Requests the next range. */
   add({ start, end }: PieceRange): void {
-    const piece: Piece = { start, end, coming: this.#source.fetch({ start, end }) };
+    const piece: Fetch = { start, end, coming: this.#source.fetch({ start, end }) };
     // A failed fetch is ignored here. `take` throws its error later, when it reaches this piece.
     piece.coming.then(
       (bytes) => (piece.bytes = bytes),
@@ -78,7 +78,7 @@ export class PieceQueue {
     this.#pieces.length = 0;
   }
 
-  #copy(piece: Piece, bytes: Uint8Array, into: Uint8Array, at: number): number {
+  #copy(piece: Fetch, bytes: Uint8Array, into: Uint8Array, at: number): number {
     const rest = bytes.subarray(at - piece.start);
     const count = Math.min(rest.length, into.length);
     copyBytes(into, rest.subarray(0, count));

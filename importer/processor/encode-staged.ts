@@ -13,13 +13,13 @@ import type { RandomAccess } from "../io/random-access.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Piece } from "../targets/target.ts";
 import { RunningDigest } from "./digest.ts";
-import type { Context, Output } from "./state.ts";
+import type { Context, Writing } from "./state.ts";
 
 /**
  * @param first what wrote the temporary disk
  * @returns the disk's digest, if it was asked for
  */
-export async function encodeStaged(context: Context, first: Output, file: RandomAccess): Promise<string | undefined> {
+export async function encodeStaged(context: Context, first: Writing, file: RandomAccess): Promise<string | undefined> {
   const { target, options, activities, meter } = context;
   const [{ ordered }, { signal }, { threads, decoders, limitWriteRate }] = [target, first, options];
   if (ordered === undefined) throw new Error("a staged target needs its data in order");

@@ -11,7 +11,7 @@ import { addTarget } from "./verify.ts";
 
 export async function finishedDisk(
   context: Context,
-  { output, virtualSize }: Written,
+  { writing, virtualSize }: Written,
   size: number,
 ): Promise<FinishedDisk> {
   const { target, role } = context;
@@ -19,8 +19,8 @@ export async function finishedDisk(
   let seed: Buffer | undefined;
   if (target.format?.hasUuid === true) {
     // The threads have summed only the last overlay.
-    const sums = (role.overlay === undefined ? output.contentSums : undefined) ?? new DiskSums();
-    if (sums !== output.contentSums) await addTarget(context, sums, size);
+    const sums = (role.overlay === undefined ? writing.contentSums : undefined) ?? new DiskSums();
+    if (sums !== writing.contentSums) await addTarget(context, sums, size);
     seed = createHash("sha256").update(new Uint8Array(sums.shared)).update(`${size}/${fileName}`, "utf16le").digest();
   }
   return {

@@ -20,7 +20,7 @@ export function canReadBack({ target, role }: Context): boolean {
  */
 export async function givesSameDisk(context: Context, state: Before<"Complete">, source: Source): Promise<boolean> {
   if (source.size !== context.source.size) return false;
-  const first = state.output.sums;
+  const first = state.writing.sums;
   if (first === undefined && !canReadBack(context)) return false;
   trace(`reading ${source.name} again, since it may have changed`);
   const sums = new DiskSums(first?.shared.slice(0));

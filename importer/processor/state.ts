@@ -70,7 +70,7 @@ export interface ImageInput extends Input {
 }
 
 /** The threads and state that write to the target while an image is copied. */
-export interface Output {
+export interface Writing {
   readonly outlet: DiskOutlet;
   /** Aborted by an interrupt or a failure. */
   readonly signal: AbortSignal;
@@ -85,7 +85,7 @@ export interface Output {
 /** The state of a run once all guest data is on the target. */
 export interface Written {
   readonly input: ImageInput;
-  readonly output: Output;
+  readonly writing: Writing;
   readonly virtualSize: number;
   readonly spilledBytes: number;
 }
@@ -95,7 +95,12 @@ export type State =
   | { readonly outcome: "stream"; readonly input: ImageInput; readonly copier: StreamCopier }
   | { readonly outcome: "random-access"; readonly input: ImageInput; readonly file: RandomAccess }
   | { readonly outcome: "blank"; readonly input: ImageInput; readonly file: RandomAccess }
-  | { readonly outcome: "spilled"; readonly input: ImageInput; readonly output: Output; readonly copier: StreamCopier }
+  | {
+      readonly outcome: "spilled";
+      readonly input: ImageInput;
+      readonly writing: Writing;
+      readonly copier: StreamCopier;
+    }
   | ({ readonly outcome: "on-target" } & Written)
   | ({ readonly outcome: "converted" } & Written)
   | ({ readonly outcome: "resized"; readonly finalSize: number } & Written);

@@ -13,16 +13,16 @@ import type { Context, ImageFile, StateOf } from "./state.ts";
 
 /** Called after the flush. @throws TargetError TARGET_IO at the first difference */
 export async function verifyTarget(context: Context, state: StateOf<"resized">): Promise<void> {
-  const { input, output } = state;
+  const { input, writing } = state;
   const size = verifiedSize(state);
-  if (output.sums !== undefined) await compareWithSums(context, output.sums, size);
+  if (writing.sums !== undefined) await compareWithSums(context, writing.sums, size);
   else if (input.secondReading !== undefined) await compareWithImage(context, input.secondReading, size);
   else throw new Error("nothing to verify the target against");
 }
 
 /** How many bytes `verifyTarget` reads. */
-export function verifiedSize({ output, virtualSize, finalSize }: StateOf<"resized">): number {
-  return output.sums === undefined ? virtualSize : finalSize;
+export function verifiedSize({ writing, virtualSize, finalSize }: StateOf<"resized">): number {
+  return writing.sums === undefined ? virtualSize : finalSize;
 }
 
 export async function addTarget(context: Context, sums: DiskSums, size: number): Promise<void> {

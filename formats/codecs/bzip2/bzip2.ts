@@ -6,7 +6,7 @@ import type { ByteStream } from "../../helpers/byte-stream.ts";
 import { hasMagic, isZero, MIB } from "../../helpers/bytes.ts";
 import type { Codec } from "../codec.ts";
 import { corruptData, trailingData, truncatedData } from "../errors.ts";
-import { generatedStream, type Piece } from "../generated-stream.ts";
+import { generatedStream, type BytesOrZeros } from "../generated-stream.ts";
 import { BlockQueue } from "./queue.ts";
 import { BLOCK_MARKER, END_MARKER, MARKER_BITS, readBits, type Segment } from "./segments.ts";
 
@@ -28,7 +28,7 @@ export const bzip2: Codec = {
   },
 };
 
-async function* decodeStreams(queue: BlockQueue, input: ByteStream): AsyncGenerator<Piece> {
+async function* decodeStreams(queue: BlockQueue, input: ByteStream): AsyncGenerator<BytesOrZeros> {
   let crc = 0;
   for (;;) {
     const segment = await queue.next();

@@ -6,7 +6,7 @@ import { isZero, MIB } from "../../helpers/bytes.ts";
 import { reserveMemory, type Reservation } from "../budget.ts";
 import type { DecodeOptions } from "../codec.ts";
 import { closedStream, corruptData, missingLibrary, truncatedData } from "../errors.ts";
-import type { Piece } from "../generated-stream.ts";
+import type { BytesOrZeros } from "../generated-stream.ts";
 import { openLibbz2, type Bz2Decoder, type Libbz2 } from "../system/libbz2.ts";
 import { asStream, BLOCK_MARKER, joinSegments, splitAtMarkers, type Segment } from "./segments.ts";
 import { ZeroBlocks } from "./zero-blocks.ts";
@@ -59,7 +59,7 @@ export class BlockQueue {
   }
 
   /** The output of the current segment, a block. Each piece is valid until the next is requested. */
-  async *decode(): AsyncGenerator<Piece> {
+  async *decode(): AsyncGenerator<BytesOrZeros> {
     for (let joins = 0; joins <= MAX_FALSE_MARKERS; joins++) {
       const { segment, decoder, output, produced } = this.#entries[0] as Required<Entry>;
       const zeros = this.#zeroBlocks.lengthOf(segment);

@@ -21,15 +21,15 @@ import { givesSameDisk } from "../same-disk.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   const { options, role, source, target, signal, meter } = context;
-  const { input, output, virtualSize, finalSize, spilledBytes } = state;
-  await input.layout.run(() => writtenEvidence(target, virtualSize, output.head));
+  const { input, writing, virtualSize, finalSize, spilledBytes } = state;
+  await input.layout.run(() => writtenEvidence(target, virtualSize, writing.head));
   // `role.sums` marks a run that only computes checksums. It need not check whether the source changed meanwhile.
   const check =
     role.sums === undefined ? changeCheck(context, input, (again) => givesSameDisk(context, state, again)) : undefined;
   const ofSource = await checkSource(source, input.checksummed, input.unwrapped.wrappers, check);
   refuseCutDownload(context, input.unwrapped);
-  const totals = output.outlet.pool.totals();
-  const resumedBytes = output.outlet.ledger?.skippedBytes ?? 0;
+  const totals = writing.outlet.pool.totals();
+  const resumedBytes = writing.outlet.ledger?.skippedBytes ?? 0;
   context.warnings.add(...sourceNotes(source, resumedBytes));
   context.warnings
     .scope()
@@ -58,11 +58,11 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     options.digest && staged === undefined ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   const firmware = firmwareOn(target, virtualSize);
   if (target.guestSectorSize === undefined)
-    context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize, output.head));
+    context.warnings.scope().add(...sectorSizeWarnings(target, virtualSize, writing.head));
   // Check again, because flushing and verifying may have added warnings.
   options.warnings.check(options);
   if (staged !== undefined) {
-    digest = await staged.encode((file) => encodeStaged(context, output, file));
+    digest = await staged.encode((file) => encodeStaged(context, writing, file));
     await meter.timeTarget("flush", () => target.flush(options.verify));
     if (options.verify) await verifyTarget(context, state);
     options.warnings.check(options);

@@ -3,23 +3,23 @@
  */
 import { copyDisk } from "../../engine/copy-disk.ts";
 import { explainSpill } from "../../engine/stream/spill-file.ts";
-import { startOutput } from "../start-output.ts";
+import { startWriting } from "../start-writing.ts";
 import type { After, Before, Context } from "../state.ts";
 
 export async function convert(context: Context, state: Before<"Convert">): Promise<After<"Convert">> {
   const { input } = state;
   if (state.outcome === "spilled") {
-    const { output, copier } = state;
+    const { writing, copier } = state;
     const virtualSize = await copier.finish().catch((error: unknown) => explainSpill(error, copier.spilledBytes));
-    return { outcome: "converted", input, output, virtualSize, spilledBytes: copier.spilledBytes };
+    return { outcome: "converted", input, writing, virtualSize, spilledBytes: copier.spilledBytes };
   }
   const { virtualSize = state.file.size } = input.image;
-  const output = await startOutput(context, state);
+  const writing = await startWriting(context, state);
   const { fileOrder, warnings } = context.options;
-  await copyDisk(input.image, state.file, context.meter.countDisk(output.outlet, virtualSize), {
-    signal: output.signal,
+  await copyDisk(input.image, state.file, context.meter.countDisk(writing.outlet, virtualSize), {
+    signal: writing.signal,
     fileOrder,
     onNote: warnings.announce,
   });
-  return { outcome: "converted", input, output, virtualSize, spilledBytes: 0 };
+  return { outcome: "converted", input, writing, virtualSize, spilledBytes: 0 };
 }

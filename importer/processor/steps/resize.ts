@@ -3,7 +3,7 @@
  */
 import { alignUp } from "../../../formats/helpers/bytes.ts";
 import { finishedDisk } from "../finished-disk.ts";
-import { startOutput } from "../start-output.ts";
+import { startWriting } from "../start-writing.ts";
 import type { After, Before, Context, StateOf, Written } from "../state.ts";
 import { trace } from "../../system/trace.ts";
 
@@ -11,9 +11,9 @@ export async function resize(context: Context, before: Before<"Resize">): Promis
   const { options, target, role, meter } = context;
   const state = before.outcome === "blank" ? await startBlank(context, before) : before;
   const { virtualSize } = state;
-  const { signal } = state.output;
+  const { signal } = state.writing;
   const { zeros } = target;
-  await state.output.outlet.pool.finish();
+  await state.writing.outlet.pool.finish();
   const finalSize = options.finalSize(virtualSize);
   // Pads the disk to the device's sector size.
   const end = alignUp(finalSize, target.sectorSize);
@@ -29,8 +29,8 @@ export async function resize(context: Context, before: Before<"Resize">): Promis
 }
 
 async function startBlank(context: Context, { input, file }: StateOf<"blank">): Promise<Written> {
-  const output = await startOutput(context, { outcome: "random-access", input, file });
+  const writing = await startWriting(context, { outcome: "random-access", input, file });
   const { virtualSize = file.size } = input.image;
-  context.meter.countDisk(output.outlet, virtualSize).hole(0, virtualSize);
-  return { input, output, virtualSize, spilledBytes: 0 };
+  context.meter.countDisk(writing.outlet, virtualSize).hole(0, virtualSize);
+  return { input, writing, virtualSize, spilledBytes: 0 };
 }

@@ -2,14 +2,14 @@
  * Transfer: copies a stream to the target.
  */
 import { explainSpill } from "../../engine/stream/spill-file.ts";
-import { startOutput } from "../start-output.ts";
+import { startWriting } from "../start-writing.ts";
 import type { After, Before, Context } from "../state.ts";
 
 export async function transfer(context: Context, state: Before<"Transfer">): Promise<After<"Transfer">> {
   const { input, copier } = state;
-  const output = await startOutput(context, state);
+  const writing = await startWriting(context, state);
   const checkFits = (end: number): void => {
-    output.outlet.checkFits(end);
+    writing.outlet.checkFits(end);
     context.meter.reach(end);
     if (input.image.virtualSize !== undefined) return;
     context.options.checkRoom?.(end, "so far");
@@ -17,9 +17,15 @@ export async function transfer(context: Context, state: Before<"Transfer">): Pro
   };
   const raw = input.image.virtualSize === undefined ? { zeros: context.target.zeros } : {};
   const result = await copier
-    .copy(input.image, { ...output.outlet, ...raw, checkFits })
+    .copy(input.image, { ...writing.outlet, ...raw, checkFits })
     .catch((error: unknown) => explainSpill(error, copier.spilledBytes));
   context.meter.reach(input.image.virtualSize ?? 0);
-  if (result === "spilled") return { outcome: "spilled", input, output, copier };
-  return { outcome: "on-target", input, output, virtualSize: await copier.finish(), spilledBytes: copier.spilledBytes };
+  if (result === "spilled") return { outcome: "spilled", input, writing, copier };
+  return {
+    outcome: "on-target",
+    input,
+    writing,
+    virtualSize: await copier.finish(),
+    spilledBytes: copier.spilledBytes,
+  };
 }

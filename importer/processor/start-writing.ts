@@ -18,11 +18,11 @@ import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { WritePlan } from "../targets/target.ts";
 import { mostSpace } from "./most-space.ts";
 import { resumeKey } from "../resume/resume-key.ts";
-import type { Context, Input, Output, StateOf } from "./state.ts";
+import type { Context, Input, Writing, StateOf } from "./state.ts";
 import { changeCheck } from "./steps/complete.ts";
 import { canReadBack } from "./same-disk.ts";
 
-export async function startOutput(context: Context, state: StateOf<"stream" | "random-access">): Promise<Output> {
+export async function startWriting(context: Context, state: StateOf<"stream" | "random-access">): Promise<Writing> {
   const { source, target, options, role, activities, meter } = context;
   const isOverlay = role.overlay !== undefined;
   const stop = new AbortController();
