@@ -11,7 +11,7 @@ import { alignDown } from "../helpers/bytes.ts";
 /** The unit of the log's updates. */
 export const LOG_SECTOR = 4096;
 
-/** A piece of a host range: unchanged, replaced by bytes, or replaced by zeros. */
+/** A segment of a host range: unchanged, replaced by bytes, or replaced by zeros. */
 export interface Segment {
   readonly kind: "file" | "bytes" | "zero";
   readonly length: number;
@@ -60,8 +60,8 @@ export class LogOverlay {
     this.#sectorOffsets.sort((a, b) => a - b);
   }
 
-  /** The piece that starts at `offset`, cut at `end`. */
-  pieceAt(offset: number, end: number): Segment {
+  /** The segment that starts at `offset`, cut at `end`. */
+  segmentAt(offset: number, end: number): Segment {
     const sectorOffset = alignDown(offset, LOG_SECTOR);
     const sector = this.#sectors.get(sectorOffset);
     if (sector !== undefined) {
@@ -80,10 +80,10 @@ export class LogOverlay {
   /** Applies the updates to bytes that were read at `offset`. */
   patch(bytes: Uint8Array, offset: number): void {
     for (let at = 0; at < bytes.length;) {
-      const piece = this.pieceAt(offset + at, offset + bytes.length);
-      if (piece.bytes !== undefined) bytes.set(piece.bytes, at);
-      else if (piece.kind === "zero") bytes.fill(0, at, at + piece.length);
-      at += piece.length;
+      const segment = this.segmentAt(offset + at, offset + bytes.length);
+      if (segment.bytes !== undefined) bytes.set(segment.bytes, at);
+      else if (segment.kind === "zero") bytes.fill(0, at, at + segment.length);
+      at += segment.length;
     }
   }
 

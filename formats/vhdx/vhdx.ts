@@ -199,11 +199,11 @@ class VhdxImage implements DiskImage {
    * @returns its length, at least 1
    */
   #addPiece(list: ExtentList, offset: number, hostOffset: number, length: number): number {
-    const piece = this.#file.overlay?.pieceAt(hostOffset, hostOffset + length) ?? { kind: "file", length };
-    if (piece.bytes !== undefined) list.addInline(offset, piece.bytes);
-    else if (piece.kind === "zero") list.add("zero", offset, piece.length);
-    else list.add("data", offset, piece.length, hostOffset);
-    return piece.length;
+    const segment = this.#file.overlay?.segmentAt(hostOffset, hostOffset + length) ?? { kind: "file", length };
+    if (segment.bytes !== undefined) list.addInline(offset, segment.bytes);
+    else if (segment.kind === "zero") list.add("zero", offset, segment.length);
+    else list.add("data", offset, segment.length, hostOffset);
+    return segment.length;
   }
 
   /**

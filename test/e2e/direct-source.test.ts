@@ -9,7 +9,7 @@ import { describe, it } from "node:test";
 import { MIB } from "../../formats/helpers/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import { readSomeInBackground } from "../../importer/io/read-descriptor.ts";
-import { readDevice } from "../../importer/targets/device/read-back.ts";
+import { DeviceReader } from "../../importer/targets/device/read-back.ts";
 import { encodeVolume } from "../../importer/worker/clone/send-volume.ts";
 import { dataOn } from "../../importer/worker/volume/used-volume.ts";
 import { noise } from "../support/builders/noise.ts";
@@ -77,7 +77,7 @@ describe("-T none", { skip: requireLoopDevices() || requireTools("qemu-img", "mk
         const cached = fs.readFileSync(`/proc/self/fd/${fd}`);
         const refuse = () => assert.fail(Object.assign(new Error("refused"), { code: "EINVAL" }));
         if (isRefused) test.mock.method(fs, "openSync", refuse, { times: 1 });
-        const pieces = await Array.fromAsync(readDevice({ fd }, "x", [0, DISK.length]), ({ bytes }) =>
+        const pieces = await Array.fromAsync(new DeviceReader("x", { fd }).range([0, DISK.length]), ({ bytes }) =>
           Buffer.from(bytes),
         );
         assert.ok(Buffer.concat(pieces).equals(isRefused ? cached : DISK));

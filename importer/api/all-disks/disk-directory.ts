@@ -8,7 +8,7 @@ import { asError, targetCall, UsageError, toCreationError } from "../../errors.t
 import { absolutePath, osPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
 import { refuseMissingDevice } from "../../targets/file/file-path-checks.ts";
-import { targetExists } from "../../targets/file/file.ts";
+import { targetExists } from "../../targets/file/publisher.ts";
 import { leadsTo } from "../../targets/file/partial-file.ts";
 import { NULL_TARGET } from "../../targets/null.ts";
 import { chooseOutput } from "../../targets/output/output.ts";

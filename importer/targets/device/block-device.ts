@@ -8,15 +8,13 @@
  */
 import fs from "node:fs";
 import { amended } from "../../../formats/errors.ts";
-import { alignUp, hex, MIB } from "../../../formats/helpers/bytes.ts";
-import { KEEP_THIN } from "../../options.ts";
-import type { Remedy } from "../../../formats/remedy.ts";
+import { alignUp, hex } from "../../../formats/helpers/bytes.ts";
 import { Interrupted, TargetError, targetCall } from "../../errors.ts";
-import { deviceGeometry, type Kernel } from "../../system/kernel.ts";
+import { deviceGeometry } from "../../system/kernel.ts";
 import { Thread } from "../../system/threads/thread.ts";
 import { trace } from "../../system/trace.ts";
 import { CheckpointStore } from "../checkpoint-store.ts";
-import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
+import { rereadPartitions } from "./device-partitions.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { FirstMib } from "./first-mib.ts";
 import { addWritten, Leftover, RECORD_AFTER_ABORT, RECORD_BEHIND_MARK, RECORD_LENGTH } from "./leftover.ts";
@@ -24,14 +22,17 @@ import { leftoverOn } from "./partial-mark.ts";
 import { orUndefined } from "../../../formats/helpers/or-undefined.ts";
 import { flushWhenStalled, newOwnership, readStored } from "./ownership.ts";
 import { dataFinder, type CheckedPiece } from "./old-content.ts";
-import { readDevice } from "./read-back.ts";
+import type { BlockDeviceOptions } from "./device-options.ts";
+import { OldBackupGpt } from "./old-backup-gpt.ts";
+import { DeviceReader } from "./read-back.ts";
+import { adviceToKeepThin, zerosNotes } from "./zeros-note.ts";
 import type { ReadPiece } from "../../io/range-reader.ts";
 import { dropCache } from "../page-cache.ts";
 import { PositionedWriter, writerSpec, type WriterSpec } from "../positioned-writer.ts";
 import type { Range } from "../range-set.ts";
 import { allocateLocks } from "../shared-locks.ts";
 import { takenOver } from "../taken-over.ts";
-import { BOOT_AREA, type BaseTarget, type Owned, type Preallocation, type Target, type WritePlan } from "../target.ts";
+import { BOOT_AREA, type Owned, type Target, type WritePlan } from "../target.ts";
 import { pathsOfDevice } from "../progress-paths.ts";
 import { startEarlyFlush, type EarlyFlush } from "../early-flush.ts";
 import { Storage } from "../storage-calls.ts";
@@ -39,40 +40,6 @@ import { ZeroRanges, type ZeroStep } from "../zero-ranges.ts";
 import type { Warnings } from "../../warnings.ts";
 import { oldSignatureWarnings } from "./old-signatures.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
-import { readFully } from "../../system/positioned-io.ts";
-
-export interface BlockDeviceOptions {
-  readonly preallocate: Preallocation;
-  readonly direct: boolean;
-  readonly assumeZero: boolean;
-  /** The storage keeps unwritten ranges zero. */
-  readonly unwrittenIsZero: boolean;
-  /** Advice for the user on keeping a thin volume thin. It replaces the default advice to set `unwrittenIsZero`. */
-  readonly thinAdvice?: string;
-  /**
-   * The target of the previous, aborted attempt. If that attempt erased the device's backup GPT header, this target
-   * takes over the saved header so that it can restore it.
-   */
-  readonly aborted?: BaseTarget | undefined;
-  /** Keep a checkpoint in this directory, and resume from a checkpoint found there. */
-  readonly stateFolder?: string | undefined;
-  /** The checkpoint's path in `stateFolder`. By default it is named after the device's number. */
-  readonly checkpointFile?: string | undefined;
-  /**
-   * Have the kernel reread the partitions at commit. Off in a pod, because the node's kernel must not parse a tenant's
-   * partition table.
-   */
-  readonly rereadsPartitions?: boolean;
-  /** A controller has made the volume for this import, so whatever is on it is decant's. */
-  readonly isOwnVolume?: boolean;
-  /** The user has allowed the loss of the device's data. */
-  readonly force?: boolean;
-  /** Undefined if native calls are unavailable. */
-  readonly kernel: Kernel | undefined;
-}
-
-/** The ZEROS_WRITTEN note appears only if at least this many bytes of zeros were written. */
-const MANY_ZEROS = 16 * MIB;
 
 export class BlockDeviceTarget implements Owned<Target> {
   readonly kind = "block-device";
@@ -98,20 +65,18 @@ export class BlockDeviceTarget implements Owned<Target> {
   readonly #unheld: PositionedWriter;
   readonly #zeroing: DeviceZeroing;
   readonly #leftover: Leftover;
+  readonly #reader: DeviceReader;
+  readonly #oldBackup: OldBackupGpt;
   /** The disk's end as far as it is known, in bytes rounded up to a whole sector; 0 before `begin`. */
   #end = 0;
-  /** The old content of the device's last sector, if that was a backup GPT header and has been zeroed. */
-  #oldBackup: Uint8Array | undefined;
   #earlyFlush: EarlyFlush | undefined;
   #isVerifying = false;
   #open = true;
 
   constructor(name: string, fd: number, rdev: number, options: BlockDeviceOptions, warnings: Warnings) {
     const { aborted, direct, kernel, isOwnVolume = false } = options;
-    if (aborted instanceof BlockDeviceTarget && aborted.#rdev === rdev) {
-      if (aborted.#firstMib.isLost) throw takenOver(name);
-      this.#oldBackup = aborted.#oldBackup;
-    }
+    const earlier = aborted instanceof BlockDeviceTarget && aborted.#rdev === rdev ? aborted : undefined;
+    if (earlier !== undefined && earlier.#firstMib.isLost) throw takenOver(name);
     const geometry = deviceGeometry(fd, rdev, kernel);
     const preallocate = options.preallocate !== "off";
     this.name = name;
@@ -140,6 +105,8 @@ export class BlockDeviceTarget implements Owned<Target> {
       writeBehind: undefined,
       ownership: undefined,
     });
+    this.#reader = new DeviceReader(name, { fd, direct });
+    this.#oldBackup = new OldBackupGpt(capacity, this.#reader, this.#unheld, earlier && earlier.#oldBackup);
     this.#firstMib = new FirstMib(fd, this.#head.length, this.#unheld, ownership, this.#leftover);
     // Where an earlier run has written, only the blocks that it left alone are still zero.
     if (options.assumeZero && this.#leftover.earlierEnd > 0)
@@ -184,7 +151,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#end = alignUp(virtualSize ?? 1, this.sectorSize);
     this.#firstMib.begin(this.#end, this.checkpoints?.isRestored === true, () => {
       this.#zeroTail();
-      this.#removeBackupGpt();
+      this.#oldBackup.remove();
     });
     this.#probeZeroing();
     this.#putRecord(RECORD_BEHIND_MARK);
@@ -211,11 +178,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     const held = Math.max(0, Math.min(wanted.length, this.#head.length - offset));
     if (held > 0) wanted.set(this.#head.subarray(offset, offset + held));
     if (held === wanted.length) return held;
-    return targetCall(
-      `read at ${offset} from`,
-      this.name,
-      () => held + this.#readDevice(wanted.subarray(held), offset + held),
-    );
+    return held + this.#reader.readAt(wanted.subarray(held), offset + held);
   }
 
   async *readBack(size: number): AsyncGenerator<ReadPiece> {
@@ -254,7 +217,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     void this.#storage.close();
     this.#writer.close();
     this.#discardCheckpoint();
-    this.#firstMib.commit(head, () => this.#settleBackupGpt(head));
+    this.#firstMib.commit(head, () => this.warnings.add(...this.#oldBackup.settle(head, this.#end)));
     if (this.#isVerifying) this.#verifyHead(head);
     this.#noteZeros();
     const { rereadsPartitions, kernel } = this.#options;
@@ -289,7 +252,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#firstMib.abort(Math.max(this.#end, this.#leftover.earlierEnd), keepsMark, () => {
       const [{ sums }, [start, length]] = [this.#leftover, this.#tail];
       // Adding bytes again takes them out of the sums.
-      if (sums !== undefined) orUndefined(() => addWritten(sums, this.#readBefore(start, length), start));
+      if (sums !== undefined) orUndefined(() => addWritten(sums, this.#reader.bytesAt(start, length), start));
       this.#zeroTail();
       this.#putRecord(keepsMark ? RECORD_BEHIND_MARK : RECORD_AFTER_ABORT);
     });
@@ -307,7 +270,7 @@ export class BlockDeviceTarget implements Owned<Target> {
   }
 
   async *#readRange(range: Range): AsyncGenerator<ReadPiece> {
-    for await (const piece of readDevice({ fd: this.#fd, direct: this.#options.direct }, this.name, range)) {
+    for await (const piece of this.#reader.range(range)) {
       if (!this.#open) throw new Interrupted();
       yield piece;
     }
@@ -351,7 +314,7 @@ export class BlockDeviceTarget implements Owned<Target> {
       if (ranges.length > 0) await this.#storage.drain();
     } catch (error) {
       if (!(error instanceof TargetError) || error.advice === undefined) throw error;
-      throw amended(error, { remedy: [error.advice, this.#thinAdvice()] });
+      throw amended(error, { remedy: [error.advice, adviceToKeepThin(this.#options)] });
     }
   }
 
@@ -359,49 +322,13 @@ export class BlockDeviceTarget implements Owned<Target> {
     const { allocatedBytes } = this.#zeroing;
     const others = this.#options.unwrittenIsZero ? "unmapped, or read on storage that keeps them zero" : "unmapped";
     if (!this.zeros.startsZeroed) trace(`zeros: ${allocatedBytes} bytes written; any other holes were ${others}`);
-    if (allocatedBytes < MANY_ZEROS || this.#options.preallocate !== "off") return;
-    const because = this.#options.unwrittenIsZero
-      ? ", because they held data; only a new, unencrypted volume stays thin"
-      : "";
-    const message = `filled ${Math.round(allocatedBytes / MIB)} MiB of holes with zeros${because}.`;
-    this.warnings.add({ code: "ZEROS_WRITTEN", message, advice: this.#thinAdvice() });
-  }
-
-  #thinAdvice(): Remedy {
-    const { unwrittenIsZero, thinAdvice, preallocate } = this.#options;
-    return unwrittenIsZero || preallocate !== "off" ? "" : (thinAdvice ?? KEEP_THIN);
-  }
-
-  /** Zeroes an old backup GPT header, from which firmware and partitioning tools would restore the old table. */
-  #removeBackupGpt(): void {
-    const start = Math.max(0, this.capacity - MAX_SECTOR_SIZE);
-    const sector = findBackupGpt(this.#readBefore(start, this.capacity - start), this.capacity);
-    if (sector === undefined) return;
-    this.#oldBackup = sector;
-    this.#unheld.zeroes(this.capacity - sector.length, sector.length);
-  }
-
-  /**
-   * Restores the backup GPT header that was erased from the device's end, if it matches the primary GPT that was just
-   * imported. That happens if the image is a truncated copy of this same device. Otherwise adds a note about the
-   * erasure.
-   */
-  #settleBackupGpt(head: Uint8Array): void {
-    const sector = this.#oldBackup;
-    if (sector === undefined || this.capacity - sector.length < this.#end) return;
-    const rest = this.#readBefore(head.length, this.#head.length - head.length);
-    if (isBackupOf(sector, Buffer.concat([head, rest]))) {
-      this.#unheld.write(sector, this.capacity - sector.length);
-      return;
-    }
-    const message = `removed the backup GPT of the previous content from the last sector of ${this.name}`;
-    this.warnings.add({ code: "OLD_GPT_REMOVED", message });
+    this.warnings.add(...zerosNotes(allocatedBytes, this.#options));
   }
 
   /** Verifies the first MiB on the device itself. Earlier verification read it from the copy in memory. */
   #verifyHead(head: Uint8Array): void {
     dropCache(this.#fd, this.name, this.#options.kernel, this.warnings);
-    const stored = this.#readBefore(0, head.length);
+    const stored = this.#reader.bytesAt(0, head.length);
     if (Buffer.compare(stored, head) === 0) return;
     const offset = head.findIndex((byte, at) => byte !== stored[at]);
     const message = `verification failed: ${this.name} differs from the source at offset ${hex(offset)}`;
@@ -422,27 +349,11 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#unheld.zeroes(...this.#tail);
   }
 
-  #readBefore(offset: number, length: number): Uint8Array {
-    const bytes = new Uint8Array(length);
-    return targetCall(`read at ${offset} from`, this.name, () => bytes.subarray(0, this.#readDevice(bytes, offset)));
-  }
-
   #fits(size: number): void {
     if (alignUp(size, this.sectorSize) <= this.capacity) return;
     throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${this.name}`, {
       remedy: `Choose a larger device: the disk has ${size} bytes, and this one ${this.capacity}.`,
       context: { path: this.name, size, capacity: this.capacity },
     });
-  }
-
-  #readDevice(into: Uint8Array, offset: number): number {
-    if (!this.#options.direct) return readFully(this.#fd, into, offset);
-    // Open the device again without O_DIRECT, which cannot read into unaligned memory.
-    const fd = fs.openSync(`/proc/self/fd/${this.#fd}`, "r");
-    try {
-      return readFully(fd, into, offset);
-    } finally {
-      fs.closeSync(fd);
-    }
   }
 }

@@ -6,7 +6,8 @@ import { errnoName, freeTarget, TargetError, toTargetError } from "../../errors.
 import { canUseDirectIo } from "../../system/direct-io.ts";
 import { deviceNumber } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
-import { BlockDeviceTarget, type BlockDeviceOptions } from "./block-device.ts";
+import { BlockDeviceTarget } from "./block-device.ts";
+import type { BlockDeviceOptions } from "./device-options.ts";
 import { deviceUse, type DeviceUse } from "./device-use.ts";
 import { lockTarget } from "../target-locks.ts";
 import type { Owned, Target } from "../target.ts";

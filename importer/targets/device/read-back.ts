@@ -1,23 +1,54 @@
 /**
- * Reads a device back with O_DIRECT. Filling the page cache would take several times the CPU.
+ * Reads what is stored on a device, without the first MiB that the target holds in memory.
  */
 import fs from "node:fs";
-import { SourceError, toTargetError } from "../../errors.ts";
+import { SourceError, targetCall, toTargetError } from "../../errors.ts";
 import { tryDirect } from "../../io/direct-reads.ts";
 import { openLocalAccess } from "../../io/random-access.ts";
 import { RangeReader, type ReadPiece } from "../../io/range-reader.ts";
 import type { Descriptor } from "../../io/read-descriptor.ts";
+import { readFully } from "../../system/positioned-io.ts";
 import type { Range } from "../range-set.ts";
 
-/** Uses the device's own descriptor if it cannot be opened again for direct reads. @throws TargetError */
-export async function* readDevice(own: Descriptor, name: string, [start, end]: Range): AsyncGenerator<ReadPiece> {
-  const reopened = reopenDirect(own.fd);
-  try {
-    yield* new RangeReader(openLocalAccess({ ...(reopened ?? own), name, size: end })).read(start, end);
-  } catch (error) {
-    throw toTargetError(error instanceof SourceError ? (error.cause ?? error) : error, "read back", name);
-  } finally {
-    if (reopened !== undefined) fs.closeSync(reopened.fd);
+/** Its methods throw TargetError. */
+export class DeviceReader {
+  readonly name: string;
+  readonly #own: Descriptor;
+
+  constructor(name: string, own: Descriptor) {
+    this.name = name;
+    this.#own = own;
+  }
+
+  /** Uses O_DIRECT if the device can be opened again, since filling the page cache takes several times the CPU. */
+  async *range([start, end]: Range): AsyncGenerator<ReadPiece> {
+    const { name } = this;
+    const reopened = reopenDirect(this.#own.fd);
+    try {
+      yield* new RangeReader(openLocalAccess({ ...(reopened ?? this.#own), name, size: end })).read(start, end);
+    } catch (error) {
+      throw toTargetError(error instanceof SourceError ? (error.cause ?? error) : error, "read back", name);
+    } finally {
+      if (reopened !== undefined) fs.closeSync(reopened.fd);
+    }
+  }
+
+  bytesAt(offset: number, length: number): Uint8Array {
+    const bytes = new Uint8Array(length);
+    return bytes.subarray(0, this.readAt(bytes, offset));
+  }
+
+  readAt(into: Uint8Array, offset: number): number {
+    return targetCall(`read at ${offset} from`, this.name, () => {
+      if (!this.#own.direct) return readFully(this.#own.fd, into, offset);
+      // Open the device again without O_DIRECT, which cannot read into unaligned memory.
+      const fd = fs.openSync(`/proc/self/fd/${this.#own.fd}`, "r");
+      try {
+        return readFully(fd, into, offset);
+      } finally {
+        fs.closeSync(fd);
+      }
+    });
   }
 }
 

@@ -155,3 +155,14 @@ function busy(partial: string): TargetError {
     context: { path: partial },
   });
 }
+
+export function hasCheckpoint(finalPath: string): boolean {
+  return fs.existsSync(osPath(checkpointPath(finalPath)));
+}
+
+export interface OpenFile {
+  readonly name: string;
+  readonly finalPath: string;
+  readonly partial: string;
+  readonly fd: number;
+}

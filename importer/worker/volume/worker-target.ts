@@ -8,7 +8,7 @@ import { openDirectoryTarget, type AnyTarget } from "../../extract/directory-tar
 import { loadKernel } from "../../system/kernel.ts";
 import type { Volume } from "../../contract/target-size.ts";
 import { reportUnmet } from "../../targets/file/attributes.ts";
-import { openFileTarget } from "../../targets/file/file.ts";
+import { openFileTarget } from "../../targets/file/open-file.ts";
 import { openBlockDevice } from "../../targets/device/open-device.ts";
 import { pathsBeside, type ProgressPaths } from "../../targets/progress-paths.ts";
 import type { BaseTarget, Owned, Target } from "../../targets/target.ts";

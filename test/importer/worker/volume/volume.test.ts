@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { readConfig } from "../../../../importer/contract/config.ts";
 import { TargetError } from "../../../../importer/errors.ts";
 import { loadKernel } from "../../../../importer/system/kernel.ts";
-import { openFileTarget } from "../../../../importer/targets/file/file.ts";
+import { openFileTarget } from "../../../../importer/targets/file/open-file.ts";
 import { workerPaths, type WorkerPaths } from "../../../../importer/worker/paths.ts";
 import { freeSpace } from "../../../../importer/worker/volume/free-space.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "../../../../importer/worker/volume/volume.ts";
