@@ -20,8 +20,8 @@ import { startController, until } from "../support/cluster/run-controller.ts";
 import { golden } from "../support/golden.ts";
 
 /** Including events. Each write after the worker's end delays Succeeded by a round trip. */
-const MAX_WRITES = 23;
-const MAX_WRITES_AFTER_END = 7;
+const MAX_WRITES = 22;
+const MAX_WRITES_AFTER_END = 6;
 
 const SOURCE: KubeObject = {
   apiVersion: "cdi.kubevirt.io/v1beta1",
@@ -87,9 +87,11 @@ describe("the writes of an import", () => {
       assert.ok(untilSuccess - untilEnd <= MAX_WRITES_AFTER_END, `${untilSuccess - untilEnd} after the worker's end`);
       const empty = writes.filter(({ isEmpty }) => isEmpty === true);
       assert.deepEqual(empty, []);
-      // A prime's events are copied to its target.
       const rereads = [`get PersistentVolumeClaim ${NAME}`, `get DataVolume ${NAME}`];
-      assert.deepEqual(reads.map(shownCall), name.includes("in place") ? rereads : ["list Event "]);
+      // A prime's events are copied to its target, and its request is read again before the handover.
+      const ofPrime = ["list Event ", ...rereads, "get PersistentVolumeClaim prime"];
+      const shown = reads.map((call) => shownCall(call).replace(/prime-.*/, "prime"));
+      assert.deepEqual(shown, name.includes("in place") ? rereads : ofPrime);
     });
   }
 });

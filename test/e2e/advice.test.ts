@@ -208,11 +208,8 @@ describe("decant upload", { skip }, () => {
       const { stderr } = await cluster.decant("upload", file, NAME).ended;
       const [, flag] = /--size.*(--access-mode).*upload to another name/.exec(stderr);
       assert.doesNotMatch(stderr, /delete/);
-      cluster.dataVolume.metadata = {
-        namespace: "default",
-        name: NAME,
-        annotations: { "decant.dev/made-by-upload": "true" },
-      };
+      const metadata = { namespace: "images", name: NAME, annotations: { "decant.dev/made-by-upload": "true" } };
+      Object.assign(cluster.dataVolume, { apiVersion: "cdi.kubevirt.io/v1beta1", kind: "DataVolume", metadata });
       assert.equal((await cluster.decant("upload", flag, "ReadWriteOnce", file, NAME).ended).status, 0);
       assert.deepEqual(cluster.dataVolume.spec.storage.accessModes, ["ReadWriteOnce"]);
 

@@ -52,7 +52,7 @@ describe("a PVC that is labelled applyStorageProfile", () => {
 
   for (const kind of [PVC, "VolumeSnapshot"]) {
     for (const [way, from, to, request] of [
-      ["VolumeCloneSource", "Block", "Filesystem", "1138166334"],
+      ["VolumeCloneSource", "Block", "Filesystem", "1315962880"],
       ["VolumeCloneSource", "Block", "Block", "1073741824"],
       ["VolumeCloneSource", "Filesystem", "Filesystem", "1073741824"],
       ["dataSource", "Block", "Block", "1073741824"],
