@@ -44,6 +44,8 @@ async function uploaded(
   return JSON.parse(stdout) as { bytesSent: number; resumes: number };
 }
 
+const MARK = { [ANNOTATIONS.madeByUpload]: "true" };
+
 async function fails(cluster: UploadCluster, args: readonly string[], exit: number, cause: RegExp): Promise<void> {
   const { status, stderr } = await cluster.decant("upload", ...args, NAME).ended;
   assert.equal(status, exit, stderr);
@@ -96,6 +98,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       };
       assert.deepEqual(cluster.dataVolume?.["spec"], { source: { upload: {} }, storage });
       assert.deepEqual(cluster.dataVolume["metadata"].annotations, {
+        ...MARK,
         [ANNOTATIONS.immediateBind]: "true",
         [ANNOTATIONS.scratchLimit]: String(300 * MIB),
         [ANNOTATIONS.scratchEstimate]: String(300 * MIB),
@@ -138,7 +141,10 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     it(`asks for ${name}`, async () => {
       await withUploadCluster(async (cluster) => {
         await uploaded(cluster, fileOf(cluster, bytes), "--no-force-bind", ...flags);
-        assert.deepEqual(cluster.dataVolume?.["metadata"].annotations, size ? { [ANNOTATIONS.scratchSize]: size } : {});
+        assert.deepEqual(cluster.dataVolume?.["metadata"].annotations, {
+          ...MARK,
+          ...(size && { [ANNOTATIONS.scratchSize]: size }),
+        });
       });
     });
   }
@@ -148,7 +154,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       const file = fileOf(cluster, patterned);
       execFileSync("7zz", ["a", "-mx1", `${file}.7z`, file]);
       await uploaded(cluster, `${file}.7z`, "--no-force-bind");
-      assert.deepEqual(cluster.dataVolume?.["metadata"].annotations, {});
+      assert.deepEqual(cluster.dataVolume?.["metadata"].annotations, MARK);
     });
   });
 
