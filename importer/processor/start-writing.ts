@@ -11,11 +11,11 @@ import { writeLimit } from "../engine/jobs/write-limit.ts";
 import { OrderedOutput } from "../engine/ordered/ordered-output.ts";
 import { JobPool } from "../engine/threads/job-pool.ts";
 import { planThreads } from "../engine/threads/plan-threads.ts";
-import { ChecksummedStream } from "../io/checksum.ts";
 import { confirmUnchanged } from "../sources/changes/changes.ts";
 import { stampOf } from "../sources/source-facts.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { WritePlan } from "../targets/target.ts";
+import { checkFirst } from "./check-first.ts";
 import { mostSpace } from "./most-space.ts";
 import { resumeKey } from "../resume/resume-key.ts";
 import type { Context, Input, Writing, StateOf } from "./state.ts";
@@ -39,7 +39,7 @@ export async function startWriting(context: Context, state: StateOf<"stream" | "
   if (options.strict && finalSize !== undefined) context.warnings.add(...(target.warningsFor?.(finalSize) ?? []));
   const plan = isOverlay ? undefined : await planWrites(context, state, finalSize);
   options.warnings.check(options);
-  if (plan !== undefined) await checkSumFirst(context, unwrapped.wrappers, finalSize);
+  if (plan !== undefined) await checkFirst(context, state, finalSize);
   if (plan === undefined) target.zeros.beginOverlay();
   else await beginTarget(context, finalSize, plan);
   const needsSums = options.verify ? state.input.secondReading === undefined : options.strict && !canReadBack(context);
@@ -88,17 +88,6 @@ async function planWrites(
   if (target.isIrrevocable !== true || !canCheckFirst) return plan;
   await confirmUnchanged(source, changeCheck(context, state.input));
   return { ...plan, isChecked: true };
-}
-
-/** A device has no old version to go back to, so a local file is hashed before the first write, and again as it is copied. */
-async function checkSumFirst(context: Context, wrappers: readonly string[], size = 0): Promise<void> {
-  const { source, target, options, meter, activities } = context;
-  const isLocal = source.file !== undefined && source.file.spec.remote === undefined;
-  const willOverwrite = target.hasOverwritten === false && size <= (target.capacity ?? Infinity);
-  if (options.checksum === undefined || !isLocal || !willOverwrite) return;
-  meter.waitingFor = "the checksum of the source";
-  await new ChecksummedStream(activities.use(source.stream()), options.checksum).verify(wrappers);
-  meter.waitingFor = undefined;
 }
 
 async function beginTarget(

@@ -82,7 +82,7 @@ export function openTarget(place: string | Pipe, options: TargetOptions = {}): O
       remedy: "Write a raw disk to the device.",
     });
   }
-  const scratch = layout.scratch ?? path.dirname(stat ? realPath(place) : absolutePath(place));
+  const scratch = layout.scratch ?? path.dirname(stat?.isFile() === true ? realPath(place) : absolutePath(place));
   // Other formats have no checkpoints, because their metadata is written last.
   return inFormat(openRaw(place, { ...options, resume: false }), output, { ...layout, scratch });
 }

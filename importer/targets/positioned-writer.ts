@@ -12,7 +12,7 @@ import { alignedBuffer } from "../system/direct-io.ts";
 import { loadKernel, type Kernel } from "../system/kernel.ts";
 import { tuningOf } from "../system/tuning.ts";
 import { TargetError, toTargetError } from "../errors.ts";
-import { addWritten, type WrittenSums } from "./device/leftover.ts";
+import { addWritten, leftoverRecord, RECORD_BEHIND_MARK, type WrittenSums } from "./device/leftover.ts";
 import { recheckMark, type Ownership } from "./device/ownership.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";
 import { WriteBehind, writeBehindSpec, type WriteBehindSpec } from "./write-behind.ts";
@@ -74,6 +74,7 @@ export class PositionedWriter {
   readonly #head: Uint8Array;
   readonly #writeBehind: WriteBehind | undefined;
   readonly #queue: WriteQueue | undefined;
+  #unheld: PositionedWriter | undefined;
   #sector: Buffer | undefined;
   #aligned: Buffer | undefined;
   #zeros: Uint8Array | undefined;
@@ -109,11 +110,19 @@ export class PositionedWriter {
     try {
       this.#writeSectors(bytes.subarray(held), offset + held);
       this.#spec.ownership?.isDirty.fill(1);
-      if (this.#spec.sums !== undefined) addWritten(this.#spec.sums, bytes, offset);
+      // Jobs are planned far ahead, so only a writer knows when the sums have changed.
+      const { sums, heldHead } = this.#spec;
+      if (sums !== undefined && addWritten(sums, bytes, offset) && heldHead !== undefined) this.recordLeftover(0);
       this.#writeBehind?.wrote(offset + held, bytes.length - held);
     } catch (error) {
       throw toTargetError(error, `write ${bytes.length} bytes at ${offset} to`, name, temporary?.remedy);
     }
+  }
+
+  /** The record lies in a device's first MiB, which `write` would only hold in memory. @throws TargetError */
+  recordLeftover(end: number): void {
+    const spec = { ...this.#spec, heldHead: undefined, queue: undefined, writeBehind: undefined };
+    (this.#unheld ??= new PositionedWriter(spec)).write(leftoverRecord(end, spec.sums), RECORD_BEHIND_MARK);
   }
 
   /** Writes zeros. @throws TargetError as `write` does */

@@ -7,7 +7,6 @@ import { targetCall, toTargetError } from "../errors.ts";
 import { loadKernel, type Errno, type Kernel } from "../system/kernel.ts";
 import { Hosted } from "../system/threads/hosted.ts";
 import type { Thread } from "../system/threads/thread.ts";
-import { leftoverRecord, RECORD_BEHIND_MARK } from "./device/leftover.ts";
 import { recheckMark } from "./device/ownership.ts";
 import { PositionedWriter, type WriterSpec } from "./positioned-writer.ts";
 import { piecesOf, type Range } from "./range-set.ts";
@@ -51,7 +50,6 @@ export class StorageCalls extends PositionedWriter {
   readonly #spec: WriterSpec;
   readonly #kernel: Kernel | undefined;
   readonly #commands: ZeroCommands;
-  #unheld: PositionedWriter | undefined;
 
   constructor({ writer, kernelCalls, preallocate }: StorageSpec, kernel = kernelCalls ? loadKernel() : undefined) {
     super(writer);
@@ -91,12 +89,6 @@ export class StorageCalls extends PositionedWriter {
     } catch {
       // A write reports any error that matters.
     }
-  }
-
-  /** The record lies in a device's first MiB, which `write` would only hold in memory. */
-  recordLeftover(end: number): void {
-    const spec = { ...this.#spec, heldHead: undefined, queue: undefined, writeBehind: undefined };
-    (this.#unheld ??= new PositionedWriter(spec)).write(leftoverRecord(end, spec.sums), RECORD_BEHIND_MARK);
   }
 
   flush(): void {

@@ -52,8 +52,9 @@ export async function childBeside(name: string): Promise<string | undefined> {
     }
     const recorded = orUndefined(() => realPath(path.resolve(path.dirname(file), parent.name)));
     // A path that leads nowhere may be that of a container or another host, which mounts this directory.
-    if (recorded === undefined ? [name, disk].some((one) => isNamedBy([parent.name], one)) : recorded === disk)
-      return file;
+    // A `json:` description has its path in quotes.
+    const paths = parent.name.split('"');
+    if (recorded === undefined ? [name, disk].some((one) => isNamedBy(paths, one)) : recorded === disk) return file;
   }
   return undefined;
 }

@@ -9,7 +9,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { MIB } from "../../formats/helpers/bytes.ts";
-import { requestKey } from "../../importer/api/if-changed/request-key.ts";
+import { keyOf, requestKey } from "../../importer/api/if-changed/request-key.ts";
 import { convert, convertAllDisks, inspect } from "../../importer/index.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
 import { reserveRecord } from "../../importer/targets/file/record.ts";
@@ -129,13 +129,14 @@ describe("ifChanged", () => {
       await assert.rejects(run(options, `${url}-2`), { code: "SOURCE_CHECKSUM" });
     }));
 
-  it("ignores the signature of a redirect", () =>
-    withJob(async ({ run, skips, served }) => {
-      const signed = (number) => ({ status: 302, headers: { location: `/blob?sv=1&sig=${number}&jwt=${number}` } });
-      served.fault = (number, request) => (request.url === "/disk" ? signed(number) : {});
-      await run();
-      assert.equal(await skips(), true);
-    }));
+  for (const query of ["sv=1&sig=N&jwt=N", "md5=N&expires=9999999999N", "token=N"])
+    it(`ignores the signature ${query} of a redirect`, () =>
+      withJob(async ({ run, skips, served }) => {
+        const signed = (number) => ({ status: 302, headers: { location: `/blob?${query.replaceAll("N", number)}` } });
+        served.fault = (number, request) => (request.url === "/disk" ? signed(number) : {});
+        await run();
+        assert.equal(await skips(), true);
+      }));
 
   for (const outputFormat of ["raw", "qcow2"]) {
     it(`verifies an unchanged ${outputFormat}, and keeps one that differs`, () =>
@@ -154,6 +155,7 @@ describe("ifChanged", () => {
   for (const [what, line, options = {}] of [
     ["a qcow2", "qemu-img create -qf qcow2 -F raw -b out vm"],
     ["a qcow2 that was made elsewhere", "qemu-img create -qf qcow2 -u -F raw -b /gone/out vm 1M"],
+    ["a qcow2 with a json: name", `qemu-img create -qf qcow2 -F raw -b 'json:{"file.filename":"out"}' vm`],
     [
       "a VMDK",
       "qemu-img create -qf vmdk -F vmdk -b out vm",
@@ -207,6 +209,11 @@ describe("ifChanged", () => {
         .finally(() => execFileSync("losetup", ["-d", device]));
     }),
   );
+
+  it("keeps the keys of 0.16.0 for a plain URL, so that its records still hold", () => {
+    const old = keyOf(["https://host/a", [], undefined, undefined, process.arch]);
+    assert.equal(requestKey("https://host/a", {}, undefined), old);
+  });
 
   it("hashes no password", () => {
     assert.equal(requestKey("https://u:one@host/a", {}, undefined), requestKey("https://u:two@host/a", {}, undefined));

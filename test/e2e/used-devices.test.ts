@@ -64,6 +64,11 @@ describe("a device", { skip }, () => {
   for (const { what, line = "true", options, error = /RAW_SHORTER_THAN_LAYOUT]$/ } of [
     { what: "raw disk" },
     { what: "qcow2", line: "qemu-img convert -O qcow2 $I $I.new; mv $I.new $I" },
+    {
+      what: "image file",
+      line: "yes | head -c 3M > $I.raw; qemu-img convert -O vdi $I.raw $I; truncate -s -1M $I",
+      error: /outside the file \(\w+\)$/,
+    },
     { what: "raw disk with a checksum", options: { checksum: WRONG_SUM }, error: /sha256 is \w+, not 1+$/ },
   ]) {
     it(`is not touched for a local ${what} that is cut`, () =>
@@ -141,6 +146,30 @@ describe("what a failed import has written beyond the next disk", { skip }, () =
       // The record lacks the last writes.
       assert.equal(bytes.subarray(0, 4 * MIB).indexOf("refused image"), -1);
       assert.ok(bytes.subarray(LARGE.length).equals(OLD.subarray(LARGE.length)));
+    }));
+
+  it("is zeroed after a kill, although the jobs were planned far ahead of the writes", () =>
+    withOldBytes(async (device, image) => {
+      fs.writeFileSync(`${image}.large`, LARGE);
+      const args = [path.join(ROOT, DECANT_ENTRY), "convert", "-r", "4M", `${image}.large`, device];
+      const child = spawn(process.execPath, args, { stdio: "ignore" });
+      while (
+        !fs
+          .readFileSync(device)
+          .subarray(6 * MIB, 7 * MIB)
+          .includes("refused")
+      )
+        await sleep(10);
+      child.kill("SIGKILL");
+      await once(child, "close");
+      await convert(image, device, { force: true });
+      assert.equal(
+        fs
+          .readFileSync(device)
+          .subarray(0, 4 * MIB)
+          .indexOf("refused image"),
+        -1,
+      );
     }));
 
   it("stays where another program has written since", () =>

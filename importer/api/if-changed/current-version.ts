@@ -1,7 +1,7 @@
 /**
  * What tells one version of a source from the next, and how to learn it without a download.
  */
-import { withoutSignature } from "../../http/request/signed-url.ts";
+import { selectingFields } from "../../http/request/signed-url.ts";
 import { redactUrl } from "../../network/redact.ts";
 import { isLiveDisk, identitiesOf, stampOf } from "../../sources/source-facts.ts";
 import { sourceDigest, sourceTypeOf } from "../../sources/registry.ts";
@@ -30,10 +30,9 @@ export function versionOf(source: Source, hasChecksum: boolean): Version {
   if (manifestDigest !== undefined) return { keys: [keyOf([manifestDigest])] };
   if (isLiveDisk(source) || download?.file.representation.validator === undefined) return { keys: [] };
   // A redirect may choose the build in its query.
-  const { current } = download.file.location;
-  const query = new URL(withoutSignature(current) ?? current).search;
+  const query = selectingFields(download.file.location.current);
   return {
-    keys: identitiesOf(source).map((identity) => keyOf([identity, download.version, query])),
+    keys: identitiesOf(source).map((identity) => keyOf([identity, download.version, ...query])),
     stamp: stampOf(source),
   };
 }

@@ -48,13 +48,12 @@ export function requestKey(source: string, options: ConvertOptions, checksum: Ch
   if (url !== null) url.password = "";
   const place = url === null ? source : (withoutSignature(url) ?? url.href);
   // With a checksum any mirror will do. Another file name is rather a new release beside a forgotten checksum.
-  const image =
-    checksum === undefined ? place : [path.basename(url?.pathname ?? source), checksum.algorithm, checksum.hex];
+  const image = checksum === undefined ? place : path.basename(url?.pathname ?? source);
   const shaping = Object.entries(options)
     .filter(([name, value]) => value !== undefined && !NEUTRAL.has(name))
     .sort(([a], [b]) => (a < b ? -1 : 1));
   // The machine's architecture chooses among the platforms of a container image.
-  return keyOf([image, shaping, process.arch]);
+  return keyOf([image, shaping, checksum?.algorithm, checksum?.hex, process.arch]);
 }
 
 export function keyOf(facts: readonly unknown[]): string {

@@ -32,11 +32,17 @@ const SIGNATURES = [
   },
 ];
 
-/** Of these, only the expiry is read: Alibaba OSS, Huawei OBS and Google Cloud CDN. */
+/** These are known less exactly, so a new one is not trusted to continue a download. */
 const OTHER_SIGNATURES = [
+  // Alibaba OSS, Huawei OBS and Google Cloud CDN
   { required: "x-oss-signature", optional: "x-oss-date x-oss-expires" },
   ...["ossaccesskeyid", "accesskeyid", "keyname"].map((key) => ({ required: `signature ${key}`, optional: "expires" })),
+  // nginx's secure links, and the tokens of Akamai, Cloudflare and other CDNs
+  { required: "md5 expires", optional: "expires" },
+  ...["__token__", "verify", "token"].map((required) => ({ required, optional: "expires" })),
 ];
+
+const ALL_SIGNATURES = [...SIGNATURES, ...OTHER_SIGNATURES];
 
 /** The slowest transfer rate that is assumed when judging whether a URL lasts, in bytes per millisecond: 1 MB/s. */
 const SLOWEST_RATE = 1000;
@@ -50,7 +56,7 @@ export function mayExpire(url: URL, size: number, nowMs: number): boolean {
 /** When a signed URL expired; undefined if it has not, or does not say. */
 export function expiredAt(url: URL, nowMs: number): Date | undefined {
   // Outside a known signature, a parameter such as `expires` may mean anything.
-  const [query, own] = [queryOf(url), signatureOf(url, [...SIGNATURES, ...OTHER_SIGNATURES]) ?? []];
+  const [query, own] = [queryOf(url), signatureOf(url, ALL_SIGNATURES) ?? []];
   const expiryMs = expiryOf(new Map([...query].filter(([name]) => own.includes(name))));
   return expiryMs >= 0 && expiryMs <= nowMs ? new Date(expiryMs) : undefined;
 }
@@ -59,6 +65,12 @@ export function expiredAt(url: URL, nowMs: number): Date | undefined {
 export function withoutSignature(url: URL): string | undefined {
   const [fields, own] = [fieldsOf(url), signatureOf(url, SIGNATURES)];
   return own && `${url.origin}${url.pathname}?${fields.filter((field) => !own.includes(nameOf(field))).join("&")}`;
+}
+
+/** The fields of the query that may select an object. */
+export function selectingFields(url: URL): string[] {
+  const own = signatureOf(url, ALL_SIGNATURES) ?? [];
+  return fieldsOf(url).filter((field) => field !== "" && !own.includes(nameOf(field)));
 }
 
 /** The names of all parameters of the URL's kinds of signature. A CDN may add its own to that of its storage. */

@@ -10,7 +10,7 @@
  * since. So SUMS has, in Base64, a little-endian CRC of what was written to each region of REGION bytes, and only a region
  * that still matches is zeroed.
  */
-import { alignDown, alignUp, MIB } from "../../../formats/helpers/bytes.ts";
+import { alignDown, alignUp, isZero, MIB } from "../../../formats/helpers/bytes.ts";
 import { crcShare } from "../../../formats/helpers/crc-polynomial.ts";
 import type { ReadPiece } from "../../io/range-reader.ts";
 import type { Range } from "../range-set.ts";
@@ -40,21 +40,38 @@ export interface WrittenSums {
   /** Of this run's writes, shared by all threads. */
   readonly own: Int32Array;
   readonly earlier: Int32Array | undefined;
+  /** Shared by all threads: where the summed data ends, how much of it there is, and at how much the next record is due. */
+  readonly counts: BigInt64Array;
 }
 
-export function addWritten({ region, own }: WrittenSums, bytes: Uint8Array, offset: number): void {
+const [END, TOTAL, DUE] = [0, 1, 2];
+
+/** @returns whether the record is due */
+export function addWritten({ region, own, counts }: WrittenSums, bytes: Uint8Array, offset: number): boolean {
   const end = Math.min(offset + bytes.length, REGIONS * region);
+  if (end <= SUMMED_FROM || isZero(bytes)) return false;
   for (let at = Math.max(offset, SUMMED_FROM); at < end;) {
     const next = Math.min(end, alignDown(at, region) + region);
     Atomics.xor(own, Math.floor(at / region), crcShare(bytes.subarray(at - offset, next - offset), at));
     at = next;
   }
+  for (let seen = 0n; seen < end;) seen = Atomics.compareExchange(counts, END, seen, BigInt(end));
+  const total = Number(Atomics.add(counts, TOTAL, BigInt(bytes.length))) + bytes.length;
+  if (total < Atomics.load(counts, DUE)) return false;
+  Atomics.store(counts, DUE, BigInt(Math.ceil(nextDue(total))));
+  return true;
 }
 
+function nextDue(recorded: number): number {
+  return recorded + Math.max(MIB, recorded * MAX_LAG);
+}
+
+/** With sums it ends where they do, so that what is written after it cannot spoil the last region's. */
 export function leftoverRecord(end: number, written?: WrittenSums): Buffer {
   const sums = written?.own.map((sum, index) => sum || (written.earlier?.[index] ?? 0));
   const proof = sums === undefined ? "" : ` ${written?.region} ${Buffer.from(sums.buffer).toString("base64")}`;
-  return Buffer.concat([Buffer.from(`decant-wrote ${end}${proof}\n`)], RECORD_LENGTH);
+  const bytes = written === undefined ? end : Atomics.load(written.counts, END);
+  return Buffer.concat([Buffer.from(`decant-wrote ${bytes}${proof}\n`)], RECORD_LENGTH);
 }
 
 /** @param start the device's first bytes @returns undefined unless exactly a record is at that offset */
@@ -82,7 +99,9 @@ export class Leftover {
     // An enlarged device keeps its regions, so that the earlier sums hold.
     const region = earlier?.region ?? alignUp(Math.ceil(capacity / REGIONS), MIB);
     const own = new Int32Array(new SharedArrayBuffer(REGIONS * Int32Array.BYTES_PER_ELEMENT));
-    this.sums = isOwnVolume ? undefined : { region, own, earlier: earlier?.sums };
+    const counts = new BigInt64Array(new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT));
+    counts[END] = BigInt(Math.max(this.earlierEnd, SUMMED_FROM));
+    this.sums = isOwnVolume ? undefined : { region, own, earlier: earlier?.sums, counts };
   }
 
   /** How far this run or an earlier one has written; 0 if an abort leaves nothing of that. */
@@ -97,7 +116,7 @@ export class Leftover {
   /** @returns whether the record is due */
   reach(end: number): boolean {
     this.#end = Math.max(this.#end, end);
-    if (this.end < this.#recorded + Math.max(MIB, this.#recorded * MAX_LAG)) return false;
+    if (this.end < nextDue(this.#recorded)) return false;
     this.#recorded = this.end;
     return true;
   }
