@@ -122,7 +122,7 @@ function shortLast(volumes: readonly Volume[], size: number): Volume | undefined
   if (last === undefined || size < last.start || size >= last.end) return undefined;
   const present = size - last.start;
   const isFirmware = last.content !== "volume" && present >= VOLUME_PROBE_LENGTH && present <= MAX_FIRMWARE;
-  return last.isSwap || isFirmware ? last : undefined;
+  return last.isSwap || (isFirmware && last.lacksSwap !== true) ? last : undefined;
 }
 
 /** A shift moves every later signature, so the last one shows that there was none before it. Firmware has none. */

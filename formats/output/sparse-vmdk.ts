@@ -5,7 +5,8 @@
  */
 import { alignUp, SECTOR, TIB, viewOf } from "../helpers/bytes.ts";
 import type { FormatOptions, OutputFormat } from "./output-format.ts";
-import { entryTable, type Structure, type Table, type TableImage } from "./table.ts";
+import { entryTable } from "./entry-table.ts";
+import type { Structure, Table, TableImage } from "./table.ts";
 import {
   DESCRIPTOR_SECTORS,
   descriptorOf,

@@ -4,7 +4,6 @@
  * The file has the format's own structures, then blocks without gaps, and perhaps further structures. The importer places the
  * blocks and remembers where they are. It asks for the structures once, after the last block.
  */
-import { KIB } from "../helpers/bytes.ts";
 import type { FinishedDisk } from "./finished-disk.ts";
 
 export interface Table {
@@ -12,7 +11,10 @@ export interface Table {
   readonly blockSize: number;
   /** What the file has directly before each block. Its length is a multiple of 4 KiB. */
   readonly blockPrefix?: Uint8Array;
-  /** The room before the first block, for the header and all tables of a disk of this size, which may be 0. A multiple of 4 KiB. */
+  /**
+   * The room before the first block, for the header and all tables of a disk of this size, which may be 0. A multiple of 4 KiB,
+   * and of `blockSize` if the entries count blocks from the start of the file. The start moves only by whole blocks.
+   */
   dataStart(size: number): number;
   /**
    * Everything but the blocks. The parts must not overlap, and what they leave out reads as zeros.
@@ -62,38 +64,4 @@ export interface InlineTables {
   setEntry(table: DataView, at: number, hostOffset: number, length: number): void;
   /** Compresses a block that had to wait for the end, on Node.js's thread pool. The result lies in the block's own memory. */
   readonly compress?: ((block: Uint8Array) => Promise<Uint8Array>) | undefined;
-}
-
-/** A table with an entry for each block of the disk. Several tables that follow each other in the file count as one. */
-interface EntryTable {
-  readonly hostOffset: number;
-  readonly length: number;
-  /** The table has this byte wherever no entry is written. Default: 0, which takes no space in a sparse file. */
-  readonly emptyByte?: number;
-  /** Where a block's entry is in the table. It must ascend, and be a multiple of the entry's size, a power of two. */
-  positionOf(index: number): number;
-  /** Writes the entry of a block whose data is at `hostOffset`, into a part of the table. */
-  write(part: Buffer, position: number, hostOffset: number): void;
-}
-
-const PART_LENGTH = 64 * KIB;
-
-/** Yields the table in parts, so that its size does not matter. */
-export function* entryTable(image: TableImage, table: EntryTable): Generator<Structure> {
-  const { hostOffset, length, emptyByte = 0 } = table;
-  const part = Buffer.alloc(PART_LENGTH, emptyByte);
-  const blocks = image.blocks()[Symbol.iterator]();
-  let next = blocks.next();
-  for (let start = 0; start < length; start += PART_LENGTH) {
-    const end = Math.min(length, start + PART_LENGTH);
-    let isNeeded = emptyByte !== 0;
-    for (; next.done !== true && table.positionOf(next.value.index) < end; next = blocks.next()) {
-      table.write(part, table.positionOf(next.value.index) - start, next.value.hostOffset);
-      isNeeded = true;
-    }
-    if (!isNeeded) continue;
-    yield [hostOffset + start, part.subarray(0, end - start)];
-    part.fill(emptyByte);
-  }
-  if (next.done !== true) throw new Error(`the table has no room for block ${next.value.index}`);
 }

@@ -6,7 +6,8 @@
 import { alignUp, MIB, SECTOR } from "../helpers/bytes.ts";
 import { guidOf } from "../helpers/guid.ts";
 import type { OutputFormat } from "./output-format.ts";
-import { entryTable, type Structure, type Table, type TableImage } from "./table.ts";
+import { entryTable } from "./entry-table.ts";
+import type { Structure, Table, TableImage } from "./table.ts";
 
 const BLOCK_SIZE = MIB;
 const ENTRY_SIZE = 4;

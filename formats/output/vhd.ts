@@ -20,7 +20,8 @@ import {
 import { oneOf } from "./options.ts";
 import type { FinishedDisk } from "./finished-disk.ts";
 import type { OutputFormat } from "./output-format.ts";
-import { entryTable, type Structure, type Table, type TableImage } from "./table.ts";
+import { entryTable } from "./entry-table.ts";
+import type { Structure, Table, TableImage } from "./table.ts";
 
 const VHD = {
   name: "vpc",

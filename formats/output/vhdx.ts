@@ -18,7 +18,8 @@ import { BAT_REGION, METADATA_REGION, TABLE_OFFSETS } from "../vhdx/region-table
 import { crc32cOfStructure } from "../vhdx/structure-checksum.ts";
 import { powerOfTwo, type FormatOption } from "./options.ts";
 import type { FormatOptions, OutputFormat } from "./output-format.ts";
-import { entryTable, type Structure, type Table, type TableImage } from "./table.ts";
+import { entryTable } from "./entry-table.ts";
+import type { Structure, Table, TableImage } from "./table.ts";
 
 /** Microsoft advises 1 MiB for Linux guests, whose scattered metadata would fill larger blocks. */
 const BLOCK_SIZES = powerOfTwo(MIB, MIB, 256 * MIB);

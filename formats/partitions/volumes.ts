@@ -16,6 +16,8 @@ export interface Volume {
   /** What it begins with. `blank` stands for zeros, and for a partition beyond the disk's end. */
   readonly content: "volume" | "boot code" | "blank" | "unknown";
   readonly isSwap: boolean;
+  /** It has the type of swap, but not the signature, which bytes that were lost before it would have moved. */
+  readonly lacksSwap?: boolean;
   /** Where its filesystem says that it ends on the disk. */
   readonly statedEnd: number | undefined;
   /** It holds only a boot loader. */
@@ -89,8 +91,8 @@ function* readVolume(partition: Partition, origin: number, sectorSize: number): 
     start,
     end: start + length,
     content,
-    // Solaris has the same type in an MBR.
-    isSwap: knownVolume(bytes) === "swap" || (content === "blank" && SWAP.includes(partition.type)),
+    isSwap: knownVolume(bytes) === "swap",
+    lacksSwap: SWAP.includes(partition.type) && knownVolume(bytes) !== "swap",
     statedEnd: stated && start + stated.minSize,
     isBoot: isBootPartition(partition),
   };

@@ -21,7 +21,7 @@ import {
   type Sent,
 } from "./failure.ts";
 import type { HttpOptions } from "./http-options.ts";
-import { markPause, markWaiting, pauseLimitMs } from "./timing/outage.ts";
+import { markPause, markWaiting, allPausesLimitMs, pauseLimitMs } from "./timing/outage.ts";
 import { sleep, systemClock, type Clock } from "./timing/clock.ts";
 import type { SourceLocation } from "./request/source-location.ts";
 import { proxyFor } from "../network/proxies.ts";
@@ -143,8 +143,10 @@ export class HttpClient {
     let outcome = await this.#try(location, request, signal, 1);
     using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
     for (let attempt = 1; "error" in outcome; attempt++) {
+      const [spentMs, pauseMs = 0] = [Number(this.clock.ticks() - started) / 1e6, outcome.error.context.retryAfterMs];
       const isExhausted =
-        attempt >= MAX_ATTEMPTS && Number(this.clock.ticks() - started) / 1e6 >= (outage?.limitMs ?? 0);
+        (attempt >= MAX_ATTEMPTS && spentMs >= (outage?.limitMs ?? 0)) ||
+        (pauseMs > 0 && attempt > 1 && spentMs + pauseMs > allPausesLimitMs(this.options.outage));
       if (!isRetried(outcome, location, request) || !repeats) throw outcome.error;
       if (!this.waitsFor(outcome.error)) throw pauseTooLong(outcome.error, this.clock.now());
       if (isExhausted) throw outcome.error;

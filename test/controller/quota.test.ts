@@ -52,6 +52,7 @@ async function clusterWith(className = CSI_CLASS, minimum = 0) {
 const create = (cluster, name, source, className) =>
   cluster.api.create(TENANT, dataVolumeIn(TEAM, name, source, className));
 const stateIn = (cluster, name = "disk") => stateOf(cluster.find("DataVolume", TEAM, name));
+const strategyIn = (cluster) => cluster.find(PVC, TEAM, "disk").metadata.annotations[ANNOTATIONS.cloneType];
 const temporaries = (cluster) => cluster.all(PVC, TEAM).filter(({ metadata }) => /^(?:prime|tmp)-/.test(metadata.name));
 const boundPrime = (cluster) => temporaries(cluster).find(({ status }) => status.phase === "Bound");
 const enlarge = (cluster, claim) => cluster.patch(claim, { spec: sizePatch("9Gi") }, TENANT);
@@ -149,8 +150,6 @@ describe("a prime that its target does not account for", () => {
 });
 
 describe("a clone on a driver that rounds 1Gi up to 8Gi", () => {
-  const strategyIn = (cluster) => cluster.find(PVC, TEAM, "disk").metadata.annotations[ANNOTATIONS.cloneType];
-
   for (const strategy of ["csi-clone", "snapshot"]) {
     const className = STRATEGY_CLASSES[strategy];
 
@@ -173,13 +172,24 @@ describe("a clone on a driver that rounds 1Gi up to 8Gi", () => {
   }
 });
 
-describe("a clone whose quota has room for its request, but not for the rounded one", () => {
-  it("is a copy", async () => {
-    const cluster = await clusterWith(STRATEGY_CLASSES["csi-clone"], 8 * GIB);
+describe("a csi-clone of a volume that is larger than its request", () => {
+  const className = STRATEGY_CLASSES["csi-clone"];
+
+  it("needs quota only for that request", async () => {
+    const cluster = await clusterWith(className, 8 * GIB);
     cluster.api.claimQuotas.set(TEAM, 3 * GIB);
-    await create(cluster, "disk", SOURCES.clone, STRATEGY_CLASSES["csi-clone"]);
+    await create(cluster, "disk", SOURCES.clone, className);
     await cluster.settle();
-    assert.equal(stateIn(cluster), "Succeeded");
+    assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", "csi-clone"]);
+  });
+
+  it("becomes a copy if the driver does not round that request", async () => {
+    const cluster = await clusterWith(className, 8 * GIB);
+    cluster.model.provisioningError = ({ spec }) =>
+      spec.dataSourceRef && "rpc error: code = InvalidArgument desc = small";
+    await create(cluster, "disk", SOURCES.clone, className);
+    await cluster.settle();
+    assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", "copy"]);
   });
 });
 

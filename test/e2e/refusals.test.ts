@@ -191,6 +191,11 @@ describe("a disk that its maker may have meant to be short or odd", { skip }, ()
       String.raw`truncate -s 99M d; echo 1M,90M | sfdisk -q d; truncate -s 66M d; mv d out`,
       CUT,
     ],
+    [
+      "lost bytes before its swap partition",
+      String.raw`truncate -s 9M d; printf '1M,4M\n5M,4M,82\n' | sfdisk -q d; head -c 8M d > out`,
+      CUT,
+    ],
     ["is a boot sector and a kernel from a terminal", `(${PROGRAM}; crlf < noise) > out`, SHIFTED],
     [
       "lost a byte before the volume that precedes its code",
@@ -220,8 +225,10 @@ describe("a disk that its maker may have meant to be short or odd", { skip }, ()
     const bytes = disk.subarray(0, 32 * 1024);
     await withServer({ bytes }, async ({ origin }) => {
       const options = { checksum: hash("sha256", bytes) };
-      assert.equal(await refusalOf(`${origin}/disk.img.001`, "null:", options), CUT);
-      assert.equal(await refusalOf(`${origin}/disk-1.0.1.img`, "null:", options), undefined);
+      for (const name of ["disk.img.001", "d-01", "d.img.1", "d_00.img", "d.1of3", "d-f001.vmdk"])
+        assert.equal(await refusalOf(`${origin}/${name}`, "null:", options), CUT, name);
+      for (const name of ["disk-1.0.1.img", "card-2027-01-01.img", "disk1.img", "os-20300.img"])
+        assert.equal(await refusalOf(`${origin}/${name}`, "null:", options), undefined, name);
     });
   });
 });

@@ -121,6 +121,13 @@ describe("what a failed import has written beyond the next disk", { skip }, () =
       }));
   }
 
+  it("is zeroed in the region where the disk ends", () =>
+    withLoopDevice({ size: 1024 * MIB, fill: "zeros" }, async (device) => {
+      await refuse(device);
+      await convert(Readable.from([noise(1, 2 * MIB)]), device);
+      execSync(`cmp -i 2M:0 -n 14M ${device} /dev/zero`);
+    }));
+
   it("is zeroed in the disk's holes too, although the device is said to be zero", () =>
     withLoopDevice({ size: OLD.length, fill: "zeros" }, async (device) => {
       await refuse(device);

@@ -56,9 +56,15 @@ describe("measuring an image", { concurrency: 2, skip: requireTools("qemu-img", 
   }
 
   it("finds the size of a short disk only if a checksum is to vouch for it", async () => {
-    const bytes = partitionedDisk(2 * MIB).subarray(0, MIB);
+    const bytes = gzipSync(partitionedDisk(2 * MIB).subarray(0, MIB));
     assert.match((await measure({ bytes })).message, /RAW_SHORTER_THAN_LAYOUT/);
     assert.equal((await measure({ bytes }, { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` })).size, MIB);
+  });
+
+  it("gives no size for an image that its header shows to be wrong", async () => {
+    const bytes = Buffer.from(qcow2);
+    bytes[79] |= 2;
+    assert.match((await measure({ bytes })).message, /QCOW2_CORRUPT/);
   });
 
   it("does not take the first zstd frame's size for the disk's", async () => {

@@ -1,6 +1,7 @@
 /**
  * How long a started transfer waits for an unavailable server.
  */
+import { MAX_ATTEMPTS } from "./retry-delay.ts";
 
 export const DEFAULT_OUTAGE_SECONDS = 300;
 
@@ -40,6 +41,11 @@ export function isReconnecting(policy: OutagePolicy | undefined): boolean {
 /** The longest Retry-After that is waited for. */
 export function pauseLimitMs(policy: OutagePolicy | undefined): number {
   return Math.max(MIN_PAUSE_LIMIT_MS, policy?.limitMs ?? 0);
+}
+
+/** How long one request may wait in all for a server that keeps asking for pauses. */
+export function allPausesLimitMs(policy: OutagePolicy | undefined): number {
+  return Math.max(MAX_ATTEMPTS * MIN_PAUSE_LIMIT_MS, pauseLimitMs(policy));
 }
 
 /** Shows a pause until the result is disposed. */

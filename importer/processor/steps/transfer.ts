@@ -21,11 +21,7 @@ export async function transfer(context: Context, state: Before<"Transfer">): Pro
     .catch((error: unknown) => explainSpill(error, copier.spilledBytes));
   context.meter.reach(input.image.virtualSize ?? 0);
   if (result === "spilled") return { outcome: "spilled", input, writing, copier };
-  return {
-    outcome: "on-target",
-    input,
-    writing,
-    virtualSize: await copier.finish(),
-    spilledBytes: copier.spilledBytes,
-  };
+  const virtualSize = await copier.finish();
+  await input.layout.run();
+  return { outcome: "on-target", input, writing, virtualSize, spilledBytes: copier.spilledBytes };
 }

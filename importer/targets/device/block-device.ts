@@ -91,7 +91,12 @@ export class BlockDeviceTarget implements Owned<Target> {
     const { sectorSize, capacity } = this;
     const ownership = newOwnership(name, fd, sectorSize);
     const start = orUndefined(() => readStored(ownership, RECORD_AFTER_ABORT + RECORD_LENGTH));
-    this.#leftover = new Leftover(start && leftoverOn(start, isOwnVolume), capacity, isOwnVolume);
+    this.#leftover = new Leftover(
+      start && leftoverOn(start, isOwnVolume),
+      start ?? new Uint8Array(0),
+      capacity,
+      isOwnVolume,
+    );
     const { sums } = this.#leftover;
     this.writer = writerSpec({ fd, name, sectorSize, capacity, direct, heldHead, ownership, sums }, kernel);
     this.#writer = new PositionedWriter(this.writer);
@@ -147,6 +152,8 @@ export class BlockDeviceTarget implements Owned<Target> {
   async begin(virtualSize: number | undefined, plan: WritePlan = {}): Promise<void> {
     if (virtualSize !== undefined) this.#fits(virtualSize);
     if (this.checkpoints?.isRestored === false) this.#discardCheckpoint();
+    if (this.#leftover.earlierEnd > (virtualSize ?? 0))
+      await this.#leftover.prove(virtualSize ?? 0, (range) => this.#readRange(range));
     // A disk of unknown size has at least one sector.
     this.#end = alignUp(virtualSize ?? 1, this.sectorSize);
     this.#firstMib.begin(this.#end, this.checkpoints?.isRestored === true, () => {
@@ -197,7 +204,7 @@ export class BlockDeviceTarget implements Owned<Target> {
     this.#fits(size);
     this.#end = alignUp(size, this.sectorSize);
     if (this.#leftover.earlierEnd <= this.#end) return;
-    for await (const [start, end] of this.#leftover.beyond(this.#end, (range) => this.#readRange(range)))
+    for (const [start, end] of this.#leftover.beyond(this.#end))
       this.zeros.add(start, alignUp(end, this.sectorSize) - start, true);
     await this.zeros.sync();
   }

@@ -91,10 +91,14 @@ export class Leftover {
   readonly earlierEnd: number;
   /** Undefined on a controller's volume. */
   readonly sums: WrittenSums | undefined;
+  readonly #proven: Range[] = [];
   #end: number;
   #recorded = 0;
 
-  constructor(earlier: LeftoverRecord | undefined, capacity: number, isOwnVolume: boolean) {
+  /** @param start the device's first bytes */
+  constructor(earlier: LeftoverRecord | undefined, start: Uint8Array, capacity: number, isOwnVolume: boolean) {
+    if (earlier !== undefined && recordAt(start, RECORD_AFTER_ABORT) !== undefined)
+      this.#proven.push([RECORD_AFTER_ABORT, SUMMED_FROM]);
     this.earlierEnd = this.#end = Math.min(capacity, earlier?.end ?? 0);
     // An enlarged device keeps its regions, so that the earlier sums hold.
     const region = earlier?.region ?? alignUp(Math.ceil(capacity / REGIONS), MIB);
@@ -121,23 +125,26 @@ export class Leftover {
     return true;
   }
 
-  /** The ranges behind the first MiB and a disk's end that provably hold what earlier runs have written. */
-  async *beyond(diskEnd: number, read: (range: Range) => AsyncIterable<ReadPiece>): AsyncGenerator<Range> {
-    if (this.sums === undefined) {
-      if (diskEnd < this.earlierEnd) yield [diskEnd, this.earlierEnd];
-      return;
-    }
+  /**
+   * Finds the regions that still hold what earlier runs have written. Call it before the first write, since the disk may
+   * end within one.
+   * @param leastEnd regions before it are not read
+   */
+  async prove(leastEnd: number, read: (range: Range) => AsyncIterable<ReadPiece>): Promise<void> {
+    if (this.sums === undefined) return;
     const { region, earlier = [] } = this.sums;
-    if (diskEnd <= RECORD_AFTER_ABORT && this.earlierEnd >= SUMMED_FROM) {
-      for await (const { bytes } of read([RECORD_AFTER_ABORT, SUMMED_FROM]))
-        if (recordAt(bytes, 0) !== undefined) yield [RECORD_AFTER_ABORT, SUMMED_FROM];
-    }
     for (const [index, sum] of earlier.entries()) {
       const range: Range = [Math.max(SUMMED_FROM, index * region), Math.min(this.earlierEnd, (index + 1) * region)];
-      if (sum === 0 || range[0] < diskEnd || range[0] >= range[1]) continue;
+      if (sum === 0 || range[1] <= Math.max(leastEnd, range[0])) continue;
       let difference = sum;
       for await (const { bytes, offset } of read(range)) difference ^= crcShare(bytes, offset);
-      if (difference === 0) yield range;
+      if (difference === 0) this.#proven.push(range);
     }
+  }
+
+  /** The ranges beyond a disk's end that provably hold what earlier runs have written. */
+  beyond(diskEnd: number): Range[] {
+    const ranges: Range[] = this.sums === undefined ? [[0, this.earlierEnd]] : this.#proven;
+    return ranges.filter(([, end]) => end > diskEnd).map(([start, end]) => [Math.max(start, diskEnd), end]);
   }
 }

@@ -62,16 +62,22 @@ async function measure(worker: Worker, config: ImportRequest): Promise<number> {
   if (newest !== undefined)
     return (await probeOverlay(() => call.open(String(newest)), engine, signal, call.warnings)).virtualSize;
 
+  const isPublished = options.checksum !== undefined;
+  // A volume of a cut disk's size would be too small for the corrected image.
+  const found = (size: number): SizeFound => {
+    call.warnings.check({ ...options, isPublished });
+    return new SizeFound(size);
+  };
   const policy = ({ size }: Source): Policy => ({
     keepsTar: mode.keepsTar === true,
     spillFolder: undefined,
     finalSize(virtualSize) {
       // A stream of unknown size is asked how far it grows at least.
       if (virtualSize === 0) return 0;
-      throw new SizeFound(virtualSize);
+      throw found(virtualSize);
     },
     checkRoom(leastSize, known) {
-      if (known === "exactly") throw new SizeFound(size ?? leastSize);
+      if (known === "exactly") throw found(size ?? leastSize);
       if (leastSize > limit) throw new SizeFound(leastSize);
     },
   });
@@ -79,7 +85,7 @@ async function measure(worker: Worker, config: ImportRequest): Promise<number> {
     const { report } = await importSource(call, {
       source,
       options: { ...options, checksum: undefined },
-      isPublished: options.checksum !== undefined,
+      isPublished,
       targetName: NULL_TARGET,
       openTarget: openNullTarget,
       policy,

@@ -88,7 +88,7 @@ describe("a clone", { skip, concurrency: 3 }, () => {
         requestedBytes(toDevice.spec),
         Number((await imports.claim("file")).metadata.annotations[ANNOTATIONS.virtualSize]),
       );
-      assert.equal(requestedBytes(toFile.spec), Math.ceil(32 * MIB * 1.06));
+      assert.equal(requestedBytes(toFile.spec), 300 * MIB);
       const copies = cluster.nodes.map((node) => localPathDisk(node, inPlace)).filter((disk) => fs.existsSync(disk));
       assert.equal(copies.length, 1);
       assert.ok(fs.statSync(copies[0]).blocks * 512 <= GUEST_DISK.length, "the holes were filled");

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Volume } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { reserveVolume } from "../../../controller/plan/data-volume/handover/volume-reservation.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { eventually } from "./eventually.ts";
 import { withHeldImages } from "./held-images.ts";
@@ -26,6 +27,8 @@ const POLICY = ["spec", "persistentVolumeReclaimPolicy"];
 
 interface Moment {
   readonly title: string;
+  /** An older release has reserved the PV in a patch of its own. */
+  readonly wasReserved?: boolean;
   readonly isNext: CallTest;
   /** The UID in the PV's claimRef. */
   readonly holder: (objects: ImportObjects) => string | undefined;
@@ -35,7 +38,8 @@ interface Moment {
 
 const MOMENTS: readonly Moment[] = [
   {
-    title: "after the PV is set to Retain, before its claimRef is changed",
+    title: "after 0.16.0 has set the PV to Retain, before its claimRef is changed",
+    wasReserved: true,
     isNext: patches("PersistentVolume", ["spec", "claimRef"]),
     holder: ({ prime }) => prime?.metadata.uid,
     phaseWithoutPrime: "Released",
@@ -51,7 +55,7 @@ const MOMENTS: readonly Moment[] = [
 describe("a PV handover survives a killed controller and a deleted object", { skip }, () => {
   const cluster = clusterWithoutController();
 
-  for (const { title, isNext, holder, phaseWithoutPrime } of MOMENTS) {
+  for (const { title, wasReserved, isNext, holder, phaseWithoutPrime } of MOMENTS) {
     it(title, async () => {
       await withHeldImages(cluster, DISKS, async ({ imports, urlOf, release }) => {
         release();
@@ -60,6 +64,11 @@ describe("a PV handover survives a killed controller and a deleted object", { sk
         const before = new Map<Deleted, ImportObjects>();
         for (const what of DELETED) {
           const objects = await objectsOf(imports, what);
+          if (wasReserved) {
+            const filled = await volumeOf(imports, objects);
+            const patch = JSON.stringify(reserveVolume(filled, objects.target.metadata));
+            await cluster.kubectl(["patch", "pv", filled.metadata.name, "--type=merge", "-p", patch]);
+          }
           const volume = await volumeOf(imports, objects);
           assert.equal(volume.spec.persistentVolumeReclaimPolicy, "Retain");
           assert.equal(volume.metadata.annotations?.[ANNOTATIONS.originalReclaimPolicy], "Delete");

@@ -56,7 +56,7 @@ describe("a source whose volume is larger than its request", () => {
       ["is copied if a quota counts its expansion", "600Mi", { allocatedResources: { storage: "1Gi" } }, ["copy", 600]],
     ] as const)
       it(`${title}, with the strategy ${strategy}`, async () => {
-        const cluster = await clusterWith({});
+        const cluster = await clusterWith(expected[0] === "copy" ? {} : { minimum: String(1024 * MIB) });
         const { metadata } = cluster.find(PVC, GOLDEN, "disk");
         const patch = { spec: sizePatch(size), status };
         cluster.model.do({ do: "patch", object: { kind: PVC, ...metadata }, uid: metadata.uid, patch });

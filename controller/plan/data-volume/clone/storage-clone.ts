@@ -19,10 +19,10 @@ import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts"
 import { capabilitiesOf } from "../../storage-profile/capabilities.ts";
 import { fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { allowRequest } from "../handover/counted-volume.ts";
+import { allowRequest, cloneRequest } from "../handover/counted-volume.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { isOnDeletedNode } from "../prime/deleted-node.ts";
-import { awaitsNodeExpansion, capacityOf, requestedBytes, volumeSizeOf, resizeFailure } from "../target/claim-size.ts";
+import { awaitsNodeExpansion, capacityOf, requestedBytes, resizeFailure } from "../target/claim-size.ts";
 import { discard } from "../stalled-objects.ts";
 import { recordState } from "../worker/record-state.ts";
 import { targetAttachment } from "../worker/transfer-pod.ts";
@@ -96,15 +96,13 @@ export function startStorageClone(clone: Clone, strategy: StorageStrategy): Clon
  */
 function requestVolume(clone: Clone<CloneSource>, from: Claim | Snapshot): Blocker | undefined {
   const { draft, target } = clone;
+  const { lookup } = draft.observed;
   const [reference, bytes, original] =
     from.kind === "VolumeSnapshot"
-      ? [snapshotReference(from), restoreRequest(from, target), sourceClaimOf(from, draft.observed.lookup)]
-      : [{ kind: from.kind, name: from.metadata.name }, volumeSizeOf(from), from];
-  if (allowRequest(draft, target, bytes, original)) {
-    const blocker = createTemporaryClaim(clone, { reference, bytes });
-    // A quota may have room for the target's request, but not for the rounded one.
-    if (blocker?.reason !== "ErrExceededQuota" || bytes <= requestedBytes(target.spec)) return blocker;
-  }
+      ? [snapshotReference(from), restoreRequest(from, target), sourceClaimOf(from, lookup)]
+      : [{ kind: from.kind, name: from.metadata.name }, cloneRequest(target, from, lookup), undefined];
+  if (bytes !== undefined && allowRequest(draft, target, bytes, original))
+    return createTemporaryClaim(clone, { reference, bytes });
   recordStrategy(draft, target, fallBack("SourceLargerThanRequest"));
   return undefined;
 }

@@ -89,6 +89,14 @@ function reconsiderStrategy(
     (claim ?? snapshot) === undefined &&
     snapshotClassFor(source, target, cluster) === undefined;
   const isRefused = claim !== undefined && hasLastingRefusal(claim, observed);
+  // The source was not just rounded up, since its request does not give a volume as large again.
+  if (
+    isRefused &&
+    stored === "csi-clone" &&
+    source.kind === "pvc" &&
+    requestedBytes(claim.spec) < volumeSizeOf(source.object)
+  )
+    return fallBack("SourceLargerThanRequest");
   const hasOtherWarning =
     pending?.isWarning === true && pending.claim === claim?.metadata.name && refusalCode(pending.message) === undefined;
   const hasFailed = snapshot?.status?.error !== undefined || isRefused || hasOtherWarning;

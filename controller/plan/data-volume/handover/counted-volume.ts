@@ -24,8 +24,18 @@ export function isCounted(target: Claim, prime: Claim): boolean {
 }
 
 /**
- * Whether the target's prime may request `bytes` in order to take the data of `original`. It may request more than the
- * target only if the driver has rounded a request of the original up to that, and no larger a request. This records it.
+ * What the target's prime requests in order to clone `source`; undefined if the target does not account for that volume.
+ * A driver that has rounded the source's request up does the same again.
+ */
+export function cloneRequest(target: Claim, source: Claim, lookup: Lookup): number | undefined {
+  const [bytes, own] = [volumeSizeOf(source), requestedBytes(target.spec)];
+  if (bytes <= own) return bytes;
+  return showsRounding(source, target, bytes, lookup) ? own : undefined;
+}
+
+/**
+ * Whether the target's prime may request `bytes` in order to restore a snapshot of `original`. It may request more than
+ * the target only if the driver has rounded a request of the original up to that, and no larger a request. This records it.
  */
 export function allowRequest(
   draft: DataVolumeDraft,

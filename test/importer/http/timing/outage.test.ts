@@ -38,6 +38,11 @@ describe("Retry-After", () => {
     }
   });
 
+  it("ends after a few minutes if the server keeps asking", async () => {
+    const { result, waited } = await download(slowDown("200"), Infinity, slowDown("200"));
+    assert.ok(result === "SOURCE_UNAVAILABLE" && waited <= 360, `${waited} s`);
+  });
+
   it("fails at once beyond that limit", async () => {
     for (const first of [undefined, slowDown("301")]) {
       const { result, waited } = await download(slowDown("301"), 300, first);
