@@ -2,18 +2,19 @@
 #
 #   docker build -t decant .        or: buildah build -t decant .
 #
-# BASE is Debian 12 or later, or something made of it. decant always runs on the Node.js that package-lock.json pins.
+# BASE is Debian 13 or later, or something made of it. decant always runs on the Node.js that package-lock.json pins.
 # A machine behind a mirror or a proxy hands its settings in as secrets, which stay in no layer:
 # `--secret id=apt,src=…` (apt.conf), `--secret id=npmrc,src=…`, `--secret id=ca,src=…` (certificates, PEM).
+# `--build-arg GOPROXY=…` names a mirror of Go's module proxy.
 ARG BASE=docker.io/library/debian:trixie-slim
 
-# The decoders of the system are faster than the portable ones, and give the same bytes. 107 is qemu's user and group.
+# Node.js needs libatomic. The decoders of the system are faster than the portable ones, and give the same bytes. 107 is qemu's user and group.
 FROM ${BASE} AS runtime
 RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
     if [ -e /run/secrets/apt ]; then export APT_CONFIG=/run/secrets/apt; fi; \
     apt-get update -q && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
-      ca-certificates libbz2-1.0 libdeflate0 libisal2 liblz4-1 liblzma5 libzstd1 && \
+      ca-certificates libatomic1 libbz2-1.0 libdeflate0 libisal2 liblz4-1 liblzma5 libzstd1 && \
     apt-get clean && rm -rf /var/lib/apt/lists/* /var/cache/debconf/*-old /var/log/* && \
     groupadd --gid 107 qemu && \
     useradd --uid 107 --gid 107 --home-dir / --no-create-home --shell /usr/sbin/nologin qemu
@@ -40,11 +41,14 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     gcc -shared -fPIC -O2 -I"$node/include/node" -DNODE_GYP_MODULE_NAME=binding -o binding.node binding.c && \
     "$node/bin/node" -e 'require("koffi"); require("@ronomon/direct-io")'
 
-# Statically linked, because it is copied into images that hold nothing else.
+# Statically linked, because it is copied into images that hold nothing else. Debian's go fetches the toolchain that go.mod names.
 FROM tools AS image-server
+ARG GOPROXY
 COPY companions/image-server ./
-RUN CGO_ENABLED=0 GOCACHE=/tmp/go-build go build -buildvcs=false -trimpath -ldflags="-s -w" -o image-server . && \
-    rm -rf /tmp/go-build
+RUN --mount=type=secret,id=ca \
+    if [ -e /run/secrets/ca ]; then export SSL_CERT_FILE=/run/secrets/ca; fi; \
+    export CGO_ENABLED=0 GOTOOLCHAIN=auto GOPATH=/tmp/go GOCACHE=/tmp/go/cache && \
+    go build -modcacherw -buildvcs=false -trimpath -ldflags="-s -w" -o image-server . && rm -rf /tmp/go
 
 # Removes development packages, declarations, source maps, packages' tests and docs, other runtimes' addons and Node.js's headers.
 FROM packages AS build

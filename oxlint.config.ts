@@ -150,7 +150,7 @@ export default defineConfig({
   plugins: ["typescript", "unicorn", "oxc", "import", "promise", "node"],
   categories: { correctness: "error", suspicious: "error" },
   options: { typeAware: true, denyWarnings: true, reportUnusedDisableDirectives: "error" },
-  env: { node: true, es2024: true },
+  env: { node: true, es2026: true },
   ignorePatterns: ["dist", "node_modules", "test/golden"],
   rules: {
     "typescript/no-floating-promises": [
@@ -188,8 +188,14 @@ export default defineConfig({
     "eslint/no-useless-concat": "off",
     // Fields of other packages have the names that they have.
     "eslint/no-underscore-dangle": "off",
-    // fast-check is read as fc.integer(), in its own documentation too.
-    "import/no-named-as-default-member": "off",
+    // The compiler checks this (noImplicitReturns), and permits `return reply()` in a function without a result.
+    "typescript/consistent-return": "off",
+    // `() => void expression` is a callback without a result.
+    "typescript/no-meaningless-void-operator": "off",
+    // `return value satisfies never` ends an exhaustive switch.
+    "typescript/no-unsafe-never": "off",
+    // Node.js declares the socket of an HTTPS request as a plain one, and tests pass fakes.
+    "typescript/no-unsafe-class-instance-assignment": "off",
     // A helper stands beside its only user.
     "unicorn/consistent-function-scoping": "off",
     // A field that shadows nothing but a function's own name elsewhere in the file is not confusing.

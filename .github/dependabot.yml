@@ -10,7 +10,7 @@ updates:
     groups:
       npm:
         update-types: [minor, patch]
-    # A new major version of Node.js also changes bin/node24.
+    # A new major version of Node.js also changes bin/pinned-node.
     ignore:
       - dependency-name: node-linux-*
         update-types: ["version-update:semver-major"]

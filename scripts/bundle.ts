@@ -50,8 +50,8 @@ const COMMON = {
   bundle: true,
   format: "esm",
   platform: "node",
-  target: "node24",
-  // esbuild would replace `using` with helper functions, although Node.js 24 has it.
+  target: "node26",
+  // esbuild would replace `using` with helper functions, although Node.js 26 has it.
   supported: { using: true },
   logLevel: "warning",
 } as const;

@@ -3,7 +3,7 @@
  */
 import { UsageError } from "../importer/errors.ts";
 
-const MIN_MAJOR = 24;
+const MIN_MAJOR = 26;
 
 if (Number.parseInt(process.versions.node, 10) < MIN_MAJOR) {
   throw new UsageError(`the decant library needs Node.js ${MIN_MAJOR} or newer; this is ${process.versions.node}`);

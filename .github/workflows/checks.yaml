@@ -43,7 +43,7 @@ jobs:
     timeout-minutes: 60
     # The tests need root on Debian, loop devices and cgroups, and a /tmp that is not on overlayfs.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host
       volumes: ["/dev:/dev", "/tmp:/tmp"]
     steps:

@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 90
     # The fuzzers need root on Debian, and loop devices.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host
       volumes: ["/dev:/dev", "/tmp:/tmp"]
     steps:

@@ -63,15 +63,13 @@ export function parseFormat(given: string): string {
 }
 
 export function memberOption(alternative = ""): Option {
-  return (
-    new CommonOption(
-      "--member <name>",
-      `the archive member that holds the disk${alternative}`,
-      "the archive member that holds the disk",
-    )
-      // Members' names are decoded with replacement characters.
-      .argParser((name) => osPath(name).toString())
-  );
+  return new CommonOption(
+    "--member <name>",
+    `the archive member that holds the disk${alternative}`,
+    "the archive member that holds the disk",
+  )
+    // Members' names are decoded with replacement characters.
+    .argParser((name) => osPath(name).toString());
 }
 
 function configurationOption(): Option {

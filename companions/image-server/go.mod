@@ -1,3 +1,5 @@
 module decant.local/image-server
 
-go 1.19
+go 1.27.0
+
+toolchain go1.27.5

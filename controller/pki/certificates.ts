@@ -103,7 +103,7 @@ export async function issueCertificate(
 
 async function createKey(): Promise<{ readonly key: string; readonly publicKey: x509.PublicKey }> {
   const { privateKey, publicKey } = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
-  const key = KeyObject.from(privateKey).export({ type: "pkcs8", format: "pem" }).toString();
+  const key = KeyObject.from(privateKey).export({ type: "pkcs8", format: "pem" });
   return { key, publicKey: await x509.PublicKey.create(publicKey) };
 }
 

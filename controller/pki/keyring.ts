@@ -121,9 +121,10 @@ async function rotated(stored: StringMap, now: Date): Promise<StringMap> {
   const texts = { ...stored };
   const leftMs = (name: string): number =>
     texts[name] === undefined ? -Infinity : expiryOf(texts[name]) - now.getTime();
-  texts["token.key"] ??= generateKeyPairSync("ec", { namedCurve: "P-256" })
-    .privateKey.export({ type: "pkcs8", format: "pem" })
-    .toString();
+  texts["token.key"] ??= generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({
+    type: "pkcs8",
+    format: "pem",
+  });
   if (leftMs("ca.crt") < 2 * YEAR_MS && leftMs("next-ca.crt") < YEAR_MS) {
     const { key, cert } = await createAuthority(now, CA_LIFETIME_MS);
     Object.assign(texts, { "next-ca.key": key, "next-ca.crt": cert });

@@ -134,7 +134,7 @@ async function publishProxySecret(
     "tls.key": pair.key,
     "tls.crt": pair.cert,
     "ca.crt": bundle,
-    "token.pub": verifyingKey.export({ type: "spki", format: "pem" }).toString(),
+    "token.pub": verifyingKey.export({ type: "spki", format: "pem" }),
   };
   await storeSecret(client, secret, { namespace, name: PROXY_SECRET }, texts);
 }

@@ -1,7 +1,7 @@
 /**
  * CRC-32C (Castagnoli), the checksum of VHDX structures and of objects in cloud storage.
  *
- * Polynomial 0x1edc6f41, bit-reflected, initial and final value all ones. Slicing-by-8 reaches 590 MiB/s on Node 24,
+ * Polynomial 0x1edc6f41, bit-reflected, initial and final value all ones. Slicing-by-8 reaches 590 MiB/s,
  * against 330 MiB/s with a single table.
  */
 import { viewOf } from "./bytes.ts";

@@ -41,7 +41,7 @@ export async function filesystemInBackground(name: string): Promise<Filesystem> 
 }
 
 function filesystemOf({ type, bsize, frsize, blocks, bavail, files, ffree }: fs.StatsFs): Filesystem {
-  // Blocks are counted in `frsize`, which early releases of Node.js 24 lack. `bsize` is the preferred size of a write.
+  // Blocks are counted in `frsize`, which early releases of Node.js 26 lack. `bsize` is the preferred size of a write.
   const unit = frsize || bsize;
   const kind = type in KINDS ? KINDS[type as keyof typeof KINDS] : "other";
   return { kind, free: bavail * unit, total: blocks * unit, freeInodes: files > 0 ? ffree : Infinity };

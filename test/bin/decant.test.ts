@@ -34,7 +34,7 @@ async function entryOf(files: Readonly<Record<string, number>>, name = "decant",
     fs.mkdirSync(path.join(home, "bin"));
     fs.copyFileSync(LAUNCHER, path.join(home, "bin", "decant"));
     fs.writeFileSync(
-      path.join(home, "bin", "node24"),
+      path.join(home, "bin", "pinned-node"),
       'for entry; do case $entry in -*) ;; *) break ;; esac; done; echo "$entry"',
     );
     fs.symlinkSync("decant", path.join(home, "bin", "cdi-importer"));

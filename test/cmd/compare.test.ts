@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as compare from "../../cmd/compare.ts";
 import type { DiskPiece } from "../../importer/targets/target-reader.ts";
 import { firstDifference } from "../../importer/engine/first-difference.ts";
@@ -141,7 +141,7 @@ describe("firstDifference", () => {
 
   it("returns the first differing offset for any chunk boundaries", async () => {
     await assertProperty(
-      fc.asyncProperty(fc.array(piece, { maxLength: 8 }), fc.array(piece, { maxLength: 8 }), async (a, b) => {
+      fc.property(fc.array(piece, { maxLength: 8 }), fc.array(piece, { maxLength: 8 }), async (a, b) => {
         const [left, right] = [a, b].map((list) =>
           list.flatMap(({ length, fill }) => Array.from({ length }, () => fill ?? 0)),
         ) as [number[], number[]];

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GOLDEN, PVC, TEAM, TENANT } from "../support/cluster/simulation/objects.ts";
 import { checkSequences, untilRefused } from "../support/cluster/simulation/random-sequences.ts";
 import { PRIVATE, TRUSTED, Tenant } from "../support/cluster/simulation/tenant.ts";
@@ -63,7 +63,7 @@ async function simulate(delays, events): Promise<void> {
 
 describe("a tenant that writes any label or annotation, directly or through a template", () => {
   it("reads and changes nothing in a namespace for which it has no permission", async (context) => {
-    const property = fc.asyncProperty(watchDelays, fc.array(event, { maxLength: 40, size: "max" }), simulate);
+    const property = fc.property(watchDelays, fc.array(event, { maxLength: 40, size: "max" }), simulate);
     await checkSequences(context, property, RUNS);
   });
 });

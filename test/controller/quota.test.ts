@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { cloneObjectNames } from "../../controller/api/clone-objects.ts";
 import { ANNOTATIONS, LABELS, primeName } from "../../controller/api/names.ts";
 import { controllerReference } from "../../controller/api/ownership.ts";
@@ -247,6 +247,6 @@ describe("a tenant that changes temporary PVCs at random", () => {
       await cluster.settle();
     };
     const events = fc.array(event, { maxLength: 20, size: "max" });
-    await checkSequences(context, fc.asyncProperty(fc.constantFrom(0, 4 * GIB), delays, events, simulate), 60);
+    await checkSequences(context, fc.property(fc.constantFrom(0, 4 * GIB), delays, events, simulate), 60);
   });
 });

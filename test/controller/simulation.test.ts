@@ -2,7 +2,7 @@
  * Imports, clones, uploads and a cron, interleaved at random with what backups, KubeVirt and tenants do.
  */
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DRIVERS } from "../support/cluster/drivers.ts";
 import { EVENTS } from "../support/cluster/simulation/events.ts";
 import { checkSequences } from "../support/cluster/simulation/random-sequences.ts";
@@ -60,7 +60,7 @@ const sequence = fc
 
 describe("the controller among backups, KubeVirt and tenants", () => {
   it("loses no disk, copies none without permission, and leaves nothing over", async (context) => {
-    const property = fc.asyncProperty(start, sequence, simulate);
+    const property = fc.property(start, sequence, simulate);
     await checkSequences(context, property, RUNS);
   });
 

@@ -1,5 +1,5 @@
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../support/cluster/objects.ts";
 import { checkSequences } from "../support/cluster/simulation/random-sequences.ts";
 import { UPLOAD_EVENTS, simulateUploads } from "../support/cluster/simulation/uploads.ts";
@@ -22,6 +22,6 @@ const events = fc.array(
 
 describe("uploads among random attempts, quotas, disks, clones, plain PVCs and restarts", () => {
   it("come to rest, keep every busy worker, and hold scratch space only as the rule says", async (context) => {
-    await checkSequences(context, fc.asyncProperty(setups, events, simulateUploads), 100);
+    await checkSequences(context, fc.property(setups, events, simulateUploads), 100);
   });
 });

@@ -30,7 +30,7 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
   it("holds only launchers, built code, declarations, and the manual with its examples", async () => {
     const packed = (await run(".", "tar", "-tf", tarball())).trim().split("\n");
     const expected =
-      /^package\/(bin\/(decant|node24)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/(\w+\/)?)?[\w-]+\.(md|svg)|deploy\/.*\.yaml|images\/qcow2\/two-partitions\.qcow2|LICENSE|NOTICE|package\.json)$/;
+      /^package\/(bin\/(decant|pinned-node)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/(\w+\/)?)?[\w-]+\.(md|svg)|deploy\/.*\.yaml|images\/qcow2\/two-partitions\.qcow2|LICENSE|NOTICE|package\.json)$/;
     assert.deepEqual(
       packed.filter((file) => !expected.test(file)),
       [],
@@ -64,7 +64,7 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
       delete process.getBuiltinModule; import("decant");`;
     await assert.rejects(
       run("project", process.execPath, "-e", script),
-      /needs Node\.js 24 or newer; this is 18\.19\.0/,
+      /needs Node\.js 26 or newer; this is 18\.19\.0/,
     );
   });
 

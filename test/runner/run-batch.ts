@@ -28,6 +28,5 @@ async function passes(file: string): Promise<boolean> {
     suite = context;
     await import(pathToFileURL(file).href);
   });
-  // Early releases of Node.js 24 do not tell.
-  return suite?.passed !== false;
+  return suite?.passed === true;
 }

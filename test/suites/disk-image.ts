@@ -1,7 +1,7 @@
 /** Tests shared by all disk formats. Ranges past the end of the disk are the caller's error and are not tested. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { DiskFormat, DiskImage, Extent, Need } from "../../formats/disk-format.ts";
 import { answer, extentBytes, openImage, parse, scanDisk } from "../support/drivers/parse.ts";
 import { assertProperty } from "../support/property.ts";
@@ -23,7 +23,7 @@ export interface DiskImageCases {
 
 export function describeDiskImage(format: DiskFormat, cases: DiskImageCases): void {
   const { name, file, disk, unit } = cases;
-  const test = (title: string, body: (image: DiskImage) => void): void => {
+  const test = (title: string, body: (image: DiskImage) => void | Promise<void>): void => {
     const skip = cases.skip?.find((skipped) => skipped.case === title)?.reason ?? false;
     it(title, { skip }, () => body(openImage(format, file)));
   };
@@ -59,9 +59,9 @@ export function describeDiskImage(format: DiskFormat, cases: DiskImageCases): vo
       for (const at of borders.filter((border) => border >= 3)) assertRead(image, at - 3, 6);
     });
 
-    test("reads random ranges", (image) => {
+    test("reads random ranges", async (image) => {
       const range = fc.tuple(fc.nat(disk.length - 1), fc.integer({ min: 1, max: disk.length }));
-      assertProperty(
+      await assertProperty(
         fc.property(range, ([offset, length]) => {
           assertRead(image, offset, Math.min(length, disk.length - offset));
         }),

@@ -133,7 +133,7 @@ func isMounted(path string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for _, line := range strings.Split(string(table), "\n") {
+	for line := range strings.SplitSeq(string(table), "\n") {
 		if fields := strings.Fields(line); len(fields) > 4 && fields[4] == path {
 			return true, nil
 		}

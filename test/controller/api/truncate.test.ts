@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { truncate } from "../../../controller/api/truncate.ts";
 import { assertProperty } from "../../support/property.ts";
 
@@ -21,8 +21,8 @@ describe("truncate", () => {
     });
   }
 
-  it("returns a prefix within the limit and never splits a character", () => {
-    assertProperty(
+  it("returns a prefix within the limit and never splits a character", async () => {
+    await assertProperty(
       fc.property(
         fc.string({ unit: "grapheme", maxLength: 40 }),
         fc.integer({ min: 3, max: 60 }),

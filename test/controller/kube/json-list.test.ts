@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseList } from "../../../controller/kube/json-list.ts";
 import { assertProperty } from "../../support/property.ts";
 
@@ -14,7 +14,7 @@ describe("parseList", () => {
     const text = fc.string({ unit: fc.constantFrom('"', "\\", "{", "}", "[", "]", ",", "é", "a") });
     const object = fc.dictionary(text, fc.oneof(text, fc.jsonValue()));
     await assertProperty(
-      fc.asyncProperty(fc.array(object), object, fc.integer({ min: 1, max: 50 }), async (items, metadata, size) => {
+      fc.property(fc.array(object), object, fc.integer({ min: 1, max: 50 }), async (items, metadata, size) => {
         const page = JSON.stringify({ kind: "List", items, metadata }, undefined, size % 2);
         const expected = JSON.parse(page);
         const found: unknown[] = [];

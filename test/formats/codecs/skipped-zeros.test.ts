@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { KIB, MIB } from "../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
 import { decodeDeflate } from "../../../formats/codecs/deflate.ts";
@@ -117,7 +117,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
   }
 
   it("decode to the original for any encoder, neighbours and chunk sizes", async () => {
-    const property = fc.asyncProperty(cases, async ({ encoder, parts, ...reading }) => {
+    const property = fc.property(cases, async ({ encoder, parts, ...reading }) => {
       const [[codec, compress], plain] = [ENCODERS[encoder], plainOf(parts)];
       const repeated = (bytes) => (codec === deflate ? bytes : Buffer.concat([bytes, bytes]));
       assert.ok((await decode(codec, repeated(compress(plain)), reading)).equals(repeated(plain)));
@@ -137,7 +137,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
     const damage = fc.tuple(fc.constantFrom(...Object.keys(DAMAGE)), fc.noBias(fc.nat()), fc.nat(16));
     const refused = (error) => assert.match(error.code, /^FORMAT_/, error.stack);
     const damages = fc.array(damage, { minLength: 3, maxLength: 3 });
-    const property = fc.asyncProperty(cases, damages, async ({ encoder, parts, ...reading }, changes) => {
+    const property = fc.property(cases, damages, async ({ encoder, parts, ...reading }, changes) => {
       const [codec, compress] = ENCODERS[encoder];
       const intact = compress(plainOf(parts));
       for (const [kind, at, n] of changes) {
@@ -174,7 +174,7 @@ describe("runs of zeros in gzip and zstd", { skip }, () => {
       0,
       Array.from({ length: 255 }, (_, index) => index + 1),
     );
-    const property = fc.asyncProperty(repeats, async (list) => {
+    const property = fc.property(repeats, async (list) => {
       const blocks = [
         [0x28, 0xb5, 0x2f, 0xfd, 0, 0],
         ...Array(300).fill(block(1, [0], KIB)),

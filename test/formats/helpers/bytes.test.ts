@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   alignDown,
   alignUp,
@@ -18,9 +18,9 @@ import { FormatError } from "../../../formats/errors.ts";
 import { assertProperty } from "../../support/property.ts";
 
 describe("64-bit fields", () => {
-  it("are read exactly up to 2^53 - 1, little- and big-endian", () => {
+  it("are read exactly up to 2^53 - 1, little- and big-endian", async () => {
     const value = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
-    assertProperty(
+    await assertProperty(
       fc.property(value, fc.nat(7), (number, at) => {
         const bytes = Buffer.alloc(16, 0xff);
         bytes.writeBigUInt64LE(BigInt(number), at);
@@ -47,9 +47,9 @@ describe("64-bit fields", () => {
 });
 
 describe("alignment", () => {
-  it("rounds down and up to a multiple, also above 2^32", () => {
+  it("rounds down and up to a multiple, also above 2^32", async () => {
     const unit = fc.constantFrom(1, 512, 4096, 65_536, 2 ** 21, 1000);
-    assertProperty(
+    await assertProperty(
       fc.property(fc.nat(2 ** 45), unit, (value, size) => {
         const [down, up] = [alignDown(value, size), alignUp(value, size)];
         assert.ok(down <= value && value <= up && up - down <= size);

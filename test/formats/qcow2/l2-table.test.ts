@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MAX_ANNOUNCED, type Extent } from "../../../formats/disk-format.ts";
 import { ExtentList } from "../../../formats/parsing/extent-list.ts";
 import type { Geometry } from "../../../formats/qcow2/geometry.ts";
@@ -67,7 +67,7 @@ describe("qcow2 L2 table", () => {
     assert.equal(decode([0x90001n], someGeometry({}, 0x60000)).length, 1, "zeros need no bytes");
   });
 
-  it("gives the same extents and errors for runs of entries as for single ones", () => {
+  it("gives the same extents and errors for runs of entries as for single ones", async () => {
     // Hosts around 4 GiB, where the offset carries into the entry's upper half.
     const hostAt = (cluster) => 2 ** 32 + cluster * CLUSTER;
     const run = fc.record({
@@ -96,7 +96,7 @@ describe("qcow2 L2 table", () => {
       const singles = Array.from({ length: end }, (_, first) => ({ first, end: first + 1 }));
       assert.deepEqual(outcome(table, [{ first: 0, end }], geometry), outcome(table, singles, geometry));
     });
-    assertProperty(property, { seed: 42, numRuns: 2000 });
+    await assertProperty(property, { seed: 42, numRuns: 2000 });
   });
 
   it("stops when the extent list is full, and resumes there", () => {

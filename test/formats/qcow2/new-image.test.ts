@@ -7,7 +7,7 @@ it("counts the references to compressed clusters on both sides of the clusters t
   const file = new NewQcow2({ version: 3, clusterSize: 4096, compression: "zlib" });
   const blocks = [-200, -100, 100, 200].map((at) => ({ hostOffset: 8 * GIB + at, length: at === -100 ? 200 : 100 }));
   const image = { size: GIB, start: file.dataStart(GIB), end: 9 * GIB, tables: [], blocks: () => blocks };
-  const parts = Array.from(file.structures(image), ([offset, bytes]) => [offset, Buffer.from(bytes)]);
+  const parts = Array.from(file.structures(image), ([offset, bytes]) => [offset, Buffer.from(bytes)] as const);
   const [, table] = parts.find(([offset]) => offset === image.end);
   const refcounts = Buffer.concat(
     parts.filter(([offset]) => offset >= table.readBigUInt64BE(0)).map(([, bytes]) => bytes),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import { assertProperty } from "../../support/property.ts";
 
@@ -85,9 +85,9 @@ describe("quantityInBytes", () => {
     it(`refuses ${JSON.stringify(text.slice(0, 20))}`, () => assert.equal(quantityInBytes(text), undefined));
   }
 
-  it("returns undefined or an integer up to 2^63 for arbitrary text", () => {
+  it("returns undefined or an integer up to 2^63 for arbitrary text", async () => {
     const unit = fc.constantFrom(..."0123456789.+-eEinumkKMGTP".split(""));
-    assertProperty(
+    await assertProperty(
       fc.property(fc.string({ unit, maxLength: 120 }), (text) => {
         const bytes = quantityInBytes(text);
         assert.ok(bytes === undefined || (Number.isInteger(bytes) && bytes >= 0 && bytes <= 2 ** 63), text);

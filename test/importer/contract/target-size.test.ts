@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { TargetError } from "../../../importer/errors.ts";
 import { errorText } from "../../../importer/contract/outcome.ts";
 import {
@@ -58,8 +58,8 @@ describe("usableSpace and requiredSpace", () => {
     fc.integer({ min: 1, max: 2 ** 22 }).map((mebibytes) => mebibytes * MIB),
   );
 
-  it("usableSpace of a disk size plus overhead is that disk size", () => {
-    assertProperty(
+  it("usableSpace of a disk size plus overhead is that disk size", async () => {
+    await assertProperty(
       fc.property(overheads, sizes, (overhead, size) => {
         const rounded = Math.ceil(size / MIB) * MIB;
         assert.equal(usableSpace(overhead, Math.trunc((rounded + 1) * (1 + overhead))), rounded);
@@ -67,8 +67,8 @@ describe("usableSpace and requiredSpace", () => {
     );
   });
 
-  it("usableSpace inverts requiredSpace, rounded up to a MiB", () => {
-    assertProperty(
+  it("usableSpace inverts requiredSpace, rounded up to a MiB", async () => {
+    await assertProperty(
       fc.property(fc.double({ min: 0, max: 1, noNaN: true }), sizes, (overhead, size) => {
         const rounded = Math.ceil(size / MIB) * MIB;
         assert.equal(usableSpace(overhead, requiredSpace(overhead, size)), rounded);
@@ -221,8 +221,8 @@ describe("requireRoom", () => {
     requireRoom(MIB, block(MIB), "at least");
   });
 
-  it("suggests a PVC size in whole MiB that fits the image", () => {
-    assertProperty(
+  it("suggests a PVC size in whole MiB that fits the image", async () => {
+    await assertProperty(
       fc.property(
         fc.integer({ min: 1, max: 2 ** 40 }),
         fc.double({ min: 0, max: 0.9, noNaN: true }),

@@ -1,7 +1,7 @@
 /** The block cache for remote files: correct bytes, no repeated fetches, bounded memory. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CachedAccess } from "../../../importer/download/cached-access.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
@@ -45,7 +45,7 @@ describe("CachedAccess", () => {
       { minLength: 1, maxLength: 20 },
     );
     await assertProperty(
-      fc.asyncProperty(reads, fc.nat(), fc.nat(3 * BLOCK), fc.boolean(), async (asked, seed, headLength, atOnce) => {
+      fc.property(reads, fc.nat(), fc.nat(3 * BLOCK), fc.boolean(), async (asked, seed, headLength, atOnce) => {
         const file = delayedAccess(BYTES, seed);
         const cached = new CachedAccess(file, BYTES.slice(0, headLength));
         if (atOnce) await Promise.all(asked.map(({ offset, length }) => read(cached, offset, length)));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MIB } from "../../../formats/helpers/bytes.ts";
 import { DiskSums, SUMS_PERIOD } from "../../../importer/engine/disk-sums.ts";
 import { assertProperty } from "../../support/property.ts";
@@ -9,9 +9,9 @@ import { assertProperty } from "../../support/property.ts";
 describe("DiskSums", () => {
   const data = randomBytes(2 * MIB + 77).fill(0, 5000, 900_000);
 
-  it("finds no difference for the same bytes, at any offset and in any chunks", () => {
+  it("finds no difference for the same bytes, at any offset and in any chunks", async () => {
     const bases = fc.constantFrom(0, 513, 2 ** 32 - MIB - 3, 2 ** 50 + 1);
-    assertProperty(
+    await assertProperty(
       fc.property(bases, fc.array(fc.nat(data.length)), (base, cuts) => {
         const sums = new DiskSums();
         const ends = [0, ...cuts.sort((a, b) => a - b), data.length];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SourceError } from "../../../importer/errors.ts";
 import { openLocalAccess, type LocalAccess } from "../../../importer/io/random-access.ts";
 import { withStored } from "../../support/drivers/job-files.ts";
@@ -67,8 +67,8 @@ describe("random access to an archive member", () => {
   const segment = fc.record({ gap: fc.nat(20), length: fc.integer({ min: 1, max: 30 }), hostGap: fc.nat(20) });
 
   it("reads its segments, with zeros between them", async () => {
-    await withStored(bytes, ({ spec }) => {
-      assertProperty(
+    await withStored(bytes, async ({ spec }) => {
+      await assertProperty(
         fc.property(
           fc.array(segment, { maxLength: 12 }),
           fc.nat(10),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesStream, readFully } from "../../../formats/helpers/byte-stream.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { SparseDecoder, encodeSparse, errorFrame, type SparseChunk } from "../../../importer/io/sparse-stream.ts";
@@ -30,7 +30,7 @@ describe("the sparse encoding", () => {
       const expected = Buffer.concat(chunks.map((one) => (typeof one === "number" ? Buffer.alloc(one) : one)));
       assert.ok((await decode(await encode(chunks))).equals(expected));
     };
-    await assertProperty(fc.asyncProperty(fc.array(chunk, { maxLength: 10 }), roundTrip));
+    await assertProperty(fc.property(fc.array(chunk, { maxLength: 10 }), roundTrip));
   });
 
   it("encodes a hole and written zeros alike, and 1 TiB of them in 128 KiB", async () => {

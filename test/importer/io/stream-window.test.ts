@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { StreamWindow } from "../../../importer/io/stream-window.ts";
 import { streamOf } from "../../support/fakes/streams.ts";
 import { assertProperty } from "../../support/property.ts";
@@ -15,7 +15,7 @@ describe("StreamWindow", () => {
       length: fc.integer({ min: 1, max: 400 }),
     });
     await assertProperty(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.integer({ min: 1, max: 700 }), async (steps, piece) => {
+      fc.property(fc.array(step, { maxLength: 40 }), fc.integer({ min: 1, max: 700 }), async (steps, piece) => {
         const window = new StreamWindow(streamOf(bytes, (i) => 1 + ((i * 37) % piece)));
         for (const { kind, by, length } of steps) {
           const at = Math.min(window.position + by, bytes.length);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isZero } from "../../../formats/helpers/bytes.ts";
 import { splitZeros, ZERO_GRAIN } from "../../../importer/io/zero-search.ts";
 import { assertProperty } from "../../support/property.ts";
@@ -35,9 +35,9 @@ describe("isZero", () => {
 });
 
 describe("splitZeros", () => {
-  it("splits random data into alternating zero and data runs at aligned disk offsets", () => {
+  it("splits random data into alternating zero and data runs at aligned disk offsets", async () => {
     const blocks = fc.array(fc.tuple(fc.boolean(), fc.integer({ min: 1, max: 20_000 })), { maxLength: 12 });
-    assertProperty(
+    await assertProperty(
       fc.property(blocks, fc.integer({ min: 0, max: 10_000 }), (parts, offset) => {
         const bytes = Buffer.concat(parts.map(([zero, length]) => Buffer.alloc(length, zero ? 0 : 1)));
         let at = 0;

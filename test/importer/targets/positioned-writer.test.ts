@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { canAlignBuffers } from "../../../importer/system/direct-io.ts";
 import { PositionedWriter, type WriterSpec } from "../../../importer/targets/positioned-writer.ts";
 import { allocateLocks } from "../../../importer/targets/shared-locks.ts";
@@ -60,7 +60,7 @@ describe("PositionedWriter", () => {
         maxLength: 8,
       });
       await assertProperty(
-        fc.asyncProperty(pieces, async (writes) => {
+        fc.property(pieces, async (writes) => {
           held.fill(0xee);
           await withWriter(options, (writer, read) => {
             const expected = Buffer.alloc(SIZE, 0xee);

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RangeSet } from "../../../importer/targets/range-set.ts";
 import { assertProperty } from "../../support/property.ts";
 
 describe("RangeSet", () => {
-  it("has the runs of a bitmap after any additions and removals", () => {
+  it("has the runs of a bitmap after any additions and removals", async () => {
     const changes = fc.array(fc.tuple(fc.constantFrom("add", "remove"), fc.nat(30), fc.nat(8)), {
       maxLength: 30,
       size: "max",
@@ -27,6 +27,6 @@ describe("RangeSet", () => {
       const runs = Array.from(bitmap.join("").matchAll(/1+/g), (run) => [run.index, run.index + run[0].length]);
       assert.deepEqual([set.size, set.take(), set.size], [runs.length, runs, 0]);
     });
-    assertProperty(property, { seed: 1, numRuns: 2000 });
+    await assertProperty(property, { seed: 1, numRuns: 2000 });
   });
 });

@@ -19,4 +19,4 @@ echo 127.0.0.1 localhost guest >etc/hosts
 hostname guest
 ip link set lo up
 export PATH=/usr/sbin:/usr/bin DM_DISABLE_UDEV=1 NODE_COMPILE_CACHE=/tmp/cache NO_COLOR=1
-exec /bin/switch_root /new /bin/sh -c 'cd /decant; sh bin/node24 "$SCRIPT"; echo "exit status $?"; busybox poweroff -f'
+exec /bin/switch_root /new /bin/sh -c 'cd /decant; sh bin/pinned-node "$SCRIPT"; echo "exit status $?"; busybox poweroff -f'

@@ -17,17 +17,17 @@ import { skipped } from "../skip.ts";
 /** Where each program comes from: a module, or a directory beside this file. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   "fake-gcs-server": "github.com/fsouza/fake-gcs-server@v1.56.1",
-  versitygw: "github.com/versity/versitygw/cmd/versitygw@v1.8.0",
+  versitygw: "github.com/versity/versitygw/cmd/versitygw@v1.12.0",
   "vsphere-simulator": "./vsphere-simulator",
 };
 
-/** The oldest `go` of the machine that is taken: 1.24. */
-const OLDEST_MINOR = 24;
-const VERSION = "1.26.1";
+/** The oldest `go` of the machine that is taken: 1.27. */
+const OLDEST_MINOR = 27;
+const VERSION = "1.27.5";
 /** SHA-256 of the toolchain's archives, as the Go checksum database vouches for them. */
 const ARCHIVES: Readonly<Record<string, { readonly arch: string; readonly sha256: string }>> = {
-  x64: { arch: "amd64", sha256: "2b1229db5e5a1177fb2ee2c9ab8d528e94ea6b7f61a332701aadb75d3247b83a" },
-  arm64: { arch: "arm64", sha256: "76f5a25cc326f076539e010fc071e06b7d399982ee2747b0aa505c5fbdfe5175" },
+  x64: { arch: "amd64", sha256: "4759eb3a2fe575e774414e1d470f4ba6306dabcd41721064d788ef09836a1476" },
+  arm64: { arch: "arm64", sha256: "925e6c32e83fc4081e5728484cfb43feefb530e39d38ee355a9753dba7d0993e" },
 };
 const DEFAULT_PROXY = "https://proxy.golang.org";
 const DOWNLOAD_TIMEOUT_MS = 5 * 60 * 1000;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeName, encodeName } from "../../../../formats/archives/tar/text.ts";
 import { assertProperty } from "../../../support/property.ts";
 
@@ -26,9 +26,9 @@ describe("tar member names", () => {
     }
   });
 
-  it("round-trip any bytes", () => {
+  it("round-trip any bytes", async () => {
     const byte = fc.oneof(fc.integer({ min: 0, max: 255 }), fc.constantFrom(0xe0, 0xed, 0xf0, 0xf4, 0x80, 0xbf, 0x61));
-    assertProperty(
+    await assertProperty(
       fc.property(fc.array(byte, { maxLength: 40 }), (bytes) => {
         const name = Buffer.from(bytes);
         assert.deepEqual(Buffer.from(encodeName(decodeName(name))), name);

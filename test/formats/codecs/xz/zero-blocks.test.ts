@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GIB, KIB, MIB } from "../../../../formats/helpers/bytes.ts";
 import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { xz } from "../../../../formats/codecs/xz/xz.ts";
@@ -47,7 +47,7 @@ describe("xz blocks of zeros", { skip: requireTools("xz") }, () => {
     it(`decode correctly for any block order and read size (${decoders})`, async () => {
       const run = fc.tuple(fc.constantFrom("zeros", ...Object.keys(BLOCKS)), fc.integer({ min: 1, max: 12 }));
       await assertProperty(
-        fc.asyncProperty(
+        fc.property(
           fc.array(run, { minLength: 2, maxLength: 8 }),
           fc.constantFrom(0, 1, 40_000),
           fc.constantFrom(61, 1000, MIB),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Xxh64 } from "../../../../formats/codecs/zstd/xxh64.ts";
 import { assertProperty } from "../../../support/property.ts";
 

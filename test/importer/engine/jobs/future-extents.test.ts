@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FormatError } from "../../../../formats/errors.ts";
 import { FutureExtents, MAX_FUTURE_LENGTH } from "../../../../importer/engine/jobs/future-extents.ts";
 import type { DataExtent } from "../../../../importer/engine/jobs/planner.ts";
@@ -26,9 +26,9 @@ describe("FutureExtents", () => {
     assert.throws(() => future.take(), /no extent/);
   });
 
-  it("behaves like a sorted list under random adds and takes", () => {
+  it("behaves like a sorted list under random adds and takes", async () => {
     const steps = fc.array(fc.option(fc.nat(1000), { freq: 3 }), { maxLength: 3000, size: "max" });
-    assertProperty(
+    await assertProperty(
       fc.property(steps, (offsets) => {
         const future = new FutureExtents();
         const sorted: number[] = [];
@@ -53,13 +53,13 @@ describe("FutureExtents", () => {
     );
   });
 
-  it("keeps any safe offsets and lengths", () => {
+  it("keeps any safe offsets and lengths", async () => {
     const number = fc.oneof(
       fc.nat(100),
       fc.maxSafeNat(),
       fc.nat().map((count) => count * 512),
     );
-    assertProperty(
+    await assertProperty(
       fc.property(fc.uniqueArray(fc.tuple(number, number, number), { selector: (row) => row[2] }), (rows) => {
         const future = new FutureExtents();
         const extents = rows.map((row) => plain(...row));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ITEM, ITEM_FIELDS, itemField, type Job } from "../../../../importer/engine/jobs/job.ts";
 import { JobPlanner, MAX_BATCH, RUN_LENGTH, type DataExtent } from "../../../../importer/engine/jobs/planner.ts";
 import { plain } from "../../../support/drivers/job-files.ts";
@@ -127,13 +127,13 @@ describe("JobPlanner", () => {
     ]);
   });
 
-  it("assigns every byte of random extents to exactly one job that reads it", () => {
+  it("assigns every byte of random extents to exactly one job that reads it", async () => {
     const cluster = fc.record({
       at: fc.nat(3000),
       length: fc.oneof(fc.integer({ min: 1, max: 64 }), fc.integer({ min: 4096, max: 20_000 })),
       plain: fc.boolean(),
     });
-    assertProperty(
+    await assertProperty(
       fc.property(fc.array(cluster, { maxLength: 60 }), (clusters) => {
         let offset = 0;
         const extents = clusters.map(({ at, length, plain: isPlain }) => {

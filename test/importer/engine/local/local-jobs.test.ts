@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { KIB, MIB } from "../../../../formats/helpers/bytes.ts";
 import { itemExtent } from "../../../../importer/engine/jobs/job.ts";
 import { JobPlanner, RUN_LENGTH } from "../../../../importer/engine/jobs/planner.ts";
@@ -37,9 +37,9 @@ describe("localJobs", () => {
     assert.ok(plan(strided(MAX_ROWS, 512, 32 * KIB).reverse())[0].length <= RUN_LENGTH);
   });
 
-  it("gives every row its own bytes, however the extents overlap or exceed the file", () => {
+  it("gives every row its own bytes, however the extents overlap or exceed the file", async () => {
     const length = fc.oneof(fc.integer({ min: 1, max: 99_999 }), fc.integer({ min: 1, max: 5 * MIB }));
-    assertProperty(
+    await assertProperty(
       fc.property(fc.array(fc.tuple(fc.nat(8 * MIB), length), { size: "medium" }), fc.nat(16 * MIB), (places, size) => {
         let reached = 0;
         for (const { items, positions, reads, length: total } of plan(places, size)) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Hold, MAX_HELD_BYTES } from "../../../../importer/engine/stream/hold.ts";
 import type { Spill } from "../../../../importer/io/spill.ts";
 import { assertProperty } from "../../../support/property.ts";
@@ -53,7 +53,7 @@ const command = fc.oneof(
 describe("Hold", () => {
   it("behaves like a map from offset to byte under random puts and forgets", async () => {
     await assertProperty(
-      fc.asyncProperty(fc.array(command, { maxLength: 60, size: "max" }), async (commands) => {
+      fc.property(fc.array(command, { maxLength: 60, size: "max" }), async (commands) => {
         const hold = new Hold(noSpill);
         const model = new Map<number, number>();
         let end = 0;

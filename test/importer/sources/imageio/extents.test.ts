@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SourceError } from "../../../../importer/errors.ts";
 import { clipExtents, parseExtents, type DiskExtents } from "../../../../importer/sources/imageio/extents.ts";
 import { assertProperty } from "../../../support/property.ts";
@@ -50,7 +50,7 @@ describe("imageio extents", () => {
     assert.equal(clipExtents(all, all.size + 1), all);
   });
 
-  it("are rejected if they overlap, leave gaps or are malformed", () => {
+  it("are rejected if they overlap, leave gaps or are malformed", async () => {
     const refused = (text: string, words: RegExp): void => {
       assert.throws(() => parseExtents(Buffer.from(text), "disk 1"), { name: "SourceError", message: words });
     };
@@ -70,7 +70,7 @@ describe("imageio extents", () => {
       fc.json().map((text) => `[{"start":0,"length":${text},"zero":true}]`),
       fc.string(),
     );
-    assertProperty(
+    await assertProperty(
       fc.property(anything, (text) => {
         try {
           const { size, runs } = parseExtents(Buffer.from(text), "disk 1");

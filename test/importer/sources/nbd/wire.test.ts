@@ -3,7 +3,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Wire } from "../../../../importer/sources/nbd/wire.ts";
 import { noise } from "../../../support/builders/noise.ts";
 import { assertProperty } from "../../../support/property.ts";
@@ -33,7 +33,7 @@ async function withWire(pieceLength, options, use) {
 describe("Wire", () => {
   it("delivers every byte in order, whatever the lengths and pauses, and then the end", async () => {
     const reads = fc.array(fc.tuple(fc.oneof(fc.nat(30), fc.nat(50_000)), fc.boolean()), { maxLength: 10 });
-    const property = fc.asyncProperty(fc.constantFrom(1000, 8192, 1e6), reads, (pieceLength, lengths) =>
+    const property = fc.property(fc.constantFrom(1000, 8192, 1e6), reads, (pieceLength, lengths) =>
       withWire(pieceLength, {}, async (wire) => {
         const parts = [];
         for (const [length, pauses] of lengths) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FormatError, type FormatErrorCode } from "../../../../formats/errors.ts";
 import {
   MANIFEST_TYPES,
@@ -74,7 +74,7 @@ describe("parseManifest", () => {
     refused({ manifests: many(4097) }, "FORMAT_OUT_OF_BOUNDS", /4097 manifests/);
   });
 
-  it("returns a manifest or a FormatError for random documents", () => {
+  it("returns a manifest or a FormatError for random documents", async () => {
     const key = fc.constantFrom(
       "manifests",
       "layers",
@@ -93,7 +93,7 @@ describe("parseManifest", () => {
         fc.dictionary(key, tie("any"), { maxKeys: 5 }),
       ),
     })).any;
-    assertProperty(
+    await assertProperty(
       fc.property(fc.dictionary(key, value), (document) => {
         try {
           parse(document);

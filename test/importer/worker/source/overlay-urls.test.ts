@@ -1,7 +1,7 @@
 /** The paths of overlays never lead off the source's server or bucket. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MAX_OVERLAY_LIST_LENGTH, MAX_OVERLAYS } from "../../../../importer/contract/overlay-list.ts";
 import { UsageError } from "../../../../importer/errors.ts";
 import { parseGcsObject } from "../../../../importer/sources/gcs/gcs-object.ts";
@@ -72,7 +72,7 @@ describe("overlayUrls", () => {
     assert.throws(() => urls("http", at, "a", { options: { checksum: "md5:0" } }), /excludes a checksum/);
   });
 
-  it("requests only the source's server and bucket, whatever the path", () => {
+  it("requests only the source's server and bucket, whatever the path", async () => {
     const piece = fc.constantFrom(
       "..",
       ".",
@@ -103,7 +103,7 @@ describe("overlayUrls", () => {
         return error instanceof UsageError;
       }
     };
-    assertProperty(fc.property(fc.array(piece, { maxLength: 8 }), fc.constantFrom(...rows), staysInside), {
+    await assertProperty(fc.property(fc.array(piece, { maxLength: 8 }), fc.constantFrom(...rows), staysInside), {
       numRuns: 2000,
     });
   });

@@ -2,14 +2,14 @@
  * Runs a simulation on random sequences.
  */
 import type { TestContext } from "node:test";
-import type fc from "fast-check";
+import type { Property } from "fast-check";
 import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { seeds } from "../../seeds.ts";
 import { assertProperty } from "../../property.ts";
 
 const SEED = 20_261_226;
 
-export async function checkSequences<T>(context: TestContext, property: fc.IAsyncProperty<T>, numRuns: number) {
+export async function checkSequences<T>(context: TestContext, property: Property<T>, numRuns: number) {
   let runs = 0;
   for (const seed of seeds(1, { first: SEED })) {
     await assertProperty(property, { seed, numRuns, includeErrorInReport: true });

@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { DataVolumeStatus } from "../../../../../controller/api/cdi.ts";
 import type { Claim, StringMap } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS, GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../../../../../controller/api/names.ts";
@@ -324,8 +324,8 @@ describe("planStatus on random cluster states", () => {
       return { ...more, target: populated, ...(prime && { prime: primeOf(populated, prime) }) };
     });
 
-  it("yields a known phase, and Succeeded only with a bound PVC and Ready=True", () => {
-    assertProperty(
+  it("yields a known phase, and Succeeded only with a bound PVC and Ready=True", async () => {
+    await assertProperty(
       fc.property(seen, fc.option(problem, { nil: undefined }), before, (cluster, found, old) => {
         const { status: after } = statusPass(cluster, { before: old, ...(found && { problem: found }) });
         assert.ok(
@@ -342,8 +342,8 @@ describe("planStatus on random cluster states", () => {
     );
   });
 
-  it("writes nothing in a second pass", () => {
-    assertProperty(
+  it("writes nothing in a second pass", async () => {
+    await assertProperty(
       fc.property(seen, fc.option(problem, { nil: undefined }), before, (cluster, found, old) => {
         const more = found === undefined ? {} : { problem: found };
         const { status: after } = statusPass(cluster, { before: old, ...more });

@@ -5,7 +5,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { withFolder } from "../support/system/loop-device.ts";
 
-const SCRIPT = path.join(import.meta.dirname, "..", "..", "bin", "node24");
+const SCRIPT = path.join(import.meta.dirname, "..", "..", "bin", "pinned-node");
 
 /** Claims the other architecture, whose glibc loader is missing here as it is on musl. */
 async function runWithoutGlibc(machineVersion: number) {
@@ -33,14 +33,14 @@ it("finds its Node.js through a link, although PATH has no tools", () =>
     assert.partialDeepStrictEqual(result, { status: 0, stderr: "" });
   }));
 
-describe("bin/node24 without glibc", () => {
+describe("bin/pinned-node without glibc", () => {
   it("runs the machine's Node.js, also if the packaged one is first on PATH", async () => {
-    assert.partialDeepStrictEqual(await runWithoutGlibc(24), { status: 0, stdout: "24\n", stderr: "" });
+    assert.partialDeepStrictEqual(await runWithoutGlibc(26), { status: 0, stdout: "26\n", stderr: "" });
   });
 
   it("says what is needed if that is too old", async () => {
     const { status, stderr } = await runWithoutGlibc(22);
     assert.equal(status, 1);
-    assert.match(stderr, /^decant: needs Node\.js 24 or newer; .* needs glibc/);
+    assert.match(stderr, /^decant: needs Node\.js 26 or newer; .* needs glibc/);
   });
 });
