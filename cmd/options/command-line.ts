@@ -55,6 +55,8 @@ export function parseCommand(
     const sentence = error.message
       .replace(/^error: /, "")
       .replace(/\.$/, "")
+      // A surplus argument may be a secret, such as a part of an unquoted password.
+      .replace(/^(too many arguments.*? but got \d+):.*/s, "$1")
       .replace(/^(unknown option '--[^=']*)=.*'/s, "$1'")
       .replace("\n(Did", " (did");
     const seeHelp = `See ${command.name()} --help.`;

@@ -54,7 +54,7 @@ export function outputFormatOption(): Option {
     .argParser((name) => {
       if (OUTPUT_FORMATS.some((known) => known === name)) return name;
       throw new InvalidArgumentError(
-        `decant writes only ${OUTPUT_FORMAT_NAMES.join(", ")}; use qemu-img convert for other formats.`,
+        `decant writes only ${OUTPUT_FORMAT_NAMES.join(", ")}; a VHD is vpc. Use qemu-img convert for other formats.`,
       );
     });
 }

@@ -4,6 +4,8 @@
  */
 import { KeyObject, X509Certificate, createPrivateKey, type webcrypto } from "node:crypto";
 import net from "node:net";
+// @peculiar/x509 needs this loaded first.
+import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import type { Secret, StringMap } from "../api/kube.ts";
 

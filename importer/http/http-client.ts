@@ -146,7 +146,7 @@ export class HttpClient {
       const [spentMs, pauseMs = 0] = [Number(this.clock.ticks() - started) / 1e6, outcome.error.context.retryAfterMs];
       const isExhausted =
         (attempt >= MAX_ATTEMPTS && spentMs >= (outage?.limitMs ?? 0)) ||
-        (pauseMs > 0 && attempt > 1 && spentMs + pauseMs > allPausesLimitMs(this.options.outage));
+        (pauseMs > 0 && spentMs >= allPausesLimitMs(this.options.outage));
       if (!isRetried(outcome, location, request) || !repeats) throw outcome.error;
       if (!this.waitsFor(outcome.error)) throw pauseTooLong(outcome.error, this.clock.now());
       if (isExhausted) throw outcome.error;

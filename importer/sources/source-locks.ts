@@ -6,6 +6,7 @@ import type { Warning } from "../../formats/disk-format.ts";
 import { advise, type Remedy } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { SourceError } from "../errors.ts";
+import { writableMountOf } from "../system/device-use.ts";
 import { fileVersion } from "../system/file-version.ts";
 import { lockHolder, lockImage } from "../system/image-locks.ts";
 import { loadKernel } from "../system/kernel.ts";
@@ -46,6 +47,8 @@ export class SourceLocks {
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
     if (holder === undefined || holder === "reader")
       this.#files.push({ fd, name, size: fs.fstatSync(fd).size, version: fileVersion(fd) });
+    const mount = writableMountOf(fd);
+    if (mount !== undefined) this.#warn(`${name} is mounted for writing at ${mount}`, true, "unmount it");
     if (holder === undefined) return;
     const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
     if (holder === "qemu" && !isShared) throw new SourceError("SOURCE_UNAVAILABLE", use, { remedy: this.#remedy });
@@ -92,9 +95,9 @@ export class SourceLocks {
     this.#warn(`${changed.name} was written during the conversion`, true);
   }
 
-  #warn(use: string, isWritten: boolean): void {
+  #warn(use: string, isWritten: boolean, remedy = "wait until that has ended"): void {
     const warning: Warning = { code: "SOURCE_IN_USE", message: `${use}, so what is read may be inconsistent` };
-    const advice = advise`; wait until that has ended, or use ${OPTION.forceShare} to read it anyway`;
+    const advice = advise`; ${remedy}, or use ${OPTION.forceShare} to read it anyway`;
     this.warnings.push(isWritten && !this.isShared ? { ...warning, advice } : { ...warning, severity: "disk-warning" });
   }
 }

@@ -16,6 +16,8 @@ import { entriesOf } from "./image-directory.ts";
 /** VirtualBox keeps snapshots in a subdirectory. */
 const FOLDERS = [".", "Snapshots"];
 
+const OVERLAY_SUFFIX = /\.(?:qcow2?|img|vmdk|a?vhdx?|vdi)$/i;
+
 /** The names, relative to the disk's directory, at which its children may be. */
 export function namesBeside(disk: string): string[] {
   return FOLDERS.flatMap((folder) =>
@@ -41,8 +43,7 @@ export async function isLinkedById(
 export async function childBeside(name: string): Promise<string | undefined> {
   const disk = orUndefined(() => realPath(name));
   if (disk === undefined) return undefined;
-  const files = [name, disk].flatMap((one) => namesBeside(one).map((file) => path.resolve(path.dirname(one), file)));
-  for (const file of new Set(files)) {
+  for (const file of filesBeside(name, disk)) {
     const found = await peek(file, parentOf);
     if (found === undefined) continue;
     const { parent, format } = found;
@@ -57,6 +58,29 @@ export async function childBeside(name: string): Promise<string | undefined> {
     if (recorded === undefined ? [name, disk].some((one) => isNamedBy(paths, one)) : recorded === disk) return file;
   }
   return undefined;
+}
+
+/** A file beside the disk that is named like an overlay, and that this user may not read. libvirt gives them mode 600. */
+export function unreadableImageBeside(name: string): string | undefined {
+  const disk = orUndefined(() => realPath(name));
+  if (disk === undefined) return undefined;
+  return filesBeside(name, disk).find(
+    (file) => OVERLAY_SUFFIX.test(file) && fs.existsSync(osPath(file)) && !mayRead(file),
+  );
+}
+
+function mayRead(file: string): boolean {
+  try {
+    fs.accessSync(osPath(file), fs.constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function filesBeside(...names: string[]): string[] {
+  const files = names.flatMap((one) => namesBeside(one).map((file) => path.resolve(path.dirname(one), file)));
+  return [...new Set(files)];
 }
 
 async function parentOf(file: RandomAccess): Promise<{ parent: ParentLink; format: DiskFormat } | undefined> {

@@ -17,9 +17,10 @@ import { buildImage, buildLayer, file } from "../support/builders/container-imag
 import { withStubRegistry } from "../support/servers/stub-registry.ts";
 import { noise } from "../support/builders/noise.ts";
 import { isolatedEnv } from "../support/isolation.ts";
+import { NOBODY, runDecantAs } from "../support/process/start-decant.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
-import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { requireLoopDevices, requireNamespaces, requireTools } from "../support/tools.ts";
 
 const [OLD, NEW] = [noise(0, MIB), noise(MIB, MIB)];
 const DATE = "Sat, 01 Jan 2022 00:00:00 GMT";
@@ -182,6 +183,21 @@ describe("ifChanged", () => {
       execFileSync("sh", ["-c", "mkdir 1; cp out 1; qemu-img create -qf qcow2 -F raw -b 1/out vm"], { cwd: folder });
       served.etag = '"2"';
       assert.equal(await skips(), false);
+    }),
+  );
+
+  it("keeps a file beside an image that the user may not read", { skip: requireNamespaces() }, () =>
+    withJob(async ({ served, url, folder, holds }) => {
+      fs.chownSync(folder, NOBODY, NOBODY);
+      const run = () => runDecantAs(NOBODY, ["convert", "--if-changed", url, "out"], { cwd: folder });
+      for (const name of ["vm.qcow2", "password"]) fs.writeFileSync(`${folder}/${name}`, "private", { mode: 0o600 });
+      assert.equal((await run()).status, 0);
+      Object.assign(served, { bytes: NEW, etag: '"2"' });
+      assert.match((await run()).stderr, /"vm\.qcow2" cannot be read, and may have it as its parent/);
+      assert.ok(holds(OLD));
+      fs.chmodSync(`${folder}/vm.qcow2`, 0o644);
+      assert.equal((await run()).status, 0);
+      assert.ok(holds(NEW));
     }),
   );
 

@@ -18,7 +18,7 @@ it("--threads 1 starts no more threads for multi-block xz than for single-block 
   assert.equal(threadsStarted("-T2", "--block-size=1MiB"), threadsStarted("-T1"));
 });
 
-it("starts eight threads within 2 GiB of address space", () => {
+it("starts only the threads that fit into 2 GiB of address space", () => {
   inTemporaryFolder((cwd) => {
     const script = 'ulimit -c 0; ulimit -v 2097152; exec "$0/bin/decant" convert --threads 8 -c -O qcow2 "$0/$1" disk';
     const { status, stderr } = spawnSync("sh", ["-c", script, ROOT, "images/qcow2/two-partitions.qcow2"], { cwd });

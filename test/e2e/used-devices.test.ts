@@ -34,6 +34,24 @@ function withOldBytes(body) {
   });
 }
 
+describe("a mounted source", { skip }, () => {
+  for (const kind of ["device", "file"]) {
+    it(`is refused as a ${kind}, unless it is mounted read-only or shared`, () =>
+      withLoopDevice({ size: 8 * MIB }, async (device, backing) => {
+        const [source, point] = [kind === "device" ? device : backing, `${backing}.mount`];
+        execSync(`mke2fs -qF ${device} && mkdir ${point} && mount ${device} ${point}`);
+        try {
+          await assert.rejects(convert(source, "null:"), { message: /is mounted for writing at .*\.mount/ });
+          await convert(source, "null:", { forceShare: true });
+          execSync(`mount -o remount,ro ${point}`);
+          await convert(source, "null:");
+        } finally {
+          execSync(`umount ${point}`);
+        }
+      }));
+  }
+});
+
 describe("a device", { skip }, () => {
   for (const [what, line] of [
     ["partition table", "echo 1M,4M | sfdisk -q --no-reread --no-tell-kernel $D"],

@@ -8,6 +8,8 @@ import { readMemory, type Memory } from "./memory.ts";
 import { otherConversions } from "./other-conversions.ts";
 import { tmpfsRoom } from "./tmpfs.ts";
 
+export { addressSpaceLeft } from "./memory.ts";
+
 export interface Machine extends Cpu, Memory {}
 
 interface ReadOptions {

@@ -84,8 +84,14 @@ function usedBy({ version, folder }: Group): number {
 
 /** What `ulimit -v` and `-d` leave. They count mappings, of which Node.js alone has about 1 GB. */
 function leftUnderUlimits(root: string): number {
-  const [limits, status] = [readOrEmpty(root, "proc/self/limits"), readOrEmpty(root, "proc/self/status")];
-  const left = (limit: string, usage: string): number =>
-    (fieldOf(limits, limit) ?? Infinity) - (fieldOf(status, usage) ?? 0) * KIB;
-  return Math.min(left("Max address space", "VmSize"), left("Max data size", "VmData"));
+  return Math.min(addressSpaceLeft(root), leftUnder(root, "Max data size", "VmData"));
+}
+
+export function addressSpaceLeft(root = "/"): number {
+  return leftUnder(root, "Max address space", "VmSize");
+}
+
+function leftUnder(root: string, limit: string, usage: string): number {
+  const most = fieldOf(readOrEmpty(root, "proc/self/limits"), limit) ?? Infinity;
+  return most === Infinity ? most : most - (fieldOf(readOrEmpty(root, "proc/self/status"), usage) ?? 0) * KIB;
 }

@@ -6,7 +6,9 @@
  */
 import { createRequire } from "node:module";
 import { MessageChannel, Worker, type MessagePort } from "node:worker_threads";
+import { MIB } from "../../../formats/helpers/bytes.ts";
 import { loadKernel } from "../kernel.ts";
+import { addressSpaceLeft } from "../machine/machine.ts";
 import { reviveError } from "./thread-error.ts";
 import type { Numbered, Reply, Request } from "./request.ts";
 
@@ -14,7 +16,12 @@ import type { Numbered, Reply, Request } from "./request.ts";
 // V8 would also reserve 512 MB of address space for each worker's code, and aborts if `ulimit -v` forbids that.
 const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, codeRangeSizeMb: 16 } as const;
 
+/** A thread still reserves 330 MiB of address space. The rest is for buffers. */
+const THREAD_ADDRESS_SPACE = 400 * MIB;
+
 export class Channel {
+  /** Threads that may not have made their reservations yet. */
+  static #starting = 0;
   /** Why the thread takes no more requests. It may have left a shared lock held. */
   crash: Error | undefined;
   readonly #port: MessagePort;
@@ -26,8 +33,11 @@ export class Channel {
 
   /** @throws why the thread cannot start */
   static async open(): Promise<Channel> {
+    if (addressSpaceLeft() < (Channel.#starting + 1) * THREAD_ADDRESS_SPACE)
+      throw new Error("ulimit -v leaves too little address space");
     const channel = new Channel();
-    const hasKernel = await channel.#nextReply();
+    Channel.#starting++;
+    const hasKernel = await channel.#nextReply().finally(() => Channel.#starting--);
     // All threads share a target's write queue, so they need the same calls.
     if (hasKernel === true || loadKernel() === undefined) return channel;
     await channel.close();

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { readGptHeader, readPartitionTable, SECTOR_SIZES } from "../../../formats/partitions/partition-table.ts";
 import { deviceFolder, type Kernel } from "../../system/kernel.ts";
-import { partitionsOf } from "./device-use.ts";
+import { partitionsOf } from "../../system/device-use.ts";
 
 export const MAX_SECTOR_SIZE = Math.max(...SECTOR_SIZES);
 

@@ -8,7 +8,7 @@ import { deviceNumber } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
 import { BlockDeviceTarget } from "./block-device.ts";
 import type { BlockDeviceOptions } from "./device-options.ts";
-import { deviceUse, type DeviceUse } from "./device-use.ts";
+import { deviceUse, type DeviceUse } from "../../system/device-use.ts";
 import { lockTarget } from "../target-locks.ts";
 import type { Owned, Target } from "../target.ts";
 import { poolZeroesChunks } from "./thin-pool.ts";

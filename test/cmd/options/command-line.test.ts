@@ -22,7 +22,7 @@ const commands = { compare, controller, convert, doctor, inspect, map };
 const wrong: readonly [command: keyof typeof commands, args: readonly string[], sentence: RegExp][] = [
   ["convert", [], /missing required argument 'source'/],
   ["convert", ["a"], /missing required argument 'target'/],
-  ["convert", ["a", "b", "c"], /too many arguments/],
+  ["convert", ["a", "b", "secret"], /too many arguments.* but got 3(?!.*secret)/],
   ["convert", ["--frobnicate", "a", "b"], /unknown option '--frobnicate'/],
   ["convert", ["--size", "a", "b"], /missing required argument|not a quantity/],
   ["convert", ["--size", "big", "a", "b"], /"big" is not a quantity of bytes/],
@@ -38,7 +38,7 @@ const wrong: readonly [command: keyof typeof commands, args: readonly string[], 
   ["convert", ["-O", "host_device", "a", "b"], /-O host_device needs a block device/],
   ["convert", ["-t", "some", "a", "b"], /Allowed choices are none/],
   ["convert", ["-S", "some", "a", "b"], /not a quantity/],
-  ["convert", ["-O", "qed", "a", "b"], /only raw, qcow2, .*; use qemu-img convert/],
+  ["convert", ["-O", "qed", "a", "b"], /only raw, qcow2, .*Use qemu-img convert/],
   ["convert", ["-O", "qcow2", "-o", "refcount_bits=8", "a", "b"], /-o "refcount_bits=8" is not supported for qcow2/],
   [
     "convert",

@@ -6,6 +6,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import "reflect-metadata";
 import { generate } from "selfsigned";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { encodeSecretData } from "../../../controller/pki/certificates.ts";

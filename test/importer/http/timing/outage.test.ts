@@ -40,7 +40,7 @@ describe("Retry-After", () => {
 
   it("ends after a few minutes if the server keeps asking", async () => {
     const { result, waited } = await download(slowDown("200"), Infinity, slowDown("200"));
-    assert.ok(result === "SOURCE_UNAVAILABLE" && waited <= 360, `${waited} s`);
+    assert.ok(result === "SOURCE_UNAVAILABLE" && waited > 300 && waited <= 560, `${waited} s`);
   });
 
   it("fails at once beyond that limit", async () => {

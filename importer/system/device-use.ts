@@ -1,11 +1,10 @@
 /**
- * Finds what uses a block device, for error messages: mounts, swap areas and stacked devices, on it or its partitions.
- *
- * The exclusive open is the authoritative check; this module only names what uses the device.
+ * Finds what uses a block device: mounts, swap areas and stacked devices, on it or its partitions.
  */
 import fs from "node:fs";
-import { deviceFolder, deviceNumber } from "../../system/kernel.ts";
-import { listOrEmpty, readOrEmpty } from "../../system/kernel-files.ts";
+import { orUndefined } from "../../formats/helpers/or-undefined.ts";
+import { deviceFolder, deviceNumber } from "./kernel.ts";
+import { listOrEmpty, readOrEmpty } from "./kernel-files.ts";
 
 export interface DeviceUse {
   /** A phrase such as `mounted at /data`. */
@@ -18,7 +17,7 @@ const RELEASE_HOLDER =
   "stop that, after whatever lsblk shows on top of it: mdadm --stop for an array, vgchange -an for a volume group, or cryptsetup close";
 
 /**
- * Returns undefined if no use is found.
+ * Names the use that has made an exclusive open fail. Returns undefined if none is found.
  * @param rdev from fs.Stats
  */
 export function deviceUse(rdev: number): DeviceUse | undefined {
@@ -31,6 +30,26 @@ export function deviceUse(rdev: number): DeviceUse | undefined {
   if (holders.size > 0) return { state: `part of ${[...holders].join(" and ")}`, release: RELEASE_HOLDER };
   const swap = swapAmong([folder, ...partitions]);
   return swap === undefined ? undefined : { state: "in use as swap space", release: `run swapoff ${swap}` };
+}
+
+/** Where a filesystem of this device or file is mounted for writing, so that a part of its data is only in memory. */
+export function writableMountOf(fd: number): string | undefined {
+  const stat = fs.fstatSync(fd);
+  const devices = stat.isBlockDevice() ? [deviceFolder(stat.rdev)] : loopsOn(fd);
+  return devices.length === 0 ? undefined : mountPointOf(devices.flatMap(withAllAbove).map(numberOf), "rw");
+}
+
+/** Paths are compared, because `stat` on another loop device's file waits forever if that has lost its server. */
+function loopsOn(fd: number): string[] {
+  const name = orUndefined(() => fs.readlinkSync(`/proc/self/fd/${fd}`));
+  return listOrEmpty("/sys/block")
+    .map((device) => `/sys/block/${device}`)
+    .filter((folder) => readOrEmpty(`${folder}/loop/backing_file`) === `${name}\n`);
+}
+
+function withAllAbove(folder: string): string[] {
+  const holders = listOrEmpty(`${folder}/holders`).map((holder) => `/sys/block/${holder}`);
+  return [folder, ...[...partitionFolders(folder), ...holders].flatMap(withAllAbove)];
 }
 
 /** The `major:minor` of each partition that the kernel knows. @param folder the device's directory in sysfs */
@@ -67,11 +86,12 @@ function swapAmong(folders: readonly string[]): string | undefined {
     ?.find((area) => paths.includes(area));
 }
 
-/** From /proc/self/mountinfo (proc(5)): field 3 is the device, field 5 the mount point. */
-function mountPointOf(numbers: readonly string[]): string | undefined {
+/** From /proc/self/mountinfo (proc(5)): field 3 is the device, field 5 the mount point, and the last the filesystem's options. */
+function mountPointOf(numbers: readonly string[], mode: "rw" | "" = ""): string | undefined {
   for (const line of readOrEmpty("/proc/self/mountinfo").split("\n")) {
     const fields = line.split(" ");
-    if (fields[2] !== undefined && numbers.includes(fields[2])) return unescaped(fields[4] ?? "");
+    if (numbers.includes(fields[2] ?? "none") && fields.at(-1)?.startsWith(mode) === true)
+      return unescaped(fields[4] ?? "");
   }
   return undefined;
 }

@@ -3,11 +3,11 @@ import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { deviceUse } from "../../../../importer/targets/device/device-use.ts";
-import { openTarget } from "../../../../importer/targets/open-target.ts";
-import { ROOT } from "../../../support/process/run-decant.ts";
-import { addPartition, withExt4, withFolder, withLoopDevice } from "../../../support/system/loop-device.ts";
-import { requireLoopDevices, requireNamespaces, requireTools } from "../../../support/tools.ts";
+import { deviceUse } from "../../../importer/system/device-use.ts";
+import { openTarget } from "../../../importer/targets/open-target.ts";
+import { ROOT } from "../../support/process/run-decant.ts";
+import { addPartition, withExt4, withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
+import { requireLoopDevices, requireNamespaces, requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;
 const skip = requireLoopDevices() || requireTools("mount", "umount", "mke2fs");
