@@ -83,6 +83,8 @@ describe("a conversion that fails midway", { skip: requireTools("qemu-img", "xz"
     for (const [turn, source] of (["path", "standard input"] as const).entries()) {
       // Each fault meets each kind of target once; the sources take turns.
       const isFirst = (index + turn) % 2 === 0;
+      // A local qcow2 that is truncated never reaches the device.
+      const deviceSource = index === 0 ? "standard input" : source;
       it(`leaves no partial file and keeps an existing one: ${name}, from ${source}`, async () => {
         await withFolder(async (folder) => {
           const image = images.get(name) ?? assert.fail(name);
@@ -98,14 +100,14 @@ describe("a conversion that fails midway", { skip: requireTools("qemu-img", "xz"
       if (!isFirst) continue;
 
       it(
-        `zeroes a device's first MiB, and keeps its end: ${name}, from ${source}`,
+        `zeroes a device's first MiB, and keeps its end: ${name}, from ${deviceSource}`,
         { skip: requireLoopDevices() },
         async () => {
           await withTmpfs(64 * MIB, async (folder) => {
             await withLoopDevice({ size: 14 * MIB, folder }, async (device, backing) => {
               const image = images.get(name) ?? assert.fail(name);
               const behind = readFileSync(backing).subarray(disk.length);
-              const result = await run(folder, image, source, [...(args?.(image) ?? [])], [device]);
+              const result = await run(folder, image, deviceSource, [...(args?.(image) ?? [])], [device]);
               assertFailed(result, exit, message);
               const left = readFileSync(backing);
               const zeros = Buffer.alloc(MIB);
