@@ -233,7 +233,7 @@ export class UploadTarget {
       .delete(keyOf(dataVolume), { uid: dataVolume.metadata.uid ?? "" })
       .catch((error: unknown) => Promise.reject(clusterError("replace the DataVolume", error)));
     await this.#until("free yet", (now) => (now.dataVolume ?? now.claim) === undefined);
-    this.#waiting.notify(`Deleted the DataVolume ${this.#namespace}/${this.#name}, which never got a PVC`);
+    this.#waiting.notify(`Deleted the DataVolume ${this.#namespace}/${this.#name}, which never got a volume`);
   }
 
   /** The cause that the worker would give in a refusal. The user may lack the permission to read pods. */
@@ -315,13 +315,14 @@ function isOwn(dataVolume: DataVolume | undefined): boolean {
   return annotationsOf(dataVolume)[ANNOTATIONS.madeByUpload] === "true";
 }
 
-/** Whether an earlier run's DataVolume has no PVC, and was refused or has other settings than this run wants. */
+/** Whether an earlier run's DataVolume has neither a volume nor a worker, and was refused or has other settings than this run wants. */
 function isInTheWay(flags: StorageFlags, objects: Objects): boolean {
   const { dataVolume, claim } = objects;
-  if (claim !== undefined || !isOwn(dataVolume)) return false;
+  const { [ANNOTATIONS.podPhase]: podPhase = "Pending" } = annotationsOf(claim);
+  if (claim?.spec.volumeName || podPhase !== "Pending" || !isOwn(dataVolume)) return false;
   const hasOtherSize =
     flags.size !== undefined && requestedBytes(dataVolume?.spec.storage ?? {}) !== wholeMib(flags.size) * MIB;
-  return isClaimInvalid(dataVolume) || hasOtherSize || unmetFlags(flags, objects).length > 0;
+  return (claim === undefined && isClaimInvalid(dataVolume)) || hasOtherSize || unmetFlags(flags, objects).length > 0;
 }
 
 function wholeMib(size: number): number {

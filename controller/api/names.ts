@@ -191,7 +191,7 @@ const ROWS = {
   /** Users set this to the size of an upload's scratch volume, or to 0 for none. The worker's pod records it in bytes. */
   scratchSize: users("decant.dev/scratch-size", "read from any DataVolume"),
   betaClass: other("volume.beta.kubernetes.io/storage-class"),
-  /** `decant upload` marks its DataVolumes, which it may replace while they have no PVC. */
+  /** `decant upload` marks its DataVolumes, which it may replace while they have no volume. */
   madeByUpload: other("decant.dev/made-by-upload"),
   /** `decant upload` sets this to the most scratch space that its file can need. It only lowers the default size. */
   scratchLimit: users("decant.dev/scratch-limit", "read from any DataVolume"),

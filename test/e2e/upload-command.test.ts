@@ -374,6 +374,24 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
+  for (const [what, annotations, prepare, storageClassName] of [
+    ["replaces its own DataVolume without a PVC", MARK, () => {}, "right"],
+    ["replaces its own DataVolume whose PVC has no volume", MARK, (cluster) => cluster.createClaim(), "right"],
+    ["keeps its own DataVolume that has a worker", MARK, (cluster) => cluster.startWorker(), "wrong"],
+    ["keeps another's DataVolume without a PVC", {}, () => {}, "wrong"],
+  ] as const) {
+    it(`${what} for another class`, async () => {
+      await withUploadCluster(async (cluster) => {
+        const spec = { source: { upload: {} }, storage: { storageClassName: "wrong" } };
+        const metadata = { name: NAME, namespace: "images", annotations };
+        cluster.dataVolume = { apiVersion: "cdi.kubevirt.io/v1beta1", kind: "DataVolume", metadata, spec };
+        await prepare(cluster);
+        await uploaded(cluster, fileOf(cluster, image), "--storage-class", "right");
+        assert.equal(cluster.dataVolume["spec"].storage.storageClassName, storageClassName);
+      });
+    });
+  }
+
   it("reports a denied read, an invalid option, a non-upload DataVolume and an invalid PVC", async () => {
     await withUploadCluster(async (cluster) => {
       const file = fileOf(cluster, image);

@@ -131,6 +131,7 @@ export class UploadCluster {
     const { uid, annotations } = (this.claim ?? this.createClaim()).metadata;
     const worker = await this.site.upload(place, { uid, port: this.workerPort, env, maxMs: 600_000 });
     this.worker = worker;
+    annotations[ANNOTATIONS.podPhase] = "Running";
     Object.assign(annotations, { [ANNOTATIONS.podReady]: "true", [ANNOTATIONS.uploadAddress]: "127.0.0.1" });
     worker.child.once("exit", (status) => {
       if (status === 0)
@@ -211,6 +212,7 @@ export class UploadCluster {
         return void (await this.onDataVolume());
       case `DELETE datavolumes/${NAME}`:
         this.dataVolume = undefined;
+        this.#claims.delete(NAME);
         return send({});
       case "POST events":
         this.events.push((await json(request)) as object);

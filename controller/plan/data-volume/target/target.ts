@@ -36,7 +36,7 @@ import {
  */
 const CONFIG_WAIT_MS = 1000;
 
-const ANY_SIZE: SourceSize = { bytes: 0, isFilesystem: false };
+const ANY_SIZE: SourceSize = { bytes: 0, isFilesystem: false, filesystemRequest: 0 };
 
 export function planTarget(draft: DataVolumeDraft): void {
   const { dataVolume, target, cluster } = draft.observed;

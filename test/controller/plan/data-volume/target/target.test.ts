@@ -240,6 +240,14 @@ describe("checkStaticVolume", () => {
     assert.equal(target.spec.dataSourceRef, undefined);
   });
 
+  it("takes a small static filesystem for an import without a size", () => {
+    const storage = { accessModes: ["ReadWriteOnce"], volumeMode: "Filesystem", storageClassName: "static" };
+    const spec = { ...storage, claimRef, capacity: { storage: "100Mi" } };
+    const cluster = { availableVolumes: [volumeOf(claim(), { name: "pv-1", spec })] };
+    const draft = draftFor({ ...made, spec: { source: made.spec.source, storage } }, { cluster });
+    assert.deepEqual(outline(draft.actions), ["create PersistentVolumeClaim fedora"]);
+  });
+
   it("also applies to an upload", () => {
     const upload = { ...made, spec: { ...made.spec, source: { upload: {} } } };
     assert.equal(draftFor(upload, { cluster: { availableVolumes } }).actions.length, 1);
