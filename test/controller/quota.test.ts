@@ -137,6 +137,17 @@ describe("a prime that its target does not account for", () => {
     });
   }
 
+  it("is kept while an upload may have finished on it", async () => {
+    const cluster = await clusterWith();
+    const annotations = { [ANNOTATIONS.format]: "endless" };
+    await cluster.api.create(TENANT, dataVolumeIn(TEAM, "disk", SOURCES.upload, CSI_CLASS, annotations));
+    await cluster.settle();
+    const { uid } = boundPrime(cluster).metadata;
+    await enlarge(cluster, boundPrime(cluster));
+    await cluster.settle();
+    assert.equal(boundPrime(cluster).metadata.uid, uid);
+  });
+
   it("is kept while it holds all that is left of a clone's source", async () => {
     const cluster = await clusterWith(STRATEGY_CLASSES["csi-clone"]);
     await create(cluster, "disk", SOURCES.clone, STRATEGY_CLASSES["csi-clone"]);
@@ -161,6 +172,24 @@ describe("a clone on a driver that rounds 1Gi up to 8Gi", () => {
       await cluster.settle();
       assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", strategy]);
     });
+
+    for (const [size, isKept] of [
+      ["8Gi", true],
+      ["9Gi", false],
+    ]) {
+      it(`${isKept ? "keeps" : "replaces"} the prime of a ${strategy} that requests ${size} without a record`, async () => {
+        const cluster = await clusterWith(className, 8 * GIB);
+        await create(cluster, "disk", SOURCES.clone, className);
+        await cluster.run(200, () => temporaries(cluster).length > 0);
+        while (cluster.model.step());
+        const { uid } = boundPrime(cluster).metadata;
+        await cluster.patch(boundPrime(cluster), { spec: sizePatch(size) });
+        await cluster.patch(cluster.find(PVC, TEAM, "disk"), { status: { conditions: null } });
+        await cluster.settle();
+        assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", strategy]);
+        assert.equal(cluster.find(PVC, TEAM, "disk").spec.volumeName === `pvc-${uid}`, isKept);
+      });
+    }
 
     it(`is a copy instead of a ${strategy} if the source is a static volume`, async () => {
       const cluster = await clusterWith(className, 8 * GIB);

@@ -1,20 +1,20 @@
 /**
  * What happens to a prime whose volume the target may not get (handover/counted-volume.ts).
  */
-import { MIB } from "../../../../importer/contract/target-size.ts";
 import { storageSource } from "../../../api/clone-source.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { ageMs, isOlder } from "../../../api/time.ts";
 import { operationOf } from "../../common/claim-state.ts";
+import { sourceClaimOf } from "../../common/snapshot-source.ts";
 import { classOf } from "../../common/storage-class.ts";
 import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath } from "../claim-to-fill.ts";
 import { checkTemporaryObject } from "../clone/permission.ts";
 import { originOf } from "../clone/remedies.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { isCounted } from "../handover/counted-volume.ts";
+import { allowRequest, isCounted } from "../handover/counted-volume.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { discard } from "../stalled-objects.ts";
 import { countedBytes } from "../target/claim-size.ts";
@@ -36,8 +36,10 @@ export function replaceUncountedPrime(draft: DataVolumeDraft): boolean {
   const [{ target, now }, prime] = [observed, claimToFill(observed)];
   if (target === undefined || prime === undefined || isTerminating(target) || isTerminating(prime)) return false;
   if (fillPath(target) !== "populator" || !wantsPrime(target, observed) || isCounted(target, prime)) return false;
-  if (checkTemporaryObject(prime, observed) !== undefined || mayHoldOnlyCopy(prime, observed)) return false;
-  warnOnce(draft, target, REASON, `${causeOf(target, prime)}. It holds no finished disk, and is replaced`);
+  if (checkTemporaryObject(prime, observed) !== undefined || allowRounding(draft, target, prime)) return false;
+  if (mayHoldOnlyCopy(prime, observed)) return false;
+  const remedy = "It holds no finished disk, and is replaced. If a webhook changes it, exempt it from that";
+  warnOnce(draft, target, REASON, `${causeOf(target, prime)}. ${remedy}`);
   const restMs = MIN_AGE_MS - ageMs(prime, now);
   if (restMs > 0) draft.requeue(restMs);
   else if (discard(draft, prime)) dropVolume(draft, prime);
@@ -49,10 +51,16 @@ export function reportUncountedPrime(draft: DataVolumeDraft, target: Claim, prim
   warnOnce(draft, target, REASON, `${causeOf(target, prime)}. ${remedy}`);
 }
 
+/** A clone that 0.16.0 began requests its source's rounded size, and has no record of that. */
+function allowRounding(draft: DataVolumeDraft, target: Claim, prime: Claim): boolean {
+  const origin = originOf(prime, draft.observed);
+  const original = origin?.kind === "VolumeSnapshot" ? sourceClaimOf(origin, draft.observed.lookup) : origin;
+  if (original === undefined || [original, prime].some((one) => classOf(one) !== classOf(target))) return false;
+  return allowRequest(draft, target, countedBytes(prime), original);
+}
+
 function causeOf(target: Claim, prime: Claim): string {
-  const [own, wanted] = [prime, target].map(
-    (one) => `${Math.ceil(countedBytes(one) / MIB)}Mi of class "${classOf(one) ?? ""}"`,
-  );
+  const [own, wanted] = [prime, target].map((one) => `${countedBytes(one)} bytes of class "${classOf(one) ?? ""}"`);
   const { namespace, name } = prime.metadata;
   return `The temporary PVC ${namespace}/${name} has ${own}, but a quota would count only this disk's ${wanted}`;
 }
