@@ -43,7 +43,7 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
 
 # Statically linked, because it is copied into images that hold nothing else. Debian's go fetches the toolchain that go.mod names.
 FROM tools AS image-server
-ARG GOPROXY
+ARG GOPROXY=https://proxy.golang.org
 COPY companions/image-server ./
 RUN --mount=type=secret,id=ca \
     if [ -e /run/secrets/ca ]; then export SSL_CERT_FILE=/run/secrets/ca; fi; \
