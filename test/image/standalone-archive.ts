@@ -89,7 +89,7 @@ export function standaloneArchiveTests(): void {
     // This package has only submodules.
     const entries = `${names}.map((name) => name.replace("@exodus/bytes", "@exodus/bytes/encoding-lite.js"))`;
     const load = `Promise.all(${entries}.map((name) => import(name))).then(() => console.log("loaded"))`;
-    assert.match(await sh(`cd "${HOME}"; bin/pinned-node -e '${load}'`), /^loaded$/m);
+    assert.match(await sh(`cd "${HOME}"; bin/pinned-node -r reflect-metadata -e '${load}'`), /^loaded$/m);
   });
 
   it("has the licences of Node.js, the packages and each decoder", () => {

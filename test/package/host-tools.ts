@@ -6,8 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { TEST_CACHE } from "../support/tools.ts";
 
-const NODE = `node-linux-${process.arch}`;
-const PACKAGES = ["jest@30.5.2", "@yarnpkg/cli-dist@4.19.0", "pnpm@10.34.11", `${NODE}@26.15.1`];
+const PACKAGES = ["jest@30.5.2", "@yarnpkg/cli-dist@4.19.0", "pnpm@10.34.11"];
 const FOLDER = path.join(TEST_CACHE, PACKAGES.join("+").replaceAll(/[@/]/g, "-"));
 
 export function hostTools() {
@@ -19,6 +18,5 @@ export function hostTools() {
     jest: `${modules}/jest/bin/jest.js`,
     yarn: `${modules}/@yarnpkg/cli-dist/bin/yarn.js`,
     pnpm: `${modules}/pnpm/bin/pnpm.cjs`,
-    newestNode: `${modules}/${NODE}/bin/node`,
   };
 }

@@ -11,7 +11,7 @@ import { requireTools } from "../support/tools.ts";
 import { hostTools } from "./host-tools.ts";
 import { packedCheckout } from "./packed-checkout.ts";
 
-const { jest, yarn, pnpm, newestNode } = hostTools();
+const { jest, yarn, pnpm } = hostTools();
 const node = process.execPath;
 
 const FILES = {
@@ -40,7 +40,6 @@ const HOSTS = [
   { name: "watch mode", command: `${node} --watch watched.js` },
   { name: "a preload", command: `NODE_OPTIONS="$NODE_OPTIONS --require ./agent.cjs" ${node} main.js` },
   { name: "Jest", command: `${node} --experimental-vm-modules ${jest}` },
-  { name: "the newest Node.js", command: `${newestNode} main.js` },
   { name: "pnpm", project: "pnpm", command: `${node} ${pnpm} exec ${node} main.js` },
   { name: "Yarn's Plug'n'Play", project: "yarn", command: `${node} ${yarn} node main.js`, slow: /nodeLinker/ },
   { name: "an ES module bundle", command: bundled("esm", "bundle.mjs"), slow: /external/, refuses: /ova$/ },

@@ -23,7 +23,7 @@ export function fixturesOf(file: string): [name: string, prepare: () => unknown]
   if (source.includes("requireDissect(")) fixtures.push(["dissect.hypervisor", requireDissect]);
   for (const name of ["kubectl", "aws"] as const)
     if (source.includes(`clientProgram("${name}")`)) fixtures.push([name, () => clientProgram(name)]);
-  if (source.includes("hostTools(")) fixtures.push(["Jest, Yarn, pnpm and the newest Node.js", hostTools]);
+  if (source.includes("hostTools(")) fixtures.push(["Jest, Yarn and pnpm", hostTools]);
   if (source.includes("requireGuest(")) fixtures.push(["the guest's kernel and servers", requireGuest]);
   if (/^test\/(?:image|cluster\/e2e|virtctl)\//.test(file)) {
     fixtures.push(["the container image", async () => (await requireImageBase()) || (await decantTarball())]);
