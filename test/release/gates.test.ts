@@ -34,7 +34,7 @@ describe("a release", () => {
   for (const [step, fault, buildah, message] of [
     ["image", "writes a wrong disk", 'case $1 in build) echo id > "$4" ;; run) sha256sum ;; esac', /does not convert/],
     ["archive", "writes a wrong disk", 'mkdir "$6" && tar -czf "$6/a.tar.gz" decant-0', /does not convert/],
-    ["archive", "is too large", 'mkdir "$6" && truncate -s 50000001 "$6/a.tar.gz"', /larger than/],
+    ["archive", "is too large", 'mkdir "$6" && truncate -s 60000001 "$6/a.tar.gz"', /larger than/],
   ] as const) {
     it(`keeps no ${step} that ${fault}`, async () => {
       await withReleaseTree(async ({ at, run }) => {
