@@ -23,7 +23,7 @@ const RELEASE_HOLDER =
 export function deviceUse(rdev: number): DeviceUse | undefined {
   const folder = deviceFolder(rdev);
   const partitions = partitionFolders(folder);
-  const mounted = mountPointOf([deviceNumber(rdev), ...partitions.map(numberOf)]);
+  const mounted = mountPointOf([deviceNumber(rdev), ...[folder, ...partitions].flatMap(namesOf)]);
   if (mounted !== undefined) return { state: `mounted at ${mounted}` };
   const disk = fs.existsSync(`${folder}/partition`) ? [`${folder}/..`] : [];
   const holders = new Set([folder, ...partitions, ...disk].flatMap(holdersOf));
@@ -36,7 +36,7 @@ export function deviceUse(rdev: number): DeviceUse | undefined {
 export function writableMountOf(fd: number): string | undefined {
   const stat = fs.fstatSync(fd);
   const devices = stat.isBlockDevice() ? [deviceFolder(stat.rdev)] : loopsOn(fd);
-  return devices.length === 0 ? undefined : mountPointOf(devices.flatMap(withAllAbove).map(numberOf), "rw");
+  return devices.length === 0 ? undefined : mountPointOf(devices.flatMap(withAllAbove).flatMap(namesOf), "rw");
 }
 
 /** Paths are compared, because `stat` on another loop device's file waits forever if that has lost its server. */
@@ -67,6 +67,15 @@ function numberOf(folder: string): string {
   return readOrEmpty(`${folder}/dev`).trim();
 }
 
+/** What mountinfo may call a device. Btrfs has a number of its own, so only its path is there. */
+function namesOf(folder: string): string[] {
+  return [numberOf(folder), pathOf(folder), `/dev/mapper/${readOrEmpty(`${folder}/dm/name`).trim()}`];
+}
+
+function pathOf(folder: string): string {
+  return `/dev/${/^DEVNAME=(.*)$/m.exec(readOrEmpty(`${folder}/uevent`))?.[1]}`;
+}
+
 /** The devices that are stacked on this one. lsblk shows a mapped device only by the name in parentheses. */
 function holdersOf(folder: string): string[] {
   return listOrEmpty(`${folder}/holders`).map((holder) => {
@@ -77,21 +86,19 @@ function holdersOf(folder: string): string[] {
 
 /** The path of a swap area on one of these devices. Each line of /proc/swaps starts with such a path. */
 function swapAmong(folders: readonly string[]): string | undefined {
-  const paths = folders.map((folder) => {
-    const [, name] = /^DEVNAME=(.*)$/m.exec(readOrEmpty(`${folder}/uevent`)) ?? [];
-    return `/dev/${name}`;
-  });
+  const paths = folders.map(pathOf);
   return readOrEmpty("/proc/swaps")
     .match(/^\S+/gm)
     ?.find((area) => paths.includes(area));
 }
 
-/** From /proc/self/mountinfo (proc(5)): field 3 is the device, field 5 the mount point, and the last the filesystem's options. */
-function mountPointOf(numbers: readonly string[], mode: "rw" | "" = ""): string | undefined {
+/** From /proc/self/mountinfo (proc(5)). A line ends with the device's path and the filesystem's options. */
+function mountPointOf(names: readonly string[], mode: "rw" | "" = ""): string | undefined {
   for (const line of readOrEmpty("/proc/self/mountinfo").split("\n")) {
     const fields = line.split(" ");
-    if (numbers.includes(fields[2] ?? "none") && fields.at(-1)?.startsWith(mode) === true)
-      return unescaped(fields[4] ?? "");
+    const [[, , number, , point = ""], [source, options = ""]] = [fields, fields.slice(-2)];
+    if (names.some((name) => name !== "" && (name === number || name === source)) && options.startsWith(mode))
+      return unescaped(point);
   }
   return undefined;
 }

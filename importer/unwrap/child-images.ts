@@ -65,7 +65,8 @@ export function unreadableImageBeside(name: string): string | undefined {
   const disk = orUndefined(() => realPath(name));
   if (disk === undefined) return undefined;
   return filesBeside(name, disk).find(
-    (file) => OVERLAY_SUFFIX.test(file) && fs.existsSync(osPath(file)) && !mayRead(file),
+    (file) =>
+      OVERLAY_SUFFIX.test(file) && orUndefined(() => fs.statSync(osPath(file)))?.isFile() === true && !mayRead(file),
   );
 }
 

@@ -185,6 +185,8 @@ describe("a clone on a driver that rounds 1Gi up to 8Gi", () => {
         const { uid } = boundPrime(cluster).metadata;
         await cluster.patch(boundPrime(cluster), { spec: sizePatch(size) });
         await cluster.patch(cluster.find(PVC, TEAM, "disk"), { status: { conditions: null } });
+        const temporary = cluster.all("VolumeSnapshot", TEAM).find(({ metadata }) => metadata.name.startsWith("tmp-"));
+        if (isKept && temporary) cluster.model.remove(temporary);
         await cluster.settle();
         assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", strategy]);
         assert.equal(cluster.find(PVC, TEAM, "disk").spec.volumeName === `pvc-${uid}`, isKept);

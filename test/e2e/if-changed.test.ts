@@ -191,6 +191,7 @@ describe("ifChanged", () => {
       fs.chownSync(folder, NOBODY, NOBODY);
       const run = () => runDecantAs(NOBODY, ["convert", "--if-changed", url, "out"], { cwd: folder });
       for (const name of ["vm.qcow2", "password"]) fs.writeFileSync(`${folder}/${name}`, "private", { mode: 0o600 });
+      fs.mkdirSync(`${folder}/directory.img`, 0o700);
       assert.equal((await run()).status, 0);
       Object.assign(served, { bytes: NEW, etag: '"2"' });
       assert.match((await run()).stderr, /"vm\.qcow2" cannot be read, and may have it as its parent/);

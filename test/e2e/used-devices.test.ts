@@ -17,7 +17,7 @@ import { partitionedDisk } from "../inputs/input-builder.ts";
 import { noise } from "../support/builders/noise.ts";
 import { DECANT_ENTRY, ROOT, runDecant } from "../support/process/run-decant.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
-import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { requireFilesystem, requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const MIB = 1 << 20;
 const skip = requireLoopDevices() || requireTools("mke2fs", "fdisk", "qemu-img");
@@ -35,11 +35,18 @@ function withOldBytes(body) {
 }
 
 describe("a mounted source", { skip }, () => {
-  for (const kind of ["device", "file"]) {
-    it(`is refused as a ${kind}, unless it is mounted read-only or shared`, () =>
-      withLoopDevice({ size: 8 * MIB }, async (device, backing) => {
+  for (const [kind, filesystem] of [
+    ["device", "ext4"],
+    ["file", "ext4"],
+    ["file", "btrfs"],
+  ]) {
+    const skip = filesystem === "btrfs" && (requireTools("mkfs.btrfs") || requireFilesystem("btrfs"));
+    it(`is refused as a ${kind} with ${filesystem}, unless it is mounted read-only or shared`, { skip }, () =>
+      withLoopDevice({ size: 128 * MIB }, async (device, backing) => {
         const [source, point] = [kind === "device" ? device : backing, `${backing}.mount`];
-        execSync(`mke2fs -qF ${device} && mkdir ${point} && mount ${device} ${point}`);
+        execSync(
+          `wipefs -qa ${device} && mkfs.${filesystem} -q ${device} && mkdir ${point} && mount ${device} ${point}`,
+        );
         try {
           await assert.rejects(convert(source, "null:"), { message: /is mounted for writing at .*\.mount/ });
           await convert(source, "null:", { forceShare: true });
@@ -48,7 +55,8 @@ describe("a mounted source", { skip }, () => {
         } finally {
           execSync(`umount ${point}`);
         }
-      }));
+      }),
+    );
   }
 });
 

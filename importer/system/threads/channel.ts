@@ -16,8 +16,8 @@ import type { Numbered, Reply, Request } from "./request.ts";
 // V8 would also reserve 512 MB of address space for each worker's code, and aborts if `ulimit -v` forbids that.
 const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64, codeRangeSizeMb: 16 } as const;
 
-/** A thread still reserves 330 MiB of address space. The rest is for buffers. */
-const THREAD_ADDRESS_SPACE = 400 * MIB;
+/** What a thread still reserves, and what must remain for heaps and buffers. */
+const ADDRESS_SPACE = { thread: 360 * MIB, rest: 300 * MIB } as const;
 
 export class Channel {
   /** Threads that may not have made their reservations yet. */
@@ -33,7 +33,7 @@ export class Channel {
 
   /** @throws why the thread cannot start */
   static async open(): Promise<Channel> {
-    if (addressSpaceLeft() < (Channel.#starting + 1) * THREAD_ADDRESS_SPACE)
+    if (addressSpaceLeft() < (Channel.#starting + 1) * ADDRESS_SPACE.thread + ADDRESS_SPACE.rest)
       throw new Error("ulimit -v leaves too little address space");
     const channel = new Channel();
     Channel.#starting++;

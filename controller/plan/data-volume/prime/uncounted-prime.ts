@@ -1,14 +1,14 @@
 /**
  * What happens to a prime whose volume the target may not get (handover/counted-volume.ts).
  */
-import { storageSource } from "../../../api/clone-source.ts";
+import { recordedSource, storageSource } from "../../../api/clone-source.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { ageMs, isOlder } from "../../../api/time.ts";
 import { operationOf } from "../../common/claim-state.ts";
 import { sourceClaimOf } from "../../common/snapshot-source.ts";
-import { classOf } from "../../common/storage-class.ts";
+import { classOf, findClass } from "../../common/storage-class.ts";
 import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath } from "../claim-to-fill.ts";
 import { checkTemporaryObject } from "../clone/permission.ts";
@@ -51,12 +51,17 @@ export function reportUncountedPrime(draft: DataVolumeDraft, target: Claim, prim
   warnOnce(draft, target, REASON, `${causeOf(target, prime)}. ${remedy}`);
 }
 
-/** A clone that 0.16.0 began requests its source's rounded size, and has no record of that. */
+/** A clone that 0.16.0 began requests its source's rounded size, and has no record of that. Its snapshot may be gone. */
 function allowRounding(draft: DataVolumeDraft, target: Claim, prime: Claim): boolean {
-  const origin = originOf(prime, draft.observed);
-  const original = origin?.kind === "VolumeSnapshot" ? sourceClaimOf(origin, draft.observed.lookup) : origin;
-  if (original === undefined || [original, prime].some((one) => classOf(one) !== classOf(target))) return false;
-  return allowRequest(draft, target, countedBytes(prime), original);
+  const { grant, lookup, cluster } = draft.observed;
+  const source = grant?.source ?? recordedSource(target);
+  if (source === undefined || source.namespace !== prime.metadata.namespace) return false;
+  const kind = source.kind === "pvc" ? "PersistentVolumeClaim" : "VolumeSnapshot";
+  const origin = lookup.get(kind, source.namespace, source.name);
+  const original = origin?.kind === "VolumeSnapshot" ? sourceClaimOf(origin, lookup) : origin;
+  const driverOf = (claim: Claim): string | undefined => findClass(cluster, classOf(claim))?.provisioner;
+  if (original === undefined || driverOf(original) !== driverOf(target)) return false;
+  return classOf(prime) === classOf(target) && allowRequest(draft, target, countedBytes(prime), original);
 }
 
 function causeOf(target: Claim, prime: Claim): string {
