@@ -3,6 +3,7 @@
  *
  * Agents are created on demand, so a plain HTTP transfer never reads a certificate.
  */
+import { addAbortListener } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import net from "node:net";
@@ -11,6 +12,7 @@ import { HttpProxyAgent } from "http-proxy-agent";
 import { authOf, basicHeader, withoutAuth } from "./basic-auth.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { proxyFor, type ProxySettings } from "./proxies.ts";
+import { SocketError } from "./redact.ts";
 import { prepareDial, type Route } from "./route.ts";
 import {
   serverTlsOptions,
@@ -31,7 +33,7 @@ export interface AgentSettings {
   readonly userAgent: string;
   /** Replaces `userAgent` in CONNECT requests. */
   readonly tunnelUserAgent?: string | undefined;
-  /** The time that a proxy has to answer CONNECT. By default only closing the agents ends the wait. */
+  /** The time that a proxy has to answer CONNECT, and then for the handshake. By default only closing the agents ends the wait. */
   readonly tunnelTimeoutMs?: number;
 }
 
@@ -97,7 +99,11 @@ export class Agents {
   #plainAgent(proxy: Route["proxy"]): http.Agent {
     if (proxy === undefined) return new http.Agent(KEPT_ALIVE);
     const trust = proxy.url.protocol === "https:" ? this.#tlsOptions() : {};
-    return new HttpProxyAgent(proxy.url, { ...KEPT_ALIVE, ...trust, headers: proxy.headers });
+    const agent = new HttpProxyAgent(proxy.url, { ...KEPT_ALIVE, ...trust, headers: proxy.headers });
+    const connect = agent.connect.bind(agent);
+    if (proxy.url.protocol === "https:")
+      agent.connect = async (request, options) => await this.#secured(await connect(request, options));
+    return agent;
   }
 
   /**
@@ -114,11 +120,27 @@ export class Agents {
     try {
       const url = new URL(`https://${net.isIPv6(host ?? "") ? `[${host}]` : host}:${port}`);
       const name = this.#settings.server?.name ?? (servername || url.host);
-      const dial = await prepareDial(this.routeTo(url), name, this.#closing.signal);
-      done(null, dial());
+      const route = this.routeTo(url);
+      const dial = await prepareDial(route, name, this.#closing.signal);
+      done(null, route.proxy === undefined ? dial() : await this.#secured(dial()));
     } catch (error) {
       done(error);
     }
+  }
+
+  /**
+   * Waits for a TLS handshake that is under way. Node.js fails a request whose connected socket has unread bytes, and would
+   * take the server's first message for those.
+   */
+  async #secured(socket: net.Socket): Promise<net.Socket> {
+    const { tunnelTimeoutMs } = this.#settings;
+    const giveUp = (): void => void socket.destroy(new SocketError("the TLS handshake did not finish", "ETIMEDOUT"));
+    using _closing = addAbortListener(this.#closing.signal, giveUp);
+    using _timer = tunnelTimeoutMs === undefined ? undefined : setTimeout(giveUp, tunnelTimeoutMs);
+    // A wrong thumbprint destroys the socket in an earlier listener, and its error follows.
+    return await new Promise((resolve, reject) => {
+      socket.on("error", reject).once("secureConnect", () => void (socket.destroyed || resolve(socket)));
+    });
   }
 
   /**

@@ -2,12 +2,15 @@
  * decant convert through squid, with HTTP and HTTPS origins. Only squid can resolve the servers' name.
  */
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { promisify } from "node:util";
 import * as convert from "../../cmd/convert.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { runCommand, type CommandResult } from "../support/process/command-io.ts";
+import { ROOT } from "../support/process/run-decant.ts";
 import { until } from "../support/process/start-decant.ts";
 import { makeAuthority, type Authority } from "../support/servers/certificates.ts";
 import { withServer, type MisbehavingServer } from "../support/servers/misbehaving-server.ts";
@@ -122,6 +125,36 @@ describe("decant convert through squid", { skip: requireTools("squid", "openssl"
         await until(() => accessLog().filter((line) => line.endsWith(" 200 me decant")).length === servers.length);
       },
     );
+  });
+
+  it("sends a request although each TLS peer answers before the request has its socket", async () => {
+    // In a process of its own, so that the servers run while it sleeps.
+    const script = `
+      const tls = require("node:tls"), { connect } = tls, [url, proxy] = process.argv.slice(1);
+      const sleep = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+      tls.connect = (...args) => {
+        const socket = connect(...args);
+        if (socket.connecting) socket.once("connect", sleep);
+        else sleep();
+        return socket;
+      };
+      const { Agents } = require("./importer/network/agents.ts");
+      const agents = new Agents({ trust: { folders: [], insecure: true }, proxies: { http: proxy, https: proxy, except: "" }, userAgent: "test" });
+      require(url.split(":")[0]).get(url, { agent: agents.for(new URL(url)) }, (response) => {
+        console.log(response.statusCode);
+        process.exit();
+      });`;
+    for (const scheme of ["http", "https"]) {
+      await withProxySetup(
+        (authority) => (scheme === "https" ? { tls: authority.issue("IP:127.0.0.1") } : {}),
+        async ({ squid, servers }) => {
+          for (const { origin } of servers) {
+            const args = ["-e", script, `${origin.replace("127.0.0.1", NAME)}/disk`, `${scheme}://${squid.host}`];
+            assert.equal((await promisify(execFile)(process.execPath, args, { cwd: ROOT })).stdout, "200\n");
+          }
+        },
+      );
+    }
   });
 
   it("connects to an HTTPS proxy, and verifies its certificate", async () => {

@@ -178,6 +178,12 @@ describe("releases", { skip }, () => {
           [...(await imports.all<Pod>("pods")), ...(await user.imports.all<Pod>("pods"))]
             .filter(({ status }) => status?.phase === "Running")
             .map(({ metadata }) => metadata.uid);
+        // The finished upload's pod may outlast the sender's start.
+        await eventually(async () => {
+          const pods = await user.imports.all<Pod>("pods");
+          assert.equal(pods.filter(({ metadata }) => metadata.name.endsWith("-source-pod")).length, 1);
+          assert.deepEqual(pods.map(({ status }) => String(status?.phase)).sort(), ["Pending", "Running", "Running"]);
+        });
         const workers = await running();
         assert.equal(workers.length, 3);
 
