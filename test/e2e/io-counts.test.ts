@@ -21,7 +21,8 @@ interface Job extends CountedImage {
 /** Counts by system call, on the image and on the disk. */
 type Counts = Readonly<Record<"image" | "disk", Readonly<Record<string, number>>>>;
 
-const CALLS = "pread64,pwrite64,preadv,preadv2,pwritev,fallocate,ftruncate,fsync,fdatasync";
+/** Without fdatasync, because a timer starts the early flushes. */
+const CALLS = "pread64,pwrite64,preadv,preadv2,pwritev,fallocate,ftruncate,fsync";
 
 /** Allows the header and the L1 table in a few reads, but not one read per entry. */
 const MOST_CALLS_WHEN_EMPTY = 16;
