@@ -73,7 +73,7 @@ COPY --from=pack /out /
 FROM runtime
 LABEL org.opencontainers.image.title="decant" \
       org.opencontainers.image.description="Converts virtual-machine images to raw disks" \
-      org.opencontainers.image.version="0.17.0" \
+      org.opencontainers.image.version="0.18.0" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=image-server /usr/lib/decant/image-server /usr/bin/cdi-containerimage-server
 COPY --from=build /usr/lib/decant /usr/lib/decant

@@ -22,4 +22,4 @@ resources:
 images:
   - name: decant
     newName: decant
-    newTag: 0.17.0
+    newTag: 0.18.0

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 17000-f6e2c82db753
+    decant.dev/schema: 18000-f6e2c82db753
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

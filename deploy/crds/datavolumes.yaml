@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 17000-d81961aedb11
+    decant.dev/schema: 18000-d81961aedb11
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 17000-650382fdc6e1
+    decant.dev/schema: 18000-650382fdc6e1
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -719,7 +719,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
-        image: decant:0.16.0
+        image: decant:0.17.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -742,7 +742,7 @@ spec:
           limits:
             memory: 512Mi
           requests:
-            cpu: 50m
+            cpu: 100m
             memory: 128Mi
         securityContext:
           allowPrivilegeEscalation: false
@@ -750,6 +750,13 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 300
+          httpGet:
+            path: /healthz
+            port: metrics
+          periodSeconds: 1
+          timeoutSeconds: 5
         terminationMessagePolicy: FallbackToLogsOnError
       enableServiceLinks: false
       securityContext:
@@ -800,7 +807,7 @@ spec:
         command:
         - /usr/bin/decant
         - upload-proxy
-        image: decant:0.16.0
+        image: decant:0.17.0
         livenessProbe:
           httpGet:
             path: /healthz
@@ -823,7 +830,7 @@ spec:
           limits:
             memory: 512Mi
           requests:
-            cpu: 50m
+            cpu: 100m
             memory: 96Mi
         securityContext:
           allowPrivilegeEscalation: false
@@ -831,6 +838,13 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 300
+          httpGet:
+            path: /healthz
+            port: probes
+          periodSeconds: 1
+          timeoutSeconds: 5
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/tls
