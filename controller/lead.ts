@@ -3,10 +3,12 @@
  * A process leads only once, so that no old reconcile can race a new one. The next leader starts from the cluster's state alone.
  */
 import { CACHED_KINDS, type CachedKind } from "./api/kinds.ts";
+import { CLAIM_POLICY } from "./api/names.ts";
 import { removeCdiOwner } from "./crds/cdi-owner.ts";
 import { installCrds } from "./crds/install-crds.ts";
 import { ApiClient, type CallObserver } from "./kube/api-client.ts";
 import { ClusterCache } from "./kube/cache.ts";
+import { WITHOUT_CLAIM_POLICY, hasClaimPolicy } from "./kube/claim-policy.ts";
 import type { Connection } from "./kube/cluster.ts";
 import { EventWriter } from "./kube/event-writer.ts";
 import {
@@ -139,6 +141,10 @@ export async function lead(options: LeadOptions): Promise<RunEnd> {
       installed = healthOf(await readInstalledParts(client, namespace));
       queue?.add(CONFIG_KEY);
       return installed.rollouts.length + installed.outages.length > 0 ? "again soon" : undefined;
+    });
+    await runPeriodically("cannot read the admission policy", parts, async () => {
+      if (!(await hasClaimPolicy(client)))
+        log.warn(`admission policy or its binding is missing, so ${WITHOUT_CLAIM_POLICY}`, { policy: CLAIM_POLICY });
     });
     await registerPopulators(client).catch((error: unknown) => log.warn("cannot register the populators", { error }));
     void runPeriodically("cannot acquire leader lease", parts, async () => {

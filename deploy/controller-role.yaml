@@ -98,6 +98,11 @@ rules:
     resources: [apiservices]
     resourceNames: [v1beta1.upload.cdi.kubevirt.io]
     verbs: [get, patch]
+  # It warns if the policy that guards temporary PVCs is missing.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+    resourceNames: [decant-temporary-claims]
+    verbs: [get]
   # After a switch from CDI, it removes the owner reference to the CDI object.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [clusterroles]

@@ -14,6 +14,7 @@ resources:
   - user-roles.yaml
   - deployment.yaml
   - api.yaml
+  - claim-policy.yaml
   - upload-proxy.yaml
   - disruption-budgets.yaml
   - metrics.yaml

@@ -109,6 +109,14 @@ export const WEBHOOK_CONFIGURATION = kind(
   "mutatingwebhookconfigurations",
   false,
 );
+const ADMISSION = WEBHOOK_CONFIGURATION.apiVersion;
+export const ADMISSION_POLICY = kind(ADMISSION, "ValidatingAdmissionPolicy", "validatingadmissionpolicies", false);
+export const ADMISSION_POLICY_BINDING = kind(
+  ADMISSION,
+  "ValidatingAdmissionPolicyBinding",
+  "validatingadmissionpolicybindings",
+  false,
+);
 export const VOLUME_POPULATOR = kind("populator.storage.k8s.io/v1beta1", "VolumePopulator", "volumepopulators", false);
 
 export const KINDS: readonly Kind[] = [
@@ -127,6 +135,8 @@ export const KINDS: readonly Kind[] = [
   ACCESS_REVIEW,
   API_SERVICE,
   WEBHOOK_CONFIGURATION,
+  ADMISSION_POLICY,
+  ADMISSION_POLICY_BINDING,
   VOLUME_POPULATOR,
 ];
 

@@ -25,3 +25,8 @@ export function restoreName(object: KubeObject | undefined): string | undefined 
 export function isRestored(object: KubeObject | undefined): boolean {
   return restoreName(object) !== undefined;
 }
+
+/** Whether the PVC has the mark of a prime, which the API server guards. */
+export function isMarked(object: KubeObject): boolean {
+  return object.metadata.labels?.[LABELS.temporary] !== undefined;
+}

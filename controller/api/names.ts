@@ -190,7 +190,6 @@ const ROWS = {
   uploadAddress: state("decant.dev/upload-address", "tied to the PVC", "mirrored"),
   /** Users set this to the size of an upload's scratch volume, or to 0 for none. The worker's pod records it in bytes. */
   scratchSize: users("decant.dev/scratch-size", "read from any DataVolume"),
-  betaClass: other("volume.beta.kubernetes.io/storage-class"),
   /** `decant upload` marks its DataVolumes, which it may replace while they have no volume. */
   madeByUpload: other("decant.dev/made-by-upload"),
   /** `decant upload` sets this to the most scratch space that its file can need. It only lowers the default size. */
@@ -332,9 +331,13 @@ export const LABELS = {
   /** On pods that read a clone's source PVC: the UID of that PVC. */
   cloneSourceUid: own("hostAssistedSourcePodCloneSource"),
   dataImportCron: own("dataImportCron"),
+  /** On a prime: the admission policy CLAIM_POLICY guards this label, and the PVC's size and class. */
+  temporary: "decant.dev/temporary",
   /** With distributed snapshotting, the snapshot controller puts the node of a snapshot on its VolumeSnapshotContent. */
   snapshotNode: "snapshot.storage.kubernetes.io/managed-by",
 } as const;
+
+export const PRIME_MARK = { [LABELS.temporary]: "true" } as const;
 
 /**
  * Labels for a disk's default instance type and preference. They are copied to the DataVolume as a set, or not at all.
@@ -366,6 +369,7 @@ export const UPLOAD_PROXY_SERVICE = "cdi-uploadproxy";
 export const CONTROLLER_DEPLOYMENT = "decant-controller";
 export const CONTROLLER_ACCOUNT = "decant-controller";
 export const PROXY_DEPLOYMENT = "decant-upload-proxy";
+export const CLAIM_POLICY = "decant-temporary-claims";
 
 export function primeName(targetUid: string): string {
   return `prime-${targetUid}`;

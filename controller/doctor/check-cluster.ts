@@ -36,6 +36,7 @@ import {
 import { allCrds } from "../crds/all-crds.ts";
 import { ownedByCdi } from "../crds/cdi-owner.ts";
 import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
+import { WITHOUT_CLAIM_POLICY, hasClaimPolicy } from "../kube/claim-policy.ts";
 import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
 import { activeCdi } from "../plan/cdi-config/plan-cdi.ts";
 import { authoritativeConfig } from "../plan/cdi-config/plan-config.ts";
@@ -199,6 +200,7 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
     await deployment(CONTROLLER_DEPLOYMENT),
     served("admission webhook", hookProblem),
     served("upload token API", apiProblem),
+    ...(await checkClaimPolicy(client, install).catch(notPermitted)),
     await deployment(PROXY_DEPLOYMENT),
     { name: "upload proxy URL", found: config?.status?.uploadProxyURL ?? "not set; virtctl needs --uploadproxy-url" },
     {
@@ -213,6 +215,11 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
     ...(config === undefined ? [] : await checkCdiOwner(client, namespace).catch(notPermitted)),
     ...(await checkRestartCounters(client, namespace).catch(notPermitted)),
   ];
+}
+
+async function checkClaimPolicy(client: Client, remedy: string): Promise<readonly Check[]> {
+  const missing = { found: `not installed, so ${WITHOUT_CLAIM_POLICY}`, remedy };
+  return [{ name: "admission policy", ...((await hasClaimPolicy(client)) ? { found: "installed" } : missing) }];
 }
 
 function settingsPlace(cdis: readonly Cdi[]): string {

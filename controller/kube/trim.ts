@@ -3,7 +3,16 @@
  * annotations.
  */
 import { CACHED_KINDS, type CachedKind } from "../api/kinds.ts";
-import type { Container, ContainerStatus, KubeObject, ObjectMeta, Pod, PodCondition, PodVolume } from "../api/kube.ts";
+import type {
+  Claim,
+  Container,
+  ContainerStatus,
+  KubeObject,
+  ObjectMeta,
+  Pod,
+  PodCondition,
+  PodVolume,
+} from "../api/kube.ts";
 import { ANNOTATIONS, LAST_APPLIED } from "../api/names.ts";
 import { endTime, hasEnded, hasPodRole, isReadOnly } from "../api/pods.ts";
 import { WORKER_ANNOTATIONS } from "../api/worker-annotations.ts";
@@ -34,6 +43,10 @@ export function trim(kind: CachedKind, object: KubeObject): KubeObject | undefin
       ? undefined
       : { apiVersion: object.apiVersion, kind, metadata: kept };
   }
+  // Planners see the class that Kubernetes reads, for which an old annotation outranks the spec.
+  const storageClassName = metadata.annotations?.[ANNOTATIONS.legacyStorageClass];
+  if (kind === "PersistentVolumeClaim" && storageClassName !== undefined)
+    return { ...object, metadata, spec: { ...(object as Claim).spec, storageClassName } } as Claim;
   // StorageClass has no spec. Other kinds always get one, so readers need not check.
   const always = kind === "StorageClass" ? { provisioner: "" } : { spec: {} };
   return { ...always, ...object, metadata };

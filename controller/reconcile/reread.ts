@@ -13,7 +13,6 @@ import type { ApiClient } from "../kube/api-client.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import { trim } from "../kube/trim.ts";
 import { DATA_KINDS } from "../plan/common/action-list.ts";
-import { primeRef } from "../plan/data-volume/claim-to-fill.ts";
 import type { ParsedKey } from "./keys.ts";
 
 interface RereadOptions {
@@ -34,7 +33,7 @@ const CRON_KINDS: readonly CachedKind[] = [
   "DataVolume",
 ];
 
-/** Whether an action deletes a user's disk, writes or rebinds it, or gives it an owner that it is deleted with. */
+/** Whether an action deletes a user's disk, writes it, or gives it an owner that it is deleted with. */
 export function risksData(parsed: ParsedKey, actions: readonly Action[]): boolean {
   if (parsed.of === "cron") return actions.some((one) => one.do === "delete" && DATA_KINDS.includes(one.object.kind));
   return parsed.of === "import" && actions.some((action) => risksClaim(action, parsed.name));
@@ -50,15 +49,12 @@ function risksClaim(action: Action, name: string): boolean {
     return object.kind === "PersistentVolumeClaim" && volume !== undefined;
   }
   if (action.do !== "patch" && action.do !== "delete") return false;
-  // A rebind relies on the prime's request, which a tenant may just have raised.
-  if (action.do === "patch" && Object.hasOwn(action.patch["spec"] ?? {}, "claimRef")) return true;
   if (action.object.kind !== "PersistentVolumeClaim" || action.object.name !== name) return false;
   return action.do === "delete" || Object.hasOwn(action.patch["metadata"] ?? {}, "ownerReferences");
 }
 
 /** Brings the cache up to date for one key. */
-export async function reread(parsed: ParsedKey, options: RereadOptions): Promise<void> {
-  const { client, cache } = options;
+export async function reread(parsed: ParsedKey, { client, cache }: RereadOptions): Promise<void> {
   if (parsed.of !== "cron" && parsed.of !== "import") return;
   const { namespace, name } = parsed;
   if (parsed.of === "cron") {
@@ -73,21 +69,10 @@ export async function reread(parsed: ParsedKey, options: RereadOptions): Promise
   // The order matters. Deleting a DataVolume with --cascade=orphan first sets its deletionTimestamp, and then removes
   // the PVC's owner reference. Reading the DataVolume last ensures that if the PVC has lost its owner that way, we also
   // see that the DataVolume is being deleted.
-  await refresh("PersistentVolumeClaim", parsed, options);
-  await refresh("DataVolume", parsed, options);
-  const target = cache.get("PersistentVolumeClaim", namespace, name);
-  const prime = target && primeRef(target);
-  if (prime !== undefined && cache.get("PersistentVolumeClaim", prime.namespace, prime.name) !== undefined)
-    await refresh("PersistentVolumeClaim", prime, options);
-}
-
-async function refresh(
-  kind: CachedKind,
-  { namespace, name }: { readonly namespace: string | undefined; readonly name: string },
-  { client, cache }: RereadOptions,
-): Promise<void> {
-  const cached = cache.get(kind, namespace, name);
-  const found = await client.find(CACHED_KINDS[kind], name, namespace);
-  if (found !== undefined) cache.apply(found);
-  else if (cached !== undefined) cache.forget(cached);
+  for (const kind of ["PersistentVolumeClaim", "DataVolume"] as const) {
+    const cached = cache.get(kind, namespace, name);
+    const found = await client.find(CACHED_KINDS[kind], name, namespace);
+    if (found !== undefined) cache.apply(found);
+    else if (cached !== undefined) cache.forget(cached);
+  }
 }

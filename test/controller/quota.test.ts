@@ -6,13 +6,16 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import * as fc from "fast-check";
 import { cloneObjectNames } from "../../controller/api/clone-objects.ts";
-import { ANNOTATIONS, LABELS, primeName } from "../../controller/api/names.ts";
+import { applyPatch } from "../../controller/api/merge-patch.ts";
+import { isMarked } from "../../controller/api/metadata.ts";
+import { ANNOTATIONS, LABELS, PRIME_MARK, primeName } from "../../controller/api/names.ts";
 import { controllerReference } from "../../controller/api/ownership.ts";
 import { quantityInBytes } from "../../importer/contract/quantity.ts";
 import { classOf } from "../../controller/plan/common/storage-class.ts";
 import { requestedBytes } from "../../controller/plan/data-volume/target/claim-size.ts";
 import { STRATEGY_CLASSES } from "../support/cluster/clone-run.ts";
-import { CSI_CLASS, WAITING_CSI_CLASS } from "../support/cluster/objects.ts";
+import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../support/cluster/objects.ts";
+import { CONTROLLER } from "../support/cluster/simulation/model-api.ts";
 import {
   PVC,
   TEAM,
@@ -57,13 +60,21 @@ const temporaries = (cluster) => cluster.all(PVC, TEAM).filter(({ metadata }) =>
 const boundPrime = (cluster) => temporaries(cluster).find(({ status }) => status.phase === "Bound");
 const enlarge = (cluster, claim) => cluster.patch(claim, { spec: sizePatch("9Gi") }, TENANT);
 
+const volumeNameIn = (cluster) => cluster.find(PVC, TEAM, "disk").spec.volumeName;
+
+/** Leaves the prime as an earlier release made it, and starts today's controller. */
+async function unmark(cluster, prime) {
+  await cluster.patch(prime, { metadata: { labels: { [LABELS.temporary]: null } } }, CONTROLLER);
+  cluster.restart();
+}
+
 /** As the controller would make it, but with this spec. */
-async function forgePrime(cluster, target, spec, annotations = {}) {
+async function forgePrime(cluster, target, spec, annotations = {}, labels = {}) {
   const { uid, name } = target.metadata;
   const isClone = target.spec.dataSourceRef?.kind === "VolumeCloneSource";
   const metadata = {
     ownerReferences: [controllerReference(target)],
-    labels: isClone ? { [LABELS.ownedByUid]: uid } : {},
+    labels: { ...labels, ...(isClone && { [LABELS.ownedByUid]: uid }) },
     annotations: {
       [ANNOTATIONS.selectedNode]: "node-1",
       ...(isClone && { [ANNOTATIONS.cloneTarget]: `${TEAM}/${name}` }),
@@ -87,76 +98,166 @@ function assertCounted(cluster, minimum = 0) {
   }
 }
 
-describe("a prime that its target does not account for", () => {
-  for (const [what, spec, annotations] of [
-    ["size", claimSpec(WAITING_CSI_CLASS, sizePatch("9Gi"))],
-    ["class", claimSpec(CSI_CLASS)],
-    ["class by annotation", claimSpec(WAITING_CSI_CLASS), { [ANNOTATIONS.betaClass]: CSI_CLASS }],
+describe("a marked prime", () => {
+  for (const [kind, source] of Object.entries(SOURCES)) {
+    it(`of ${kind} cannot be enlarged, and its mark stays on it`, async () => {
+      const cluster = await clusterWith();
+      const dataVolume = dataVolumeIn(TEAM, "disk", source, CSI_CLASS);
+      await cluster.api.create(TENANT, { ...dataVolume, metadata: { ...dataVolume.metadata, labels: PRIME_MARK } });
+      const marked = new Set<string>();
+      cluster.onStep = () => {
+        for (const one of [...cluster.all(PVC), ...cluster.all("VolumeSnapshot")])
+          if (isMarked(one)) marked.add(one.metadata.name);
+      };
+      await cluster.run(200, () => boundPrime(cluster));
+      const prime = boundPrime(cluster);
+      await assert.rejects(enlarge(cluster, prime), /only decant's controller/);
+      await cluster.settle();
+      assert.deepEqual([stateIn(cluster), [...marked]], ["Succeeded", [prime.metadata.name]]);
+    });
+
+    it(`of ${kind} is handed over although a webhook has enlarged it`, async () => {
+      const cluster = await clusterWith();
+      cluster.api.mutateClaim = (claim) => (isMarked(claim) ? applyPatch(claim, { spec: sizePatch("2Gi") }) : claim);
+      await create(cluster, "disk", source);
+      await cluster.run(200, () => boundPrime(cluster));
+      const { volumeName } = boundPrime(cluster).spec;
+      await cluster.settle();
+      assert.deepEqual([stateIn(cluster), volumeNameIn(cluster)], ["Succeeded", volumeName]);
+    });
+  }
+
+  it("is not enlarged for a DataVolume of its name that a tenant has made its owner", async () => {
+    const cluster = await clusterWith();
+    await create(cluster, "disk", SOURCES.clone, STRATEGY_CLASSES.copy);
+    await cluster.run(200, () => boundPrime(cluster));
+    const { name } = boundPrime(cluster).metadata;
+    await cluster.annotate(cluster.find("DataVolume", TEAM, "disk"), { [ANNOTATIONS.placementNodeSelector]: "?" });
+    const other = await create(cluster, name, SOURCES.import, STRATEGY_CLASSES.copy);
+    const annotations = { [ANNOTATIONS.populatedFor]: name, [ANNOTATIONS.sizedFor]: String(GIB) };
+    const metadata = { annotations, ownerReferences: [controllerReference(other)] };
+    await cluster.patch(boundPrime(cluster), { metadata }, TENANT);
+    await cluster.patch(other, { spec: { storage: sizePatch("9Gi") } }, TENANT);
+    await cluster.settle();
+    assert.deepEqual([stateIn(cluster, name), requestedBytes(boundPrime(cluster).spec)], ["Succeeded", GIB]);
+  });
+});
+
+describe("an unmarked prime", () => {
+  const { legacyStorageClass } = ANNOTATIONS;
+  for (const [what, spec, annotations, ofTarget] of [
+    ["is larger", claimSpec(WAITING_CSI_CLASS, sizePatch("9Gi"))],
+    ["has another class", claimSpec(CSI_CLASS)],
+    ["has another class by annotation", claimSpec(WAITING_CSI_CLASS), { [legacyStorageClass]: CSI_CLASS }],
+    ["hides its class as its target does", claimSpec(CSI_CLASS), {}, { [legacyStorageClass]: "" }],
   ] as const) {
-    for (const [isFilled, state] of [
-      [false, "Succeeded"],
-      [true, "ErrVolumeNotCounted"],
-    ]) {
-      it(`in its ${what} is ${isFilled ? "kept, if it says that it is filled" : "replaced"}`, async () => {
+    for (const isFilled of [false, true]) {
+      it(`that ${what} is kept, and its DataVolume waits, if it is ${isFilled ? "filled" : "empty"}`, async () => {
         const cluster = await clusterWith();
         await create(cluster, "disk", SOURCES.import, WAITING_CSI_CLASS);
         await cluster.settle();
         const target = cluster.find(PVC, TEAM, "disk");
         await forgePrime(cluster, target, spec, { ...annotations, [ANNOTATIONS.importSource]: "none" });
         while (cluster.model.step());
-        if (isFilled) await cluster.annotate(boundPrime(cluster), { [ANNOTATIONS.podPhase]: "Succeeded" });
-        await cluster.annotate(target, { [ANNOTATIONS.selectedNode]: "node-1" });
+        const prime = boundPrime(cluster);
+        await cluster.annotate(prime, { ...ofTarget, ...(isFilled && { [ANNOTATIONS.podPhase]: "Succeeded" }) });
+        await cluster.annotate(target, { ...ofTarget, [ANNOTATIONS.selectedNode]: "node-1" });
+        const written = cluster.writes.length;
         await cluster.settle();
-        assert.deepEqual([stateIn(cluster), temporaries(cluster).length], [state, Number(isFilled)]);
-        assertCounted(cluster);
+        assert.deepEqual([stateIn(cluster), volumeNameIn(cluster)], ["ErrVolumeNotCounted", undefined]);
+        assert.equal(boundPrime(cluster).metadata.uid, prime.metadata.uid);
+        assert.doesNotMatch(cluster.writes.slice(written).join(), /create Pod/);
       });
     }
   }
 
   for (const [kind, source] of Object.entries(SOURCES)) {
-    it(`is never handed over, whenever that of ${kind} is enlarged behind a slow watch`, async () => {
+    it(`of ${kind} is marked and handed over`, async () => {
+      const cluster = await clusterWith();
+      await create(cluster, "disk", source);
+      await cluster.run(200, () => boundPrime(cluster));
+      const { volumeName } = boundPrime(cluster).spec;
+      await unmark(cluster, boundPrime(cluster));
+      await cluster.settle();
+      assert.deepEqual([stateIn(cluster), volumeNameIn(cluster)], ["Succeeded", volumeName]);
+    });
+
+    it(`of ${kind} is neither handed over nor deleted, whenever it is enlarged behind a slow watch`, async () => {
       const states = new Set<string>();
       for (let steps = 0; ; steps++) {
         const cluster = await clusterWith();
         await create(cluster, "disk", source);
         await cluster.run(200, () => boundPrime(cluster));
         for (let left = steps; left > 0; left--) await cluster.step();
-        if (boundPrime(cluster) === undefined) break;
+        const prime = boundPrime(cluster);
+        if (
+          prime === undefined ||
+          cluster.model.find("PersistentVolume", prime.spec.volumeName).spec.claimRef.name === "disk"
+        )
+          break;
+        await unmark(cluster, prime);
         cluster.watchDelays = { [PVC]: 12 };
-        await enlarge(cluster, boundPrime(cluster));
+        await enlarge(cluster, prime);
         cluster.onStep = () => assertCounted(cluster);
         await cluster.settle();
         states.add(stateIn(cluster));
-        for (const prime of temporaries(cluster)) cluster.model.remove(prime);
+        assert.equal(boundPrime(cluster).metadata.uid, prime.metadata.uid);
+        cluster.model.remove(boundPrime(cluster));
         await cluster.settle();
         assert.equal(stateIn(cluster), "Succeeded", `after ${steps} steps`);
       }
-      // The pass that finishes a clone by the storage also hands it over.
-      const isFilledFirst = kind === "import" || kind === "upload";
-      assert.deepEqual([...states].sort(), [...(isFilledFirst ? ["ErrVolumeNotCounted"] : []), "Succeeded"]);
+      assert.deepEqual([...states], ["ErrVolumeNotCounted"]);
     });
   }
 
-  it("is kept while an upload may have finished on it", async () => {
+  it("keeps the running copy of a deleted source, which an administrator can accept", async () => {
     const cluster = await clusterWith();
-    const annotations = { [ANNOTATIONS.format]: "endless" };
-    await cluster.api.create(TENANT, dataVolumeIn(TEAM, "disk", SOURCES.upload, CSI_CLASS, annotations));
-    await cluster.settle();
-    const { uid } = boundPrime(cluster).metadata;
-    await enlarge(cluster, boundPrime(cluster));
-    await cluster.settle();
-    assert.equal(boundPrime(cluster).metadata.uid, uid);
-  });
-
-  it("is kept while it holds all that is left of a clone's source", async () => {
-    const cluster = await clusterWith(STRATEGY_CLASSES["csi-clone"]);
-    await create(cluster, "disk", SOURCES.clone, STRATEGY_CLASSES["csi-clone"]);
-    await cluster.run(200, () => temporaries(cluster).length > 0);
-    while (cluster.model.step());
+    await create(cluster, "disk", SOURCES.clone, STRATEGY_CLASSES.copy);
+    await cluster.run(200, () => cluster.all("Pod", TEAM).some(({ status }) => status.phase === "Running"));
+    await unmark(cluster, boundPrime(cluster));
     await enlarge(cluster, boundPrime(cluster));
     for (const kind of ["DataVolume", PVC]) cluster.model.remove(cluster.find(kind, TEAM, "base"));
     await cluster.settle();
-    assert.match(cluster.contentOf(boundPrime(cluster)), /base/);
+    assert.equal(stateIn(cluster), "ErrVolumeNotCounted");
+    await cluster.patch(boundPrime(cluster), { metadata: { labels: PRIME_MARK } }, CONTROLLER);
+    await cluster.settle();
+    assert.equal(stateIn(cluster), "Succeeded");
+    assert.match(cluster.contentOf(cluster.find(PVC, TEAM, "disk")), /base/);
+  });
+});
+
+describe("a class that only the old annotation names", () => {
+  const annotations = { [ANNOTATIONS.legacyStorageClass]: STRATEGY_CLASSES.copy };
+  const { storageClassName: _, ...spec } = claimSpec(CSI_CLASS);
+
+  for (const className of [STRATEGY_CLASSES.copy, LOCAL_CLASS]) {
+    it(`is the class of a spec.pvc, if it is ${className}`, async () => {
+      const cluster = await clusterWith();
+      const metadata = {
+        annotations: { [ANNOTATIONS.legacyStorageClass]: className, [ANNOTATIONS.immediateBind]: "" },
+      };
+      await cluster.api.create(
+        TENANT,
+        cdiObject("DataVolume", TEAM, "disk", { ...SOURCES.import, pvc: spec }, metadata),
+      );
+      await cluster.settle();
+      assert.deepEqual(
+        [stateIn(cluster), cluster.find(PVC, TEAM, "disk").spec.storageClassName],
+        ["Succeeded", className],
+      );
+    });
+  }
+
+  it("is the class of a PVC that exists already", async () => {
+    const cluster = await clusterWith();
+    cluster.api.mutateClaim = (claim) =>
+      isMarked(claim) ? claim : applyPatch(claim, { spec: { storageClassName: null } });
+    await cluster.api.create(
+      TENANT,
+      cdiObject("DataVolume", TEAM, "disk", { ...SOURCES.import, pvc: spec }, { annotations }),
+    );
+    await cluster.run(200, () => boundPrime(cluster));
+    assert.equal(boundPrime(cluster)?.spec.storageClassName, STRATEGY_CLASSES.copy);
   });
 });
 
@@ -173,25 +274,48 @@ describe("a clone on a driver that rounds 1Gi up to 8Gi", () => {
       assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", strategy]);
     });
 
-    for (const [size, isKept] of [
-      ["8Gi", true],
-      ["9Gi", false],
+    for (const [size, recorded, state] of [
+      ["8Gi", 8 * GIB, "Succeeded"],
+      ["9Gi", 8 * GIB, "ErrVolumeNotCounted"],
+      ["8Gi", undefined, "ErrVolumeNotCounted"],
     ]) {
-      it(`${isKept ? "keeps" : "replaces"} the prime of a ${strategy} that requests ${size} without a record`, async () => {
+      it(`is ${state} as a ${strategy} of ${size} that 0.17.0 began ${recorded ? "with" : "without"} a record`, async () => {
         const cluster = await clusterWith(className, 8 * GIB);
         await create(cluster, "disk", SOURCES.clone, className);
         await cluster.run(200, () => temporaries(cluster).length > 0);
         while (cluster.model.step());
-        const { uid } = boundPrime(cluster).metadata;
-        await cluster.patch(boundPrime(cluster), { spec: sizePatch(size) });
-        await cluster.patch(cluster.find(PVC, TEAM, "disk"), { status: { conditions: null } });
-        const temporary = cluster.all("VolumeSnapshot", TEAM).find(({ metadata }) => metadata.name.startsWith("tmp-"));
-        if (isKept && temporary) cluster.model.remove(temporary);
+        const target = cluster.find(PVC, TEAM, "disk");
+        assert.equal(target.status.conditions, undefined);
+        await cluster.patch(boundPrime(cluster), { spec: sizePatch(size) }, CONTROLLER);
+        const conditions = [{ type: "decant.dev/Rounded", status: "True", message: String(recorded) }];
+        if (recorded) await cluster.patch(target, { status: { conditions } });
+        await unmark(cluster, boundPrime(cluster));
         await cluster.settle();
-        assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", strategy]);
-        assert.equal(cluster.find(PVC, TEAM, "disk").spec.volumeName === `pvc-${uid}`, isKept);
+        assert.deepEqual([stateIn(cluster), strategyIn(cluster)], [state, strategy]);
       });
     }
+
+    for (const [what, size, expected] of [
+      ["by gigabytes", 8 * GIB, "copy"],
+      ["to a whole block", GIB + 2048, strategy],
+    ]) {
+      it(`is a ${expected} into a class for a ${strategy} if another class has rounded its source ${what}`, async () => {
+        const cluster = await clusterWith(STRATEGY_CLASSES.copy, size);
+        await create(cluster, "disk", SOURCES.clone, className);
+        await cluster.settle();
+        assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", expected]);
+      });
+    }
+
+    it(`is a ${strategy} if the source was restored onto its old volume, which is a little larger`, async () => {
+      const cluster = await clusterWith(className, GIB + 2 ** 21);
+      const creationTimestamp = "2000-01-01T00:00:00Z";
+      await cluster.patch(cluster.all("PersistentVolume")[0], { metadata: { creationTimestamp } });
+      const spec = { ...SOURCES.clone, storage: claimSpec(className, sizePatch(String(GIB + 2 ** 20))) };
+      await cluster.api.create(TENANT, cdiObject("DataVolume", TEAM, "disk", spec));
+      await cluster.settle();
+      assert.deepEqual([stateIn(cluster), strategyIn(cluster)], ["Succeeded", strategy]);
+    });
 
     it(`is a copy instead of a ${strategy} if the source is a static volume`, async () => {
       const cluster = await clusterWith(className, 8 * GIB);
@@ -231,7 +355,8 @@ describe("a tenant that changes temporary PVCs at random", () => {
   const forge = async (cluster, number) => {
     const target = pick(pending(cluster), number);
     const spec = claimSpec(pick(CLASSES, number >> 2), sizePatch(pick(["1Gi", "9Gi"], number >> 4)));
-    if (target) await forgePrime(cluster, target, spec, { [ANNOTATIONS.importSource]: "none" });
+    if (target)
+      await forgePrime(cluster, target, spec, { [ANNOTATIONS.importSource]: "none" }, number & 64 ? PRIME_MARK : {});
   };
   const EVENTS = {
     create: (cluster, number, name) =>
@@ -245,6 +370,11 @@ describe("a tenant that changes temporary PVCs at random", () => {
     async enlarge(cluster, number) {
       const prime = pick(temporaries(cluster), number);
       if (prime?.status.phase === "Bound") await enlarge(cluster, prime);
+    },
+    async label(cluster, number) {
+      const prime = pick(temporaries(cluster), number);
+      const labels = { [LABELS.temporary]: number & 4 ? "true" : null };
+      if (prime) await cluster.patch(prime, { metadata: { labels } }, TENANT);
     },
     async annotate(cluster, number) {
       const claim = pick([...temporaries(cluster), ...pending(cluster)], number);

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import https from "node:https";
 import { describe, it } from "node:test";
-import { LABELS } from "../../controller/api/names.ts";
+import { ADMISSION_POLICY, ADMISSION_POLICY_BINDING } from "../../controller/api/kinds.ts";
+import { CLAIM_POLICY, LABELS } from "../../controller/api/names.ts";
 import {
   assertFilled,
   isWrite,
@@ -36,6 +37,22 @@ describe("the controller", () => {
         "no-op patches",
       );
       assert.ok(writes.length <= MAX_WRITES, `${writes.length} writes: ${writes.map(shownCall).join(", ")}`);
+    });
+  });
+
+  it("warns until both the admission policy and its binding exist", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const isWarned = async () => {
+        const controller = startController(server.connect());
+        await controller.started;
+        await controller.stop();
+        return controller.lines.some(({ policy }) => policy === CLAIM_POLICY);
+      };
+      for (const { apiVersion, kind } of [ADMISSION_POLICY, ADMISSION_POLICY_BINDING]) {
+        assert.equal(await isWarned(), true);
+        server.create({ apiVersion, kind, metadata: { name: CLAIM_POLICY } });
+      }
+      assert.equal(await isWarned(), false);
     });
   });
 });

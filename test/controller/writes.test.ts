@@ -88,10 +88,8 @@ describe("the writes of an import", () => {
       const empty = writes.filter(({ isEmpty }) => isEmpty === true);
       assert.deepEqual(empty, []);
       const rereads = [`get PersistentVolumeClaim ${NAME}`, `get DataVolume ${NAME}`];
-      // A prime's events are copied to its target, and its request is read again before the handover.
-      const ofPrime = ["list Event ", ...rereads, "get PersistentVolumeClaim prime"];
-      const shown = reads.map((call) => shownCall(call).replace(/prime-.*/, "prime"));
-      assert.deepEqual(shown, name.includes("in place") ? rereads : ofPrime);
+      // A prime's events are copied to its target.
+      assert.deepEqual(reads.map(shownCall), name.includes("in place") ? rereads : ["list Event "]);
     });
   }
 });

@@ -15,7 +15,7 @@ export function findClass({ storageClasses }: ClusterFacts, name: string | undef
 
 /** The class that provisioners and quotas take, for which an old annotation outranks the spec. */
 export function classOf(claim: Claim): string | undefined {
-  return annotationsOf(claim)[ANNOTATIONS.betaClass] ?? claim.spec.storageClassName;
+  return annotationsOf(claim)[ANNOTATIONS.legacyStorageClass] ?? claim.spec.storageClassName;
 }
 
 /** The class for a `storage` spec that names none: KubeVirt's default class for a VM disk, else Kubernetes' default. */

@@ -7,13 +7,12 @@ import type { Claim, StorageClass } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import { findClass, profileOf } from "./storage-class.ts";
+import { classOf, findClass, profileOf } from "./storage-class.ts";
 
 export function unwrittenIsZero(claim: Claim, facts: ClusterFacts): boolean {
   // Treat an absent class name as "" (no class), not as the default class: such a PVC may be bound to any PV that has
   // no class.
-  const name = annotationsOf(claim)[ANNOTATIONS.legacyStorageClass] ?? claim.spec.storageClassName ?? "";
-  const storageClass = findClass(facts, name);
+  const storageClass = findClass(facts, classOf(claim) ?? "");
   if (claim.spec.volumeMode !== "Block" || storageClass === undefined) return false;
   return declarationOf(storageClass, facts) ?? isGuaranteedByDriver(storageClass);
 }

@@ -21,8 +21,8 @@ import { copyPrimeEvents } from "./handover/mirror.ts";
 import { passImmediateBinding } from "./immediate-binding.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { leaveDeletedNode } from "./prime/deleted-node.ts";
+import { markPrime } from "./prime/mark.ts";
 import { planPrime, reportMissingVolume } from "./prime/prime.ts";
-import { replaceUncountedPrime } from "./prime/uncounted-prime.ts";
 import { dropCopiedState, markRecordedState } from "./recorded-state.ts";
 import { requestScratchVolumes } from "./scratch-shortage.ts";
 import { planExpansion, rejectedExpansion } from "./size/expand.ts";
@@ -80,7 +80,7 @@ export function planDataVolume(observed: ObservedDataVolume): readonly Action[] 
 }
 
 function planFill(draft: DataVolumeDraft): void {
-  if (leaveDeletedNode(draft) || replaceUncountedPrime(draft)) return;
+  if (markPrime(draft) || leaveDeletedNode(draft)) return;
   reportStrandedVolume(draft);
   const operation = operationOf(draft.observed.target);
   if (operation === "clone") return planClone(draft);

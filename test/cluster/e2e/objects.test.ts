@@ -145,7 +145,11 @@ describe("a succeeded import", { skip }, () => {
       });
 
       assertControlledBy(prime, target);
-      assert.deepEqual(prime.metadata.labels, { ...OWN_LABELS, "velero.io/exclude-from-backup": "true" });
+      assert.deepEqual(prime.metadata.labels, {
+        ...OWN_LABELS,
+        "velero.io/exclude-from-backup": "true",
+        "decant.dev/temporary": "true",
+      });
       assert.deepEqual(prime.metadata.annotations, {
         ...ofPod,
         ...shared,

@@ -23,7 +23,7 @@ import { openCluster, requireRunningCluster } from "../cluster.ts";
 import { RELEASED_MANIFESTS, helm } from "../helm.ts";
 import { importImage } from "../images.ts";
 import { helmProgram } from "../programs.ts";
-import { CSI_IMMEDIATE } from "../setup/storage.ts";
+import { CSI_IMMEDIATE, CSI_WAIT } from "../setup/storage.ts";
 import { GUEST_DISK, assertCloned, assertHoldsGuestDisk } from "./clones.ts";
 import { CONTROLLER_NAMESPACE, TOKEN_API, deployController } from "./controller.ts";
 import { eventually } from "./eventually.ts";
@@ -136,7 +136,8 @@ describe("releases", { skip }, () => {
           assert.match(pages.join(""), /^decant_upload_proxy_requests_total\{code="204"\} /m);
 
           await release("uninstall");
-          const kinds = "apiservices,mutatingwebhookconfigurations,clusterroles,clusterrolebindings";
+          const kinds =
+            "apiservices,mutatingwebhookconfigurations,validatingadmissionpolicies,clusterroles,clusterrolebindings";
           assert.equal(await cluster.kubectl(["get", kinds, "-l", "app.kubernetes.io/name=decant", "-o", "name"]), "");
           await Promise.all([
             assertHoldsGuestDisk(cluster, imports, "imported"),
@@ -172,6 +173,12 @@ describe("releases", { skip }, () => {
         const source = { pvc: { namespace: user.imports.namespace, name: "finished" } };
         await imports.start("cloned", source, { size: "64Mi", annotations });
         await imports.untilStopped("cloned", "Unschedulable", /node/);
+        // The storage has taken its snapshot, and the pod that binds its volume waits for a node.
+        await user.imports.start("restored", source, {
+          storageClass: CSI_WAIT,
+          volumeMode: "Block",
+          annotations: { ...annotations, [ANNOTATIONS.immediateBind]: "" },
+        });
         await imports.untilWorker("imported", ({ status }) => status?.phase === "Running");
         await user.imports.until("uploaded", ({ status }) => status?.phase === "UploadReady");
         const running = async () =>
@@ -182,7 +189,12 @@ describe("releases", { skip }, () => {
         await eventually(async () => {
           const pods = await user.imports.all<Pod>("pods");
           assert.equal(pods.filter(({ metadata }) => metadata.name.endsWith("-source-pod")).length, 1);
-          assert.deepEqual(pods.map(({ status }) => String(status?.phase)).sort(), ["Pending", "Running", "Running"]);
+          assert.deepEqual(pods.map(({ status }) => String(status?.phase)).sort(), [
+            "Pending",
+            "Pending",
+            "Running",
+            "Running",
+          ]);
         });
         const workers = await running();
         assert.equal(workers.length, 3);
@@ -202,11 +214,12 @@ describe("releases", { skip }, () => {
         assert.deepEqual(await running(), workers);
 
         release();
-        await imports.patch("datavolumes", "cloned", {
-          metadata: { annotations: { [ANNOTATIONS.placementNodeSelector]: null } },
-        });
+        const anyNode = { metadata: { annotations: { [ANNOTATIONS.placementNodeSelector]: null } } };
+        await imports.patch("datavolumes", "cloned", anyNode);
+        await user.imports.patch("datavolumes", "restored", anyNode);
         await upload("uploaded");
         await assertCloned(cluster, imports, "cloned", "copy");
+        await assertCloned(cluster, user.imports, "restored", "snapshot");
         for (const [space, name] of [
           [imports, "imported"],
           [user.imports, "uploaded"],

@@ -30,11 +30,17 @@ describe("kubectl delete -k deploy/", { skip }, () => {
       await imports.untilConditionFalse("unfinished", "Running", "Unschedulable", /node/);
       const healthy = await report();
       assert.match(healthy, /^ {2}admission webhook +available$/m);
+      assert.match(healthy, /^ {2}admission policy +installed$/m);
       assert.match(healthy, /^! csi-wait +no default access mode; binding WaitForFirstConsumer; clones by snapshot$/m);
 
       await cluster.kubectl(["delete", "-k", path.join(ROOT, "deploy")]);
       assert.doesNotMatch(
-        await cluster.kubectl(["get", "apiservices,mutatingwebhookconfigurations", "-o", "name"]),
+        await cluster.kubectl([
+          "get",
+          "apiservices,mutatingwebhookconfigurations,validatingadmissionpolicies,validatingadmissionpolicybindings",
+          "-o",
+          "name",
+        ]),
         /upload\.cdi|decant/,
       );
       assert.match(await report(), /^! upload token API +not installed$/m);

@@ -34,6 +34,15 @@ async function cloned(cluster, source, strategy, size, annotations = {}) {
   return [claim.metadata.annotations[cloneType], capacityOf(claim) / MIB];
 }
 
+/** Makes the source a volume that the strategy's class has rounded up from `size`. */
+async function lowerRequest(cluster, strategy, size, status = {}) {
+  const { metadata, spec } = cluster.find(PVC, GOLDEN, "disk");
+  const patch = { spec: sizePatch(size), status };
+  cluster.model.do({ do: "patch", object: { kind: PVC, ...metadata }, uid: metadata.uid, patch });
+  const volume = cluster.find("PersistentVolume", undefined, spec.volumeName);
+  await cluster.patch(volume, { spec: { storageClassName: STRATEGY_CLASSES[strategy] } });
+}
+
 describe("a PVC that requests less than its source", () => {
   for (const [source, strategy] of [
     [DISK, "snapshot"],
@@ -57,18 +66,14 @@ describe("a source whose volume is larger than its request", () => {
     ] as const)
       it(`${title}, with the strategy ${strategy}`, async () => {
         const cluster = await clusterWith(expected[0] === "copy" ? {} : { minimum: String(1024 * MIB) });
-        const { metadata } = cluster.find(PVC, GOLDEN, "disk");
-        const patch = { spec: sizePatch(size), status };
-        cluster.model.do({ do: "patch", object: { kind: PVC, ...metadata }, uid: metadata.uid, patch });
+        await lowerRequest(cluster, strategy, size, status);
         assert.deepEqual(await cloned(cluster, DISK, strategy, size), expected);
       });
 });
 
-it("a rounded source that is deleted after its snapshot was taken is restored from that snapshot", async () => {
+it("a rounded source that is deleted after its snapshot was taken is copied from that snapshot", async () => {
   const cluster = await clusterWith({});
-  const { metadata } = cluster.find(PVC, GOLDEN, "disk");
-  const patch = { spec: sizePatch("600Mi") };
-  cluster.model.do({ do: "patch", object: { kind: PVC, ...metadata }, uid: metadata.uid, patch });
+  await lowerRequest(cluster, "snapshot", "600Mi");
   const spec = { ...fromClaim("disk"), pvc: claimSpec(STRATEGY_CLASSES.snapshot, sizePatch("600Mi")) };
   await cluster.api.create(ADMIN, cdiObject("DataVolume", GOLDEN, "vm", spec));
   const restore = () => cluster.all(PVC).find((one) => one.metadata.name.startsWith("tmp-"));
@@ -77,5 +82,5 @@ it("a rounded source that is deleted after its snapshot was taken is restored fr
   await deleteDisk(cluster);
   cluster.model.remove(restore());
   cluster.model.isDriverFailing = false;
-  assert.deepEqual([await outcome(cluster), strategyOf(cluster)], [DONE, "snapshot"]);
+  assert.deepEqual([await outcome(cluster), strategyOf(cluster)], [DONE, "copy"]);
 });

@@ -45,8 +45,7 @@ describe("annotations that are too large for the cache", () => {
     });
   }
 
-  it("cause no further reads from the API server when they are absent", async () => {
-    // The handover reads the DataVolume and both PVCs.
-    assert.equal((await importWith(NETWORK)).reads, 3);
+  it("cause no reads from the API server when they are absent", async () => {
+    assert.equal((await importWith(NETWORK)).reads, 0);
   });
 });

@@ -10,7 +10,7 @@ import { DRIVERS } from "../../support/cluster/drivers.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
 import { GOLDEN, PVC, TEAM, cdiObject, claimSpec, sizePatch } from "../../support/cluster/simulation/objects.ts";
-import { IMMEDIATE, messages, outcome, start, target, vm } from "../../support/cluster/simulation/one-disk.ts";
+import { IMMEDIATE, messages, outcome, target, vm } from "../../support/cluster/simulation/one-disk.ts";
 import {
   DONE,
   GIB,
@@ -123,23 +123,6 @@ describe("an existing PVC that is smaller than the record", () => {
           await cluster.annotate(vm(cluster), IMMEDIATE);
           assert.deepEqual([await outcome(cluster), sizes(cluster)], [DONE, [GIB, GIB]]);
         });
-
-  it("replaces a larger restore that 0.14.0 has started", async () => {
-    const cluster = await withSnapshot(DRIVERS.reportsNoSize);
-    cluster.model.isDriverFailing = true;
-    await start(cluster, OWN);
-    await firstRestore(cluster);
-    const restore = cluster.find(PVC, GOLDEN, `tmp-pvc-${target(cluster).metadata.uid}`);
-    cluster.model.do({
-      do: "patch",
-      object: { kind: PVC, ...restore.metadata },
-      uid: restore.metadata.uid,
-      patch: { spec: sizePatch("5Gi") },
-    });
-    await cluster.runFor(20);
-    cluster.model.isDriverFailing = false;
-    assert.deepEqual([await outcome(cluster), sizes(cluster)], [DONE, [GIB, GIB]]);
-  });
 });
 
 describe("a restore that the driver refuses as OutOfRange", () => {

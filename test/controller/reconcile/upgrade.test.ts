@@ -9,6 +9,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { applyPatch } from "../../../controller/api/merge-patch.ts";
+import { isMarked } from "../../../controller/api/metadata.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { ApiError } from "../../../controller/kube/api-error.ts";
 import { Keyring } from "../../../controller/pki/keyring.ts";
@@ -59,7 +60,17 @@ async function upgradedFrom(release: string, prepare: (cluster) => unknown = () 
   await prepare(cluster);
   await cluster.settle();
   omitAddedReasons(cluster, storedBy(release));
+  omitAddedMarks(cluster, storedBy(release));
   return cluster;
+}
+
+/** A prime from before 0.18.0 gets one patch for its mark, which is not counted. */
+function omitAddedMarks(cluster, stored) {
+  for (const { metadata } of stored.filter((one) => one.kind === PVC && !isMarked(one))) {
+    const after = cluster.find(PVC, metadata.namespace, metadata.name);
+    const at = cluster.writes.indexOf(`patch ${PVC} ${metadata.name}`);
+    if (at >= 0 && after !== undefined && isMarked(after)) cluster.writes.splice(at, 1);
+  }
 }
 
 /** A DataVolume from before 0.15.0 gets one patch for status.reason. It is not counted if nothing else has changed. */

@@ -17,6 +17,7 @@ import {
   API_VERSION,
   GROUP,
   importSourceName,
+  PRIME_MARK,
   primeName,
   VOLUME_IMPORT_SOURCE,
 } from "../../../controller/api/names.ts";
@@ -159,7 +160,8 @@ export function populatedClaim({ spec, ...rest }: Overrides<Claim> = {}): Claim 
 export function primeOf(target: Claim, { spec, ...rest }: Overrides<Claim> = {}): Claim {
   const name = primeName(target.metadata.uid ?? "");
   const { dataSource: _, dataSourceRef: __, ...own } = target.spec;
-  return claim({ name, uid: "prime-uid", owner: target, spec: { ...own, ...spec }, ...rest });
+  const labels = { ...PRIME_MARK, ...rest.labels };
+  return claim({ name, uid: "prime-uid", owner: target, spec: { ...own, ...spec }, ...rest, labels });
 }
 
 export function importSource({ spec, ...described }: Overrides<VolumeImportSource> = {}): VolumeImportSource {

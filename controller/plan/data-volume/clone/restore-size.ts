@@ -1,12 +1,15 @@
 /** The size at which a clone restores a snapshot, and what follows if the driver refuses that size. */
 import { MIB } from "../../../../importer/contract/target-size.ts";
 import { cloneTargetUid } from "../../../api/clone-objects.ts";
+import type { Lookup } from "../../../api/kinds.ts";
 import type { Claim, ClaimSpec, Snapshot } from "../../../api/kube.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { sourceSizeOf } from "../../common/snapshot-source.ts";
 import { restoreSizeOf } from "../../common/snapshots.ts";
+import { classOf } from "../../common/storage-class.ts";
 import type { ObservedDataVolume } from "../observed.ts";
-import { requestedBytes } from "../target/claim-size.ts";
+import { countedBytes, requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
+import { wasProvisionedFor } from "../target/static-volumes.ts";
 import { isSizeRefused, refusalOf } from "./refusal.ts";
 
 const GIB = 1024 ** 3;
@@ -25,6 +28,16 @@ export function sizeWithin(snapshot: Snapshot, target: ClaimSpec): number {
 export function roundedUp(request: number): number {
   const unit = request > GIB ? GIB : MIB;
   return Math.ceil(request / unit) * unit;
+}
+
+/** Whether the PVC that is cloned shows that the driver rounds the target's request up to `bytes`. */
+export function showsRounding(original: Claim, target: Claim, bytes: number, lookup: Lookup): boolean {
+  const [request, volume] = [requestedBytes(target.spec), lookup.volumeOf(original)];
+  if (countedBytes(original) > request || bytes > volumeSizeOf(original)) return false;
+  // Another class says nothing about this one. Only aligning a request to whole blocks needs no evidence.
+  if (volume?.spec.storageClassName !== classOf(target)) return bytes - request < MIB;
+  // A volume that existed before its PVC, as after a restore, may have any size.
+  return wasProvisionedFor(original, volume) || bytes <= roundedUp(request);
 }
 
 /** The request of the restored PVC whose volume the target gets. Many drivers insist on the snapshot's size. */

@@ -19,10 +19,9 @@ import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts"
 import { capabilitiesOf } from "../../storage-profile/capabilities.ts";
 import { fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { allowRequest, cloneRequest } from "../handover/counted-volume.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { isOnDeletedNode } from "../prime/deleted-node.ts";
-import { awaitsNodeExpansion, capacityOf, requestedBytes, resizeFailure } from "../target/claim-size.ts";
+import { awaitsNodeExpansion, capacityOf, requestedBytes, resizeFailure, volumeSizeOf } from "../target/claim-size.ts";
 import { discard } from "../stalled-objects.ts";
 import { recordState } from "../worker/record-state.ts";
 import { targetAttachment } from "../worker/transfer-pod.ts";
@@ -31,7 +30,7 @@ import { removeWorker } from "../worker/worker-removal.ts";
 import { restartWithoutSnapshot } from "./clean-up.ts";
 import { replaceOutgrownTarget } from "./outgrown-target.ts";
 import { copyRemedy, lastCopyWarning, originOf, provisioningError } from "./remedies.ts";
-import { hasWrongSize, restoreRequest } from "./restore-size.ts";
+import { hasWrongSize, restoreRequest, showsRounding } from "./restore-size.ts";
 import { checkNoWriter, checkNotDeleted, snapshotSource, type ClaimSource, type SnapshotSource } from "./source.ts";
 import { fallBack, recordStrategy, snapshotClassFor } from "./strategy.ts";
 import {
@@ -97,11 +96,14 @@ export function startStorageClone(clone: Clone, strategy: StorageStrategy): Clon
 function requestVolume(clone: Clone<CloneSource>, from: Claim | Snapshot): Blocker | undefined {
   const { draft, target } = clone;
   const { lookup } = draft.observed;
-  const [reference, bytes, original] =
+  const request = requestedBytes(target.spec);
+  const [reference, size, original] =
     from.kind === "VolumeSnapshot"
       ? [snapshotReference(from), restoreRequest(from, target), sourceClaimOf(from, lookup)]
-      : [{ kind: from.kind, name: from.metadata.name }, cloneRequest(target, from, lookup), undefined];
-  if (bytes !== undefined && allowRequest(draft, target, bytes, original))
+      : [{ kind: from.kind, name: from.metadata.name }, volumeSizeOf(from), from];
+  // A restore must request the snapshot's size. For a CSI clone, the driver rounds the same request up again.
+  const bytes = from.kind === "VolumeSnapshot" ? size : Math.min(size, request);
+  if (size <= request || (original !== undefined && showsRounding(original, target, size, lookup)))
     return createTemporaryClaim(clone, { reference, bytes });
   recordStrategy(draft, target, fallBack("SourceLargerThanRequest"));
   return undefined;

@@ -6,7 +6,7 @@ import { truncate } from "../../../api/truncate.ts";
 import { defined } from "../../../api/defined.ts";
 import type { Claim, DataReference, ObjectMeta, Pod } from "../../../api/kube.ts";
 import { annotationsOf, filterKeys } from "../../../api/metadata.ts";
-import { ANNOTATIONS, LABELS, POPULATOR_KINDS } from "../../../api/names.ts";
+import { ANNOTATIONS, LABELS, POPULATOR_KINDS, PRIME_MARK } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { createHelper } from "../../common/helper-objects.ts";
@@ -99,7 +99,7 @@ export function createTemporaryClaim(
   const claim: Claim = {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
-    metadata: { ...metadata, annotations },
+    metadata: { ...metadata, labels: { ...metadata.labels, ...PRIME_MARK }, annotations },
     spec: defined({
       accessModes,
       resources,

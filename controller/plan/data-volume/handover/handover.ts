@@ -1,15 +1,14 @@
 /**
  * The handover step: copies the worker's state from the prime to the target and, once the worker has succeeded, moves the PV in
  * two patches, each with a resourceVersion precondition:
- * 1. The PV is reserved for the target, its reclaim policy becomes Retain, and its claimRef is set to the target. That is one
- *    patch, so that the prime cannot be enlarged between the check and the rebind. Kubernetes binds the target and marks the
- *    prime Lost.
+ * 1. The PV is reserved for the target, its reclaim policy becomes Retain, and its claimRef is set to the target.
+ *    Kubernetes binds the target and marks the prime Lost.
  * 2. Once the target is bound, the policy is restored. With the worker gone, the prime can then be deleted.
  * If the target is deleted, the reservation is removed and the original policy applies.
  */
 import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../../api/kube.ts";
 import { joinPatches, type MergePatch } from "../../../api/merge-patch.ts";
-import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
+import { annotationsOf, isMarked, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { diskState, isFilled } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
@@ -17,8 +16,6 @@ import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath, primeRef } from "../claim-to-fill.ts";
 import { checkTemporaryObject } from "../clone/permission.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { reportUncountedPrime } from "../prime/uncounted-prime.ts";
-import { isCounted } from "./counted-volume.ts";
 import { mirrorPrime } from "./mirror.ts";
 import { endReservation, isReservedFor, reserveVolume, reservedVolume } from "./volume-reservation.ts";
 
@@ -60,7 +57,7 @@ function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefine
     else if (!refersTo(claimRef, target.metadata)) warnOfTakenVolume(draft, target, reservedPv);
     return;
   }
-  if (prime?.metadata.uid === undefined || !isFilled(prime)) return;
+  if (prime?.metadata.uid === undefined || !isFilled(prime) || !isMarked(prime)) return;
   const { volume } = draft.observed;
   if (volume === undefined || volume.metadata.name !== prime.spec.volumeName) {
     if (prime.status?.phase === "Lost") {
@@ -77,7 +74,6 @@ function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefine
   const { claimRef } = volume.spec;
   if (refersTo(claimRef, target.metadata)) return;
   if (!refersTo(claimRef, prime.metadata)) return warnOfTakenVolume(draft, target, volume);
-  if (!isCounted(target, prime)) return reportUncountedPrime(draft, target, prime);
   const rebind = { spec: { claimRef: referenceTo(target) } };
   patchVolume(draft, volume, joinPatches(reserveVolume(volume, target.metadata), rebind));
 }

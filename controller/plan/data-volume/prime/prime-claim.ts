@@ -7,7 +7,7 @@ import type { VolumeImportSource, VolumeUploadSource } from "../../../api/cdi.ts
 import { defined } from "../../../api/defined.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf, filterKeys } from "../../../api/metadata.ts";
-import { ANNOTATIONS, primeName, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
+import { ANNOTATIONS, PRIME_MARK, primeName, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { preallocationFor } from "../../common/config-values.ts";
@@ -53,7 +53,7 @@ export function primeClaim(
     metadata: {
       name: primeName(uid),
       ...defined({ namespace }),
-      labels: { ...foreign.labels, ...temporaryLabels(cluster.settings) },
+      labels: { ...foreign.labels, ...temporaryLabels(cluster.settings), ...PRIME_MARK },
       annotations: {
         ...foreign.annotations,
         ...podAnnotations(target),

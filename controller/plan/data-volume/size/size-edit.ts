@@ -7,7 +7,7 @@
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim, ClaimSpec, StringMap } from "../../../api/kube.ts";
-import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
+import { annotationsOf, isMarked, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
@@ -105,5 +105,6 @@ export function recordedSize(claim: Claim): number | undefined {
 
 function isResizable(target: Claim | undefined, dataVolume: DataVolume): target is Claim {
   if (target?.metadata.uid === undefined || isTerminating(target) || isTerminating(dataVolume)) return false;
-  return isControlledBy(target, dataVolume);
+  // A tenant can give a prime to a DataVolume of the same name, so that the controller would enlarge it.
+  return isControlledBy(target, dataVolume) && !isMarked(target);
 }

@@ -1,5 +1,5 @@
 /**
- * Computes the spec of the target PVC. `spec.pvc` is used unchanged. `spec.storage` is completed from the storage class
+ * Computes the spec of the target PVC. `spec.pvc` is used as it is. `spec.storage` is completed from the storage class
  * and its profile, and its size is raised to leave room for the disk.
  */
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
@@ -41,14 +41,16 @@ export function renderClaim(
   sourceSize?: SourceSize,
 ): RenderedClaim {
   const { pvc, storage } = dataVolume.spec;
-  if (pvc !== undefined) return { spec: pvc };
+  // The PVC inherits this annotation, which outranks its spec.
+  const annotated = dataVolume.metadata.annotations?.[ANNOTATIONS.legacyStorageClass];
+  if (pvc !== undefined) return { spec: { ...pvc, ...defined({ storageClassName: annotated }) } };
   if (storage === undefined) return { refused: "neither spec.pvc nor spec.storage is given" };
   const contentType = contentTypeOf(dataVolume);
-  const name = storage.storageClassName;
+  const name = annotated ?? storage.storageClassName;
   const found = name === undefined ? defaultClass(facts, contentType) : findClass(facts, name);
   const properties =
     found === undefined
-      ? propertiesWithoutClass(dataVolume, storage, facts)
+      ? propertiesWithoutClass(dataVolume, { ...storage, ...defined({ storageClassName: name }) }, facts)
       : propertiesOfClass(storage, contentType, found, facts);
   if ("refused" in properties) return properties;
   const className = found?.metadata.name ?? name;

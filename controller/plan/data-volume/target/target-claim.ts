@@ -79,7 +79,11 @@ function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: Clu
     [LABELS.component]: COMPONENT,
     ...facts.settings.recommendedLabels,
     // Drop applyStorageProfile: the spec is complete, and that label would make the webhook add the overhead again.
-    ...filterKeys(withoutTracking(dataVolume.metadata.labels), (name) => name !== LABELS.applyProfile),
+    // Drop a prime's mark, since a DataVolume may have a prime's name.
+    ...filterKeys(
+      withoutTracking(dataVolume.metadata.labels),
+      (name) => name !== LABELS.applyProfile && name !== LABELS.temporary,
+    ),
   };
 }
 

@@ -2,8 +2,10 @@
  * The API server of a ClusterModel: preconditions, RBAC for clones, and the real admission webhook.
  */
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { keyOf } from "../../../../controller/api/action.ts";
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
+import { isMarked } from "../../../../controller/api/metadata.ts";
 import { ANNOTATIONS, LABELS } from "../../../../controller/api/names.ts";
 import { hasEnded } from "../../../../controller/api/pods.ts";
 import { capacityOf, requestedBytes } from "../../../../controller/plan/data-volume/target/claim-size.ts";
@@ -33,6 +35,8 @@ export class ModelApi {
   minClaimSize = 0;
   /** False before Kubernetes 1.32. */
   lowersRequests = true;
+  /** An administrator's mutating webhook for new PVCs. */
+  mutateClaim = (claim) => claim;
   readonly #model: ClusterModel;
   readonly #keyring: () => unknown;
 
@@ -93,7 +97,9 @@ export class ModelApi {
     if (kind === "PersistentVolumeClaim") this.#checkClaimQuota(given);
     if (kind === "PersistentVolumeClaim" && requestedBytes(given.spec) < this.minClaimSize)
       throw new ApiError(403, "Forbidden", "minimum storage usage");
-    const object = await this.#admit(user, this.#withDefaultClass(given), undefined);
+    const admitted = await this.#admit(user, this.#withDefaultClass(given), undefined);
+    const object = kind === "PersistentVolumeClaim" ? this.mutateClaim(admitted) : admitted;
+    this.#checkClaimPolicy(user, object, undefined);
     this.#model.do({ do: "create", object });
     return this.#get(keyOf(object));
   }
@@ -102,6 +108,7 @@ export class ModelApi {
   async patch(user: string, key, patch, preconditions?, subresource?): Promise<any> {
     const before = this.#get(key);
     const after = applyPatch(before, patch);
+    this.#checkClaimPolicy(user, after, before);
     if (key.kind === "PersistentVolumeClaim" && patch.spec?.resources) this.#checkExpansion(before, after);
     const admitted = key.kind === "DataVolume" && !subresource ? await this.#admit(user, after, before) : after;
     const { [ANNOTATIONS.cloneGrant]: grant = null, [ANNOTATIONS.cloneGrantUsed]: used = null } =
@@ -124,6 +131,21 @@ export class ModelApi {
     const found = this.#model.find(kind, name, namespace);
     if (found === undefined) throw new ApiError(404, "NotFound", `${kind} ${name} not found`);
     return found;
+  }
+
+  /** As deploy/claim-policy.yaml, which test/cluster/claim-policy.test.ts checks. */
+  #checkClaimPolicy(user: string, object, old): void {
+    if (user === CONTROLLER || object.kind !== "PersistentVolumeClaim") return;
+    if (!isMarked(object) && !isMarked(old ?? object)) return;
+    const guarded = ({ metadata: { labels, annotations }, spec }) => [
+      labels?.[LABELS.temporary],
+      annotations?.[ANNOTATIONS.legacyStorageClass],
+      spec.resources,
+      spec.storageClassName,
+      spec.volumeAttributesClassName,
+    ];
+    if (old === undefined || !isDeepStrictEqual(guarded(object), guarded(old)))
+      throw new ApiError(403, "Forbidden", "only decant's controller creates a temporary PVC, or changes its size");
   }
 
   #checkExpansion(before, after): void {

@@ -91,8 +91,10 @@ export class Tenant {
         ...Object.entries(donor?.metadata[map] ?? {}).filter(() => choose(3) > 0),
         ...names.filter(() => choose(names.length) < expected).map((name) => [name, valueOf(map, name)]),
       ]);
+    // The admission policy would refuse half of the writes of PVCs. A donor may still have the mark.
+    const labels = Object.values(LABELS).filter((name) => kind !== PVC || name !== LABELS.temporary);
     return {
-      labels: subset("labels", Object.values(LABELS), 6),
+      labels: subset("labels", labels, 6),
       annotations: subset("annotations", Object.values(ANNOTATIONS), pick([0, 1, 4, 30], choose)),
     };
   }

@@ -32,6 +32,7 @@ describe("primeClaim", () => {
           "app.kubernetes.io/component": "storage",
           "app.kubernetes.io/managed-by": "cdi-controller",
           "velero.io/exclude-from-backup": "true",
+          "decant.dev/temporary": "true",
         },
         annotations: {
           mine: "1",
