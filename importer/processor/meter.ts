@@ -127,11 +127,14 @@ export class Meter {
   }
 
   copyProgress(phase: Phase): Progress {
-    const { size, capacity } = this.#source;
+    const { size, capacity, decodedSize } = this.#source;
     // A source such as a vSphere export states the disk's size (`capacity`) but not its own length. Its data arrives in
     // disk order, so the disk offset reached shows the progress.
     if (this.#disk === undefined && size === undefined && capacity !== undefined) {
       return { phase, done: this.#reached, total: capacity };
+    }
+    if (this.#disk === undefined && size === undefined && decodedSize !== undefined) {
+      return { phase, done: Math.min(this.#image?.timed.bytes ?? 0, decodedSize), total: decodedSize };
     }
     if (this.#disk === undefined) {
       const total = this.#source.transferred?.().total ?? this.#streamLength ?? size;

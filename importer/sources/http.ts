@@ -6,7 +6,7 @@ import { HttpClient } from "../http/http-client.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { systemClock, type Clock } from "../http/timing/clock.ts";
 import { SourceLocation } from "../http/request/source-location.ts";
-import type { ResponseHeaders } from "../http/response/representation.ts";
+import { contentLength, type ResponseHeaders } from "../http/response/representation.ts";
 import { Download } from "../download/download.ts";
 import { ResumingReader } from "../download/resuming-reader.ts";
 import { closeOnFailure } from "../system/or-interrupted.ts";
@@ -30,6 +30,8 @@ export async function openHttp(url: string, client: HttpClient, isAtomic = false
     name: location.name,
     path: undefined,
     size: file.representation.size,
+    // KubeVirt's export server sends it with a disk that it compresses on the fly.
+    decodedSize: contentLength(headers, "x-decompressed-content-length") || undefined,
     file: undefined,
     download,
     headers,

@@ -68,6 +68,8 @@ interface LocalCapability {
 interface HttpCapability {
   /** Offers other ways to read the file, such as range requests. `stream()` reads the response to its initial GET. */
   readonly download?: Download;
+  /** The size after decompression, as the server claims it. It is used only for progress. */
+  readonly decodedSize?: number | undefined;
   /**
    * Present if the source supplies its own checksum. `unchecked` is the source's stream without verification. `check`
    * wraps any stream of the whole file to verify it, such as a stream that is assembled from range requests.

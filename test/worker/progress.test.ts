@@ -6,6 +6,7 @@ import fs from "node:fs";
 import https from "node:https";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { gzipSync } from "node:zlib";
 import { scrapeProgress } from "../../controller/reconcile/progress.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
@@ -28,6 +29,20 @@ const over =
   async (use) => {
     await withServer({ bytes, etag: '"v1"', fault: half }, async ({ origin }) => {
       await use({ IMPORTER_SOURCE: source, IMPORTER_ENDPOINT: `${origin}/bucket/disk`, ...more });
+    });
+  };
+
+/** As KubeVirt's export server sends it. Stored blocks keep the two halves the same size. */
+const withoutLength =
+  (bytes: Buffer, claimed: string, more: Env = {}): Serve =>
+  async (use) => {
+    const fault = (): Fault => ({
+      ...half(),
+      framing: "chunked",
+      headers: { "x-decompressed-content-length": claimed },
+    });
+    await withServer({ bytes: gzipSync(bytes, { level: 0 }), fault }, async ({ origin }) => {
+      await use({ IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/disk.img.gz`, ...more });
     });
   };
 
@@ -76,6 +91,11 @@ describe("the worker's progress metric", { concurrency: 2 }, () => {
     ["S3", over("s3", disk)],
     ["Google Cloud Storage", over("gcs", disk)],
     ["a registry", registry],
+    ["a compressed stream with X-Decompressed-Content-Length", withoutLength(disk, String(disk.length))],
+    [
+      "such an archive",
+      withoutLength(Buffer.from(buildTar([file("a", disk)])), String(disk.length), { IMPORTER_CONTENTTYPE: "archive" }),
+    ],
     ["an archive", over("http", Buffer.from(buildTar([file("a", disk)])), { IMPORTER_CONTENTTYPE: "archive" })],
   ] as const) {
     it(`rises to about 50 % when half of the bytes have arrived: ${name}`, async () => {
@@ -102,6 +122,23 @@ describe("the worker's progress metric", { concurrency: 2 }, () => {
           assert.equal(fs.existsSync(`${place.data}/disk.img`), false, String(volumeFiles(place)));
         });
       });
+    });
+  }
+});
+
+describe("X-Decompressed-Content-Length", { concurrency: 2 }, () => {
+  for (const claimed of ["1", String(2 ** 50), "-1", "many"]) {
+    it(`is no check: ${claimed}`, async () => {
+      const fault = (): Fault => ({ framing: "chunked", headers: { "x-decompressed-content-length": claimed } });
+      await withServer({ bytes: gzipSync(disk), fault }, ({ origin }) =>
+        withTemporaryFolder(async (folder) => {
+          const place = workerPlace(folder);
+          const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: origin, IMPORTER_IMAGE_SIZE: "" };
+          const { status, log } = await startWorker(place, { env }).ended;
+          assert.equal(status, 0, log);
+          assert.ok(fs.readFileSync(`${place.data}/disk.img`).equals(disk));
+        }),
+      );
     });
   }
 });

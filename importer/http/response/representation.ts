@@ -62,8 +62,8 @@ export function representationOf(headers: ResponseHeaders, nowMs: number): Repre
 }
 
 /** Undefined if the header is missing or not a safe integer. */
-export function contentLength(headers: ResponseHeaders): number | undefined {
-  const text = headers.get("content-length") ?? "";
+export function contentLength(headers: ResponseHeaders, name = "content-length"): number | undefined {
+  const text = headers.get(name) ?? "";
   return /^\d+$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
 }
 

@@ -21,7 +21,10 @@ export async function unpack(context: Context<DirectoryTarget>, { input }: Opene
   const { source, target, options, signal } = context;
   const { file, stream } = input.unwrapped;
   options.saved?.begin(source, target);
-  const unpacked = await target.unpack(file === undefined ? stream : new FileStream(file), signal);
+  const unpacked = await target.unpack(
+    file === undefined ? context.meter.timeImage(stream) : new FileStream(file),
+    signal,
+  );
   return { outcome: "unpacked", input, unpacked };
 }
 
