@@ -7,7 +7,7 @@ const MAX_NAMESPACES = 100;
 const WORD = /^[\w .-]{0,64}$/;
 const NAME = /^[a-z0-9.-]{1,253}$/;
 /** Stands in for the names beyond the limit. It is not a valid Kubernetes name, so it collides with no object. */
-const OTHER_NAME = "_other";
+export const OTHER_NAME = "_other";
 
 /**
  * Returns a function that limits the values of a phase or reason label. It returns the first MAX_VALUES distinct short

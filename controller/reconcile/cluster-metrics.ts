@@ -2,6 +2,7 @@
  * The metrics that alerts read: CDI's metrics, with the same labels, and decant's own metrics of failures. They are
  * computed from the cache at each scrape.
  */
+import { UNKNOWN_TOTAL } from "../../importer/contract/speed-metrics.ts";
 import type { DataVolume } from "../api/cdi.ts";
 import { directSource, referencedDataSource } from "../api/clone-source.ts";
 import type { KubeObject, StorageClass } from "../api/kube.ts";
@@ -9,7 +10,7 @@ import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS, LABELS, NO_PROVISIONER } from "../api/names.ts";
 import { hasEnded, hasPodRole } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
-import { boundedNames, boundedWords } from "../kube/label-values.ts";
+import { boundedNames, boundedWords, OTHER_NAME } from "../kube/label-values.ts";
 import type { Metrics, Sample } from "../kube/metrics.ts";
 import type { InstallationHealth } from "../plan/cdi-config/installation-health.ts";
 import type { ClusterFacts } from "../plan/common/cluster-facts.ts";
@@ -89,6 +90,12 @@ export function addClusterMetrics({ gauge }: Metrics, { cache, facts, health }: 
     "1 for a DataVolume that waits for something to be fixed",
     ["namespace", "datavolume", "reason"],
     () => blockedDataVolumes(cache),
+  );
+  gauge(
+    "decant_controller_import_progress_percent",
+    "The progress of a running import whose total is known",
+    ["namespace", "datavolume"],
+    () => runningImports(cache),
   );
   gauge(
     "decant_controller_restarting_workers",
@@ -190,6 +197,19 @@ function awaitsFirstImport(dataVolume: DataVolume, cache: ClusterCache): boolean
   const ref = referencedDataSource(dataVolume);
   const dataSource = ref && cache.dataSources.get(ref.namespace, ref.name);
   return dataSource?.metadata.labels?.[LABELS.dataImportCron] !== undefined && directSource(dataSource) === undefined;
+}
+
+function runningImports(cache: ClusterCache): Sample[] {
+  const names = boundedNames();
+  return [...cache.dataVolumes.all()].flatMap(({ metadata, status }): Sample[] => {
+    const running = findCondition(status?.conditions, "Running");
+    const percent = Number.parseFloat(status?.progress ?? "");
+    if (status?.phase !== "ImportInProgress" || running?.status !== "True" || Number.isNaN(percent)) return [];
+    if (running.message?.includes(UNKNOWN_TOTAL) === true) return [];
+    const [namespace, name] = names(metadata);
+    // A sum of percentages would mean nothing.
+    return name === OTHER_NAME ? [] : [[{ namespace, datavolume: name }, percent]];
+  });
 }
 
 function restartingWorkers(cache: ClusterCache): KubeObject[] {

@@ -24,6 +24,7 @@ export type UncachedFacts = Pick<
   | "rejected"
   | "progress"
   | "waitingFor"
+  | "speed"
   | "grant"
   | "primeEvents"
   | "lostNodes"

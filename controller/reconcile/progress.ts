@@ -1,18 +1,21 @@
 /**
- * Scrapes the progress of running workers (`45.31%`), and any pause that their source demands, from their metrics endpoints. The endpoint and its self-signed
+ * Scrapes the progress of running workers (`45.31%`), its speed, and any pause that their source demands, from their metrics endpoints. The endpoint and its self-signed
  * certificate are untrusted, so size and time are limited and only numbers are read.
  */
 import https from "node:https";
 import net from "node:net";
+import { defined } from "../api/defined.ts";
 import type { Pod } from "../api/kube.ts";
 import { nextDelayMs } from "../kube/backoff.ts";
 import { sendRequest, readText } from "../kube/http-exchange.ts";
 import { PROGRESS_METRIC } from "../../importer/contract/progress-metric.ts";
 import { PAUSE_METRIC, pauseText } from "../../importer/contract/server-pause.ts";
+import { RATE_METRIC, speedText, TIME_LEFT_METRIC } from "../../importer/contract/speed-metrics.ts";
 
 export interface WorkerProgress {
   readonly progress: string | undefined;
   readonly waitingFor: string | undefined;
+  readonly speed?: string;
 }
 
 export interface MetricsEndpoint {
@@ -58,10 +61,20 @@ function waitIn(page: string): string | undefined {
   return status === undefined ? undefined : pauseText({ status: Number(status), seconds: Number(seconds) });
 }
 
+const RATE_LINE = new RegExp(`^${RATE_METRIC.name} (\\d{1,15})$`, "m");
+const TIME_LEFT_LINE = new RegExp(`^${TIME_LEFT_METRIC.name} (?:(\\d{1,9})|.*)$`, "m");
+
+function speedIn(page: string): string | undefined {
+  const [, rate] = RATE_LINE.exec(page) ?? [];
+  const left = TIME_LEFT_LINE.exec(page);
+  return rate && speedText(Number(rate), left === null ? undefined : Number(left[1]));
+}
+
 /** @returns undefined on a timeout; the worker may be starting or exiting */
 export async function scrapeProgress({ host, port, ownerUid }: MetricsEndpoint): Promise<WorkerProgress | undefined> {
   const page = await readPage(host, port);
-  return page === undefined ? undefined : { progress: progressIn(page, ownerUid), waitingFor: waitIn(page) };
+  if (page === undefined) return undefined;
+  return { progress: progressIn(page, ownerUid), waitingFor: waitIn(page), ...defined({ speed: speedIn(page) }) };
 }
 
 async function readPage(host: string, port: number): Promise<string | undefined> {
@@ -87,6 +100,8 @@ export interface ProgressOptions {
 }
 
 const CONCURRENT_SCRAPES = 16;
+
+const SHOWN = ["progress", "waitingFor", "speed"] as const;
 
 /**
  * The pause between scrapes grows, because each new progress value costs two API writes (PVC and DataVolume). A very
@@ -129,7 +144,7 @@ export class Progress {
         const before = this.#lastOf(key);
         if (before === undefined || scraped === undefined) continue;
         const value = { ...scraped, progress: scraped.progress ?? before.value?.progress };
-        if (value.progress === before.value?.progress && value.waitingFor === before.value?.waitingFor) continue;
+        if (SHOWN.every((field) => value[field] === before.value?.[field])) continue;
         const pauseMs = nextDelayMs(BACKOFF, before.pauseMs);
         this.#known.set(key, { ...before, value, pauseMs, dueAt: now() + pauseMs });
         onProgress(key);

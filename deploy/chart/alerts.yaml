@@ -59,6 +59,22 @@ groups:
         annotations:
           summary: DataVolume {{ $labels.namespace }}/{{ $labels.datavolume }} is blocked
           runbook_url: docs/monitoring.md#decantdatavolumeblocked
+      - alert: DecantImportSlow
+        # By the range and not the difference, since a restart or a new DataVolume of the same name begins at 0.
+        expr: >-
+          max by (namespace, datavolume) (max_over_time(decant_controller_import_progress_percent[1h]))
+          - min by (namespace, datavolume) (min_over_time(decant_controller_import_progress_percent[1h])) < 1
+          and on (namespace, datavolume) decant_controller_import_progress_percent
+          and on (namespace, datavolume) decant_controller_import_progress_percent offset 1h
+        for: 5m
+        labels:
+          severity: warning
+          operator_health_impact: none
+          kubernetes_operator_part_of: kubevirt
+          kubernetes_operator_component: containerized-data-importer
+        annotations:
+          summary: DataVolume {{ $labels.namespace }}/{{ $labels.datavolume }} has gained less than 1 % in an hour
+          runbook_url: docs/monitoring.md#decantimportslow
       - alert: CDIDataVolumeUnusualRestartCount
         expr: sum by (namespace, worker) (decant_controller_restarting_workers) > 0
         for: 5m

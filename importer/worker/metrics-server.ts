@@ -15,6 +15,7 @@ import { CLONE_PROGRESS_METRIC, PROGRESS_METRIC, ProgressScale } from "../contra
 import { PAUSE_METRIC } from "../contract/server-pause.ts";
 import type { ServerPause } from "../http/timing/outage.ts";
 import type { Usage } from "../processor/usage.ts";
+import { registerSpeed } from "./speed-gauges.ts";
 import { registerUsage } from "./usage-metrics.ts";
 
 export interface MetricsServerOptions {
@@ -83,10 +84,12 @@ export async function startMetricsServer(options: MetricsServerOptions): Promise
   });
   // Later errors concern single connections, not the import.
   server.on("error", () => undefined);
+  const sampling = await registerSpeed(registry, options.progress);
   return {
     port: (server.address() as AddressInfo).port,
     close: () =>
       new Promise((resolve) => {
+        sampling[Symbol.dispose]();
         registry.clear();
         server.close(() => resolve());
         for (const socket of sockets) socket.destroy();

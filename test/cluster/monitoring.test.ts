@@ -84,8 +84,9 @@ const CASES = {
   ],
 };
 
-/** It needs samples that change. */
+/** These need samples that change. */
 const RESTARTING = "DecantControllerRestarting";
+const SLOW = "DecantImportSlow";
 
 async function testRules(tests: readonly object[]): Promise<void> {
   await withTemporaryFolder(async (folder) => {
@@ -125,7 +126,32 @@ describe("the alerts", { skip }, () => {
     });
   }
 
-  for (const rule of RULES.filter(({ alert }) => alert !== RESTARTING)) {
+  for (const [what, byLeader, firing] of [
+    ["fires for 0.6 % in an hour, until the import ends", ["5+0.01x99 stale"], [70]],
+    ["fires across a change of the leader", ["5x30 stale", "_x31 5x120"], [70, 130]],
+    ["ignores 1.2 % in an hour", ["5+0.02x140"], []],
+    ["ignores an import that has started again", ["90x40 0+0.5x100"], []],
+  ] as const) {
+    it(`${SLOW} ${what}`, async () => {
+      const { labels, annotations } = RULES.find(({ alert }) => alert === SLOW);
+      const fired = {
+        exp_labels: { ...labels, namespace: "a", datavolume: "b" },
+        exp_annotations: { ...annotations, summary: "DataVolume a/b has gained less than 1 % in an hour" },
+      };
+      const series = byLeader.map((values, pod) => ({
+        series: `decant_controller_import_progress_percent{namespace="a",datavolume="b",pod="${pod}"}`,
+        values,
+      }));
+      const expected = [30, 70, 130].map((minute) => ({
+        alertname: SLOW,
+        eval_time: `${minute}m`,
+        exp_alerts: firing.some((at) => at === minute) ? [fired] : [],
+      }));
+      await testRules([{ interval: "1m", input_series: series, alert_rule_test: expected }]);
+    });
+  }
+
+  for (const rule of RULES.filter(({ alert }) => alert !== RESTARTING && alert !== SLOW)) {
     it(`${rule.alert} waits, fires and clears under promtool`, async () => {
       const [firing, labels, clearings] = CASES[rule.alert];
       const summary = rule.annotations.summary.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, name) => labels[name]);
@@ -183,12 +209,14 @@ describe("the alerts", { skip }, () => {
         for (const name of ["a", "b"]) await createClass(api, name, { [ANNOTATIONS.defaultVirtClass]: "true" });
         await untilAlerts([...faults, "CDIMultipleDefaultVirtStorageClasses", "CDIDefaultStorageClassDegraded"]);
 
-        const known = await ask("label/__name__/values");
         const used = RULES.flatMap(({ expr }) => expr.match(/\b(?:decant|kubevirt)_\w+/g));
-        assert.deepEqual(
-          used.filter((name) => !known.includes(name)),
-          [],
-        );
+        await eventually(async () => {
+          const known = await ask("label/__name__/values");
+          assert.deepEqual(
+            used.filter((name) => !known.includes(name)),
+            [],
+          );
+        });
         assert.equal((await ask("query?query=up==1")).result.length, 2);
         assert.equal((await ask("query?query=kubevirt_cdi_cr_ready")).result.length, 1);
       });
@@ -251,6 +279,7 @@ async function createFaults(api: Api): Promise<void> {
   const message = JSON.stringify({ message: "the image is damaged", terminal: true });
   for (const [name, container] of [
     ["damaged", { restartCount: 0, state: { terminated: { exitCode: 0, message } } }],
+    ["running", { restartCount: 0, ready: true, state: { running: {} } }],
     ["crashing", { restartCount: 4, state: { waiting: { reason: "CrashLoopBackOff" } } }],
   ] as const) {
     await create("DataVolume", name, spec);
@@ -259,4 +288,11 @@ async function createFaults(api: Api): Promise<void> {
     const containerStatuses = [{ name: "importer", image: "a", imageID: "a", ready: false, ...container }];
     await api.request("PATCH", `${worker}/status`, { status: { phase: "Running", containerStatuses } });
   }
+  // No worker can be scraped here, and the controller keeps the last progress.
+  const running = `/apis/${API_VERSION}/namespaces/default/datavolumes/running`;
+  await api.request("PATCH", "/api/v1/namespaces/default/persistentvolumeclaims/running/status", {
+    status: { phase: "Bound" },
+  });
+  await api.until(running, (found) => found?.status?.phase === "ImportInProgress");
+  await api.request("PATCH", `${running}/status`, { status: { progress: "1.00%" } });
 }

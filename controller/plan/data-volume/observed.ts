@@ -78,6 +78,8 @@ export interface ObservedDataVolume {
   readonly progress: string | undefined;
   /** What the worker waited for at that scrape. It completes "waiting for …". */
   readonly waitingFor?: string | undefined;
+  /** The rate and the time left at that scrape, such as `12.5 MB/s, 3 min 20 s left`. */
+  readonly speed?: string | undefined;
   /** The DataVolume's verified permission to clone from another namespace. */
   readonly grant?: CloneGrant | undefined;
   /** The temporary objects of clones into a PVC of this name, even if that PVC no longer exists. */

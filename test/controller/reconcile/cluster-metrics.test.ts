@@ -181,3 +181,33 @@ describe("the leader's metrics", () => {
     assert.ok(lines.includes('{namespace="_other",datavolume="_other"} 30'));
   });
 });
+
+describe("the gauge of the imports' progress", () => {
+  const PROGRESS = "decant_controller_import_progress_percent";
+  const importing = (name: string, progress: string, condition = {}, phase = "ImportInProgress") =>
+    dataVolume({
+      name,
+      uid: name,
+      status: { phase, progress, conditions: [{ type: "Running", status: "True", ...condition }] },
+    });
+
+  it("has only running imports whose percentage can grow", async () => {
+    const objects = [
+      importing("a", "45.31%", { message: "1.0 MB/s, 3 s left" }),
+      importing("b", "0.00%", { message: "0.00 MB/s" }),
+      importing("no-total", "0.00%", { message: "1.0 MB/s, of an unknown total" }),
+      importing("unscraped", "N/A"),
+      importing("failing", "5.00%", { status: "False" }),
+      importing("clone", "5.00%", {}, "CloneInProgress"),
+    ];
+    assert.deepEqual(await samples(PROGRESS, objects), [
+      '{namespace="images",datavolume="a"} 45.31',
+      '{namespace="images",datavolume="b"} 0',
+    ]);
+  });
+
+  it("does not add up the imports beyond its limit", async () => {
+    const objects = Array.from({ length: 60 }, (_, at) => importing(`disk-${at}`, "1.00%"));
+    assert.equal((await samples(PROGRESS, objects)).length, 50);
+  });
+});

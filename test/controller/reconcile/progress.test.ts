@@ -71,6 +71,17 @@ describe("scrapeProgress", () => {
         body = `${LINE} 12.5\ndecant_worker_retry_after_seconds${line}\n`;
         assert.deepEqual(await scrapeProgress(page), { progress: "12.50%", waitingFor });
       }
+      for (const [rate, left, speed] of [
+        ["12500000", "200", "12.5 MB/s, 3 min 20 s left"],
+        ["0", "+Inf", "0.00 MB/s"],
+        ["12500000", "<b>", "12.5 MB/s"],
+        ["12500000", undefined, "12.5 MB/s, of an unknown total"],
+        ["1e308", "200", undefined],
+      ]) {
+        body = `${LINE} 12.5\ndecant_worker_progress_bytes_per_second ${rate}\n`;
+        if (left !== undefined) body += `decant_worker_remaining_seconds ${left}\n`;
+        assert.equal((await scrapeProgress(page)).speed, speed);
+      }
       body = `${"x".repeat(1_000_000)}\n${body}`;
       assert.equal(await scrapeProgress(page), undefined);
     } finally {
@@ -152,7 +163,41 @@ describe("a worker that waits for its server", () => {
   }
 });
 
+describe("a running import", () => {
+  for (const className of [CSI_CLASS, LOCAL_CLASS]) {
+    it(`shows its speed in the same write as its progress, on the class ${className}`, async () => {
+      const cluster = new SimulatedCluster();
+      await start(cluster, fromUrl("endless"), className);
+      await cluster.settle();
+      cluster.progress = { progress: "7.00%", speed: "12.5 MB/s, 3 min 20 s left" };
+      cluster.restart();
+      const before = cluster.writes.length;
+      await cluster.settle();
+      const { progress, conditions } = vm(cluster).status;
+      assert.deepEqual(
+        [progress, conditions.find(({ type }) => type === "Running").message],
+        Object.values(cluster.progress),
+      );
+      assert.equal(cluster.writes.slice(before).filter((write) => /DataVolume|Event/.test(write)).length, 1);
+    });
+  }
+});
+
 describe("Progress", () => {
+  it("reports a rate that has fallen to zero, although the percentage stays", async () => {
+    const [reported, speeds] = [[], ["5.0 MB/s, 9 s left", "0.00 MB/s", "0.00 MB/s"]];
+    let time = 0;
+    const progress = new Progress({
+      endpoints: () => new Map([["a", { host: "h", port: 1, ownerUid: "uid" }]]),
+      identityOf: () => "uid",
+      onProgress: (key) => reported.push(progress.of(key).speed),
+      scrape: async () => ({ progress: "1.00%", waitingFor: undefined, speed: speeds.shift() }),
+      now: () => (time += 60_000),
+    });
+    while (speeds.length > 0) await progress.scrapeAll();
+    assert.deepEqual(reported, ["5.0 MB/s, 9 s left", "0.00 MB/s"]);
+  });
+
   it("reports the start and the end of a wait, although the percentage stays", async () => {
     const [reported, waits] = [[], [undefined, "the server", "the server", undefined]];
     let time = 0;

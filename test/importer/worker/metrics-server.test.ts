@@ -5,6 +5,7 @@ import type { IncomingMessage } from "node:http";
 import https from "node:https";
 import net from "node:net";
 import { describe, it } from "node:test";
+import { scrapeProgress } from "../../../controller/reconcile/progress.ts";
 import tls from "node:tls";
 import {
   MAX_CONNECTIONS,
@@ -51,6 +52,20 @@ async function withServer(options: Partial<MetricsServerOptions>, use: (port: nu
 }
 
 describe("metrics server", () => {
+  it("serves the rate once there is progress, and the time left once there is a total", async () => {
+    let progress = { done: 0, total: undefined };
+    await withServer({ progress: () => progress }, async (port) => {
+      const speed = async () => (await scrapeProgress({ host: "127.0.0.1", port, ownerUid: "" })).speed;
+      assert.equal(await speed(), undefined);
+      progress = { done: 1e6, total: undefined };
+      assert.match(await speed(), /^[\d.]+ MB\/s, of an unknown total$/);
+      progress = { done: 2e6, total: 1e7 };
+      let text;
+      while (!(text = await speed()).endsWith(" left")) assert.equal(text, "0.00 MB/s");
+      assert.match(text, /^[\d.]+ MB\/s, .+ left$/);
+    });
+  });
+
   it("serves a progress that the controller can parse and that never decreases", async () => {
     const samples = [
       { done: 0, total: 3_000_000 },
@@ -64,8 +79,8 @@ describe("metrics server", () => {
     ];
     const seen: string[] = [];
     let at = 0;
-    await withServer({ progress: () => samples[at++] ?? { done: 0, total: 0 } }, async (port) => {
-      for (let scrape = 0; scrape < samples.length; scrape++) {
+    await withServer({ progress: () => samples[at] ?? { done: 0, total: 0 } }, async (port) => {
+      for (; at < samples.length; at++) {
         const { text } = await scrapeMetrics(port);
         const [line, percent] = CONTROLLERS_MATCH.exec(text) ?? [];
         assert.ok(text.split("\n").includes(line), "the line has nothing else in it");

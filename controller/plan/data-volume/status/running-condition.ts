@@ -26,8 +26,8 @@ export function runningCondition(view: StatusView, phase: DataVolumePhase): Cond
   const isRunning = text === undefined ? false : parseGoBool(text);
   if (isRunning === undefined) return reasonedCondition("Running", "Unknown", reason, message);
   if (!isRunning) return reasonedCondition("Running", "False", reason, message);
-  const { waitingFor } = view.observed;
-  return reasonedCondition("Running", "True", reason, waitingFor === undefined ? message : `Waiting for ${waitingFor}`);
+  const { waitingFor, speed = message } = view.observed;
+  return reasonedCondition("Running", "True", reason, waitingFor === undefined ? speed : `Waiting for ${waitingFor}`);
 }
 
 function unschedulableText({ observed: { worker } }: StatusView): string {

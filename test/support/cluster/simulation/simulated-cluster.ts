@@ -93,7 +93,7 @@ export class SimulatedCluster {
   /** What upload workers say of their state instead, by their UIDs. */
   readonly workerStates = new Map<string, string>();
   /** What a scrape of any worker yields. */
-  progress: { progress?: string; waitingFor?: string } | undefined;
+  progress: { progress?: string; waitingFor?: string; speed?: string } | undefined;
   /** Called after every step of the controller or the model. */
   onStep: () => void = () => undefined;
   /** The controller is killed before its write of this number, and starts again. */
