@@ -41,14 +41,16 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     gcc -shared -fPIC -O2 -I"$node/include/node" -DNODE_GYP_MODULE_NAME=binding -o binding.node binding.c && \
     "$node/bin/node" -e 'require("koffi"); require("@ronomon/direct-io")'
 
-# Statically linked, because it is copied into images that hold nothing else. Debian's go fetches the toolchain that go.mod names.
-FROM tools AS image-server
+# Statically linked, because they are copied into images that hold nothing else. Debian's go fetches the toolchain that go.mod names.
+FROM tools AS companions
 ARG GOPROXY=https://proxy.golang.org
-COPY companions/image-server ./
+COPY companions ./
 RUN --mount=type=secret,id=ca \
     if [ -e /run/secrets/ca ]; then export SSL_CERT_FILE=/run/secrets/ca; fi; \
     export CGO_ENABLED=0 GOTOOLCHAIN=auto GOPATH=/tmp/go GOCACHE=/tmp/go/cache && \
-    go build -modcacherw -buildvcs=false -trimpath -ldflags="-s -w" -o image-server . && rm -rf /tmp/go
+    build='-modcacherw -buildvcs=false -trimpath' && \
+    go build -C image-server $build -ldflags="-s -w" -o /out/cdi-containerimage-server . && \
+    go build -C env-extractor $build -ldflags="-s -w" -o /out/cdi-env-extractor . && rm -rf /tmp/go
 
 # Removes development packages, declarations, source maps, packages' tests and docs, other runtimes' addons and Node.js's headers.
 FROM packages AS build
@@ -75,7 +77,7 @@ LABEL org.opencontainers.image.title="decant" \
       org.opencontainers.image.description="Converts virtual-machine images to raw disks" \
       org.opencontainers.image.version="0.18.0" \
       org.opencontainers.image.licenses="Apache-2.0"
-COPY --from=image-server /usr/lib/decant/image-server /usr/bin/cdi-containerimage-server
+COPY --from=companions /out/ /usr/bin/
 COPY --from=build /usr/lib/decant /usr/lib/decant
 # Node.js keeps compiled programs for each user, in a folder that nobody can write at run time. What runs here fills it: a
 # conversion with worker threads, an import, and the servers' packages.

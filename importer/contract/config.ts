@@ -11,7 +11,7 @@ import { UsageError } from "../errors.ts";
 import type { ProxySettings } from "../network/proxies.ts";
 import { quantityInBytes } from "./quantity.ts";
 import { settings, type SettingName } from "./settings.ts";
-import { readSharedOptions, readTruth, SHARED_OPTIONS, type SharedOptions } from "./shared-options.ts";
+import { readRate, readSharedOptions, readTruth, SHARED_OPTIONS, type SharedOptions } from "./shared-options.ts";
 
 /** An extra HTTP header for the image request. Secret values are never logged. */
 export interface ExtraHeader {
@@ -53,6 +53,10 @@ export interface WorkerConfig {
   /** The annotations that select one layer of an OCI artifact, as JSON that is not yet validated. */
   readonly layer: string | undefined;
   readonly nodePull: boolean;
+  /** Where the kubelet has mounted the container image, in a node pull under CDI 1.67 or later. */
+  readonly imageRoot: string | undefined;
+  /** The file with that image's environment. */
+  readonly envFile: string | undefined;
   readonly readyFile: string | undefined;
   readonly doneFile: string | undefined;
   readonly diskId: string | undefined;
@@ -124,8 +128,10 @@ export function readConfig(
     }),
     extraHeaders: Object.freeze(readHeaders(env, secretHeaders)),
     overlays: given("DECANT_OVERLAYS"),
-    layer: given("DECANT_LAYER"),
+    layer: given("DECANT_LAYER") ?? layerOfCdi(env),
     nodePull: text("IMPORTER_PULL_METHOD") === "node",
+    imageRoot: source === "registry" ? given("IMPORTER_IMAGE_ROOT_DIR") : undefined,
+    envFile: given("IMPORTER_ENV_FILE"),
     readyFile: given("IMPORTER_READY_FILE"),
     doneFile: given("IMPORTER_DONE_FILE"),
     diskId: given("IMPORTER_DISK_ID"),
@@ -137,9 +143,20 @@ export function readConfig(
       final: given("IMPORTER_FINAL_CHECKPOINT"),
     }),
     nbdkitSocket: given("DECANT_NBDKIT_SOCKET"),
-    options: Object.freeze(readSharedOptions(env, parsed.options)),
+    options: Object.freeze(withMaxRate(readSharedOptions(env, parsed.options), readRate(text("DECANT_MAX_RATE")))),
   };
   return Object.freeze(config);
+}
+
+/** CDI takes an empty object for no selector. */
+export function layerOfCdi(env: Environment): string | undefined {
+  const text = env["IMPORTER_REGISTRY_IMAGE_LAYER_MATCH_ANNOTATIONS" satisfies SettingName] ?? "";
+  return /^(?:|null|\{\s*\})$/.test(text.trim()) ? undefined : text;
+}
+
+/** The maximum also applies if the other limit is missing or malformed, since a tenant writes that one. */
+function withMaxRate(options: SharedOptions, maxRate: number | undefined): SharedOptions {
+  return maxRate === undefined ? options : { ...options, limitRate: Math.min(maxRate, options.limitRate ?? maxRate) };
 }
 
 /** The variables whose value `readConfig` does not understand, and replaces with the default. */
@@ -147,6 +164,7 @@ export function malformedSettings(env: Environment): string[] {
   const readers: Partial<Record<SettingName, (text: string) => unknown>> = {
     ...Object.fromEntries(SHARED_OPTIONS.map(({ variable, parse }) => [variable, parse])),
     DECANT_UNWRITTEN_IS_ZERO: readTruth,
+    DECANT_MAX_RATE: readRate,
     FILESYSTEM_OVERHEAD: readOverhead,
     CACHE_MODE: (text) => text === DIRECT_IO || undefined,
   };

@@ -55,10 +55,16 @@ export const settings = {
     meaning: "architecture of the container image, e.g. arm64",
     default: "the worker's own",
   },
+  IMPORTER_REGISTRY_IMAGE_LAYER_MATCH_ANNOTATIONS: {
+    meaning: "CDI's name for DECANT_LAYER; {} selects nothing",
+    default: "none",
+  },
   IMPORTER_PULL_METHOD: {
-    meaning: "node: the image is served by a container of the same pod",
+    meaning: "node: the image is mounted, or served by a container of the same pod",
     default: "pulled by the worker",
   },
+  IMPORTER_IMAGE_ROOT_DIR: { meaning: "registry: where the container image is mounted", default: "not mounted" },
+  IMPORTER_ENV_FILE: { meaning: "file with the mounted image's environment, for labels", default: "no labels" },
   IMPORTER_READY_FILE: { meaning: "file to wait for; it contains the disk's file name", default: "no waiting" },
   IMPORTER_DONE_FILE: { meaning: "file to create when done", default: "none" },
   IMPORTER_DISK_ID: { meaning: "imageio: the disk ID", default: "none" },
@@ -99,6 +105,8 @@ export const settings = {
     meaning: "the most connections of a download; 1 turns parallel downloads off",
     default: "17",
   },
+  DECANT_LIMIT_RATE: { meaning: "the most bytes per second to read, such as 50M", default: "no limit" },
+  DECANT_MAX_RATE: { meaning: "the same, and DECANT_LIMIT_RATE cannot exceed it", default: "no limit" },
   DECANT_TLS_PROFILE: {
     meaning: "a tlsSecurityProfile as JSON, for the worker's servers",
     default: "Intermediate",

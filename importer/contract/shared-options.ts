@@ -4,6 +4,7 @@
  *
  * A tenant can set these through a DataVolume, so none may name a local file.
  */
+import { quantityInBytes } from "./quantity.ts";
 import type { SettingName } from "./settings.ts";
 
 interface SharedOption {
@@ -24,6 +25,7 @@ export const SHARED_OPTIONS = [
   { option: "stallTimeout", variable: "DECANT_STALL_SECONDS", parse: (text) => readSeconds(text) || undefined },
   { option: "outageTimeout", variable: "DECANT_OUTAGE_SECONDS", parse: readSeconds },
   { option: "connections", variable: "DECANT_CONNECTIONS", parse: readCount },
+  { option: "limitRate", variable: "DECANT_LIMIT_RATE", parse: readRate },
 ] as const satisfies readonly SharedOption[];
 
 export type SharedOptions = {
@@ -53,6 +55,14 @@ export function readTruth(text: string): boolean | undefined {
 
 export function readCount(text: string): number | undefined {
   return /^[1-9]\d{0,5}$/.test(text) ? Number(text) : undefined;
+}
+
+/** Bytes per second, such as `50M`, `50Mi` or `50MB/s`. Unlike in a quantity, `m` does not mean a thousandth. */
+export function readRate(text: string): number | undefined {
+  const [, amount, unit = "", binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i)?)?b?(?:\/s)?$/i.exec(text.trim()) ?? [];
+  const suffix = binary === undefined ? unit.toUpperCase().replace("K", "k") : `${unit.toUpperCase()}i`;
+  const bytes = amount === undefined ? undefined : quantityInBytes(amount + suffix);
+  return bytes !== undefined && bytes >= 1 && Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 
 /** More than one day counts as malformed. */

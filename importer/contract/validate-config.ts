@@ -5,7 +5,7 @@
 import { orInJob } from "../options.ts";
 import { UsageError } from "../errors.ts";
 import { parseChecksum, type Checksum } from "../io/checksum.ts";
-import type { Environment, WorkerConfig } from "./config.ts";
+import { layerOfCdi, type Environment, type WorkerConfig } from "./config.ts";
 import { settings } from "./settings.ts";
 
 export const SOURCE_KINDS = ["http", "s3", "gcs", "registry", "imageio", "vddk", "none"] as const;
@@ -31,6 +31,14 @@ export function refuseUnknownSelectors(env: Environment): void {
   throw new UsageError(`the setting ${unknown.slice(0, 100)} is not supported by this version of decant`, {
     remedy: orInJob("Import this image with CDI's own importer.", "Unset it."),
   });
+}
+
+/** Refuses a layer selector that would be ignored. @throws UsageError */
+export function refuseUnusedSelector(env: Environment, { layer, imageRoot }: WorkerConfig): void {
+  if (layer !== undefined && imageRoot !== undefined)
+    throw new UsageError("a layer selector excludes the pull method node, since a node cannot pull an artifact");
+  if ((layerOfCdi(env) ?? layer) !== layer)
+    throw new UsageError("DECANT_LAYER and IMPORTER_REGISTRY_IMAGE_LAYER_MATCH_ANNOTATIONS have different values");
 }
 
 /** @throws UsageError if the source does not support archives */

@@ -126,7 +126,8 @@ function policyOf(
 ): Policy {
   let diskSize = Infinity;
   return {
-    keepsTar: mode.keepsTar === true,
+    // CDI too refuses a selected layer that is a tar.
+    keepsTar: mode.keepsTar === true && config.layer === undefined,
     finalSize(virtualSize) {
       requireFit(virtualSize, volume);
       diskSize = finalDiskSize(virtualSize, volume);

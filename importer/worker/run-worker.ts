@@ -6,7 +6,7 @@
  */
 import { secretsOf, tlsProfileOf, unpacksArchive } from "../contract/config.ts";
 import { diskWarningsOf } from "../contract/disk-warnings.ts";
-import { refuseContentType, refuseUnknownSelectors } from "../contract/validate-config.ts";
+import { refuseContentType, refuseUnknownSelectors, refuseUnusedSelector } from "../contract/validate-config.ts";
 import { advise } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import type { FailureSite, WorkerStep } from "../contract/failure-text.ts";
@@ -32,6 +32,7 @@ import type { Call } from "../api/call.ts";
 import { logProgress } from "./progress-log.ts";
 import { startMetricsServer, type MetricsServer } from "./metrics-server.ts";
 import { workerCall } from "./source/worker-call.ts";
+import { openMountedImage } from "./source/mounted-image.ts";
 import { overlayUrls } from "./source/overlay-urls.ts";
 import { makeDoneFile, waitForReadyFile } from "./source/ready-file.ts";
 import { unusedSettings } from "./modes/unused-settings.ts";
@@ -120,6 +121,7 @@ class WorkerRun {
     const kind = volumeKind(paths);
     refuseContentType(request);
     refuseUnknownSelectors(env);
+    refuseUnusedSelector(env, request);
     if (mode.warnsOfUnusedSettings)
       for (const text of unusedSettings(this.#worker, { ...request, volume: kind })) this.#warn(text);
     checkVolume(kind, this.#worker, request);
@@ -227,7 +229,7 @@ class WorkerRun {
     overlays: readonly string[],
   ): Promise<Ending> {
     const { paths, log, signal, mode } = this.#worker;
-    const { readyFile } = request;
+    const { readyFile, imageRoot } = request;
     if (readyFile !== undefined) log.info("waiting for the node to pull and serve the image", { readyFile });
     const servedName =
       readyFile === undefined
@@ -250,7 +252,10 @@ class WorkerRun {
       return this.#openTarget(volume, request, aborted, savesSpace);
     };
     const settings = { ...this.#worker, config: request, volume };
-    const { report, source, throughput } = await importInto(openTarget, call, settings, (running) => {
+    // As in CDI, a fault of the mounted image is not one of connecting.
+    if (imageRoot !== undefined) this.#stage = "Transfer";
+    const input = imageRoot === undefined ? call : { ...call, source: resources.use(openMountedImage(imageRoot)) };
+    const { report, source, throughput } = await importInto(openTarget, input, settings, (running) => {
       this.#import = running;
     }).finally(() => (this.#stage = this.#import?.progress.phase ?? this.#stage));
     this.#finish(volume, request, report);

@@ -249,6 +249,43 @@ describe("container image", { skip }, () => {
     });
   });
 
+  it("imports a mounted image as under CDI 1.67, with its own cdi-env-extractor", async () => {
+    await withVolume(async (volume) => {
+      await withFolder(async (folder) => {
+        const [shared, guest] = ["shared", "guest"].map((name) => path.join(folder, name)) as [string, string];
+        for (const made of [shared, path.join(guest, "disk")]) fs.mkdirSync(made, { recursive: true });
+        fs.chmodSync(folder, 0o755);
+        fs.chownSync(shared, CONTAINER_USER, CONTAINER_USER);
+        fs.writeFileSync(path.join(guest, "disk", "my disk.qcow2"), sampleBytes(SAMPLE));
+        const [extractor, volumes] = ["/shared/env-extractor", { "/shared": shared }];
+        const copied = await run({ command: ["sh", "-c", `cp /usr/bin/cdi-env-extractor ${extractor}`], volumes });
+        assert.equal(copied.status, 0, copied.output);
+        const env = { INSTANCETYPE_KUBEVIRT_IO_DEFAULT_INSTANCETYPE: "u1.small", NOTE: "a\nKUBEVIRT_IO_B=c" };
+        const extract = (...flags: string[]) =>
+          runContainer({ root: guest, command: [extractor, ...flags], env, volumes });
+        assert.deepEqual([(await extract("-h")).status, fs.readdirSync(shared)], [0, ["env-extractor"]]);
+        assert.equal((await extract("-env-file", "/shared/env")).status, 0);
+        const result = await run({
+          env: {
+            ...COMMON,
+            IMPORTER_SOURCE: "registry",
+            IMPORTER_PULL_METHOD: "node",
+            IMPORTER_ENDPOINT: "docker://127.0.0.1:9/guest:1",
+            IMPORTER_IMAGE_ROOT_DIR: "/image",
+            IMPORTER_ENV_FILE: "/shared/env",
+            IMPORTER_IMAGE_SIZE: CLAIM,
+          },
+          volumes: { "/data": volume, "/image": guest, ...volumes },
+        });
+        expectComplete(result);
+        assert.deepEqual(JSON.parse(result.message).labels, {
+          "instancetype.kubevirt.io/default-instancetype": "u1.small",
+        });
+        expectSample(fs.readFileSync(path.join(volume, "disk.img")));
+      });
+    });
+  });
+
   it("imports by node pull, with its own cdi-containerimage-server", async () => {
     await withVolume(async (volume) => {
       await withFolder(async (folder) => {

@@ -7,9 +7,17 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { MIB } from "../../formats/helpers/bytes.ts";
-import { buildImage, buildLayer, buildVmArtifact, file, ociArchive } from "../support/builders/container-image.ts";
+import {
+  buildArtifact,
+  buildImage,
+  buildLayer,
+  buildVmArtifact,
+  file,
+  ociArchive,
+} from "../support/builders/container-image.ts";
 import { noise } from "../support/builders/noise.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
+import { buildTar } from "../support/builders/tar.ts";
 import { runWorker, workerPlace } from "../support/process/worker.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
@@ -21,7 +29,7 @@ const VOLUMES = {
   gzip: startingWith(gzipSync("a guest's own")),
 };
 
-async function importLayer(selector, image = buildVmArtifact(VOLUMES)) {
+async function importLayer(selector, image = buildVmArtifact(VOLUMES), more = {}) {
   return await withTemporaryFolder(async (folder) => {
     const [archive, place] = [path.join(folder, "vm.tar"), workerPlace(folder)];
     fs.writeFileSync(archive, ociArchive(image));
@@ -31,6 +39,7 @@ async function importLayer(selector, image = buildVmArtifact(VOLUMES)) {
       IMPORTER_ENDPOINT: `oci-archive:${archive}`,
       IMPORTER_IMAGE_SIZE: "",
       DECANT_LAYER: JSON.stringify(selector) ?? "",
+      ...more,
     };
     const result = await runWorker(place, { env });
     const disk = path.join(place.data, "disk.img");
@@ -73,5 +82,52 @@ describe("a VM's artifact", { concurrency: 2 }, () => {
     const { disk, log } = await importLayer(undefined, buildVmArtifact({ root, seed }));
     assert.equal(disk, undefined);
     assert.match(log, /chose the volume .*root.*, and ignored .*seed.*IMAGE_DISK_IGNORED/);
+  });
+});
+
+describe("CDI's layer selector", { concurrency: 2 }, () => {
+  const underCdi = (text: string, image?, more = {}) =>
+    importLayer(undefined, image, {
+      DECANT_CONTROLLER: "",
+      IMPORTER_REGISTRY_IMAGE_LAYER_MATCH_ANNOTATIONS: text,
+      ...more,
+    });
+  const artifactOf = (bytes, mediaType: string, annotations: object = { a: "b" }) =>
+    buildArtifact([{ bytes, diffId: "", mediaType, annotations }], {
+      artifactType: "application/vnd.kubevirt.virtualmachine.v1",
+    });
+  const many = Object.fromEntries(Array.from({ length: 17 }, (_, at) => [`key${at}`, "value"]));
+  const container = buildImage([buildLayer([file("disk/a.img", VOLUMES.root)])]);
+  const RAW = "application/vnd.kubevirt.disk.raw";
+
+  for (const [what, selector, image, expected] of [
+    ["selects a volume", { [NAME]: "gzip" }, undefined, VOLUMES.gzip],
+    ["is ignored if it is empty", {}, container, VOLUMES.root],
+    ["may have more pairs than a DataVolume", many, artifactOf(VOLUMES.root, RAW, many), VOLUMES.root],
+    ["takes an uncompressed volume as it is", { a: "b" }, artifactOf(VOLUMES.qcow2, RAW), VOLUMES.qcow2],
+    [
+      "converts a layer of another media type",
+      { a: "b" },
+      artifactOf(sampleBytes("qcow2/zlib.qcow2"), "application/x-qcow2"),
+      sampleBytes("raw/patterned.raw"),
+    ],
+  ] as const) {
+    it(what, async () => {
+      const { disk, log } = await underCdi(JSON.stringify(selector), image);
+      assert.ok(disk?.equals(expected), log);
+    });
+  }
+
+  it("does not take a tar for a raw disk", async () => {
+    const tar = Buffer.from(buildTar([file("notes.txt", "some text"), file("more.txt", "more text")]));
+    const { status, disk } = await underCdi('{"a":"b"}', artifactOf(tar, "application/octet-stream"));
+    assert.deepEqual([status, disk], [1, undefined]);
+  });
+
+  it("must agree with DECANT_LAYER", async () => {
+    const other = { DECANT_LAYER: JSON.stringify({ [NAME]: "root" }) };
+    const { disk, message } = await underCdi(JSON.stringify({ [NAME]: "gzip" }), undefined, other);
+    assert.equal(disk, undefined);
+    assert.match(message, /have different values/);
   });
 });

@@ -31,7 +31,7 @@ import { isSelected } from "./select-descriptor.ts";
 import { tryStoredLogins } from "./stored-login.ts";
 import type { RegistryLogin } from "./token-auth.ts";
 import { VerifiedStream } from "./verified-stream.ts";
-import { ignoredVolumes, isVolume, matchLayer } from "./vm-artifact.ts";
+import { guestDiskIn, ignoredVolumes, matchLayer } from "./vm-artifact.ts";
 import type { Source } from "../source.ts";
 import { withAmbientCredentials } from "../ambient-credentials.ts";
 import type { DownloadCopy } from "../../download/copy/download-copy.ts";
@@ -227,7 +227,7 @@ async function openArtifact(
   return {
     ...source,
     selectedBy,
-    guestDisk: isVolume(descriptor) ? "compressed" : undefined,
+    guestDisk: guestDiskIn(descriptor),
   };
 }
 

@@ -39,9 +39,12 @@ export function parseImageConfig(bytes: Uint8Array): ImageConfig {
 /** @throws FormatError FORMAT_UNSUPPORTED for a bootc image */
 export function refuseBootc({ labels }: ImageConfig): void {
   const label = BOOTC_LABELS.find((name) => labels[name] === "1");
-  if (label === undefined) return;
-  const message = `bootc image detected: it contains a root filesystem (label ${label}=1), not a disk`;
-  throw new FormatError("FORMAT_UNSUPPORTED", message, {
+  if (label !== undefined) throw bootcRefusal(`label ${label}=1`);
+}
+
+export function bootcRefusal(evidence: string): FormatError {
+  const message = `bootc image detected: it contains a root filesystem (${evidence}), not a disk`;
+  return new FormatError("FORMAT_UNSUPPORTED", message, {
     remedy: "Convert it to a disk image first, e.g. with bootc-image-builder.",
   });
 }

@@ -12,13 +12,28 @@ import { descriptorName } from "./select-descriptor.ts";
 
 const VOLUME_TYPE = "application/vnd.kubevirt.disk.raw+zstd";
 const VOLUME_NAME = "io.kubevirt.disk.name";
+const RAW_TYPE = /^application\/vnd\.kubevirt\.disk\.raw(\+.+)?$/;
+const ARTIFACT_TYPES = [
+  "application/vnd.kubevirt.virtualmachine.v1",
+  "application/vnd.kubevirt.virtualmachinetemplate.v1",
+];
 
-export function isVolume({ mediaType }: Descriptor): boolean {
+/** Set for a raw volume, whose guest could make it look like any format. */
+export function guestDiskIn({ mediaType }: Descriptor): "plain" | "compressed" | undefined {
+  const match = RAW_TYPE.exec(mediaType);
+  if (match === null) return undefined;
+  return match[1] === undefined ? "plain" : "compressed";
+}
+
+function isVolume({ mediaType }: Descriptor): boolean {
   return mediaType === VOLUME_TYPE;
 }
 
 /** The one layer that has all these annotations. @throws FormatError */
-export function matchLayer({ layers }: ImageManifest, selector: Readonly<Record<string, string>>): Descriptor {
+export function matchLayer(
+  { layers, artifactType = "" }: ImageManifest,
+  selector: Readonly<Record<string, string>>,
+): Descriptor {
   const pairs = Object.entries(selector);
   const matches = layers.filter(({ annotations }) => pairs.every(([key, value]) => annotations[key] === value));
   const wanted = listed(pairs.map(([key, value]) => `${key}=${value}`));
@@ -33,7 +48,8 @@ export function matchLayer({ layers }: ImageManifest, selector: Readonly<Record<
       "FORMAT_UNSUPPORTED",
       `${matches.length} layers have the annotations ${wanted}: ${listed(matches.map(volumeName))}`,
     );
-  if (isVolume(layer)) return layer;
+  // Like CDI, take a layer of any media type from a VM's artifact.
+  if (isVolume(layer) || ARTIFACT_TYPES.includes(artifactType)) return layer;
   throw new FormatError(
     "FORMAT_UNSUPPORTED",
     `the selected layer has the media type ${quoted(layer.mediaType)}, not ${VOLUME_TYPE}`,

@@ -71,7 +71,17 @@ const RULES: readonly Rule[] = [
   ],
   [["IMPORTER_EXTRA_HEADER_<n>"], "a plain HTTP source", from("http")],
   [["IMPORTER_SESSION_TOKEN"], "an S3 source", from("s3")],
-  [["IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", "DECANT_LAYER"], "a container image", from("registry")],
+  [
+    [
+      "IMPORTER_REGISTRY_IMAGE_ARCHITECTURE",
+      "DECANT_LAYER",
+      "IMPORTER_REGISTRY_IMAGE_LAYER_MATCH_ANNOTATIONS",
+      "IMPORTER_IMAGE_ROOT_DIR",
+    ],
+    "a container image",
+    from("registry"),
+  ],
+  [["IMPORTER_ENV_FILE"], "IMPORTER_IMAGE_ROOT_DIR", (run) => run.imageRoot !== undefined],
   [["IMPORTER_DISK_ID"], "an oVirt source", from("imageio")],
   [
     ["IMPORTER_UUID", "IMPORTER_BACKING_FILE", "IMPORTER_THUMBPRINT", "DECANT_NBDKIT_SOCKET"],

@@ -1,12 +1,14 @@
 /**
- * Gets a container image's environment when the kubelet has pulled the image and a sidecar serves its disk (node pull).
- * The sidecar answers GET `/info` with `{"env":["NAME=value"]}`, from which the PVC's labels are derived. The response
- * is untrusted and optional.
+ * Gets a container image's environment, from which the PVC's labels are derived, when the kubelet has pulled the image.
+ * A sidecar answers GET `/info` with `{"env":["NAME=value"]}`, or an init container has left a file with a line for each
+ * variable. Both are untrusted and optional.
  */
 import { readDocument } from "../../http/document.ts";
 import type { HttpClient } from "../../http/http-client.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
 import { labelsFromEnvironment, type ImageLabels } from "../../contract/labels.ts";
+import { SourceError } from "../../errors.ts";
+import { readSharedFile } from "./shared-file.ts";
 
 /** Linux allows a process an environment of 2 MiB by default, and JSON may double it. */
 const MAX_RESPONSE_LENGTH = 4 * 1024 * 1024;
@@ -23,6 +25,15 @@ export async function readImageLabels(endpoint: string, client: HttpClient): Pro
   const info = SourceLocation.parse(new URL("/info", location.first).href);
   const { bytes } = await readDocument(client, info, { statuses: [200] }, MAX_RESPONSE_LENGTH);
   return labelsFromEnvironment(environmentOf(bytes));
+}
+
+/** @throws SourceError; the caller only logs it */
+export function readLabelFile(path: string): ImageLabels {
+  const bytes = readSharedFile(path, MAX_RESPONSE_LENGTH);
+  if (bytes === undefined) throw new SourceError("SOURCE_NOT_FOUND", `${path} does not exist`);
+  const lines = bytes.toString().split("\n", MAX_VARIABLES);
+  // The limit may have cut the last value.
+  return labelsFromEnvironment(bytes.length < MAX_RESPONSE_LENGTH ? lines : lines.slice(0, -1));
 }
 
 /** Returns an empty list for a malformed response. */

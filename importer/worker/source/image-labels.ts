@@ -9,7 +9,7 @@ import type { Source } from "../../sources/source.ts";
 import { orInterrupted } from "../../system/or-interrupted.ts";
 import type { Log } from "../log.ts";
 import { connectionOf, withConnection } from "./connection.ts";
-import { readImageLabels } from "./image-info.ts";
+import { readImageLabels, readLabelFile } from "./image-info.ts";
 
 /**
  * The idle timeout of the request that asks the sidecar for the container image's labels. It is short, because the
@@ -20,6 +20,8 @@ const LABELS_STALL_MS = 5000;
 /** Undefined if the source is not a container image. */
 export function labelReader({ environment }: Source, config: WorkerConfig): (() => Promise<ImageLabels>) | undefined {
   if (environment !== undefined) return () => Promise.resolve(labelsFromEnvironment(environment));
+  const { imageRoot, envFile } = config;
+  if (imageRoot !== undefined && envFile !== undefined) return async () => readLabelFile(envFile);
   if (config.source !== "http" || !config.nodePull) return undefined;
   return () => nodePullLabels(config.endpoint, withConnection(httpOptionsOf(config.options, {}), connectionOf(config)));
 }

@@ -7,9 +7,9 @@
  * and no name can address another path.
  */
 import fs from "node:fs";
-import { errnoName, Interrupted, SourceError, toTargetError, type TargetError } from "../../errors.ts";
+import { Interrupted, SourceError, toTargetError, type TargetError } from "../../errors.ts";
 import type { Clock } from "../../http/timing/clock.ts";
-import { readAtMost } from "../../system/positioned-io.ts";
+import { readSharedFile } from "./shared-file.ts";
 
 const POLL_MS = 1000;
 const MAX_POLLS = 60;
@@ -69,28 +69,10 @@ export function makeDoneFile(path: string): TargetError | undefined {
 
 /** Undefined if the file is missing or still empty. */
 function readName(path: string): Buffer | undefined {
-  const bytes = readStart(path);
+  const bytes = readSharedFile(path, MAX_NAME_LENGTH + 1);
   if (bytes === undefined || bytes.length === 0) return undefined;
   if (bytes.length <= MAX_NAME_LENGTH) return bytes;
   throw new SourceError("SOURCE_UNAVAILABLE", `the content of ${path} is too long for a file name`);
-}
-
-/** Neither follows links nor blocks on a pipe, because the directory is shared with the sidecar. */
-function readStart(path: string): Buffer | undefined {
-  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
-  let fd: number;
-  try {
-    fd = fs.openSync(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-  } catch (error) {
-    if (errnoName(error) === "ENOENT") return undefined;
-    throw new SourceError("SOURCE_UNAVAILABLE", `cannot read the file ${path}`, { cause: error });
-  }
-  try {
-    if (!fs.fstatSync(fd).isFile()) throw new SourceError("SOURCE_UNAVAILABLE", `${path} is not a regular file`);
-    return readAtMost(fd, MAX_NAME_LENGTH + 1);
-  } finally {
-    fs.closeSync(fd);
-  }
 }
 
 /** Keeps only RFC 3986 unreserved characters. `.` and `..` are rejected, since they would change the path. */

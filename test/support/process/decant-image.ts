@@ -23,7 +23,7 @@ const DEFAULT_MIRROR = "http://deb.debian.org/debian";
 export const BASE = `localhost/decant-base:${SUITE}-minbase-2`;
 const IMAGE = "localhost/decant";
 /** Their layers have a name, so that they outlive a clean-up. */
-const STAGES = ["tools", "packages", "image-server", "build"];
+const STAGES = ["tools", "packages", "companions", "build"];
 /** Of a command that failed. */
 const SHOWN_LINES = 20;
 const ISOLATION = { BUILDAH_ISOLATION: "chroot" };

@@ -1,0 +1,5 @@
+module decant.local/env-extractor
+
+go 1.27.0
+
+toolchain go1.27.5
