@@ -80,6 +80,8 @@ const TABLE: readonly Row[] = [
   ["driver.longhorn.io", ANY, { sets: [RWO_BLOCK], ...LATE }],
   ["kubesan.gitlab.io", ANY, { sets: [RWX_BLOCK, ROX_BLOCK, RWO_BLOCK, RWO_FILE], ...CLONES }],
   ["linstor.csi.linbit.com", ANY, SAN],
+  ["io.openebs.csi-mayastor", { rwxBlock: ["true"] }, SHARED_DISK],
+  ["io.openebs.csi-mayastor", ANY, DISK],
   ["kubernetes.io/portworx-volume", NFS_V3, SHARED_FILES],
   ["kubernetes.io/portworx-volume", ANY, PORTWORX],
   ["pxd.portworx.com", NFS_V3, { ...SHARED_FILES, ...CLONES }],
@@ -89,7 +91,7 @@ const TABLE: readonly Row[] = [
   [["storageos", "kubernetes.io/storageos"], ANY, { sets: [RWO_FILE] }],
 
   // Clouds and hypervisors
-  ["ebs.csi.aws.com", { type: ["gp2", "gp3"] }, { sets: [RWO_BLOCK], minimumSize: "1Gi" }],
+  ["ebs.csi.aws.com", { type: ["gp2", "gp3"] }, { ...DISK, minimumSize: "1Gi" }],
   ["ebs.csi.aws.com", { type: ["io1"] }, { sets: [RWO_BLOCK], minimumSize: "4Gi" }],
   ["ebs.csi.aws.com", { type: ["io2"] }, { ...SHARED_DISK, minimumSize: "4Gi" }],
   [["ebs.csi.aws.com", "kubernetes.io/aws-ebs"], ANY, { sets: [RWO_BLOCK] }],

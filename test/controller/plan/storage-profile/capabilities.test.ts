@@ -72,6 +72,8 @@ const CLASSES: readonly [string, Record<string, string>, string | undefined][] =
   ["ebs.csi.aws.com", { type: "st1" }, ""],
   ["pd.csi.storage.gke.io", { type: "hyperdisk-balanced" }, "/hyperdisk"],
   ["pd.csi.storage.gke.io", { type: "hyperdisk-balanced-high-availability" }, "/hyperdisk"],
+  ["io.openebs.csi-mayastor", { rwxBlock: "false" }, ""],
+  ["io.openebs.csi-mayastor", { rwxBlock: "true" }, "/rwx-block"],
   ["pd.csi.storage.gke.io", { type: "pd-ssd" }, ""],
   ["csi.san.synology.com", {}, "/iscsi"],
   ["csi.san.synology.com", { protocol: "iscsi" }, "/iscsi"],
