@@ -42,6 +42,7 @@ export function podSpec(
       capabilities: { drop: ["ALL"] },
       seccompProfile: { type: "RuntimeDefault" },
       allowPrivilegeEscalation: false,
+      readOnlyRootFilesystem: true,
       runAsNonRoot: true,
       runAsUser: QEMU_ID,
     },

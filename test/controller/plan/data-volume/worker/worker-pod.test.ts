@@ -14,6 +14,7 @@ const RESTRICTED = {
   capabilities: { drop: ["ALL"] },
   seccompProfile: { type: "RuntimeDefault" },
   allowPrivilegeEscalation: false,
+  readOnlyRootFilesystem: true,
   runAsNonRoot: true,
   runAsUser: 107,
 };
