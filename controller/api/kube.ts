@@ -227,6 +227,7 @@ export interface Pod extends KubeObject {
     readonly initContainers?: readonly Container[];
     readonly ephemeralContainers?: readonly Container[];
     readonly volumes?: readonly PodVolume[];
+    readonly resources?: Resources;
     readonly restartPolicy?: string;
     readonly nodeName?: string;
     readonly nodeSelector?: StringMap;

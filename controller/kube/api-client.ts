@@ -151,10 +151,14 @@ export class ApiClient {
     return (await this.#json("POST", address, { body: object, contentType: "application/json" })) as KubeObject;
   }
 
-  /** Has the API server check a new object without storing it. @throws ApiError as `create` would */
-  async dryRun(object: KubeObject): Promise<void> {
+  /**
+   * Has the API server check a new object without storing it.
+   * @returns the object as admission has changed it
+   * @throws ApiError as `create` would
+   */
+  async dryRun(object: KubeObject): Promise<KubeObject> {
     const address = `${apiPath(kindOf(object), object.metadata.namespace)}?dryRun=All`;
-    await this.#json("POST", address, { body: object, contentType: "application/json" });
+    return (await this.#json("POST", address, { body: object, contentType: "application/json" })) as KubeObject;
   }
 
   /** Replaces an object, for a client that may not patch. @throws ApiError that `isConflict` if it has changed */

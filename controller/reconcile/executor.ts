@@ -14,6 +14,7 @@ import type { EventWriter } from "../kube/event-writer.ts";
 import { DATA_KINDS } from "../plan/common/action-list.ts";
 import { isRejectionOf, subjectOf, type Rejection } from "../plan/common/rejection.ts";
 import { avoidCordonedNode } from "./cordoned-nodes.ts";
+import { createPod } from "./cpu-limit.ts";
 import { selectScratchNode } from "./scratch-node.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
 
@@ -124,7 +125,7 @@ async function create(object: KubeObject, { client, cache }: ExecutorOptions): P
   if (object.kind === "Pod") placed = await avoidCordonedNode(object as Pod, client, cache);
   if (object.kind === "PersistentVolumeClaim") placed = await selectScratchNode(object as Claim, client, cache);
   try {
-    cache.apply(await client.create(placed));
+    cache.apply(await (object.kind === "Pod" ? createPod(placed as Pod, client, cache) : client.create(placed)));
     return undefined;
   } catch (error) {
     if (!(error instanceof ApiError && error.alreadyExists)) throw error;

@@ -25,7 +25,7 @@ const GROUPS = [
     concurrency: 3,
     files: [
       "{*,crds/*}",
-      "e2e/{bench-job,clone-permissions,deleted-objects,existing-disks,golden-images,hand-made-claims,kubectl-view}",
+      "e2e/{bench-job,clone-permissions,cpu-limits,deleted-objects,existing-disks,golden-images,hand-made-claims,kubectl-view}",
       "e2e/{import-paths,import-sources,recoverable-errors,sizes,standalone-job,terminal-errors,thin-volumes,vsphere,waits}",
     ],
   },

@@ -7,7 +7,7 @@ import { DEFAULT_OVERHEAD } from "../../api/names.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { findClass } from "./storage-class.ts";
 
-/** The default resources of each worker container. */
+/** The default resources of each worker container. reconcile/cpu-limit.ts lifts the CPU limit where it can. */
 export const DEFAULT_RESOURCES = {
   limits: { cpu: "750m", memory: "600M" },
   requests: { cpu: "100m", memory: "60M" },

@@ -88,12 +88,13 @@ export function assertRestricted({ spec }: Pod): void {
   assert.deepEqual(container?.ports, [{ name: "metrics", containerPort: 8443, protocol: "TCP" }]);
   assert.deepEqual(container?.resources, {
     requests: { cpu: "100m", memory: "60M" },
-    limits: { cpu: "750m", memory: "600M" },
+    limits: { memory: "600M" },
   });
   assert.deepEqual(container?.securityContext, {
     capabilities: { drop: ["ALL"] },
     seccompProfile,
     allowPrivilegeEscalation: false,
+    readOnlyRootFilesystem: true,
     runAsNonRoot: true,
     runAsUser: 107,
   });

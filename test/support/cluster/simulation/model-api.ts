@@ -37,6 +37,8 @@ export class ModelApi {
   lowersRequests = true;
   /** An administrator's mutating webhook for new PVCs. */
   mutateClaim = (claim) => claim;
+  /** Admission of pods, which may change or refuse them. */
+  admitPod = (pod: any, _isDryRun: boolean): any => pod;
   readonly #model: ClusterModel;
   readonly #keyring: () => unknown;
 
@@ -73,7 +75,7 @@ export class ModelApi {
           : model.find(kind, name, namespace),
       get: async ({ kind }, name, namespace) => this.#get({ kind, name, namespace }),
       create: async (object) => await this.create(user, object),
-      dryRun: async (claim) => this.#checkClaimQuota(claim),
+      dryRun: async (object) => (object.kind === "Pod" ? this.admitPod(object, true) : this.#checkClaimQuota(object)),
       patch: async (key, patch, preconditions, part) => await this.patch(user, key, patch, preconditions, part),
       delete: async (key, { uid }) => {
         if (this.#get(key).metadata.uid !== uid) throw new ApiError(409, "Conflict", "another object has the name");
@@ -97,7 +99,8 @@ export class ModelApi {
     if (kind === "PersistentVolumeClaim") this.#checkClaimQuota(given);
     if (kind === "PersistentVolumeClaim" && requestedBytes(given.spec) < this.minClaimSize)
       throw new ApiError(403, "Forbidden", "minimum storage usage");
-    const admitted = await this.#admit(user, this.#withDefaultClass(given), undefined);
+    const admitted =
+      kind === "Pod" ? this.admitPod(given, false) : await this.#admit(user, this.#withDefaultClass(given), undefined);
     const object = kind === "PersistentVolumeClaim" ? this.mutateClaim(admitted) : admitted;
     this.#checkClaimPolicy(user, object, undefined);
     this.#model.do({ do: "create", object });
