@@ -17,6 +17,9 @@ const MAX_PARALLEL_MEMORY = GIB;
 /** The memory that a conversion allocates besides its stream decoder. `usual` is with few threads. */
 const BASE_MEMORY = { bestCase: 24 * MIB, usual: 80 * MIB, worstCase: 256 * MIB };
 
+/** The peak of a conversion with two threads, and what each further thread adds to it. */
+const THREAD_MEMORY = { firstTwo: 150e6, further: 12e6 };
+
 /** The part of the machine's or the container's memory that a dictionary may take by default. */
 const DICTIONARY_SHARE = 0.4;
 
@@ -52,8 +55,10 @@ export function budgetOf(machine: Machine, { threads, memoryLimit }: BudgetOptio
   };
 }
 
-export function defaultThreads({ cores, cpuQuota = Infinity }: Machine = readMachine()): number {
-  return Math.min(MAX_THREADS, cores, Math.ceil(cpuQuota));
+export function defaultThreads({ cores, cpuQuota = Infinity, hardMemoryLimit }: Machine = readMachine()): number {
+  // A small container on a large node must not be killed for its threads.
+  const spare = Math.max(0, hardMemoryLimit * (1 - DICTIONARY_SHARE) - THREAD_MEMORY.firstTwo);
+  return Math.min(MAX_THREADS, cores, Math.ceil(cpuQuota), 2 + Math.floor(spare / THREAD_MEMORY.further));
 }
 
 export function spillFolderOf(target: string, scratch?: string): string {

@@ -40,6 +40,13 @@ test("the threads on a large node are the CPU limit, rounded up", () => {
   );
 });
 
+test("the threads on a large node fit the container's memory", () => {
+  assert.deepEqual(
+    [100e6, 200e6, 300e6, 370e6, 600e6].map((hardMemoryLimit) => budget({ hardMemoryLimit }).threads),
+    [2, 2, 4, 8, 8],
+  );
+});
+
 test("the outputs are the target and the directory of the spill file", () => {
   assert.deepEqual(outputsOf("/a/disk", "/b"), ["/a/disk", "/b"]);
   assert.deepEqual(outputsOf("/dev/sdb"), ["/dev/sdb", os.tmpdir()]);
