@@ -45,7 +45,7 @@ import { providesDisks } from "../plan/storage-profile/capabilities.ts";
 import { checkBackups } from "./check-backups.ts";
 import { checkCrds } from "./check-crds.ts";
 import { checkGoingBack } from "./check-going-back.ts";
-import { checkImporter, findCdiController, usesDecant } from "./check-importer.ts";
+import { checkImporter, findCdiController, usesDecant, usesExternalNbd } from "./check-importer.ts";
 import { checkManagers } from "./check-managers.ts";
 import { checkSettings } from "./check-settings.ts";
 import { listAll, namesOf, notPermitted, type Check, type Client } from "./check.ts";
@@ -346,6 +346,7 @@ async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]>
       dataVolumes.filter(({ spec }) => unsupportedSource(spec) !== undefined),
       "Let CDI finish them",
     ],
+    ["imports from external NBD servers", dataVolumes.filter(usesExternalNbd), "Let CDI finish them"],
     [
       "crons of image streams",
       crons.filter(({ spec }) => spec.template.spec.source?.registry?.imageStream),

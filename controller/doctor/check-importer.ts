@@ -36,6 +36,12 @@ interface ForkliftPlan extends KubeObject {
  */
 const OLDEST_MINOR_VERSION = 60;
 
+/** A later CDI may give its importer another environment, as 1.67 did. */
+const NEWEST_MINOR_VERSION = 67;
+
+/** With this annotation, CDI reads a VMware disk from another program's NBD server. */
+const EXTERNAL_NBD = `${GROUP}/storage.import.vddk.nbdConnection`;
+
 /** CDI 1.63 changed how it subtracts the filesystem overhead. The worker always uses the new formula. */
 const SAME_SIZES_MINOR_VERSION = 63;
 
@@ -67,9 +73,12 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
   const remedy = isSwapped
     ? "Give CDI its own importer back, as in docs/try-in-cdi.md"
     : "Keep CDI's own importer while you need these";
-  const stages = (await listAll<DataVolume>(client, CACHED_KINDS.DataVolume)).filter(
-    ({ spec, status }) => status?.phase !== "Succeeded" && unsupportedSource(spec) !== undefined,
+  const unfinished = (await listAll<DataVolume>(client, CACHED_KINDS.DataVolume)).filter(
+    ({ status }) => status?.phase !== "Succeeded",
   );
+  const stages = unfinished.filter(({ spec }) => unsupportedSource(spec) !== undefined);
+  const [cdi] = await listAll<Cdi>(client, CACHED_KINDS.CDI);
+  const [version = "unknown"] = /^[\w.+-]{1,63}/.exec(cdi?.status?.observedVersion ?? "") ?? [];
   const plans = (await listAll<ForkliftPlan>(client, FORKLIFT_PLANS)).filter(
     ({ spec }) => (spec?.warm === true || spec?.type === "warm") && spec.archived !== true,
   );
@@ -78,9 +87,10 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
       ? { name, found: "not supported; none in use" }
       : { name, found: `not supported; used by ${namesOf(objects)}`, remedy };
   const checks = [
-    ...(await checkVersion(client)),
+    ...checkVersion(version),
     unsupported("OpenStack populators", await listAll(client, OPENSTACK_POPULATORS)),
     unsupported("multi-stage (warm) imports", [...stages, ...plans]),
+    unsupported("external NBD servers", unfinished.filter(usesExternalNbd)),
     ...(usesDecant(controller, "OVIRT_POPULATOR_IMAGE")
       ? [
           {
@@ -92,25 +102,34 @@ export async function checkImporter(client: Client, controller: Deployment): Pro
       : []),
   ];
   const isSafe = checks.every((check) => check.remedy === undefined);
+  const isTried = (minorOf(version) ?? Infinity) <= NEWEST_MINOR_VERSION;
+  const verdict = isTried ? "safe" : `not tried with this CDI, only up to 1.${NEWEST_MINOR_VERSION}`;
   return [
     {
       name: "importer image",
       found: `${imageIn(controller, "IMPORTER_IMAGE")} (${isSwapped ? "decant" : "not decant"})`,
     },
     ...checks,
-    { name: "decant as the importer", found: isSafe ? "safe; see docs/try-in-cdi.md" : "not safe" },
+    { name: "decant as the importer", found: isSafe ? `${verdict}; see docs/try-in-cdi.md` : "not safe" },
   ];
 }
 
-async function checkVersion(client: Client): Promise<readonly Check[]> {
-  const [cdi] = await listAll<Cdi>(client, CACHED_KINDS.CDI);
-  const [found = "unknown"] = /^[\w.+-]{1,63}/.exec(cdi?.status?.observedVersion ?? "") ?? [];
+export function usesExternalNbd(dataVolume: DataVolume): boolean {
+  return Boolean(dataVolume.metadata.annotations?.[EXTERNAL_NBD]);
+}
+
+function minorOf(version: string): number | undefined {
+  const minor = /^v?1\.(\d+)\./.exec(version)?.[1];
+  return minor === undefined ? undefined : Number(minor);
+}
+
+function checkVersion(found: string): readonly Check[] {
   const needed = `1.${OLDEST_MINOR_VERSION} or later`;
-  const minor = /^v?1\.(\d+)\./.exec(found)?.[1];
+  const minor = minorOf(found);
   // A vendor's build has its own version numbers, which cannot be compared with upstream's.
   if (minor === undefined)
     return [{ name: "CDI version", found: `${found}; check that it is based on ${needed}` }, LARGER_DISKS];
   const remedy = `Upgrade CDI to ${needed}. This version can report an empty volume as imported`;
-  const version = { name: "CDI version", found, remedy: Number(minor) < OLDEST_MINOR_VERSION ? remedy : undefined };
-  return Number(minor) < SAME_SIZES_MINOR_VERSION ? [version, LARGER_DISKS] : [version];
+  const version = { name: "CDI version", found, remedy: minor < OLDEST_MINOR_VERSION ? remedy : undefined };
+  return minor < SAME_SIZES_MINOR_VERSION ? [version, LARGER_DISKS] : [version];
 }

@@ -83,6 +83,20 @@ describe("a cluster with CDI", { skip }, () => {
     assert.doesNotMatch((await report()).stdout, /0\.3 % larger/);
   });
 
+  it("is called safe only up to the newest CDI that was tried", async () => {
+    for (const [version, verdict] of [
+      ["v1.68.0", "not tried"],
+      ["v2.0.0", "not tried"],
+      ["4.18.2", "not tried"],
+      ["v1.67.3", "safe"],
+    ]) {
+      await setVersion(version);
+      const { status, stdout } = await report();
+      assert.match(stdout, new RegExp(`^ {2}decant as the importer +${verdict}`, "m"));
+      assert.equal(status, 0, stdout);
+    }
+  });
+
   it("is warned of a CDI that is too old, and of decant as the oVirt populator", async () => {
     await setVersion("v1.58.5");
     await assertUnsafe(/^! CDI version +v1.58.5$/m);
@@ -112,6 +126,10 @@ describe("a cluster with CDI", { skip }, () => {
     };
     const spec = { source: { http: null, vddk }, checkpoints: [{ previous: "", current: "1" }] };
     await create("DataVolume", { metadata: { name: "staged" }, spec });
+    const annotations = { "cdi.kubevirt.io/storage.import.vddk.nbdConnection": "nbd://nbd.example.org" };
+    await create("DataVolume", { metadata: { name: "nbd", annotations }, spec: { source: spec.source } });
+    await assertUnsafe(/^! external NBD servers .* used by default\/nbd$/m);
+    assert.match((await report()).stdout, /^ {2}imports from external NBD servers +default\/nbd$/m);
     await assertUnsafe(/^! OpenStack populators .* default\/glance$/m);
     await assertUnsafe(/^! multi-stage .* used by default\/staged, default\/warm$/m);
   });
