@@ -14,6 +14,7 @@ import type { ControllerSettings } from "../controller/plan/common/cluster-facts
 import { runController } from "../controller/run.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { quantityInBytes } from "../importer/contract/quantity.ts";
+import { readRate } from "../importer/contract/shared-options.ts";
 import { UsageError } from "../importer/errors.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import type { CommandIo } from "./output/command-io.ts";
@@ -57,6 +58,7 @@ interface ControllerOptions {
   readonly maxImportsPerNode: string;
   readonly maxClones: string;
   readonly maxMeasuredSize: string;
+  readonly limitRate?: string;
   readonly uploadScratchSize?: string;
   readonly keepUploadScratch?: true;
   readonly metricsPort: string;
@@ -106,6 +108,7 @@ export function define(io: CommandIo): Command {
     .option("--max-imports-per-node <n>", "maximum number of importer pods per node; 0 means unlimited", "0")
     .option("--max-clones <n>", "maximum number of clones that pods copy at a time; 0 means unlimited", "0")
     .option("--max-measured-size <size>", "largest disk that is imported without a size", "1Ti")
+    .option("--limit-rate <bytes>", "most bytes per second for each import or upload; a DataVolume can only lower it")
     .optionsGroup("Server options:")
     .option("--api-port <port>", "port of the admission webhook and the upload token API (default: not served)")
     .option(
@@ -189,6 +192,7 @@ function settingsOf(options: ControllerOptions, env: CommandIo["env"]): GivenSet
     maxImportsPerNode: wholeNumber("--max-imports-per-node", options.maxImportsPerNode, MAX_IMPORTS),
     maxClones: wholeNumber("--max-clones", options.maxClones, MAX_IMPORTS),
     maxMeasuredSize: quantity("--max-measured-size", options.maxMeasuredSize),
+    limitRate: options.limitRate === undefined ? undefined : rate(options.limitRate),
     uploadScratchSize:
       options.uploadScratchSize === undefined
         ? undefined
@@ -220,6 +224,12 @@ function quantity(option: string, text: string): number {
   const bytes = quantityInBytes(text);
   if (bytes !== undefined && Number.isSafeInteger(bytes)) return bytes;
   throw new UsageError(`${option} must be a quantity such as 500Gi, got ${JSON.stringify(text)}`);
+}
+
+function rate(text: string): number {
+  const bytesPerSecond = readRate(text);
+  if (bytesPerSecond !== undefined) return bytesPerSecond;
+  throw new UsageError(`--limit-rate must be bytes per second such as 100M, got ${JSON.stringify(text)}`);
 }
 
 function wholeNumber(option: string, text: string, max: number): number {

@@ -300,7 +300,11 @@ function hasFailed({ dataVolume, claim }: Objects): boolean {
 }
 
 function isClaimInvalid(dataVolume: DataVolume | undefined): boolean {
-  return dataVolume?.status?.conditions?.some(({ reason }) => reason === "ErrClaimNotValid") === true;
+  return (
+    dataVolume?.status?.conditions?.some(
+      ({ reason }) => reason === "ErrClaimNotValid" || reason === "ErrCreatingPVC",
+    ) === true
+  );
 }
 
 function remedyFor({ dataVolume, claim }: Objects): string | undefined {

@@ -83,6 +83,8 @@ const ROWS = {
   importRegistryMethod: inherited(storage("import.registryImportMethod")),
   importRegistryImageStream: inherited(storage("import.registryImageStream")),
   importRegistryArchitecture: inherited(storage("import.registryImageArchitecture")),
+  /** CDI's name for `importRegistryLayer`. Both are written, so that an import survives a switch in either direction. */
+  importRegistryLayerOfCdi: inherited(storage("import.registryImageLayerMatchAnnotations")),
   importDiskId: inherited(storage("import.diskId")),
   importUuid: inherited(storage("import.uuid")),
   importBackingFile: inherited(storage("import.backingFile")),
@@ -164,6 +166,9 @@ const ROWS = {
   defaultSnapshotClass: other("snapshot.storage.kubernetes.io/is-default-class"),
 
   minimumSupportedSize: other(own("minimumSupportedPvcSize")),
+  /** For dashboards: the size that the user gave for a new PVC, and the filesystem overhead that was added, in bytes. */
+  originalRequestedSize: state(own("originalRequestedSizeBytes")),
+  addedOverhead: state(own("fsOverheadBytes")),
   configAuthority: other(own("configAuthority")),
 
   /** decant's own annotations start here. On a PV that decant retains: the reclaim policy that a handover restores. */
@@ -296,6 +301,8 @@ const ROWS = {
   overlays: users("decant.dev/overlays"),
   /** Seconds without data after which a worker gives up on a connection. */
   stallTimeout: users("decant.dev/stall-timeout"),
+  /** The most bytes per second that a worker reads. It cannot exceed the controller's --limit-rate. */
+  limitRate: users("decant.dev/limit-rate"),
   placementNodeSelector: users("decant.dev/node-selector", "read from any DataVolume"),
   placementTolerations: users("decant.dev/tolerations", "read from any DataVolume"),
   placementAffinity: users("decant.dev/affinity", "read from any DataVolume"),

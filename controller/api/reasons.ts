@@ -28,6 +28,8 @@ export const REASONS = [
   "ProvisioningFailed",
   "ClaimLost",
   "ErrClaimNotValid",
+  "StorageProfileNotReady",
+  "ErrCreatingPVC",
   "ErrResourceExists",
   "ErrResourceMarkedForDeletion",
   "SourceNotSupported",

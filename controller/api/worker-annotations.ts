@@ -41,6 +41,7 @@ const ROWS = [
     maxLength: 2 * MAX_OVERLAY_LIST_LENGTH,
   },
   { ...TUNING, key: "stallTimeout", variable: "DECANT_STALL_SECONDS" },
+  { ...TUNING, key: "limitRate", variable: "DECANT_LIMIT_RATE" },
 ] as const satisfies readonly WorkerAnnotation[];
 
 type Key = (typeof ROWS)[number]["key"];

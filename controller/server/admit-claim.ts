@@ -3,9 +3,10 @@
  * a DataVolume's spec.storage.
  */
 import { storageSource } from "../api/clone-source.ts";
+import { defined } from "../api/defined.ts";
 import { CACHED_KINDS, type CachedKind, type CachedKinds } from "../api/kinds.ts";
 import type { Claim } from "../api/kube.ts";
-import { isRestored } from "../api/metadata.ts";
+import { filterKeys, isRestored } from "../api/metadata.ts";
 import { POPULATOR_KINDS } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ClusterCache } from "../kube/cache.ts";
@@ -13,6 +14,7 @@ import { sourceSizeOf } from "../plan/common/snapshot-source.ts";
 import { contentOf, volumeModeOf } from "../plan/data-volume/clone/source.ts";
 import { capacityOf, requestedBytes } from "../plan/data-volume/target/claim-size.ts";
 import { renderClaim, type SourceSize } from "../plan/data-volume/target/render-claim.ts";
+import { SIZE_KEYS, sizeAnnotations } from "../plan/data-volume/target/size-report.ts";
 import { clusterFacts } from "../reconcile/observe.ts";
 import { Denied, type PatchOperation, type ServerContext } from "./server-context.ts";
 
@@ -49,8 +51,14 @@ export async function admitClaim(
   // includes the filesystem overhead. Do not add the overhead again, because drivers refuse to restore into a larger
   // PVC.
   const isSized = size === undefined && (storageSource(claim)?.kind === "snapshot" || isRestored(claim));
+  const spec = isSized ? { ...rendered.spec, ...defined({ resources: storage.resources }) } : rendered.spec;
+  const annotations = {
+    ...filterKeys(claim.metadata.annotations, (name) => !SIZE_KEYS.includes(name)),
+    ...sizeAnnotations(isSized ? { pvc: storage } : { storage }, spec, facts),
+  };
   return [
-    { op: "add", path: "/spec", value: isSized ? { ...rendered.spec, resources: storage.resources } : rendered.spec },
+    { op: "add", path: "/spec", value: spec },
+    { op: "add", path: "/metadata/annotations", value: annotations },
   ];
 }
 

@@ -14,7 +14,7 @@ controller:
   replicas: 2
   # Flags of `decant controller` in camel case: maxImports, maxImportsPerNode, maxClones, restartTerminalErrors, workerImage,
   # allowNodeIdentity, maxMeasuredSize (a string such as 2Ti), uploadScratchSize (the same, or 0), keepUploadScratch,
-  # peerNamespaces (a list) and verbosity.
+  # limitRate (a string such as 100M), peerNamespaces (a list) and verbosity.
   flags: {}
   # For an API server that cannot reach pods. Each replica then needs a node on which both ports are free.
   hostNetwork: false

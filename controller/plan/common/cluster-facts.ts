@@ -76,6 +76,8 @@ export interface ControllerSettings {
   readonly maxClones: number;
   /** The largest disk, in bytes, that is imported if its DataVolume requests no size. */
   readonly maxMeasuredSize: number;
+  /** The most bytes per second that the worker of an import or upload reads. */
+  readonly limitRate?: number | undefined;
   /** The default size of an upload's scratch volume in bytes, or 0 for none. If undefined, it fits the disk. */
   readonly uploadScratchSize?: number | undefined;
   /** If true, an idle upload never yields its scratch volume to another disk. */

@@ -51,13 +51,15 @@ function sourceAnnotations(source: ImportSource): OptionalAnnotations | undefine
   if (gcs !== undefined) return endpointAnnotations("gcs", gcs);
   if (registry !== undefined) {
     const { url, imageStream, pullMethod, platform, layer } = registry;
+    const selector = layer && JSON.stringify(layer.matchAnnotations ?? {});
     const byUrl = url !== undefined && url !== "";
     return {
       ...endpointAnnotations("registry", { ...registry, url: byUrl ? url : imageStream }),
       [ANNOTATIONS.importRegistryImageStream]: onlyTrue(!byUrl),
       [ANNOTATIONS.importRegistryMethod]: pullMethod,
       [ANNOTATIONS.importRegistryArchitecture]: platform?.architecture,
-      [ANNOTATIONS.importRegistryLayer]: layer && JSON.stringify(layer.matchAnnotations ?? {}),
+      [ANNOTATIONS.importRegistryLayer]: selector,
+      [ANNOTATIONS.importRegistryLayerOfCdi]: selector,
     };
   }
   if (blank !== undefined) return { [ANNOTATIONS.importSource]: "none" };

@@ -45,8 +45,15 @@ describe("a PVC that is labelled applyStorageProfile", () => {
       const cluster = await goldenCluster();
       const claim = claimIn(TEAM, "state", claimSpec(CSI_CLASS, { volumeMode: "Filesystem", ...spec }), {
         labels: { ...labels, ...more },
+        annotations: { own: "kept", "cdi.kubevirt.io/fsOverheadBytes": "1" },
       });
-      assert.equal((await cluster.api.create(ADMIN, claim)).spec.resources.requests.storage, request);
+      const { metadata, spec: completed } = await cluster.api.create(ADMIN, claim);
+      assert.equal(completed.resources.requests.storage, request);
+      assert.deepEqual(metadata.annotations, {
+        own: "kept",
+        "cdi.kubevirt.io/originalRequestedSizeBytes": "1073741824",
+        ...(request !== "1Gi" && { "cdi.kubevirt.io/fsOverheadBytes": "64424510" }),
+      });
     });
   }
 

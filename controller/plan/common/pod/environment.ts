@@ -51,14 +51,21 @@ export function targetEnvironment(
     envVar("DECANT_CONTROLLER", "1"),
     ...(unwrittenIsZero(claim, facts) ? [envVar("DECANT_UNWRITTEN_IS_ZERO", "true")] : []),
     ...(facts.settings.restartsTerminalErrors === true ? [envVar("DECANT_RESTART_ERRORS", "1")] : []),
-    ...overrideEnvironment(request),
+    ...overrideEnvironment(request, facts),
   ];
 }
 
-export function overrideEnvironment(request: WorkerRequest): readonly EnvironmentVariable[] {
-  return WORKER_ANNOTATIONS.flatMap(({ key, variable }) =>
-    request[key] === undefined ? [] : envVar(variable, request[key]),
-  );
+/** The user's settings, and the installation's bound on them. */
+export function overrideEnvironment(
+  request: WorkerRequest,
+  { settings }: ClusterFacts,
+): readonly EnvironmentVariable[] {
+  return [
+    ...WORKER_ANNOTATIONS.flatMap(({ key, variable }) =>
+      request[key] === undefined ? [] : envVar(variable, request[key]),
+    ),
+    ...(settings.limitRate === undefined ? [] : [envVar("DECANT_MAX_RATE", String(settings.limitRate))]),
+  ];
 }
 
 /** Whether the pod's environment has these values for the annotations in `rows`. */

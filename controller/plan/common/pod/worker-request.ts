@@ -77,7 +77,9 @@ export function requestFrom(annotations: StringMap): WorkerRequest {
     nodePull: source === "registry" && (imageStream || given(ANNOTATIONS.importRegistryMethod) === "node"),
     imageStream,
     architecture: given(ANNOTATIONS.importRegistryArchitecture),
-    ...defined({ layer: optional(ANNOTATIONS.importRegistryLayer) }),
+    ...defined({
+      layer: optional(ANNOTATIONS.importRegistryLayer) ?? normalSelector(given(ANNOTATIONS.importRegistryLayerOfCdi)),
+    }),
     diskId: given(ANNOTATIONS.importDiskId),
     uuid: given(ANNOTATIONS.importUuid),
     backingFile: given(ANNOTATIONS.importBackingFile),
@@ -91,6 +93,17 @@ export function requestFrom(annotations: StringMap): WorkerRequest {
     directIo: annotations[ANNOTATIONS.importRequiresDirectIo] === "true",
     scratch: annotations[ANNOTATIONS.importRequiresScratch] === "true",
   };
+}
+
+/** Spells CDI's selector as decant would, so that both name the same disk. CDI takes an empty object for none. */
+function normalSelector(text: string): string | undefined {
+  try {
+    const normal = JSON.stringify(JSON.parse(text) ?? {});
+    return normal === "{}" ? undefined : normal;
+  } catch {
+    // The worker refuses it.
+    return text || undefined;
+  }
 }
 
 /** A hash of the parts of a request that decide the disk's content. */

@@ -59,7 +59,7 @@ export function measuringPod(
   const { labels = {} } = dataVolume.metadata;
   const env = [
     ...sourceEnvironment(request, cluster),
-    ...overrideEnvironment(request),
+    ...overrideEnvironment(request, cluster),
     { name: "DECANT_CONTROLLER", value: "1" },
     { name: "IMPORTER_IMAGE_SIZE", value: String(maxMeasuredSize) },
   ];

@@ -25,7 +25,7 @@ export interface StatusEvent {
 const ORDINARY_REASONS: readonly string[] = ["Completed", "Scratch space required", "WaitingForTurn"];
 
 /** Transient reasons of the Bound condition, whose events are Normal rather than Warning. */
-const ROUTINE_WAITS: readonly string[] = ["SizeDetectionPodNotReady", "ImportPVCNotReady"];
+const ROUTINE_WAITS: readonly string[] = ["SizeDetectionPodNotReady", "ImportPVCNotReady", "StorageProfileNotReady"];
 
 /** @param conditions the new conditions */
 export function eventsOf(

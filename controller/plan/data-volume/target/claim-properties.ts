@@ -11,7 +11,14 @@ export interface ClaimProperties {
   readonly volumeMode: VolumeMode | undefined;
 }
 
-export type ChosenProperties = ClaimProperties | { readonly refused: string };
+export interface Refusal {
+  /** A message for the user. */
+  readonly refused: string;
+  /** Set if it passes once the controller has made the class's StorageProfile. */
+  readonly awaitsProfile?: true;
+}
+
+export type ChosenProperties = ClaimProperties | Refusal;
 
 export interface RequestedProperties {
   readonly accessModes: readonly AccessMode[] | undefined;
@@ -29,7 +36,8 @@ export function chooseProperties(
   if ("refused" in wanted) return wanted;
   const { accessModes, volumeMode } = wanted;
   if (accessModes.length > 0 && volumeMode !== undefined) return wanted;
-  if (sets === undefined) return { refused: `there is no StorageProfile for storage class ${className} yet` };
+  if (sets === undefined)
+    return { refused: `there is no StorageProfile for storage class ${className} yet`, awaitsProfile: true };
   if (accessModes.length > 0) {
     const matching = sets.find((set) => set.accessModes?.some((mode) => accessModes.includes(mode)));
     return { accessModes, volumeMode: matching?.volumeMode };

@@ -13,15 +13,14 @@ import { truncate } from "../../../api/truncate.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { SMALLEST_REQUEST } from "../../common/invalid-size.ts";
 import { defaultClass, findClass, profileOf } from "../../common/storage-class.ts";
-import { chooseProperties, forContent, type ChosenProperties } from "./claim-properties.ts";
+import { chooseProperties, forContent, type ChosenProperties, type Refusal } from "./claim-properties.ts";
 import { claimSize } from "./claim-size.ts";
 import { firstAvailableVolume } from "./static-volumes.ts";
 
 /** In bytes. An event's whole message may have 1024. */
 const MAX_CLASSES_LENGTH = 600;
 
-/** `refused` is a message for the user. */
-export type RenderedClaim = { readonly spec: ClaimSpec } | { readonly refused: string };
+export type RenderedClaim = { readonly spec: ClaimSpec } | Refusal;
 
 /** The size of the source, for a DataVolume that requests none. */
 export interface SourceSize {

@@ -22,6 +22,7 @@ import { withoutState, withoutTracking } from "../../common/tracking.ts";
 import { requestedOperation } from "../claim-to-fill.ts";
 import { sizeRecord } from "../size/size-edit.ts";
 import { contentTypeOf } from "./render-claim.ts";
+import { SIZE_KEYS, sizeAnnotations } from "./size-report.ts";
 
 /**
  * How the PVC is filled: by our populator, in place, by an external populator, or not at all because a static PV holds the data.
@@ -62,6 +63,7 @@ export function targetClaim(
       annotations: {
         ...annotationsFor(dataVolume, owner.uid, filling, facts),
         ...sizeRecord(dataVolume, spec),
+        ...sizeAnnotations(dataVolume.spec, spec, facts),
         ...more,
       },
       ownerReferences: [owner],
@@ -78,11 +80,12 @@ function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: Clu
     [LABELS.managedBy]: MANAGED_BY,
     [LABELS.component]: COMPONENT,
     ...facts.settings.recommendedLabels,
+    // Drop the sizes that CDI 1.67.0 kept in labels, which may be stale.
     // Drop applyStorageProfile: the spec is complete, and that label would make the webhook add the overhead again.
     // Drop a prime's mark, since a DataVolume may have a prime's name.
     ...filterKeys(
       withoutTracking(dataVolume.metadata.labels),
-      (name) => name !== LABELS.applyProfile && name !== LABELS.temporary,
+      (name) => !SIZE_KEYS.includes(name) && name !== LABELS.applyProfile && name !== LABELS.temporary,
     ),
   };
 }

@@ -20,6 +20,7 @@ import { planExistingTarget } from "./existing-target.ts";
 import { populatorSourceOf } from "./import-source.ts";
 import { choosePopulator, describeClass } from "./populator-choice.ts";
 import { renderClaim, type SourceSize } from "./render-claim.ts";
+import { minimumSizeText } from "./size-report.ts";
 import { preboundVolumes } from "./static-volumes.ts";
 import { targetClaim, usesPopulator, type Filling } from "./target-claim.ts";
 import {
@@ -35,6 +36,9 @@ import {
  * feature gates and filesystem overhead are applied only when the PVC is created.
  */
 const CONFIG_WAIT_MS = 1000;
+
+/** Tells the API server's own validation from a policy, whose refusal may pass and can have the same status and reason. */
+const INVALID_TEXT = '" is invalid: ';
 
 const ANY_SIZE: SourceSize = { bytes: 0, isFilesystem: false, filesystemRequest: 0 };
 
@@ -74,8 +78,11 @@ export function planTarget(draft: DataVolumeDraft): void {
     if (size === undefined) return;
     rendered = renderClaim(dataVolume, cluster, size);
   }
-  if ("refused" in rendered)
-    return draft.problem("ErrClaimNotValid", `Cannot create the PVC: ${rendered.refused}`, { phase: "" });
+  if ("refused" in rendered) {
+    // Forklift gives up at ErrClaimNotValid, so nothing that passes by itself may have that reason.
+    const reason = rendered.awaitsProfile ? "StorageProfileNotReady" : "ErrClaimNotValid";
+    return draft.problem(reason, `Cannot create the PVC: ${rendered.refused}`, { phase: "" });
+  }
   if (reportRejection(draft, clone?.whyRaised)) return;
   const { spec } = rendered;
   if (volumes.length > 0)
@@ -93,6 +100,8 @@ export function planTarget(draft: DataVolumeDraft): void {
     ...(filling.by === "populator" ? {} : inPlaceAnnotations(clone.source)),
   };
   draft.create(targetClaim(draft.observed.dataVolume ?? dataVolume, spec, filling, cluster, more), "target");
+  const raised = minimumSizeText(dataVolume.spec, spec, cluster);
+  if (raised !== undefined) draft.event(dataVolume, "Normal", "MinimumPVCSizeApplied", raised);
 }
 
 /** @returns whether the API server has just rejected the PVC or its populator source */
@@ -101,8 +110,11 @@ function reportRejection(draft: DataVolumeDraft, whyRaised: string | undefined):
   if (rejected?.do !== "create") return false;
   const isClaim = rejected.kind === "PersistentVolumeClaim" && rejected.name === name;
   if (!isClaim && operationOfKind(rejected.kind) === undefined) return false;
-  const reason = rejectionReason(rejected, "ErrClaimNotValid");
-  const isOurSize = reason === "ErrClaimNotValid" && takesSourceSize(dataVolume);
+  const reason = rejectionReason(
+    rejected,
+    rejected.message.includes(INVALID_TEXT) ? "ErrClaimNotValid" : "ErrCreatingPVC",
+  );
+  const isOurSize = reason !== "ErrExceededQuota" && takesSourceSize(dataVolume);
   const hint = isOurSize ? `${SIZE_REMEDY} if its source's size is not allowed` : whyRaised;
   const message = isClaim && hint !== undefined ? `${rejected.message}. ${hint}` : rejected.message;
   draft.problem(reason, message, { phase: "Pending" });

@@ -18,6 +18,7 @@ const USUAL = {
   [`${PREFIX}storage.contentType`]: "kubevirt",
   [`${PREFIX}storage.preallocation.requested`]: "false",
   [`${PREFIX}createdForDataVolume`]: "dv-uid",
+  [`${PREFIX}originalRequestedSizeBytes`]: "1073741824",
 };
 
 function annotationsOf(made: DataVolume, filling: Filling, cluster = honoring): Record<string, string> | undefined {

@@ -117,7 +117,7 @@ const PROBLEMS: readonly [string, DataVolume, string, RegExp, string | undefined
   [
     "a missing StorageProfile",
     dataVolume({ spec: { source: { blank: {} }, storage: { storageClassName: CSI_CLASS } } }),
-    "ErrClaimNotValid",
+    "StorageProfileNotReady",
     /no StorageProfile/,
     "",
   ],
@@ -172,11 +172,25 @@ describe("planTarget, when it cannot create the PVC", () => {
 
   for (const [name, rejected, reason] of [
     ["a PVC over quota", { ...refusal, message: "is forbidden: exceeded quota: q" }, "ErrExceededQuota"],
-    ["an invalid PVC", { ...refusal, message: "spec.resources: Required value" }, "ErrClaimNotValid"],
+    [
+      "an invalid PVC",
+      { ...refusal, message: 'PersistentVolumeClaim "a" is invalid: spec.resources: Required value' },
+      "ErrClaimNotValid",
+    ],
+    [
+      "a quota that is not computed yet",
+      { ...refusal, message: '"a" is forbidden: status unknown for quota' },
+      "ErrCreatingPVC",
+    ],
+    [
+      "a policy's refusal",
+      { ...refusal, reason: "Invalid", message: '"a" is forbidden: ValidatingAdmissionPolicy' },
+      "ErrCreatingPVC",
+    ],
     [
       "a rejected VolumeImportSource",
       { ...refusal, kind: "VolumeImportSource", name: "x", message: "no" },
-      "ErrClaimNotValid",
+      "ErrCreatingPVC",
     ],
   ] as const) {
     it(`reports ${reason} for ${name} instead of retrying at once`, () => {
