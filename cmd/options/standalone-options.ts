@@ -36,6 +36,7 @@ const AS_FLAG: { readonly [Option in keyof SharedOptions]: (text: string) => Sha
   checksum: normalSum,
   stallTimeout: (text) => seconds(text) || undefined,
   outageTimeout: seconds,
+  limitRate: (text) => parseQuantity(text.replace(/\/s$/, "")) || undefined,
 };
 
 /** @param command has parsed the arguments @throws UsageError */

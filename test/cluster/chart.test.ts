@@ -40,6 +40,7 @@ const FLAGS = {
   maxImportsPerNode: 2,
   maxClones: 0,
   maxMeasuredSize: "2Ti",
+  limitRate: "100M",
   uploadScratchSize: 0,
   keepUploadScratch: true,
   restartTerminalErrors: true,

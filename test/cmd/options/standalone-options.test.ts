@@ -29,6 +29,7 @@ describe("standaloneOptions", () => {
     [["--outage-timeout=0"], "DECANT_OUTAGE_SECONDS", "0.0", "1", { options: { outageTimeout: 0 } }],
     [["--stall-timeout=100"], "DECANT_STALL_SECONDS", "1e2", "5m", { options: { stallTimeout: 100 } }],
     [["--outage-timeout=1.2345"], "DECANT_OUTAGE_SECONDS", "1.2345", "1", { options: { outageTimeout: 1.2345 } }],
+    [["--limit-rate=1Mi"], "DECANT_LIMIT_RATE", "1m/s", "2Mi", { options: { limitRate: 2 ** 20 } }],
     [["--source=s3"], "IMPORTER_SOURCE", "s3", "gcs", { source: "s3" }],
     [["--member=a"], "DECANT_MEMBER", "a", "b", { options: { member: "a" } }],
     [["--snapshot=a"], "IMPORTER_CURRENT_CHECKPOINT", "a", "b", { checkpoint: { current: "a" } }],
