@@ -234,6 +234,8 @@ const ROWS = {
    * pods.
    */
   restoreClass: other("decant.dev/restore-class"),
+  /** On a PVC that the storage fills for a clone: the bytes that the controller requested, before any webhook. */
+  requestedSize: other("decant.dev/requested-size"),
   /** On a clone's temporary PVC or snapshot: `true` once the storage is known to have copied the right source. */
   copyAccepted: other("decant.dev/copy-accepted"),
   /**

@@ -132,6 +132,7 @@ describe("a marked prime", () => {
     await create(cluster, "disk", SOURCES.clone, STRATEGY_CLASSES.copy);
     await cluster.run(200, () => boundPrime(cluster));
     const { name } = boundPrime(cluster).metadata;
+    for (const one of cluster.all("StorageClass")) await cluster.patch(one, { allowVolumeExpansion: true });
     await cluster.annotate(cluster.find("DataVolume", TEAM, "disk"), { [ANNOTATIONS.placementNodeSelector]: "?" });
     const other = await create(cluster, name, SOURCES.import, STRATEGY_CLASSES.copy);
     const annotations = { [ANNOTATIONS.populatedFor]: name, [ANNOTATIONS.sizedFor]: String(GIB) };
@@ -144,10 +145,12 @@ describe("a marked prime", () => {
 });
 
 describe("an unmarked prime", () => {
-  const { legacyStorageClass } = ANNOTATIONS;
+  const { legacyStorageClass, importSource, importEndpoint } = ANNOTATIONS;
+  const IMPORT_REQUEST = { [importSource]: "http", [importEndpoint]: "http://images.example.org/disk" };
   for (const [what, spec, annotations, ofTarget] of [
     ["is larger", claimSpec(WAITING_CSI_CLASS, sizePatch("9Gi"))],
     ["has another class", claimSpec(CSI_CLASS)],
+    ["has a volume attributes class", claimSpec(WAITING_CSI_CLASS, { volumeAttributesClassName: "fast" })],
     ["has another class by annotation", claimSpec(WAITING_CSI_CLASS), { [legacyStorageClass]: CSI_CLASS }],
     ["hides its class as its target does", claimSpec(CSI_CLASS), {}, { [legacyStorageClass]: "" }],
   ] as const) {
@@ -157,7 +160,7 @@ describe("an unmarked prime", () => {
         await create(cluster, "disk", SOURCES.import, WAITING_CSI_CLASS);
         await cluster.settle();
         const target = cluster.find(PVC, TEAM, "disk");
-        await forgePrime(cluster, target, spec, { ...annotations, [ANNOTATIONS.importSource]: "none" });
+        await forgePrime(cluster, target, spec, { ...annotations, ...IMPORT_REQUEST });
         while (cluster.model.step());
         const prime = boundPrime(cluster);
         await cluster.annotate(prime, { ...ofTarget, ...(isFilled && { [ANNOTATIONS.podPhase]: "Succeeded" }) });
@@ -210,6 +213,17 @@ describe("an unmarked prime", () => {
     });
   }
 
+  it("lets a running import finish", async () => {
+    const cluster = await clusterWith();
+    await create(cluster, "disk", SOURCES.import);
+    await cluster.run(200, () => cluster.all("Pod", TEAM).some(({ status }) => status.phase === "Running"));
+    await unmark(cluster, boundPrime(cluster));
+    await enlarge(cluster, boundPrime(cluster));
+    await cluster.settle();
+    const { annotations } = boundPrime(cluster).metadata;
+    assert.deepEqual([stateIn(cluster), annotations[ANNOTATIONS.podPhase]], ["ErrVolumeNotCounted", "Succeeded"]);
+  });
+
   it("keeps the running copy of a deleted source, which an administrator can accept", async () => {
     const cluster = await clusterWith();
     await create(cluster, "disk", SOURCES.clone, STRATEGY_CLASSES.copy);
@@ -219,6 +233,7 @@ describe("an unmarked prime", () => {
     for (const kind of ["DataVolume", PVC]) cluster.model.remove(cluster.find(kind, TEAM, "base"));
     await cluster.settle();
     assert.equal(stateIn(cluster), "ErrVolumeNotCounted");
+    assert.equal(boundPrime(cluster).metadata.annotations[ANNOTATIONS.podPhase], "Succeeded");
     await cluster.patch(boundPrime(cluster), { metadata: { labels: PRIME_MARK } }, CONTROLLER);
     await cluster.settle();
     assert.equal(stateIn(cluster), "Succeeded");

@@ -3,6 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { sourceSizeOf } from "../../../controller/plan/common/snapshot-source.ts";
 import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
@@ -147,6 +148,19 @@ describe("a restore that the driver refuses as OutOfRange", () => {
       await annotateAsAdvised(cluster, "SIZE", "1Gi");
       assert.deepEqual([await outcome(cluster), strategyOf(cluster)], [DONE, strategy]);
       assert.equal(created(cluster, `${PVC} tmp-${strategy === "copy" ? "source" : "pvc"}`).length, 3);
+    });
+
+  for (const className of [CSI_CLASS, LOCAL_CLASS])
+    it(`is not made again in class ${className} because a webhook has enlarged it`, async () => {
+      const cluster = await withSnapshot({});
+      const isRestore = ({ spec }) => spec.dataSourceRef?.kind === "VolumeSnapshot";
+      cluster.api.mutateClaim = (claim) => (isRestore(claim) ? applyPatch(claim, { spec: sizePatch("2Gi") }) : claim);
+      cluster.model.provisioningError = (claim) =>
+        isRestore(claim) ? "rpc error: code = OutOfRange desc = large" : undefined;
+      const spec = { ...OWN, storage: claimSpec(className) };
+      await cluster.api.create(ADMIN, cdiObject("DataVolume", TEAM, "vm", spec, { annotations: onAway }));
+      assert.deepEqual(await outcome(cluster), REFUSED);
+      assert.ok(!cluster.writes.some((one) => one.startsWith(`delete ${PVC} tmp-`)));
     });
 
   it("is made again at the PVC's request if the given size is that request rounded up", async () => {

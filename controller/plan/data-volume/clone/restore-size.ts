@@ -3,6 +3,7 @@ import { MIB } from "../../../../importer/contract/target-size.ts";
 import { cloneTargetUid } from "../../../api/clone-objects.ts";
 import type { Lookup } from "../../../api/kinds.ts";
 import type { Claim, ClaimSpec, Snapshot } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { sourceSizeOf } from "../../common/snapshot-source.ts";
 import { restoreSizeOf } from "../../common/snapshots.ts";
@@ -48,6 +49,8 @@ export function restoreRequest(snapshot: Snapshot, { spec }: Claim): number {
 
 /** Whether a refused restore has to be made again with the request `bytes`. */
 export function hasWrongSize(restore: Claim, bytes: number, observed: ObservedDataVolume): boolean {
+  // A webhook that has changed the request would do so again.
+  if (annotationsOf(restore)[ANNOTATIONS.requestedSize] === String(bytes)) return false;
   const request = requestedBytes(restore.spec);
   return request < bytes
     ? refusalOf(restore, observed) !== undefined

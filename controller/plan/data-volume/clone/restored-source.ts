@@ -56,7 +56,10 @@ export function provideRestoredSource(clone: Clone, snapshot: SnapshotSource): C
   const claim: Claim = {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
-    metadata: { ...metadata, annotations: { ...metadata.annotations, ...node } },
+    metadata: {
+      ...metadata,
+      annotations: { ...metadata.annotations, ...node, [ANNOTATIONS.requestedSize]: String(bytes) },
+    },
     spec: {
       accessModes: ["ReadWriteOnce"],
       storageClassName,

@@ -92,7 +92,7 @@ export function createTemporaryClaim(
   const annotations = {
     ...metadata.annotations,
     ...filterKeys(annotationsOf(target), (name) => copied.includes(name)),
-    ...defined({ [ANNOTATIONS.selectedNode]: selectedNode }),
+    ...defined({ [ANNOTATIONS.selectedNode]: selectedNode, [ANNOTATIONS.requestedSize]: from?.bytes.toString() }),
     [ANNOTATIONS.immediateBind]: "",
     [ANNOTATIONS.populatorKind]: POPULATOR_KINDS.clone,
   };

@@ -5,6 +5,7 @@
 import type { Claim } from "../../../api/kube.ts";
 import { isMarked, isTerminating } from "../../../api/metadata.ts";
 import { PRIME_MARK } from "../../../api/names.ts";
+import { operationOf } from "../../common/claim-state.ts";
 import { classOf } from "../../common/storage-class.ts";
 import { warnOnce } from "../claim-events.ts";
 import { claimToFill } from "../claim-to-fill.ts";
@@ -37,7 +38,8 @@ export function markPrime(draft: DataVolumeDraft): boolean {
   const cause = `The temporary PVC ${namespace}/${name} has ${own}, but a quota would count only this disk's ${wanted}`;
   const remedy = "Delete it to start again, which destroys what it holds. To keep it, see docs/operating/security.md";
   warnOnce(draft, target, "ErrVolumeNotCounted", `${cause}. ${remedy}`);
-  return worker === undefined;
+  // A clone goes on, since its source may be about to vanish.
+  return worker === undefined && operationOf(target) !== "clone";
 }
 
 /** Requests are compared, since a driver may round a capacity by any factor. */
@@ -45,5 +47,9 @@ function accountsFor(target: Claim, prime: Claim): boolean {
   const rounded = Number(target.status?.conditions?.find(({ type }) => type === ROUNDED)?.message) || 0;
   // An empty class annotation can be added and removed at any time, and hides the class that the volume has.
   const hasSameClass = Boolean(classOf(target)) && classOf(prime) === classOf(target);
-  return hasSameClass && countedBytes(prime) <= Math.max(requestedBytes(target.spec), rounded);
+  // A quota can count volume attributes classes too.
+  const hasSameAttributes = [undefined, target.spec.volumeAttributesClassName].includes(
+    prime.spec.volumeAttributesClassName,
+  );
+  return hasSameClass && hasSameAttributes && countedBytes(prime) <= Math.max(requestedBytes(target.spec), rounded);
 }
