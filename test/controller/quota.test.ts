@@ -169,6 +169,7 @@ describe("an unmarked prime", () => {
         await cluster.settle();
         assert.deepEqual([stateIn(cluster), volumeNameIn(cluster)], ["ErrVolumeNotCounted", undefined]);
         assert.equal(boundPrime(cluster).metadata.uid, prime.metadata.uid);
+        assertCounted(cluster);
         assert.doesNotMatch(cluster.writes.slice(written).join(), /create Pod/);
       });
     }

@@ -4,7 +4,7 @@
  */
 import type { Claim } from "../../../api/kube.ts";
 import { isMarked, isTerminating } from "../../../api/metadata.ts";
-import { PRIME_MARK } from "../../../api/names.ts";
+import { ANNOTATIONS, PRIME_MARK } from "../../../api/names.ts";
 import { operationOf } from "../../common/claim-state.ts";
 import { classOf } from "../../common/storage-class.ts";
 import { warnOnce } from "../claim-events.ts";
@@ -33,6 +33,8 @@ export function markPrime(draft: DataVolumeDraft): boolean {
     return false;
   }
   if (isTerminating(prime)) return false;
+  // The prime is kept, so its class's quota must go on counting it.
+  if (classOf(prime) === "") draft.annotate(prime, { [ANNOTATIONS.legacyStorageClass]: undefined });
   const [own, wanted] = [prime, target].map((one) => `${countedBytes(one)} bytes of class "${classOf(one) ?? ""}"`);
   const { namespace, name } = prime.metadata;
   const cause = `The temporary PVC ${namespace}/${name} has ${own}, but a quota would count only this disk's ${wanted}`;
