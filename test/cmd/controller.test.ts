@@ -74,6 +74,14 @@ describe("decant controller", () => {
     assert.match(stderr, /--image-pull-policy must be one of IfNotPresent, Always, Never, got "Sometimes"/);
   });
 
+  it("exits 2 for a --limit-rate that workers would ignore", async () => {
+    for (const rate of ["0", "fast"]) {
+      const { status, stderr } = await runCommand(controller, ["--limit-rate", rate], { env: IN_POD });
+      assert.equal(status, 2);
+      assert.match(stderr, /--limit-rate must be bytes per second/);
+    }
+  });
+
   it("exits 2 and asks for --worker-image when it runs outside a pod", async () => {
     const { status, stderr } = await runCommand(controller, ["--kubeconfig", "/nowhere"]);
     assert.equal(status, 2);
