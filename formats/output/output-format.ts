@@ -75,7 +75,8 @@ interface SequentialLayout {
   readonly kind: "sequential";
   /** Whether the head has the same length for every size. A stream of unknown size then needs no temporary disk. */
   readonly hasFixedHead?: boolean;
-  open(options: FormatOptions): Encoder;
+  /** @param fileName as in `FinishedDisk`, but empty for a pipe */
+  open(options: FormatOptions, fileName: string): Encoder;
 }
 
 /** Bytes, which need to stay valid only until the next chunk is taken, or a number of zeros. */

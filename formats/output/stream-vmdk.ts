@@ -37,12 +37,13 @@ export const streamVmdkOutput = {
   layout: {
     kind: "sequential",
     hasFixedHead: true,
-    open: (options): Encoder => new VmdkEncoder(options),
+    open: (options, fileName): Encoder => new VmdkEncoder(options, fileName),
   },
 } as const satisfies OutputFormat;
 
 export class VmdkEncoder implements Encoder {
   readonly #options: FormatOptions;
+  readonly #fileName: string;
   readonly #maxSector: number;
   readonly #grain = Buffer.alloc(2 * GRAIN_SIZE);
   /** The sector of each table that has been written, by its number. */
@@ -51,15 +52,17 @@ export class VmdkEncoder implements Encoder {
   /** Where the next chunk starts. */
   #sector = GRAIN_SIZE / SECTOR;
 
-  constructor(options: FormatOptions, maxSector = MAX_SECTOR) {
+  constructor(options: FormatOptions, fileName: string, maxSector = MAX_SECTOR) {
     this.#options = options;
+    this.#fileName = fileName;
     this.#maxSector = maxSector;
   }
 
   head(size: number): Chunk[] {
     const head = Buffer.alloc(GRAIN_SIZE);
     head.set(headerOf(size, -1));
-    head.set(descriptorOf({ createType: streamVmdkOutput.subformat, size }, this.#options), SECTOR);
+    const fields = { createType: streamVmdkOutput.subformat, size, fileName: this.#fileName };
+    head.set(descriptorOf(fields, this.#options), SECTOR);
     return [head];
   }
 

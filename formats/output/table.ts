@@ -9,11 +9,11 @@ import type { FinishedDisk } from "./finished-disk.ts";
 export interface Table {
   /** A power of two, from 4 KiB. */
   readonly blockSize: number;
-  /** What the file has directly before each block. Its length is a multiple of 4 KiB. */
+  /** What the file has directly before each block. Its length is whole sectors. */
   readonly blockPrefix?: Uint8Array;
   /**
-   * The room before the first block, for the header and all tables of a disk of this size, which may be 0. A multiple of 4 KiB,
-   * and of `blockSize` if the entries count blocks from the start of the file. The start moves only by whole blocks.
+   * The room before the first block, for the header and all tables of a disk of this size, which may be 0. Whole sectors,
+   * and a multiple of `blockSize` if the entries count blocks from the start of the file. The start moves only by whole blocks.
    */
   dataStart(size: number): number;
   /**
@@ -31,7 +31,7 @@ export type Structure = readonly [hostOffset: number, bytes: Uint8Array];
 
 /** A file whose blocks have all been written. */
 export interface TableImage extends FinishedDisk {
-  /** Where the blocks begin: at `dataStart(size)`, or for a disk of unknown size at the first block from there on. */
+  /** Where the blocks begin: at `dataStart(size)`, or for a disk of unknown size at the first block from there on, if it has any. */
   readonly start: number;
   /** Where the blocks end. */
   readonly end: number;

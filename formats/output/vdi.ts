@@ -41,7 +41,7 @@ function* structures(image: TableImage): Generator<Structure> {
   yield* entryTable(image, {
     hostOffset: MAP_OFFSET,
     length: mapLength(image.size),
-    emptyByte: 0xff,
+    fillEmpty: (part) => part.fill(0xff),
     positionOf: (index) => index * ENTRY_SIZE,
     write: (map, position, hostOffset) => map.writeUInt32LE((hostOffset - image.start) / BLOCK_SIZE, position),
   });

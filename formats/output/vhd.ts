@@ -5,7 +5,7 @@
  * Virtual Hard Disk Image Format Specification 1.0. All fields are big-endian. Time stamps stay 0, so that the file does not
  * depend on the clock.
  */
-import { alignUp, GIB, KIB, MIB, SECTOR } from "../helpers/bytes.ts";
+import { alignUp, GIB, MIB, SECTOR } from "../helpers/bytes.ts";
 import { DYNAMIC_HEADER_COOKIE, DYNAMIC_HEADER_LENGTH } from "../vpc/dynamic-header.ts";
 import {
   CHECKSUM_AT,
@@ -55,15 +55,17 @@ const VERSION_1 = 0x1_0000;
 const BLOCK_SIZE = 2 * MIB;
 const ENTRY_SIZE = 4;
 const BAT_OFFSET = FOOTER_LENGTH + DYNAMIC_HEADER_LENGTH;
-/** Hyper-V is slower unless a block's data is aligned to this. */
-const ALIGNMENT = 4 * KIB;
 
+/**
+ * The file has no padding. QEMU puts a new block directly behind the last one without clearing it, and VirtualBox assumes that
+ * blocks follow each other.
+ */
 function open(): Table {
   return {
     blockSize: BLOCK_SIZE,
-    // Padding, and a bitmap in which every sector is present.
-    blockPrefix: Buffer.alloc(ALIGNMENT).fill(0xff, ALIGNMENT - SECTOR),
-    dataStart: (size) => alignUp(BAT_OFFSET + batLength(size), ALIGNMENT),
+    // A bitmap in which every sector is present.
+    blockPrefix: Buffer.alloc(SECTOR, 0xff),
+    dataStart: (size) => BAT_OFFSET + batLength(size),
     structures,
   };
 }
@@ -79,13 +81,12 @@ function* structures(image: TableImage): Generator<Structure> {
   yield* entryTable(image, {
     hostOffset: BAT_OFFSET,
     length: batLength(image.size),
-    emptyByte: 0xff,
+    fillEmpty: (part) => part.fill(0xff),
     positionOf: (index) => index * ENTRY_SIZE,
     // An entry points to the bitmap.
     write: (bat, position, hostOffset) => bat.writeUInt32BE(hostOffset / SECTOR - 1, position),
   });
-  // The bitmap of the next block will replace the footer, so that block is aligned too.
-  yield [image.end + ALIGNMENT - FOOTER_LENGTH, footer];
+  yield [image.end, footer];
 }
 
 function dynamicHeader(size: number): Uint8Array {

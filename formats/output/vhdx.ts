@@ -5,7 +5,7 @@
  */
 import { alignUp, KIB, MIB, SECTOR, TIB } from "../helpers/bytes.ts";
 import { guidOf } from "../helpers/guid.ts";
-import { PAYLOAD_BLOCK_FULLY_PRESENT, SECTORS_PER_BITMAP } from "../vhdx/bat.ts";
+import { PAYLOAD_BLOCK_FULLY_PRESENT, PAYLOAD_BLOCK_ZERO, SECTORS_PER_BITMAP } from "../vhdx/bat.ts";
 import { FILE_IDENTIFIER, HEADER_OFFSETS } from "../vhdx/header.ts";
 import {
   FILE_PARAMETERS,
@@ -74,10 +74,17 @@ function* structures(image: TableImage, blockSize: number): Generator<Structure>
   for (const [index, offset] of HEADER_OFFSETS.entries()) yield [offset, headerOf(image, index + 1)];
   for (const offset of TABLE_OFFSETS) yield [offset, regionTable(length)];
   yield [METADATA_OFFSET, metadataOf(image, blockSize)];
+  const positionOf = (index: number): number => (index + Math.floor(index / ratio)) * ENTRY_SIZE;
+  const used = positionOf(Math.ceil(image.size / blockSize));
   yield* entryTable(image, {
     hostOffset: BAT_OFFSET,
-    length,
-    positionOf: (index) => (index + Math.floor(index / ratio)) * ENTRY_SIZE,
+    length: used,
+    // A block in state 0 may read as anything (2.5.1.1).
+    fillEmpty(part, start) {
+      for (let at = start; at < Math.min(used, start + part.length); at += ENTRY_SIZE)
+        if ((at / ENTRY_SIZE) % (ratio + 1) < ratio) part[at - start] = PAYLOAD_BLOCK_ZERO;
+    },
+    positionOf,
     write: (bat, position, hostOffset) =>
       bat.writeBigUInt64LE(BigInt(hostOffset + PAYLOAD_BLOCK_FULLY_PRESENT), position),
   });

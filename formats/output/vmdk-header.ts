@@ -23,7 +23,8 @@ const NEW_CID = 0xffff_fffe;
 export const VMDK = {
   name: "vmdk",
   suffix: "vmdk",
-  sizeUnit: GRAIN_SIZE,
+  // The last grain is padded instead of the disk, whose backup GPT must stay at its end.
+  sizeUnit: SECTOR,
   sectorSizes: [SECTOR],
   options: {
     adapter_type: oneOf("ide", "lsilogic", "buslogic", "legacyESX"),
@@ -64,13 +65,16 @@ export function sparseHeader({ version, flags, size, directory, dataStart }: Hea
 interface DescriptorFields {
   readonly createType: string;
   readonly size: number;
-  readonly fileName?: string;
+  readonly fileName: string;
   readonly cid?: number;
 }
 
-/** govmomi reads only the first 512 bytes of a stream's descriptor, and libvmdk needs this very first line. */
+/**
+ * govmomi reads only the first 512 bytes of a stream's descriptor. libvmdk needs this very first line, and opens the extent by
+ * its name.
+ */
 export function descriptorOf(
-  { createType, size, fileName = "", cid = NEW_CID }: DescriptorFields,
+  { createType, size, fileName, cid = NEW_CID }: DescriptorFields,
   options: FormatOptions,
 ): Buffer {
   const { adapter_type: adapter, compat6, hwversion, toolsversion } = options;

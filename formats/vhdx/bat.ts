@@ -26,7 +26,7 @@ const CACHED_PAGES = 4;
 const CACHED_SNAPSHOT_PAGES = 2; // a chain has many; a block and its bitmap may be on different pages
 
 const PAYLOAD_BLOCK_NOT_PRESENT = 0;
-const PAYLOAD_BLOCK_ZERO = 2;
+export const PAYLOAD_BLOCK_ZERO = 2;
 export const PAYLOAD_BLOCK_FULLY_PRESENT = 6;
 const PAYLOAD_BLOCK_PARTIALLY_PRESENT = 7;
 const SB_BLOCK_PRESENT = 6;

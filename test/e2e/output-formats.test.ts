@@ -19,7 +19,7 @@ import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
 import { imageOf } from "../support/builders/qemu-images.ts";
 import { usedImage } from "../support/builders/used-image.ts";
 import { buildVhdx, PAYLOAD, writeLog } from "../support/builders/vhdx.ts";
-import { assertHolds, inFolder, put, requireOutputReaders } from "../support/output-readers.ts";
+import { assertHolds, inFolder, put, qemuIoAs, requireOutputReaders } from "../support/output-readers.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { writeInline } from "../support/system/inline-writes.ts";
@@ -47,6 +47,22 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => !isBareD
           [format.name, size, hash("sha256", Buffer.concat([DISK], size)), []],
         );
       }));
+
+    // QEMU adds no grain to a stream-optimized VMDK.
+    if (format.layout.kind !== "sequential")
+      it("holds the same disk as a raw file after QEMU has written to both", () =>
+        inFolder(async (at) => {
+          const size = rounded(21 * MIB + 3 * SECTOR);
+          const writes = [MIB + SECTOR, 9 * MIB, size - 4 * KIB, 15 * MIB].map((offset) => `write -P 9 ${offset} 4k`);
+          for (const disk of [noise(1, 3 * MIB), Buffer.alloc(3 * MIB)]) {
+            for (const source of [put(at("image"), disk), put(at("gz"), gzipSync(disk))]) {
+              await convert(source, at("out"), { ...options, size, force: true });
+              qemuIoAs(format, at("out"), writes);
+              qemuIoAs({ name: "raw" }, put(at("raw"), Buffer.concat([disk], size)), writes);
+              assertHolds(at("out"), format, at("raw"), size);
+            }
+          }
+        }));
 
     it("holds a disk above 4 GiB", () =>
       inFolder(async (at) => {

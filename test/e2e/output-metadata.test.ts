@@ -114,17 +114,21 @@ describe("a VHD", { skip }, () => {
       }
     }));
 
-  it("aligns the data of every block to 4 KiB, also of the one that would come next", () =>
+  it("has its blocks and its footer where qemu-img has them, without padding", () =>
     inFolder(async (at) => {
       const file = await written(put(at("raw"), DISK), at("out"), { outputFormat: "vpc" });
-      const starts = [0, 1].map((block) => SECTOR * (file.readUInt32BE(1536 + 4 * block) + 1));
-      assert.deepEqual(
-        [...starts, file.length].map((start) => start % 4096),
-        [0, 0, 0],
-      );
+      const peer = Buffer.from(imageOf(DISK, "vpc", ["-o", "force_size"]));
+      assert.deepEqual([file.length, file.subarray(1536, 2048)], [peer.length, peer.subarray(1536, 2048)]);
       assert.deepEqual(file.subarray(0, 512), file.subarray(-512));
     }));
 });
+
+it("a VHDX marks its empty blocks as zero, and has no state for a sector bitmap or beyond the disk", () =>
+  inFolder(async (at) => {
+    const file = await written(put(at("raw"), DISK), at("out"), { outputFormat: "vhdx", size: 9 * GIB + SECTOR });
+    const states = Array.from({ length: MIB / 8 }, (_, entry) => file[3 * MIB + 8 * entry]).join("");
+    assert.match(states, /^6662{4093}02{4096}02{1025}0+$/);
+  }));
 
 it("a VDI has VirtualBox's text, offsets and second sector size, and counts its blocks", () =>
   inFolder(async (at) => {
@@ -142,7 +146,7 @@ describe("a VMDK", { skip }, () => {
   const ddbOf = (file) => file.toString("latin1", 512, 2 * KIB).match(/ddb\.(?:virtualHW|tools|adapter).*/g);
 
   for (const { formatOptions: kind } of [SPARSE, VMDK]) {
-    it(`has qemu-img's versions and whole grains as ${kind.subformat ?? "the default"}`, () =>
+    it(`has qemu-img's versions and keeps the disk's size as ${kind.subformat ?? "the default"}`, () =>
       inFolder(async (at) => {
         for (const given of [
           {},
@@ -153,7 +157,7 @@ describe("a VMDK", { skip }, () => {
           const words = Object.entries(formatOptions).flatMap((entry) => ["-o", entry.join("=")]);
           qemuImg("create", "-f", "vmdk", ...words, at("peer"), "1M");
           const file = await written("blank:66048", at("out"), { outputFormat: "vmdk", formatOptions });
-          assert.deepEqual([ddbOf(file), file.readUInt32LE(12)], [ddbOf(fs.readFileSync(at("peer"))), 256]);
+          assert.deepEqual([ddbOf(file), file.readUInt32LE(12)], [ddbOf(fs.readFileSync(at("peer"))), 129]);
         }
       }));
   }
@@ -170,11 +174,12 @@ describe("a VMDK", { skip }, () => {
       assert.deepEqual(file.subarray(redundant, redundant + 8 * KIB), file.subarray(primary, primary + 8 * KIB));
     }));
 
-  it("names its own file, unless a reader would take the name for syntax", () =>
+  for (const options of [SPARSE, VMDK])
+  it(`names its own file as ${options.formatOptions.subformat ?? "the default"}, unless a reader would take the name for syntax`, () =>
     inFolder(async (at) => {
       put(at("raw"), DISK);
       for (const name of ["my disk.vmdk", "größe.vmdk", 'a"b', "a\nRW 1 FLAT x", "parentFileNameHint__x"]) {
-        const file = await written(at("raw"), at(name), SPARSE);
+        const file = await written(at("raw"), at(name), options);
         const [, stated] = /SPARSE "(.*)"\n/.exec(file.toString("utf8", 512, 2 * KIB));
         assert.equal(stated, name.endsWith(".vmdk") ? name : "disk.vmdk");
         assert.equal(assertHolds(at(name), { name: "vmdk" }, at("raw"), DISK.length)["backing-filename"], undefined);

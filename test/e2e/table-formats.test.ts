@@ -2,7 +2,6 @@
  * What holds for every format of the registry that has a table, beyond output-formats.test.ts.
  */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
@@ -14,15 +13,10 @@ import { chooseOutput } from "../../importer/targets/output/output.ts";
 import { noise } from "../support/builders/noise.ts";
 import { OUTPUTS } from "../support/builders/outputs.ts";
 import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
-import { assertHolds, assertValid, inFolder, put, requireOutputReaders } from "../support/output-readers.ts";
+import { assertHolds, assertValid, inFolder, put, qemuIoAs, requireOutputReaders } from "../support/output-readers.ts";
 import { ROOT } from "../support/process/run-decant.ts";
 
 const skip = requireOutputReaders();
-
-/** Fails if a read finds another pattern. */
-function qemuIoAs({ name }, file, commands) {
-  execFileSync("qemu-io", ["-f", name, ...commands.flatMap((command) => ["-c", command]), file]);
-}
 
 function withOptions(outputFormat, formatOptions, compression?) {
   const options = { outputFormat, formatOptions, compression };

@@ -38,6 +38,11 @@ export function put(file, bytes) {
   return file;
 }
 
+/** Fails if a read finds another pattern. */
+export function qemuIoAs({ name }, file, commands) {
+  execFileSync("qemu-io", ["-f", name, ...commands.flatMap((command) => ["-c", command]), file]);
+}
+
 /** @returns what qemu-img info says */
 export function assertValid(file, { name }, size) {
   const info = JSON.parse(execFileSync("qemu-img", ["info", "--output=json", "-f", name, file], { encoding: "utf8" }));

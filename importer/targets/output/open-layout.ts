@@ -1,6 +1,7 @@
 /**
  * Gives a storage the layout that an output format needs on it.
  */
+import path from "node:path";
 import { outputFormats } from "../../../formats/output/registry.ts";
 import { advise } from "../../../formats/remedy.ts";
 import { UsageError } from "../../errors.ts";
@@ -26,7 +27,10 @@ export function inFormat(storage: Owned<Target>, output: Output, options: Layout
 function openLayout(storage: Target, output: Output, options: LayoutOptions): Partial<OwnedLayout> | undefined {
   const { layout, name, title } = output.format;
   const isPipe = storage.isIrrevocable === true;
-  if (layout.kind === "sequential") return new SequentialLayout(storage, output, layout.open(output.options), options);
+  if (layout.kind === "sequential") {
+    const encoder = layout.open(output.options, isPipe ? "" : path.basename(storage.name));
+    return new SequentialLayout(storage, output, encoder, options);
+  }
   if (layout.kind === "flat") {
     if (isPipe) return new SequentialLayout(storage, output, flatEncoder(layout), options);
     return layout.trailer && withTrailer(storage, layout.trailer);

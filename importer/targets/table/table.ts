@@ -137,6 +137,8 @@ export class TableLayout implements OwnedLayout {
     await this.#final.unmapZeros([...this.#cleared]);
     if (this.#cleared.size > 0 || borrowsBlocks || this.#start > first)
       await this.#final.compact(this.#size, first, this.#start);
+    // QEMU would put its first block into the room before a VHD's footer.
+    if (this.#final.map.end === this.#start) this.#final.map.end = this.#start = this.#table.dataStart(this.#size);
   }
 
   async #compressStaged(temporary: TemporaryFile, signal: AbortSignal): Promise<void> {

@@ -10,7 +10,7 @@ import { streamVmdkOutput, VmdkEncoder } from "../../../formats/output/stream-vm
 import { noise } from "../../support/builders/noise.ts";
 
 const OPTIONS = { adapter_type: "legacyESX", hwversion: "4294967295", toolsversion: "2147483647" };
-const open = () => streamVmdkOutput.layout.open(OPTIONS);
+const open = () => streamVmdkOutput.layout.open(OPTIONS, "");
 
 function fileOf(size, offsets) {
   const [encoder, chunks] = [open(), []];
@@ -42,7 +42,7 @@ it("a VMDK's descriptor fits into its first sector, even for the largest disk", 
 });
 
 it("a VMDK refuses to grow beyond what its tables can address", () => {
-  const encoder = new VmdkEncoder(OPTIONS, 1000);
+  const encoder = new VmdkEncoder(OPTIONS, "", 1000);
   const add = (grain) => [...encoder.data(Buffer.alloc(64 * KIB), grain * 64 * KIB)];
   for (let grain = 0; grain < 6; grain++) add(grain);
   assert.throws(() => add(6), { code: "FORMAT_OUT_OF_BOUNDS" });
