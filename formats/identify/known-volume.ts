@@ -5,6 +5,7 @@
  */
 import { hasMagic, KIB } from "../helpers/bytes.ts";
 import { diskLayout } from "./disk-layout.ts";
+import { volumeSize } from "./volume-size.ts";
 
 /** Btrfs has its superblock at 64 KiB. */
 export const VOLUME_PROBE_LENGTH = 68 * KIB;
@@ -34,8 +35,7 @@ const MAGICS: readonly (readonly [name: string, magic: string, ...offsets: numbe
   ["squashfs", "hsqs", 0],
   ["Sun disk label", "\xda\xbe", 508],
   ["swap", "SWAPSPACE2", 16 * KIB - 10, 64 * KIB - 10],
-  ["UFS1", "\x54\x19\x01\0", 8 * KIB + 1372],
-  ["UFS2", "\x19\x01\x54\x19", 64 * KIB + 1372],
+  ["verity", "verity\0\0", 0],
   ["ZFS", "\x07version\0", 16 * KIB + 23],
   // Last, because volumes have this signature too.
   [BOOT_SECTOR, "\x55\xaa", 510],
@@ -47,5 +47,5 @@ const MAGICS: readonly (readonly [name: string, magic: string, ...offsets: numbe
  */
 export function knownVolume(start: Uint8Array): string | undefined {
   const [name] = MAGICS.find(([, magic, ...offsets]) => offsets.some((at) => hasMagic(start, magic, at))) ?? [];
-  return diskLayout(start)?.name ?? name;
+  return diskLayout(start)?.name ?? name ?? volumeSize(start)?.name;
 }

@@ -142,6 +142,11 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
 
   archive("a Rockchip firmware update", /^RK(?:FW|AF)/, "unpack it with Rockchip's afptool"),
   archive("an Allwinner firmware update", /^IMAGEWTY/, "write it to a card with PhoenixCard"),
+  archive(
+    "an Amlogic firmware update",
+    /^.{4}[\x01-\x03]\0\0\0\x56\x19\xb5\x27/s,
+    "unpack it with Amlogic's aml_image_v2_packer",
+  ),
   archive("a RAR archive", /^Rar!\x1a\x07/, "unrar x FILE"),
   archive(
     "a cpio archive",

@@ -3,13 +3,15 @@
  */
 import type { Warning } from "../disk-format.ts";
 import { alignUp, KIB, MIB, SECTOR } from "../helpers/bytes.ts";
+import { readPartitionTable } from "../partitions/partition-table.ts";
 import type { DiskContents, Volume } from "../partitions/volumes.ts";
 import { footerAtEnd } from "../vpc/footer.ts";
 import { detectWrapper } from "../wrappers.ts";
 import { diskLayout, isCertainlyDisk, type DiskLayout } from "./disk-layout.ts";
 import { isOtherFile } from "./identify.ts";
 import { BOOT_SECTOR, knownVolume, VOLUME_PROBE_LENGTH } from "./known-volume.ts";
-import { requiredSize, volumeSize } from "./required-size.ts";
+import { requiredSize } from "./required-size.ts";
+import { volumeSize } from "./volume-size.ts";
 
 /** The functions are called only if the head and the size leave doubt, since reading may cost requests. */
 export interface Evidence {
@@ -27,6 +29,9 @@ const MAX_PADDING = 256 * KIB;
 
 /** More unrecognised data than this is rather an encrypted or unknown volume than code or a kernel. */
 const MAX_FIRMWARE = 64 * MIB;
+
+/** Nero counts one more empty sector than the usual run-out has. */
+const NERO_EXTRA = 2048;
 
 const CUT = "RAW_SHORTER_THAN_LAYOUT";
 
@@ -54,8 +59,10 @@ async function cutWarnings({ head, size, contents }: Evidence): Promise<Warning[
   const { volumes, filesEnd = Infinity } = found;
   // The partitions of a hybrid ISO lie within its volume, or include its padding.
   const outerEnd = volumeSize(head)?.minSize ?? 0;
-  if (outerEnd > size)
-    return filesEnd <= size ? doubt("it is whole if the missing sectors were its empty run-out") : [cut];
+  const lacksRunOut = filesEnd <= size || filesEnd === size + NERO_EXTRA;
+  if (outerEnd > size) return lacksRunOut ? doubt("it is whole if the missing sectors were its empty run-out") : [cut];
+  // A whole GPT disk ends with its backup table, so no tool leaves its last partitions out.
+  if (readPartitionTable(head)?.scheme === "gpt" && volumes.some(({ start }) => start >= size)) return [cut];
   const isWhole = ({ start, end, statedEnd = Infinity }: Volume): boolean =>
     Math.min(end, statedEnd) <= size || start < outerEnd;
   if (endsAfterVolume(volumes, size, isWhole))

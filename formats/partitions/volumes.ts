@@ -5,7 +5,7 @@ import type { Parsing } from "../disk-format.ts";
 import { hasMagic, isZero, SECTOR } from "../helpers/bytes.ts";
 import { ISO_9660 } from "../identify/disk-layout.ts";
 import { BOOT_SECTOR, knownVolume, VOLUME_PROBE_LENGTH } from "../identify/known-volume.ts";
-import { volumeSize } from "../identify/required-size.ts";
+import { volumeSize } from "../identify/volume-size.ts";
 import { isBootPartition } from "./firmware.ts";
 import { mbrEntries, readPartitionTable, type Partition } from "./partition-table.ts";
 
@@ -43,11 +43,11 @@ const EXTENDED: readonly Partition["type"][] = [0x05, 0x0f, 0x85];
 const MAX_LOGICAL_PARTITIONS = 128;
 
 /** @param head the disk's first VOLUME_PROBE_LENGTH bytes */
-export function* readContents(head: Uint8Array, size = Infinity): Parsing<DiskContents> {
+export function* readContents(head: Uint8Array): Parsing<DiskContents> {
   const volumes = yield* readVolumes(head);
   const outer = volumeSize(head);
   const runOut = outer?.name === ISO_9660 ? outer.minSize - RUN_OUT : 0;
-  const mayBeEmpty = runOut > head.length && runOut <= size && volumes.every(({ start }) => start < runOut);
+  const mayBeEmpty = runOut > head.length && volumes.every(({ start }) => start < runOut);
   return { volumes, filesEnd: mayBeEmpty && isZero(yield* read(runOut, RUN_OUT)) ? runOut : undefined };
 }
 

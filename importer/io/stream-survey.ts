@@ -35,7 +35,7 @@ export class StreamSurvey {
   /** @param size the stream's length, if it is known */
   constructor(head: Uint8Array, size: number | undefined) {
     this.#head = head;
-    this.#parser = readContents(head, size);
+    this.#parser = readContents(head);
     const step = (this.#step = this.#parser.next());
     this.#window = { offset: 0, bytes: head };
     if (step.done === true && size !== undefined && size % SECTOR === 0)

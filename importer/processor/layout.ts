@@ -79,7 +79,7 @@ async function evidenceIn(whole: Reader, size: number, known?: Uint8Array): Prom
   };
   const head = known ?? new Uint8Array(Math.min(size, VOLUME_PROBE_LENGTH));
   if (known === undefined) await disk.readAt(head, 0);
-  return { head, size, contents: () => driveParser(readContents(head, size), disk) };
+  return { head, size, contents: () => driveParser(readContents(head), disk) };
 }
 
 async function rawEvidence(file: RandomAccess, head: Uint8Array | undefined): Promise<Evidence> {

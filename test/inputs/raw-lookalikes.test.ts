@@ -102,6 +102,7 @@ describe("backup and firmware formats", () => {
   for (const [name, start, code] of [
     ["Rockchip", "RKFW\x66\0", "FORMAT_UNRECOGNISED"],
     ["Allwinner", "IMAGEWTY", "FORMAT_UNRECOGNISED"],
+    ["Amlogic", "\xcd\xab\x34\x12\x02\0\0\0\x56\x19\xb5\x27", "FORMAT_UNRECOGNISED"],
     ["virtnbdbackup", "meta 0000000000000000 0000000000000030\r\n", "FORMAT_UNSUPPORTED"],
     ["Veeam", "\x0d\0\0\0\x01\0\0\0\x03\0\0\0md5\0", "FORMAT_UNSUPPORTED"],
     ["Bochs", "\xce\x8a\x46\x02\x02\0\0\0", "FORMAT_UNSUPPORTED"],
