@@ -13,6 +13,9 @@ import type { Severity, WarningCode } from "./warning-codes.ts";
 export const HEAD_LENGTH = 64 * 1024;
 export const TAIL_LENGTH = 512;
 
+/** The most zeros between a fixed VHD's disk and its footer. Azure's old uploaders added one block of a dynamic VHD. */
+export const MAX_TAIL_GAP = 2 * 1024 * 1024;
+
 /** Bytes of the image file that a parser needs next. */
 export interface Need {
   /** Host offset. */

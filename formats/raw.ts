@@ -2,16 +2,17 @@
  * Raw: the file is the disk. ISO images are raw too. identify/ rejects files that only look raw.
  *
  * The virtual size is the file's length rounded up to 512 bytes. In a stream, the last 512 bytes are held back and
- * dropped if they are the footer of a fixed VHD.
+ * dropped if they are the footer of a fixed VHD. So are the zeros that may lie between its disk and its footer.
  */
-import { alignDown, alignUp, MIB, SECTOR } from "./helpers/bytes.ts";
-import type { DiskFormat, DiskImage, Extent, Need, Parsing } from "./disk-format.ts";
+import { alignDown, alignUp, isZero, MIB, SECTOR } from "./helpers/bytes.ts";
+import { MAX_TAIL_GAP, type DiskFormat, type DiskImage, type Extent, type Need, type Parsing } from "./disk-format.ts";
 import { FormatError } from "./errors.ts";
-import { FixedImage } from "./vpc/fixed.ts";
+import { openFixed } from "./vpc/fixed.ts";
 import { decodeFooter, diskType, FOOTER_LENGTH, footerAtEnd, TYPE_FIXED } from "./vpc/footer.ts";
 
 // A stream is announced in steps of the streaming driver's slot size, so that no slot waits for two announcements.
 const STEP = MIB;
+const LOOK_AHEAD = SECTOR + FOOTER_LENGTH;
 
 /** What to do with a fixed VHD's footer at the end of a stream. */
 type FooterRule = "detect" | "ignore" | "require";
@@ -72,22 +73,26 @@ class RawImage implements DiskImage {
   ): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined> {
     let announced = 0;
     for (;;) {
-      // If a footer's length of data follows the step, the step cannot contain the footer.
-      const ahead = yield { offset: announced + STEP, length: FOOTER_LENGTH, shortAtEnd: true, peek: true };
-      if (ahead?.length !== FOOTER_LENGTH) break;
+      // The step belongs to the disk if data and a footer's length follow it, or more zeros than a gap has.
+      let ahead = yield lookAhead(announced + STEP);
+      if (ahead?.length === LOOK_AHEAD && isZero(ahead, 0, SECTOR))
+        ahead = yield lookAhead(announced + STEP + MAX_TAIL_GAP);
+      if (ahead?.length !== LOOK_AHEAD) break;
       // A run of zeros arrives all at once.
-      const until = Math.max(announced + STEP, alignDown(arrived() - FOOTER_LENGTH, STEP));
+      const until = Math.max(announced + STEP, alignDown(arrived() - MAX_TAIL_GAP - FOOTER_LENGTH, STEP));
       yield [plainExtent(announced, until - announced)];
       announced = until;
     }
-    const rest = yield { offset: announced, length: STEP + FOOTER_LENGTH, shortAtEnd: true, peek: true };
+    const rest = yield { offset: announced, length: STEP + MAX_TAIL_GAP + LOOK_AHEAD, shortAtEnd: true, peek: true };
     const size = announced + (rest?.length ?? 0);
     let end = size;
     if (size >= FOOTER_LENGTH && this.#rule !== "ignore") {
       const tail = yield { offset: size - FOOTER_LENGTH, length: FOOTER_LENGTH, peek: true };
       const found = tail && footerAtEnd(tail);
       if (found !== undefined && diskType(found.footer) === TYPE_FIXED) {
-        end = new FixedImage(decodeFooter(found.footer), size, found.length).virtualSize;
+        const footer = decodeFooter(found.footer);
+        yield* openFixed(footer, size - found.length);
+        end = footer.currentSize;
         this.format = "vpc";
       }
     }
@@ -99,6 +104,10 @@ class RawImage implements DiskImage {
     if (virtualSize > end) yield [{ kind: "zero", offset: end, length: virtualSize - end, hostOffset: end }];
     return { virtualSize };
   }
+}
+
+function lookAhead(offset: number): Need {
+  return { offset, length: LOOK_AHEAD, shortAtEnd: true, peek: true };
 }
 
 function plainExtent(offset: number, length: number): Extent {

@@ -1,33 +1,42 @@
 /**
  * A fixed VHD: the raw disk followed by a footer.
  */
-import { hex } from "../helpers/bytes.ts";
-import type { DiskImage, Extent, Need, Parsing } from "../disk-format.ts";
+import { hex, isZero, SECTOR } from "../helpers/bytes.ts";
+import { MAX_TAIL_GAP, type DiskImage, type Extent, type Need, type Parsing } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
+import { ask, type Asking } from "../parsing/ask.ts";
 import { plainExtent } from "../parsing/extent-list.ts";
-import { FOOTER_LENGTH, type VhdFooter } from "./footer.ts";
+import type { VhdFooter } from "./footer.ts";
 import { advise, PARSER_OPTION } from "../remedy.ts";
 
-export class FixedImage implements DiskImage {
+/**
+ * @param before the number of bytes before the footer
+ * @throws FormatError FORMAT_INVALID unless they are the disk, and at most `maxGap` zeros
+ */
+export function* openFixed(footer: VhdFooter, before: number, maxGap = MAX_TAIL_GAP): Asking<DiskImage> {
+  const { currentSize: size } = footer;
+  const gap = before - size;
+  const mayBeGap = gap > 0 && gap <= maxGap && gap % SECTOR === 0;
+  if (gap === 0 || (mayBeGap && isZero(yield* ask({ offset: size, length: gap, peek: true }))))
+    return new FixedImage(footer);
+  throw new FormatError(
+    "FORMAT_INVALID",
+    `the footer of a fixed VHD says ${size} bytes (${hex(size)}), but ${before} bytes precede it`,
+    {
+      remedy: advise`If the file is not truncated and its last 512 bytes belong to the disk, set ${PARSER_OPTION.format} to raw.`,
+    },
+  );
+}
+
+class FixedImage implements DiskImage {
   readonly format = "vpc";
-  /** The length before the footer, regardless of the creator, so that a file and a stream give the same size. */
+  /** The footer's size field, regardless of the creator. */
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings = [];
 
-  /** @throws FormatError FORMAT_INVALID unless the footer's size equals the number of bytes before it */
-  constructor(footer: VhdFooter, hostSize: number, footerLength: number = FOOTER_LENGTH) {
-    const before = hostSize - footerLength;
-    if (footer.currentSize !== before) {
-      throw new FormatError(
-        "FORMAT_INVALID",
-        `the footer of a fixed VHD says ${footer.currentSize} bytes (${hex(footer.currentSize)}), but ${before} bytes precede it`,
-        {
-          remedy: advise`If the file is not truncated and its last 512 bytes belong to the disk, set ${PARSER_OPTION.format} to raw.`,
-        },
-      );
-    }
-    this.virtualSize = before;
+  constructor(footer: VhdFooter) {
+    this.virtualSize = footer.currentSize;
     this.features = ["fixed", `creator ${printable(footer.creatorApplication)}`];
   }
 

@@ -11,11 +11,11 @@
  */
 import { ask, type Asking } from "../parsing/ask.ts";
 import { hasMagic } from "../helpers/bytes.ts";
-import type { DiskFormat, Warning } from "../disk-format.ts";
+import { MAX_TAIL_GAP, type DiskFormat, type Warning } from "../disk-format.ts";
 import { followOr, FormatError, REMEDY } from "../errors.ts";
 import { decodeDynamicHeader, DYNAMIC_HEADER_COOKIE, DYNAMIC_HEADER_LENGTH, readParent } from "./dynamic-header.ts";
 import { DynamicImage } from "./dynamic.ts";
-import { FixedImage } from "./fixed.ts";
+import { openFixed } from "./fixed.ts";
 import {
   decodeFooter,
   diskType,
@@ -42,14 +42,16 @@ export const vpc: DiskFormat = {
     return end !== undefined && diskType(end.footer) === TYPE_FIXED;
   },
   *open(hostSize) {
-    const { footer, length, warnings } = yield* findFooter(hostSize);
+    const { footer, length, warnings, isAtStart } = yield* findFooter(hostSize);
     const type = diskType(footer);
     if (type === TYPE_DIFFERENCING) {
       throw new FormatError("FORMAT_UNSUPPORTED", "this VHD is a differencing disk: it needs its parent", {
         remedy: followOr(`copy the chain to one new image with VBoxManage clonemedium. ${REMEDY.mergeVhd}`),
       });
     }
-    if (type === TYPE_FIXED && hostSize !== undefined) return new FixedImage(decodeFooter(footer), hostSize, length);
+    // A footer in front of the disk would pass for a gap behind it.
+    if (type === TYPE_FIXED && hostSize !== undefined)
+      return yield* openFixed(decodeFooter(footer), hostSize - length, isAtStart ? 0 : MAX_TAIL_GAP);
     if (type !== TYPE_DYNAMIC) {
       throw new FormatError("FORMAT_INVALID", `the VHD's footer has the unexpected disk type ${type}`);
     }
@@ -85,12 +87,13 @@ function* readDynamicHeader(footer: Uint8Array, hostSize: number | undefined): A
 
 interface FoundFooter extends EndFooter {
   readonly warnings: readonly Warning[];
+  readonly isAtStart?: true;
 }
 
 /** The copy at the start if it is intact, else the footer at the end. */
 function* findFooter(hostSize: number | undefined): Asking<FoundFooter> {
   const head = Uint8Array.from(yield* ask({ offset: 0, length: FOOTER_LENGTH, shortAtEnd: true }));
-  if (isIntactFooter(head)) return { footer: head, length: FOOTER_LENGTH, warnings: [] };
+  if (isIntactFooter(head)) return { footer: head, length: FOOTER_LENGTH, warnings: [], isAtStart: true };
   if (hostSize !== undefined && hostSize >= FOOTER_LENGTH) {
     const end = footerAtEnd(yield* ask({ offset: hostSize - FOOTER_LENGTH, length: FOOTER_LENGTH }));
     if (end !== undefined) {

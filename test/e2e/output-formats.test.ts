@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import { gzipSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 import { alignUp, GIB, KIB, MIB, SECTOR } from "../../formats/helpers/bytes.ts";
 import { isBareDisk } from "../../formats/output/registry.ts";
 import { convert, convertAllDisks } from "../../importer/index.ts";
@@ -18,6 +18,7 @@ import { buildOva } from "../support/builders/ova.ts";
 import { qemuImg, qemuIo } from "../support/builders/qcow2.ts";
 import { imageOf } from "../support/builders/qemu-images.ts";
 import { usedImage } from "../support/builders/used-image.ts";
+import { buildFooter } from "../support/builders/vhd.ts";
 import { buildVhdx, PAYLOAD, writeLog } from "../support/builders/vhdx.ts";
 import { assertHolds, inFolder, put, qemuIoAs, requireOutputReaders } from "../support/output-readers.ts";
 import { runDecant } from "../support/process/run-decant.ts";
@@ -95,6 +96,16 @@ for (const { format, title, options } of OUTPUTS.filter(({ format }) => !isBareD
           }
         });
         assert.deepEqual(fs.readdirSync(folder), ["gz", "image", "out", "raw"]);
+      }));
+
+    it("is written from a fixed VHD with a gap before its footer, also as a stream with long runs of zeros", () =>
+      inFolder(async (at) => {
+        const disk = Buffer.concat([noise(1, 1000), Buffer.alloc(9 * MIB + 777), noise(2, 999)], 15 * MIB);
+        const vhd = Buffer.concat([disk, Buffer.alloc(2 * MIB), buildFooter({ type: 2, currentSize: disk.length })]);
+        for (const source of [put(at("vhd"), vhd), put(at("zst"), zstdCompressSync(vhd))]) {
+          await convert(source, at("out"), { ...options, verify: true, force: true });
+          assertHolds(at("out"), format, put(at("raw"), disk), disk.length);
+        }
       }));
 
     it("gets the writes and the zeros of an overlay", () =>

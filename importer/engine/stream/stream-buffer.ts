@@ -14,6 +14,9 @@ import { SLOT_LENGTH, type Slab } from "../jobs/slab.ts";
  */
 const RECENT_SLOTS = 4;
 
+/** A raw disk looks further ahead, for a fixed VHD's gap and footer. */
+const RECENT_RAW_SLOTS = 5;
+
 /**
  * A compressed cluster's stored length is rounded up to sectors, so up to this many of its last bytes may belong to the
  * next cluster.
@@ -79,7 +82,11 @@ export class StreamBuffer {
    * @param recentSlots how many slots are kept before the oldest slot's unused bytes move to the hold
    * @returns false at the end of the stream
    */
-  async advance(waitForSlot: () => Promise<void>, enough = SLOT_LENGTH, recentSlots = RECENT_SLOTS): Promise<boolean> {
+  async advance(
+    waitForSlot: () => Promise<void>,
+    enough = SLOT_LENGTH,
+    recentSlots = this.mergesZeros ? RECENT_RAW_SLOTS : RECENT_SLOTS,
+  ): Promise<boolean> {
     if (this.ended) return false;
     while (this.#recent.length >= recentSlots) await this.#retireOldest();
     let number = this.#slab.take();

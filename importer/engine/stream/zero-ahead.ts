@@ -3,7 +3,7 @@
  * Nothing past the disk's end may be zeroed, and that end is unknown, so the range is read from the stream first.
  */
 import { alignDown } from "../../../formats/helpers/bytes.ts";
-import { TAIL_LENGTH } from "../../../formats/disk-format.ts";
+import { MAX_TAIL_GAP, TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import { splitZeros } from "../../io/zero-search.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
 import { MIN_ZERO_RANGE } from "../jobs/executor.ts";
@@ -12,7 +12,7 @@ import type { StreamBuffer } from "./stream-buffer.ts";
 
 /**
  * How many slots are read ahead before the device range that they cover is zeroed. It must be less than the total
- * number of slots. The last slot read is left out of that range, because it may hold a VHD footer instead of disk data.
+ * number of slots. The last slots read are left out of that range, because they may hold a fixed VHD's gap and footer.
  */
 const SLOTS_AHEAD = 10;
 
@@ -35,8 +35,7 @@ export class StreamZeroAhead {
     const buffer = this.#buffer;
     while (!buffer.ended && buffer.position < start + SLOTS_AHEAD * SLOT_LENGTH)
       await buffer.advance(this.#waitForSlot, SLOT_LENGTH, SLOTS_AHEAD);
-    // Stop short of the last slot, which may hold a fixed VHD's padding and footer instead of disk data.
-    this.#end = Math.max(start, alignDown(Math.max(0, buffer.position - TAIL_LENGTH), SLOT_LENGTH));
+    this.#end = Math.max(start, alignDown(Math.max(0, buffer.position - MAX_TAIL_GAP - TAIL_LENGTH), SLOT_LENGTH));
     outlet.checkFits(this.#end);
     await zeros.ahead([start, this.#end]);
   }

@@ -51,6 +51,26 @@ describe("a fixed VHD", () => {
     }
   });
 
+  it("may have up to 2 MiB of zeros before its footer, in whole sectors, also in a stream", () => {
+    for (const size of [MIB, 3 * MIB + 512, 5 * MIB]) {
+      const [data, footer] = [Buffer.alloc(size, 7), buildFooter({ type: 2, currentSize: size })];
+      for (const gap of [512, MIB, 2 * MIB - 512, 2 * MIB]) {
+        const image = Buffer.concat([data, Buffer.alloc(gap), footer]);
+        assert.ok(data.equals(readDisk(vpc, image)) && data.equals(scanDisk(raw, image, undefined).disk));
+      }
+      for (const gap of [Buffer.alloc(2 * MIB + 512), Buffer.alloc(100), Buffer.alloc(MIB).fill(1, MIB - 1)]) {
+        const image = Buffer.concat([data, gap, footer]);
+        assert.throws(() => openImage(vpc, image), { code: "FORMAT_INVALID" });
+        assert.throws(() => scanDisk(raw, image, undefined), { code: "FORMAT_INVALID" });
+      }
+    }
+  });
+
+  it("is rejected behind a copy of its footer, which has shifted the disk", () => {
+    const footer = buildFooter({ type: 2, currentSize: MIB });
+    assert.throws(() => openImage(vpc, Buffer.concat([footer, Buffer.alloc(MIB), footer])), { code: "FORMAT_INVALID" });
+  });
+
   it("shows the creator without unprintable characters", () => {
     const image = Buffer.concat([disk, buildFooter({ type: 2, currentSize: MIB, creator: "\u0001a\0\0" })]);
     assert.deepEqual(openImage(vpc, image).features, ["fixed", "creator ?a"]);
