@@ -22,6 +22,10 @@ import {
   type ImageFilePart,
 } from "./image-directory.ts";
 
+/** A copy is dated when it ends, so a parent that was copied after its overlay is newer: by an hour, and 1 s for each MB. */
+const COPY_MARGIN_MS = 3_600_000;
+const SLOWEST_COPY_RATE = 1000;
+
 /** @throws FormatError, SourceError */
 export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
   const recorded = pathOf(name, child.path);
@@ -35,11 +39,13 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   const beside = [path.join(path.dirname(child.path), baseName(name))].find(isNew);
   const nearby = beside ?? likelyPaths([name], child).find(isNew);
   if (directory.has(recorded)) {
-    const doubt =
-      nearby && `by its recorded path; in a copied directory, it should be ${quoted(path.normalize(nearby))}`;
     const parent = directory.open(name, child.path);
-    const warnings = [...modifiedAfter(directory.parts, parent), ...(doubt ? [unverified(name, child, doubt)] : [])];
-    return { parent, warnings };
+    const modified = modifiedAfter(directory.parts, parent);
+    if (nearby === undefined || fileStamp(nearby) === fileStamp(recorded)) return { parent, warnings: modified };
+    const doubt = `by its recorded path, but may be ${quoted(path.normalize(nearby))}; allow only the exact directory of the right one`;
+    const isMeant = modified.length === 0 && directory.isGiven(path.dirname(recorded));
+    const warning: Warning = { ...unverified(name, child, doubt), ...(!isMeant && { severity: "refusal" }) };
+    return { parent, warnings: [warning, ...modified] };
   }
   // Look for a file of the same name in the --follow-dir directories. If the recorded path exists too, accept such a
   // file only from a directory that the user named exactly, not from a subdirectory.
@@ -74,17 +80,26 @@ function choose(files: readonly string[], beside: string | undefined, child: Ima
  * Warns if the parent was modified later than one of its overlays. A running VM writes only to the top overlay, so the
  * parent may have been changed by mistake. It is not an error, because OpenStack updates the mtime of base images in
  * use.
- * @param isGuessed only its name suggests that it is the parent, so its date is all the evidence
+ * @param isGuessed only its name suggests that it is the parent, so it is refused unless copying explains its date
  */
 function modifiedAfter(chain: readonly ImageFilePart[], parent: ImageFilePart, isGuessed = false): Warning[] {
-  const { mtimeMs } = fs.fstatSync(parent.fd);
-  const older = chain.find(({ fd }) => fs.fstatSync(fd).mtimeMs < mtimeMs);
+  const { mtimeMs, size } = fs.fstatSync(parent.fd);
+  const olderBy = (ms: number): ImageFilePart | undefined =>
+    chain.find(({ fd }) => fs.fstatSync(fd).mtimeMs + ms < mtimeMs);
+  const muchOlder = isGuessed ? olderBy(COPY_MARGIN_MS + size / SLOWEST_COPY_RATE) : undefined;
+  const older = muchOlder ?? olderBy(0);
   if (older === undefined) return [];
   const newer = `the parent ${quoted(path.normalize(parent.path))} is newer than ${quotedFileName(older)}`;
   const advice = isGuessed
     ? ", and was found by its name alone; unless only copying changed its date, use the parent from the same backup"
     : "; if the source is a backup, the disk may be wrong, so allow only the directory of the parent's copy";
-  return [{ code: "PARENT_MODIFIED", message: newer + advice, ...(isGuessed && { severity: "refusal" }) }];
+  return [{ code: "PARENT_MODIFIED", message: newer + advice, ...(muchOlder && { severity: "refusal" }) }];
+}
+
+/** What `cp -a` keeps, and a write changes. */
+function fileStamp(file: string): string {
+  const { size, mtimeMs } = fs.statSync(file);
+  return `${size} ${mtimeMs}`;
 }
 
 function unverified(file: string, child: ImageFilePart, how: string): Warning {

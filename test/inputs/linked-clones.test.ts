@@ -46,13 +46,24 @@ describe("a parent in another directory", { skip }, () => {
         await assert.rejects(convert(top, "null:", options), both);
       await convert(top, `${root}/result`, { followDir: `${out}/${place}` });
       assert.ok(fs.readFileSync(`${root}/result`).equals(DISK));
-      assert.deepEqual(codesOf(await convert(top, "null:", { followDir: root })), [
-        "PARENT_MODIFIED",
-        "PARENT_NOT_VERIFIED",
-      ]);
+      const refusal = { code: "FORMAT_INVALID", message: /by its recorded path, but may be .*\[PARENT_NOT_VERIFIED]$/ };
+      for (const followDir of [root, `${root}/live/${place}`])
+        await assert.rejects(convert(top, "null:", { followDir }), refusal);
+      // A backup that was copied again without its dates is newer than the original's parent.
+      fs.utimesSync(`${root}/live/${place}/disk.img`, 1e9, 1e9);
+      await assert.rejects(convert(top, "null:", { followDir: root }), refusal);
       assert.deepEqual(codesOf(await convert(`${root}/live/vm/top`, "null:", { followDir: root })), []);
     });
   }
+
+  it("is the recorded one beside an unchanged copy, or if the user names its directory and it is older", async () => {
+    const out = make(`mkdir live out; touch -d yesterday disk.img; cp -a disk.img live; cp -a disk.img out
+      ${overlay("out/top", "$PWD/live/disk.img")}`);
+    assert.deepEqual(codesOf(await convert(`${out}/top`, "null:", { followDir: path.dirname(out) })), []);
+    fs.writeFileSync(`${out}/disk.img`, "a namesake");
+    const named = await convert(`${out}/top`, "null:", { followDir: `${out}/../live` });
+    assert.deepEqual(codesOf(named), ["PARENT_NOT_VERIFIED"]);
+  });
 
   it("gives a warning if it changed after a backup that has no copy of it", async () => {
     const out = make(
