@@ -6,7 +6,7 @@ import type { Warning } from "../../formats/disk-format.ts";
 import { advise, type Remedy } from "../../formats/remedy.ts";
 import { OPTION } from "../options.ts";
 import { SourceError } from "../errors.ts";
-import { writableMountOf } from "../system/device-use.ts";
+import { writingUseOf } from "../system/device-use.ts";
 import { fileVersion } from "../system/file-version.ts";
 import { lockHolder, lockImage } from "../system/image-locks.ts";
 import { loadKernel } from "../system/kernel.ts";
@@ -47,8 +47,8 @@ export class SourceLocks {
     const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
     if (holder === undefined || holder === "reader")
       this.#files.push({ fd, name, size: fs.fstatSync(fd).size, version: fileVersion(fd) });
-    const mount = writableMountOf(fd);
-    if (mount !== undefined) this.#warn(`${name} is mounted for writing at ${mount}`, true, "unmount it");
+    const state = writingUseOf(fd);
+    if (state !== undefined) this.#warn(`${name} is ${state}`, true, "unmount it");
     if (holder === undefined) return;
     const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
     if (holder === "qemu" && !isShared) throw new SourceError("SOURCE_UNAVAILABLE", use, { remedy: this.#remedy });

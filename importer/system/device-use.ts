@@ -13,6 +13,8 @@ export interface DeviceUse {
   readonly release?: string;
 }
 
+const { O_EXCL, O_NONBLOCK, O_RDONLY } = fs.constants;
+
 const RELEASE_HOLDER =
   "stop that, after whatever lsblk shows on top of it: mdadm --stop for an array, vgchange -an for a volume group, or cryptsetup close";
 
@@ -32,11 +34,39 @@ export function deviceUse(rdev: number): DeviceUse | undefined {
   return swap === undefined ? undefined : { state: "in use as swap space", release: `run swapoff ${swap}` };
 }
 
-/** Where a filesystem of this device or file is mounted for writing, so that a part of its data is only in memory. */
-export function writableMountOf(fd: number): string | undefined {
+/** A use that may change this device or file, and keep a part of its data only in memory. A phrase as in `DeviceUse`. */
+export function writingUseOf(fd: number): string | undefined {
   const stat = fs.fstatSync(fd);
   const devices = stat.isBlockDevice() ? [deviceFolder(stat.rdev)] : loopsOn(fd);
-  return devices.length === 0 ? undefined : mountPointOf(devices.flatMap(withAllAbove).flatMap(namesOf), "rw");
+  if (devices.length === 0) return undefined;
+  const mount = mountPointOf(devices.flatMap(withAllAbove).flatMap(namesOf), "rw");
+  if (mount !== undefined) return `mounted for writing at ${mount}`;
+  // A container may have the device under any name.
+  const isClaimed = (folder: string): boolean =>
+    !isFree(stat.isBlockDevice() ? `/proc/self/fd/${fd}` : pathOf(folder), true);
+  return devices.some((folder) => isClaimed(folder) && mayBeWritten(folder))
+    ? "in use, as by a mount that this process cannot see"
+    : undefined;
+}
+
+/** For a device that is claimed. A read-only mount claims it too, and so does an idle volume group or array. */
+function mayBeWritten(folder: string): boolean {
+  if (readOrEmpty(`${folder}/ro`) === "1\n" || mountPointOf(namesOf(folder)) !== undefined) return false;
+  const holders = holderFolders(folder);
+  const above = holders.length > 0 ? holders : partitionFolders(folder);
+  const claimed = above.filter((one) => !isFree(pathOf(one), false));
+  // Without a holder or a claimed partition, the claim is on the device itself.
+  return holders.length + claimed.length === 0 || claimed.some(mayBeWritten);
+}
+
+/** The kernel refuses an exclusive open of a device that is mounted in any namespace. @param otherwise if it cannot be asked */
+function isFree(device: string, otherwise: boolean): boolean {
+  try {
+    fs.closeSync(fs.openSync(device, O_RDONLY | O_EXCL | O_NONBLOCK));
+    return true;
+  } catch (error) {
+    return otherwise && (error as NodeJS.ErrnoException).code !== "EBUSY";
+  }
 }
 
 /** Paths are compared, because `stat` on another loop device's file waits forever if that has lost its server. */
@@ -48,8 +78,11 @@ function loopsOn(fd: number): string[] {
 }
 
 function withAllAbove(folder: string): string[] {
-  const holders = listOrEmpty(`${folder}/holders`).map((holder) => `/sys/block/${holder}`);
-  return [folder, ...[...partitionFolders(folder), ...holders].flatMap(withAllAbove)];
+  return [folder, ...[...partitionFolders(folder), ...holderFolders(folder)].flatMap(withAllAbove)];
+}
+
+function holderFolders(folder: string): string[] {
+  return listOrEmpty(`${folder}/holders`).map((holder) => `/sys/block/${holder}`);
 }
 
 /** The `major:minor` of each partition that the kernel knows. @param folder the device's directory in sysfs */

@@ -3,13 +3,15 @@
  *
  * The device is not assumed to be zeroed. The disk's first and last MiB are zeroed before any write, and its first MiB
  * is held in memory until commit, so that a killed run or a power loss leaves nothing bootable (first-mib.ts). However
- * the run ends, nothing past the end of the disk is written, except the header of an old backup GPT, and zeros over
- * what unfinished imports have left (leftover.ts). All writes are whole logical sectors.
+ * the run ends, nothing past the end of the disk is written, except zeros: over the header of an old backup GPT, over
+ * what unfinished imports have left (leftover.ts), and with `force` over the magic bytes of the device's old volumes.
+ * All writes are whole logical sectors.
  */
 import fs from "node:fs";
 import { amended } from "../../../formats/errors.ts";
 import { alignUp, hex } from "../../../formats/helpers/bytes.ts";
 import { Interrupted, TargetError, targetCall } from "../../errors.ts";
+import { blkidMagics } from "../../system/blkid.ts";
 import { deviceGeometry } from "../../system/kernel.ts";
 import { Thread } from "../../system/threads/thread.ts";
 import { trace } from "../../system/trace.ts";
@@ -156,9 +158,13 @@ export class BlockDeviceTarget implements Owned<Target> {
       await this.#leftover.prove(virtualSize ?? 0, (range) => this.#readRange(range));
     // A disk of unknown size has at least one sector.
     this.#end = alignUp(virtualSize ?? 1, this.sectorSize);
-    this.#firstMib.begin(this.#end, this.checkpoints?.isRestored === true, () => {
+    const resumes = this.checkpoints?.isRestored === true;
+    // Only the old partition table tells the device's own signatures from those of its last partition.
+    const magics = this.#options.force === true && !resumes ? blkidMagics(`/proc/self/fd/${this.#fd}`) : [];
+    this.#firstMib.begin(this.#end, resumes, () => {
       this.#zeroTail();
       this.#oldBackup.remove();
+      for (const [offset, length] of magics) if (offset >= this.#end) this.#unheld.zeroes(offset, length);
     });
     this.#probeZeroing();
     this.#putRecord(RECORD_BEHIND_MARK);
