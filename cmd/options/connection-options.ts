@@ -56,7 +56,7 @@ export function addConnectionOptions(command: Command): Command {
     ).argParser(seconds),
     new Option(
       "--outage-timeout <seconds>",
-      `keep retrying this long if the server becomes unavailable mid-transfer; default: ${DEFAULT_OUTAGE_SECONDS}`,
+      `keep retrying this long if the server is unavailable; default: ${DEFAULT_OUTAGE_SECONDS}, and only once data has arrived`,
     ).argParser((text) => (text === "0" ? 0 : seconds(text))),
   ];
   for (const option of options) command.addOption(option.helpGroup(GROUP));

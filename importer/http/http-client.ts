@@ -6,6 +6,7 @@
  */
 import type { ByteStream } from "../../formats/helpers/byte-stream.ts";
 import { generatedStream } from "../../formats/codecs/generated-stream.ts";
+import { amended } from "../../formats/errors.ts";
 import { Interrupted, SourceError, UsageError } from "../errors.ts";
 import { Agents } from "../network/agents.ts";
 import { authorizerFor, type Authorizer, type Method } from "./request/authorization.ts";
@@ -138,19 +139,26 @@ export class HttpClient {
   async send(location: SourceLocation, request: SendRequest): Promise<HttpResponse> {
     const repeats = request.repeats ?? (request.method !== "POST" && request.policy !== "optional");
     const signal = AbortSignal.any([this.#closing.signal, ...(request.signal === undefined ? [] : [request.signal])]);
-    const outage = request.policy === "continuation" ? this.options.outage : undefined;
+    const isCovered =
+      request.policy === undefined ? this.options.outage?.coversStart : request.policy === "continuation";
+    const outage = isCovered === true ? this.options.outage : undefined;
     const started = this.clock.ticks();
     let outcome = await this.#try(location, request, signal, 1);
     using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
-    for (let attempt = 1; "error" in outcome; attempt++) {
+    for (let attempt = 1, hasWaitedOut = false; "error" in outcome; attempt++) {
       const [spentMs, pauseMs = 0] = [Number(this.clock.ticks() - started) / 1e6, outcome.error.context.retryAfterMs];
       const isExhausted =
         (attempt >= MAX_ATTEMPTS && spentMs >= (outage?.limitMs ?? 0)) ||
         (pauseMs > 0 && spentMs >= allPausesLimitMs(this.options.outage));
       if (!isRetried(outcome, location, request) || !repeats) throw outcome.error;
-      if (!this.waitsFor(outcome.error)) throw pauseTooLong(outcome.error, this.clock.now());
+      // A maintenance page may always ask for an hour, so the last request is made when the outage's time is up.
+      const leftMs = Math.ceil((outage?.limitMs ?? 0) - spentMs);
+      const isTooLong = !this.waitsFor(outcome.error);
+      if (isTooLong && (leftMs <= 0 || hasWaitedOut)) throw pauseTooLong(outcome.error, this.clock.now());
       if (isExhausted) throw outcome.error;
-      await this.wait(attempt, outcome.error, signal);
+      hasWaitedOut ||= isTooLong;
+      const refusal = isTooLong ? amended(outcome.error, { context: { retryAfterMs: leftMs } }) : outcome.error;
+      await this.wait(attempt, refusal, signal);
       outcome = await this.#try(location, request, signal, attempt + 1);
     }
     return outcome;

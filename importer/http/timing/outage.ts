@@ -1,5 +1,5 @@
 /**
- * How long a started transfer waits for an unavailable server.
+ * How long a transfer waits for an unavailable server.
  */
 import { MAX_ATTEMPTS } from "./retry-delay.ts";
 
@@ -19,6 +19,8 @@ export interface ServerPause {
 
 export interface OutagePolicy {
   readonly limitMs: number;
+  /** Whether the limit also applies before any data has arrived, when a failure is more likely a wrong address. */
+  readonly coversStart?: boolean;
   /** The number of requests that are currently being retried. */
   waiting: number;
   /** The pauses that requests are currently waiting out. */
@@ -30,15 +32,20 @@ export interface OutagePolicy {
   waitingFor?: string | undefined;
 }
 
-export function outagePolicy(seconds = DEFAULT_OUTAGE_SECONDS): OutagePolicy {
-  return { limitMs: seconds * 1000, waiting: 0, pauses: new Set() };
+export function outagePolicy(seconds?: number): OutagePolicy {
+  return {
+    limitMs: (seconds ?? DEFAULT_OUTAGE_SECONDS) * 1000,
+    coversStart: seconds !== undefined,
+    waiting: 0,
+    pauses: new Set(),
+  };
 }
 
 export function isReconnecting(policy: OutagePolicy | undefined): boolean {
   return (policy?.waiting ?? 0) > 0;
 }
 
-/** The longest Retry-After that is waited for. */
+/** The longest Retry-After that is waited for in full. */
 export function pauseLimitMs(policy: OutagePolicy | undefined): number {
   return Math.max(MIN_PAUSE_LIMIT_MS, policy?.limitMs ?? 0);
 }

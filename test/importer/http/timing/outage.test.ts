@@ -9,8 +9,8 @@ import { withServer, type Fault } from "../../../support/servers/misbehaving-ser
 const bytes = Buffer.alloc(300_000, "outage");
 
 /** The server fails until the client's simulated clock has passed `seconds`. */
-function download(failure: Fault, seconds: number, first: Fault = { cutAfter: 100_000 }) {
-  const outage = outagePolicy();
+function download(failure: Fault, seconds: number, first: Fault = { cutAfter: 100_000 }, given?: number) {
+  const outage = outagePolicy(given);
   return withClient({ outage }, (client) => {
     const waited = () => Number(client.clock.ticks()) / 1e9;
     let wasReported = false;
@@ -18,12 +18,12 @@ function download(failure: Fault, seconds: number, first: Fault = { cutAfter: 10
       wasReported ||= isReconnecting(outage);
       return number === 1 ? first : waited() < seconds ? failure : undefined;
     };
-    return withServer({ bytes, etag: '"1"', fault }, async ({ origin }) => {
+    return withServer({ bytes, etag: '"1"', fault }, async ({ origin, requests }) => {
       const result = await openHttp(origin, client)
         .then((source) => readAll(source.stream()))
         .catch((error) => error.code);
       assert.equal(isReconnecting(outage), false);
-      return { result, waited: waited(), wasReported };
+      return { result, waited: waited(), wasReported, requests: requests.length };
     });
   });
 }
@@ -43,10 +43,21 @@ describe("Retry-After", () => {
     assert.ok(result === "SOURCE_UNAVAILABLE" && waited > 300 && waited <= 560, `${waited} s`);
   });
 
-  it("fails at once beyond that limit", async () => {
-    for (const first of [undefined, slowDown("301")]) {
-      const { result, waited } = await download(slowDown("301"), 300, first);
+  it("fails at once beyond that limit before the first byte, and with a limit of 0", async () => {
+    for (const [first, given] of [[slowDown("301")], [undefined, 0]]) {
+      const { result, waited } = await download(slowDown("301"), 300, first, given);
       assert.ok(result === "SOURCE_UNAVAILABLE" && waited < 1);
+    }
+  });
+
+  it("is cut to that limit once, if the download has data or the user has given the limit", async () => {
+    for (const [first, given, before] of [
+      [undefined, undefined, 2],
+      [slowDown("3600"), 300, 1],
+    ]) {
+      assert.ok(bytes.equals((await download(slowDown("3600"), 3, first, given)).result));
+      const { result, waited, requests } = await download(slowDown("3600"), Infinity, first, given);
+      assert.deepEqual([result, Math.floor(waited), requests], ["SOURCE_UNAVAILABLE", 300, before + 1]);
     }
   });
 
@@ -86,6 +97,11 @@ describe("a server outage during a download", () => {
     const { result, waited } = await download({ status: 502 }, Infinity);
     assert.equal(result, "SOURCE_UNAVAILABLE");
     assert.ok(waited >= 300 && waited < 311);
+  });
+
+  it("is waited out before the first byte if the user has given the limit, but a 404 is not", async () => {
+    assert.ok(bytes.equals((await download({ status: 502 }, 100, { status: 502 }, 120)).result));
+    assert.ok((await download({ status: 404 }, Infinity, { status: 404 }, 120)).waited < 1);
   });
 
   it("is not waited out before the first byte or after a 410", async () => {
