@@ -32,7 +32,7 @@ import { OPTION } from "../options.ts";
 export interface TargetOptions extends OutputRequest, FileAttributes, Pick<WriterSpec, "unflushedBytes"> {
   /** A `scratch` that is undefined stands for the target's directory. */
   readonly layout?: Omit<LayoutOptions, "scratch"> & { readonly scratch?: string | undefined };
-  /** Replace an existing file once the new one is complete, or overwrite a used device. Default: refuse. */
+  /** Replace a file that has data once the new one is complete, or overwrite a used device. Default: refuse. */
   readonly force?: boolean;
   /** Keep a record with a file. */
   readonly record?: RecordOptions | undefined;
@@ -142,7 +142,7 @@ function openRaw(name: string, options: TargetOptions): Owned<Target> {
       remedy: `For a pipe, use ${STDOUT_TARGET} and redirect standard output. To discard the output, use ${NULL_TARGET}`,
     });
   }
-  if (!force) throw targetExists(name);
+  if (!force && stat.size > 0) throw targetExists(name);
   return openFileTarget(name, realPath(name), {
     ...file,
     mode: stat.mode & PERMISSION_BITS,

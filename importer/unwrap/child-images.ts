@@ -16,6 +16,9 @@ import { entriesOf } from "./image-directory.ts";
 /** VirtualBox keeps snapshots in a subdirectory. */
 const FOLDERS = [".", "Snapshots"];
 
+/** Every format that can have a parent shows in this many bytes. */
+const START_LENGTH = 1024;
+
 const OVERLAY_SUFFIX = /\.(?:qcow2?|img|vmdk|a?vhdx?|vdi)$/i;
 
 /** The names, relative to the disk's directory, at which its children may be. */
@@ -39,49 +42,61 @@ export async function isLinkedById(
   return actual !== undefined && isSameImage(identity, actual);
 }
 
-/** An image of any name, beside the disk or beside a link to it, that would read the disk as its parent. */
-export async function childBeside(name: string): Promise<string | undefined> {
+/**
+ * An image of any name, beside the disk or beside a link to it, that would read the disk as its parent. Failing that, a file
+ * that may be such an image, but that this user may not read. libvirt gives overlays mode 600.
+ */
+export async function childBeside(name: string): Promise<{ file: string; isCertain: boolean } | undefined> {
   const disk = orUndefined(() => realPath(name));
   if (disk === undefined) return undefined;
+  const start = new Uint8Array(START_LENGTH);
+  let unreadable: string | undefined;
   for (const file of filesBeside(name, disk)) {
-    const found = await peek(file, parentOf);
-    if (found === undefined) continue;
-    const { parent, format } = found;
-    if (parent.identity !== undefined) {
-      if (await isLinkedById(parent, disk, () => peek(disk, (access) => identify(access, format)))) return file;
-      continue;
-    }
-    const recorded = orUndefined(() => realPath(path.resolve(path.dirname(file), parent.name)));
-    // A path that leads nowhere may be that of a container or another host, which mounts this directory.
-    // A `json:` description has its path in quotes.
-    const paths = parent.name.split('"');
-    if (recorded === undefined ? [name, disk].some((one) => isNamedBy(paths, one)) : recorded === disk) return file;
+    const head = readStart(file, start);
+    if (head === undefined) unreadable ??= mayBeOverlayOf(disk, file) ? file : undefined;
+    else if (detectFormat(head, undefined).links && (await hasParent(file, name, disk)))
+      return { file, isCertain: true };
   }
-  return undefined;
+  return unreadable === undefined ? undefined : { file: unreadable, isCertain: false };
 }
 
-/** A file beside the disk that is named like an overlay, and that this user may not read. libvirt gives them mode 600. */
-export function unreadableImageBeside(name: string): string | undefined {
-  const disk = orUndefined(() => realPath(name));
-  if (disk === undefined) return undefined;
-  return filesBeside(name, disk).find(
-    (file) =>
-      OVERLAY_SUFFIX.test(file) && orUndefined(() => fs.statSync(osPath(file)))?.isFile() === true && !mayRead(file),
-  );
+async function hasParent(file: string, name: string, disk: string): Promise<boolean> {
+  const found = await peek(file, parentOf);
+  if (found === undefined) return false;
+  const { parent, format } = found;
+  if (parent.identity !== undefined)
+    return await isLinkedById(parent, disk, () => peek(disk, (access) => identify(access, format)));
+  const recorded = orUndefined(() => realPath(path.resolve(path.dirname(file), parent.name)));
+  // A path that leads nowhere may be that of a container or another host, which mounts this directory.
+  // A `json:` description has its path in quotes.
+  const paths = parent.name.split('"');
+  return recorded === undefined ? [name, disk].some((one) => isNamedBy(paths, one)) : recorded === disk;
 }
 
-function mayRead(file: string): boolean {
-  try {
-    fs.accessSync(osPath(file), fs.constants.R_OK);
-    return true;
-  } catch {
-    return false;
-  }
+/** An overlay is written after its parent. */
+function mayBeOverlayOf(disk: string, file: string): boolean {
+  const modified = (one: string): number => orUndefined(() => fs.statSync(osPath(one)).mtimeMs) ?? 0;
+  return OVERLAY_SUFFIX.test(file) && modified(file) >= modified(disk);
 }
 
+/** Undefined if the file cannot be read. */
+function readStart(file: string, into: Uint8Array): Uint8Array | undefined {
+  const fd = orUndefined(() => fs.openSync(osPath(file), "r"));
+  if (fd === undefined) return undefined;
+  const head = orUndefined(() => into.subarray(0, fs.readSync(fd, into)));
+  fs.closeSync(fd);
+  return head;
+}
+
+/** Regular files and links to them. A directory may have thousands, so only a link costs a call. */
 function filesBeside(...names: string[]): string[] {
-  const files = names.flatMap((one) => namesBeside(one).map((file) => path.resolve(path.dirname(one), file)));
-  return [...new Set(files)];
+  const folders = new Set(names.flatMap((one) => FOLDERS.map((folder) => path.resolve(path.dirname(one), folder))));
+  const isFile = (file: string): boolean => orUndefined(() => fs.statSync(osPath(file)).isFile()) === true;
+  return [...folders].flatMap((folder) =>
+    entriesOf(folder)
+      .filter((entry) => entry.isFile() || isFile(`${folder}/${entry.name}`))
+      .map((entry) => `${folder}/${entry.name}`),
+  );
 }
 
 async function parentOf(file: RandomAccess): Promise<{ parent: ParentLink; format: DiskFormat } | undefined> {

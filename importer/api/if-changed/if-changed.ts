@@ -11,6 +11,7 @@ import { sourceVersionOf } from "../../sources/source-version.ts";
 import type { Source } from "../../sources/source.ts";
 import { loadKernel } from "../../system/kernel.ts";
 import { osPath } from "../../system/os-path.ts";
+import { isEmptyFile } from "../../targets/file/publisher.ts";
 import { readRecord, type RecordOptions } from "../../targets/file/record.ts";
 import { NULL_TARGET } from "../../targets/null.ts";
 import type { Call, PendingSource } from "../call.ts";
@@ -19,7 +20,7 @@ import { checkExclusive } from "../exclusive-options.ts";
 import type { ConvertOptions, ConvertResult } from "../types.ts";
 import { hasDigest } from "./read-back.ts";
 import { requestKey } from "./request-key.ts";
-import { currentVersion, versionOf } from "./current-version.ts";
+import { currentVersion, differsPerRequest, versionOf, type Query } from "./current-version.ts";
 import { refuseUsedFile } from "./target-use.ts";
 
 /** Stored data: a change of its meaning needs a new version in `record.ts`. Without `keys`, nothing is ever skipped. */
@@ -28,6 +29,7 @@ interface Content {
   /** The source is the same if it has one of these, and matches the stamp. */
   readonly keys?: readonly string[];
   readonly stamp?: string | undefined;
+  readonly query?: Query | undefined;
   readonly disk?: DiskFacts;
 }
 
@@ -63,7 +65,7 @@ export class IfChanged {
     this.#target = target;
     this.#options = options;
     this.#old = readRecord(target, loadKernel());
-    if (this.#old === undefined && options.force !== true && fs.existsSync(osPath(target))) {
+    if (this.#old === undefined && options.force !== true && fs.existsSync(osPath(target)) && !isEmptyFile(target)) {
       const reason = advise`${OPTION.ifChanged} did not write it, or it was written since, as by a VM`;
       throw new UsageError([`${target} already exists, and `, reason], {
         remedy: advise`Move it away. If its contents may be lost, one run with ${OPTION.force} replaces it.`,
@@ -90,15 +92,17 @@ export class IfChanged {
     if (checksumFile !== undefined) this.listed = await readChecksumFile(checksumFile, name, [], this.#call);
     const given = checksum === undefined ? undefined : parseChecksum(withAlgorithm(checksum));
     this.#checksum = this.listed?.checksumOf(name) ?? given;
-    const { request, keys, stamp, disk } = this.#old ?? {};
+    const { request, keys, stamp, query, disk } = this.#old ?? {};
     // Asking the server could use up a one-time link, so it is asked only if its answer may save the download.
     if (request !== requestKey(name, this.#options, this.#checksum) || !Array.isArray(keys)) return undefined;
     if (!Array.isArray(disk?.wrappers) || typeof (stamp ?? "") !== "string") return undefined;
     const { wrappers, format, virtualSize, size, firmware, digest } = disk;
     if (this.needsDigest && typeof digest !== "string") return undefined;
     const current = await currentVersion(this.#call, name, this.#checksum !== undefined);
-    if (!current.keys.some((key) => keys.includes(key)) || current.stamp?.matches(stamp ?? "", 0) === false)
-      return undefined;
+    if (current.stamp?.matches(stamp ?? "", 0) === false) return undefined;
+    const isSame =
+      current.keys.some((key) => keys.includes(key)) || (await differsPerRequest(this.#call, name, query, current));
+    if (!isSame) return undefined;
     if (this.#options.verify === true && !(await this.#isIntact(String(digest)))) return undefined;
     return {
       source: current.name,
@@ -124,9 +128,9 @@ export class IfChanged {
     // A VM may have been created during the download.
     await this.requireUnused();
     const name = this.#name;
-    const { keys, stamp } = versionOf(source, this.#checksum !== undefined);
+    const { keys, stamp, query } = versionOf(source, this.#checksum !== undefined);
     if (name !== undefined && keys.length > 0) {
-      this.#new = { request: requestKey(name, this.#options, this.#checksum), keys, stamp: stamp?.stamp, disk };
+      this.#new = { request: requestKey(name, this.#options, this.#checksum), keys, stamp: stamp?.stamp, query, disk };
       return;
     }
     const advice = advise`the source has no version, so ${OPTION.ifChanged} converts it each time`;

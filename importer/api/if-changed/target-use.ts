@@ -13,7 +13,7 @@ import { listOrEmpty } from "../../system/kernel-files.ts";
 import { isOpenElsewhere } from "../../system/open-elsewhere.ts";
 import { osPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
-import { childBeside, unreadableImageBeside } from "../../unwrap/child-images.ts";
+import { childBeside } from "../../unwrap/child-images.ts";
 
 /** @throws UsageError, TargetError TARGET_BUSY */
 export async function refuseUsedFile(name: string): Promise<void> {
@@ -23,15 +23,13 @@ export async function refuseUsedFile(name: string): Promise<void> {
     const remedy = advise`End that use. With ${OPTION.force} the file is replaced anyway, and later writes to the old one are lost.`;
     throw new TargetError("TARGET_BUSY", `${name} was not replaced, because ${use}`, { remedy, context });
   }
-  const known = await childBeside(name);
-  const child = known ?? unreadableImageBeside(name);
+  const child = await childBeside(name);
   if (child === undefined) return;
-  const [claim, way] =
-    known === undefined
-      ? ["cannot be read, and may have", "Convert into a directory without VMs, or let this user read that file"]
-      : ["has", "Give the VM a copy of its own, or convert to another name"];
+  const [claim, way] = child.isCertain
+    ? ["has", "Give the VM a copy of its own, or convert to another name"]
+    : ["cannot be read, and may have", "Convert into a directory without VMs, or let this user read that file"];
   const remedy = advise`${way}. With ${OPTION.force} the file is replaced anyway, which ruins its overlays.`;
-  const message = `${name} was not replaced, because ${quoted(path.basename(child))} ${claim} it as its parent`;
+  const message = `${name} was not replaced, because ${quoted(path.basename(child.file))} ${claim} it as its parent`;
   throw new UsageError(message, { remedy, context });
 }
 

@@ -35,8 +35,15 @@ const SIGNATURES = [
 /** These are known less exactly, so a new one is not trusted to continue a download. */
 const OTHER_SIGNATURES = [
   // Alibaba OSS, Huawei OBS and Google Cloud CDN
-  { required: "x-oss-signature", optional: "x-oss-date x-oss-expires" },
-  ...["ossaccesskeyid", "accesskeyid", "keyname"].map((key) => ({ required: `signature ${key}`, optional: "expires" })),
+  {
+    required: "x-oss-signature",
+    optional:
+      "x-oss-signature-version x-oss-credential x-oss-date x-oss-expires x-oss-security-token x-oss-additional-headers x-oss-access-key-id security-token",
+  },
+  { required: "signature ossaccesskeyid", optional: "expires security-token" },
+  ...["accesskeyid", "keyname"].map((key) => ({ required: `signature ${key}`, optional: "expires" })),
+  // SourceForge's mirrors
+  { required: "viasf st", optional: "e fid" },
   // nginx's secure links, and the tokens of Akamai, Cloudflare and other CDNs
   { required: "md5 expires", optional: "expires" },
   ...["__token__", "verify", "token"].map((required) => ({ required, optional: "expires" })),
@@ -86,7 +93,7 @@ function fieldsOf({ search }: URL): string[] {
   return search.slice(1).split("&");
 }
 
-function nameOf(field: string): string {
+export function nameOf(field: string): string {
   return field.replace(/=.*/, "").toLowerCase();
 }
 

@@ -47,7 +47,7 @@ export class Publisher {
   /** Locks the existing file that the commit will replace, if any. @throws TargetError TARGET_BUSY */
   lockReplaced(): void {
     this.unlockReplaced();
-    if (this.#options.force)
+    if (this.#options.force || isEmptyFile(this.#file.finalPath))
       this.#replacedLock = lockReplaced(this.#file.finalPath, this.#file.name, this.#options.kernel, this.#warnings);
   }
 
@@ -72,7 +72,7 @@ export class Publisher {
       force && (record?.replacesOnlyRecorded !== true || readRecord(this.#file.finalPath, kernel) !== undefined);
     // The file is published by its name, so no slow call may come between this check and the rename.
     requireOwn();
-    if (replaces) this.#replace();
+    if (replaces || isEmptyFile(this.#file.finalPath)) this.#replace();
     else this.#link();
   }
 
@@ -122,6 +122,12 @@ export class Publisher {
     }
     fs.unlinkSync(osPath(this.#file.partial));
   }
+}
+
+/** Such a file, as from mktemp, has nothing to lose, so it is replaced without `force`. */
+export function isEmptyFile(name: string): boolean {
+  const stat = fs.statSync(osPath(name), { throwIfNoEntry: false });
+  return stat?.isFile() === true && stat.size === 0;
 }
 
 export function targetExists(name: string, cause?: unknown): UsageError {
