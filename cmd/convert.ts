@@ -99,7 +99,7 @@ export function define(io: CommandIo): Command {
     .addOption(
       new CommonOption(
         "--size <size>",
-        "grow the disk to this size: 10Gi, 10GiB or bytes; +10Gi adds to it; 10G is decimal",
+        "grow the disk to this size: 10G, 10Gi or bytes; +10G adds to it; 10GB is decimal",
         "grow the disk to this size, such as 10Gi",
       ),
     )
@@ -155,11 +155,14 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   if (command.args[1] !== "-") return await runConversion(command, io);
   // Standard output carries the disk, and nothing else.
-  if (io.separateStderr?.() === true) command.setOptionValue("quiet", true);
+  const separated = io.separateStderr?.();
+  if (separated !== undefined) command.setOptionValue("quiet", true);
   const beside: CommandIo = Object.create(io, { stdout: { value: io.stderr } });
-  return await runConversion(command, beside).catch((error: unknown) =>
-    report(error, beside, args.includes("--json"), ["convert", ...args]),
-  );
+  return await runConversion(command, beside).catch((error: unknown) => {
+    const stderr = separated?.forError() ?? io.stderr;
+    const reporting: CommandIo = Object.create(io, { stdout: { value: stderr }, stderr: { value: stderr } });
+    return report(error, reporting, args.includes("--json"), ["convert", ...args]);
+  });
 }
 
 async function runConversion(command: Command, io: CommandIo): Promise<number> {

@@ -8,7 +8,7 @@ import { orUndefined } from "../../formats/helpers/or-undefined.ts";
 import { lineWithoutSecrets, rememberUrlSecrets } from "../../importer/contract/without-secrets.ts";
 import { TargetError } from "../../importer/errors.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
-import { readOrEmpty } from "../../importer/system/kernel-files.ts";
+import { fieldOf, readOrEmpty } from "../../importer/system/kernel-files.ts";
 import { consequences } from "../../importer/contract/outcome.ts";
 import { progressRequests } from "./progress-signal.ts";
 
@@ -33,9 +33,10 @@ export interface CommandIo {
   /**
    * If standard error goes to the same file or pipe as standard output, as under nohup, redirects it to the terminal.
    * Without a terminal it is discarded.
-   * @returns whether it was redirected
+   * @returns undefined unless it was redirected. If it is discarded, `forError` gives the shared output while that is
+   *   unused, since an error cannot then become a part of a disk.
    */
-  separateStderr?(): boolean;
+  separateStderr?(): { forError(): TextOutput | undefined } | undefined;
   /** Peak resident memory of the process so far, bytes. */
   maxRss(): number;
   exit(status: number): never;
@@ -83,13 +84,20 @@ function isBlockingPipe(fd: number): boolean {
 }
 
 /** Replaces the descriptor itself, because Node.js and libraries write to it too. */
-function separateStderr(): boolean {
+function separateStderr(): ReturnType<Required<CommandIo>["separateStderr"]> {
   const [out, err] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })];
-  if (out.dev !== err.dev || out.ino !== err.ino || out.isCharacterDevice()) return false;
+  if (out.dev !== err.dev || out.ino !== err.ino || out.isCharacterDevice()) return undefined;
   // The next open gets the lowest free descriptor.
   closeSync(2);
-  if (orUndefined(() => openSync("/dev/tty", "r+")) === undefined) openSync("/dev/null", "r+");
-  return true;
+  if (orUndefined(() => openSync("/dev/tty", "r+")) !== undefined) return { forError: () => undefined };
+  openSync("/dev/null", "r+");
+  const before = stdoutPosition();
+  return { forError: () => (stdoutPosition() === before ? output(1, process.stderr) : undefined) };
+}
+
+/** Node.js counts the bytes for a pipe, and the kernel those for a file. */
+function stdoutPosition(): number {
+  return (process.stdout.bytesWritten || 0) + (fieldOf(readOrEmpty("/proc/self/fdinfo/1"), "pos") ?? 0);
 }
 
 /** Prefers VmHWM, because on Linux getrusage's maximum is inherited from the parent across exec. */
