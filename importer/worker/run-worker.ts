@@ -70,10 +70,11 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
  * Starts the metrics server, and only logs a failure to start. The import neither waits for the server nor needs it.
  */
 export async function serveMetrics(
-  { env, paths, log }: Worker,
+  { env, paths, log, mode }: Worker,
   run: Pick<WorkerRun, "progress"> & Partial<Pick<WorkerRun, "usage" | "serverPause">>,
   { isClone = false } = {},
 ): Promise<MetricsServer | undefined> {
+  if (mode.servesMetrics?.(env) === false) return undefined;
   try {
     return await startMetricsServer({
       port: paths.metricsPort,

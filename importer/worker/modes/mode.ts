@@ -20,6 +20,8 @@ export interface Mode {
   readonly trustsInput: boolean;
   /** Whether to warn of settings that have no effect. A controller sets many of those. */
   readonly warnsOfUnusedSettings?: boolean;
+  /** Default: always. */
+  servesMetrics?(env: Environment): boolean;
   /** A warning about the size of a finished disk.img. */
   sizeAdvice?(size: number): string | undefined;
   /** Supplies defaults for the variables that a controller would set. @throws UsageError */

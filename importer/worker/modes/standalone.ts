@@ -21,6 +21,8 @@ export function standalone(volumePolicy: VolumePolicy): Mode {
     withDefaults,
     trustsInput: true,
     warnsOfUnusedSettings: true,
+    // The kubelet sets the first variable in every pod. Elsewhere the port would be open to the machine's network.
+    servesMetrics: (env) => Boolean(env["KUBERNETES_SERVICE_HOST"] || env["DECANT_METRICS_PORT"]),
     sizeAdvice: (size) => (size % LARGE_SECTOR === 0 ? undefined : UNALIGNED),
     volumePolicy,
     // A block volume has no place for a checkpoint that the next pod could read.
